@@ -135,13 +135,17 @@ impl Cluster {
     }
 
     /// Sends one request and returns the whole reply. `head` is the request line with headers.
+    ///
+    /// Fails if the connection ends without a reply. HAProxy closes or resets connections to a server that stopped leading.
     async fn send(&self, port: u16, head: &str, body: &[u8]) -> std::io::Result<String> {
         let mut stream = TcpStream::connect((self.network, port)).await?;
         stream.write_all(format!("{head}Host: x\r\nConnection: close\r\n\r\n").as_bytes()).await?;
         stream.write_all(body).await?;
         let mut answer = String::new();
-        stream.read_to_string(&mut answer).await?;
-        Ok(answer)
+        match stream.read_to_string(&mut answer).await? {
+            0 => Err(std::io::ErrorKind::UnexpectedEof.into()),
+            _ => Ok(answer),
+        }
     }
 
     /// Sends one request and returns the status of the reply.
@@ -153,9 +157,13 @@ impl Cluster {
     /// Repeats a request until the reply ends with `wanted`. Until then, replies may come from the previous
     /// leader, be interrupted, or report that there is no leader. A reply from any other server is an error.
     async fn wait_for_answer(&self, port: u16, wanted: &str, last: &str) {
+        self.wait_for_answer_to((port, "GET /state HTTP/1.1\r\n"), wanted, last).await;
+    }
+
+    async fn wait_for_answer_to(&self, (port, head): (u16, &str), wanted: &str, last: &str) {
         let began = Instant::now();
         loop {
-            match self.ask(port, "/state").await {
+            match self.send(port, head, b"").await {
                 Ok(answer) if answer.ends_with(wanted) => return,
                 Ok(answer) => {
                     let none =
@@ -232,6 +240,17 @@ async fn a_leader_that_hangs_or_has_no_quorum_gets_nothing() {
     cluster.shared.marathon.store(1, Relaxed);
     cluster.wait_for_answer(MESOS, "master 1", "-").await;
     cluster.wait_for_answer(MARATHON, "marathon 1 0 bytes", "marathon elsewhere").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_request_to_a_leader_that_hangs_is_ended() {
+    let Some(cluster) = Cluster::start(Ipv4Addr::new(127, 90, 30, 0), 1).await else { return };
+    let cluster = cluster.with_leaders().await;
+    cluster.shared.hanging.store(0, Relaxed);
+    let ended = tokio::time::timeout(Duration::from_secs(60), cluster.ask(MARATHON, "/state")).await;
+    if let Ok(answer) = ended.expect("the request still waits") {
+        assert!(answer.starts_with("HTTP/1.1 50"), "{answer:?}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

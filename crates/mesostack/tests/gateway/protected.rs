@@ -89,14 +89,9 @@ async fn a_protected_gateway_needs_tls_and_a_password_and_uses_its_own_behind_it
     let password = |generation| secrets.passwords(generation).unwrap().gateway.expose_secret().to_owned();
     // Requests from the master itself need no TLS, but a password.
     let head = |headers: &str| format!("GET /state HTTP/1.1\r\n{headers}");
-    loop {
-        match cluster.send(MESOS, &head(&login(GATEWAY_USER, &password(1))), b"").await {
-            Ok(answer) if answer.ends_with("master 0") => break,
-            Ok(answer) => assert!(answer.contains(" 503 "), "{answer}"),
-            Err(_) => {}
-        }
-        tokio::time::sleep(std::time::Duration::from_millis(50)).await;
-    }
+    let authorized = head(&login(GATEWAY_USER, &password(1)));
+    cluster.wait_for_answer_to((MESOS, &authorized), "master 0", "-").await;
+    cluster.wait_for_answer_to((MARATHON, &authorized), "marathon 0 0 bytes", "-").await;
     for port in [MESOS, MARATHON] {
         let refused = cluster.send(port, &head(""), b"").await.unwrap();
         assert!(
