@@ -152,7 +152,12 @@ mod tests {
         let recorder = journals.start().unwrap();
         assert!(journals.is_running(1));
         drop(recorder);
-        assert!(!journals.is_running(1));
+        // A child of another test has the lock too, until it starts its program.
+        let has_ended = |_| {
+            std::thread::sleep(std::time::Duration::from_millis(10));
+            !journals.is_running(1)
+        };
+        assert!((0..1000).any(has_ended));
     }
 
     #[test]

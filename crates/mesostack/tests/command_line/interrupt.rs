@@ -131,7 +131,7 @@ fn a_passed_deadline_is_reported_with_advice() {
     let (_runtime, url, keys) = slow_zone();
     let folder = tempfile::tempdir().unwrap();
     let (apply, lines) =
-        apply_until_machines_start(folder.path(), &url, &keys, &["--deadline", "5s", "--lease", "30s"]);
+        apply_until_machines_start(folder.path(), &url, &keys, &["--deadline", "15s", "--lease", "30s"]);
     let lines = lines.collect::<Vec<_>>();
     let output = apply.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(1));

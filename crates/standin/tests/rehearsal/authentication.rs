@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::daemon::{Daemon, Plan, free_port};
 use super::zookeeper::ZooKeeper;
-use super::{agent, marathon_at, master, soon, until};
+use super::{agent, marathon_at, master, saved_id, soon, until};
 
 const CREDENTIALS: &str = r#"{"credentials":[{"principal":"ops","secret":"ops-secret"},
     {"principal":"monitor","secret":"monitor-secret"},{"principal":"agent","secret":"agent-secret"},
@@ -215,8 +215,10 @@ async fn an_agent_needs_the_credential_that_its_master_knows() {
     // A master that needs no credentials checks those that it gets.
     let (tolerant, plan) = start(&[&credentials]);
     let without = plan.clone().start();
+    saved_id(&without).await;
     let id = registered_agent(&tolerant).await;
     let with = without.kill().with(&credential("agent-secret")).start();
+    saved_id(&with).await;
     assert_eq!(registered_agent(&tolerant).await, id);
     drop(with);
     assert_eq!(plan.with(&credential("wrong")).start().ended().await.code(), Some(1));

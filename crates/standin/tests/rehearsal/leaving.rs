@@ -6,7 +6,7 @@ use mesos::Reply;
 use serde_json::json;
 
 use super::daemon::{Plan, free_port};
-use super::{active_agents, master, soon, until};
+use super::{active_agents, master, saved_id, soon, until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_agent_is_inactive_then_unreachable_and_keeps_its_id() {
@@ -15,6 +15,7 @@ async fn a_killed_agent_is_inactive_then_unreachable_and_keeps_its_id() {
     let plan = Plan::standalone_master(directory.path(), port);
     let leader = plan.with("--agent_ping_timeout=2secs").with("--max_agent_ping_timeouts=3").start();
     let agent = Plan::agent(directory.path(), &format!("127.0.0.1:{port}")).start();
+    saved_id(&agent).await;
     let ids = active_agents(&leader, 1).await;
 
     let plan = agent.kill();
@@ -48,6 +49,7 @@ async fn an_agent_marked_gone_ends_and_never_comes_back_under_its_id() {
     let port = free_port();
     let leader = Plan::standalone_master(directory.path(), port).with("--agent_ping_timeout=1secs").start();
     let mut agent = Plan::agent(directory.path(), &format!("127.0.0.1:{port}")).start();
+    saved_id(&agent).await;
     let id = active_agents(&leader, 1).await.remove(0);
     let gone = json!({ "type": "MARK_AGENT_GONE", "mark_agent_gone": { "agent_id": { "value": id } } });
     assert_eq!(leader.ask("POST", "/api/v1", &gone).0, 200);
@@ -79,6 +81,7 @@ async fn an_agent_that_has_lost_an_attribute_needs_a_fresh_start() {
     let plan =
         plan.variable("MESOS_ATTRIBUTES", "rack:r1").variable("MESOS_RECONFIGURATION_POLICY", "additive");
     let agent = plan.start();
+    saved_id(&agent).await;
     let first = active_agents(&leader, 1).await;
     let mut plan = agent.kill();
     for (name, value) in [("MESOS_ATTRIBUTES", "rack:r9"), ("MESOS_ATTRIBUTES", "zone:z1")] {
@@ -89,6 +92,7 @@ async fn an_agent_that_has_lost_an_attribute_needs_a_fresh_start() {
     }
     // An additional attribute is accepted.
     let grown = plan.variable("MESOS_ATTRIBUTES", "rack:r1;zone:z1").start();
+    saved_id(&grown).await;
     assert_eq!(active_agents(&leader, 1).await, first);
     let plan = grown.kill().variable("MESOS_ATTRIBUTES", "rack:r9");
     std::fs::remove_file(plan.work_dir().join("meta/slaves/latest")).unwrap();

@@ -61,6 +61,14 @@ async fn until<T, F: Future<Output = Option<T>>>(what: &str, mut ask: impl FnMut
     }
 }
 
+/// Waits until an agent has saved its id. The master lists it a moment earlier.
+async fn saved_id(daemon: &Daemon) {
+    until("the agent is registered", || async {
+        agent(daemon).metrics(soon()).await.ok()?.registered().then_some(())
+    })
+    .await;
+}
+
 /// Waits until one of `masters` leads and its replica votes. Returns its index.
 async fn leading(masters: &[Option<Daemon>]) -> usize {
     until("one master leads", || async {

@@ -112,7 +112,9 @@ async fn marathon_ends_when_its_zookeeper_server_is_lost_and_a_master_does_not()
         async move { (marathon.ping(soon()).await.ok()? == Ping::Leading).then_some(()) }
     };
     until("Marathon leads", || leads(&marathon)).await;
-    let elected = master(&leader).state(soon()).await.unwrap().leading().unwrap().leader;
+    let elected = until("the master leads", || async { master(&leader).state(soon()).await.ok()?.leading() })
+        .await
+        .leader;
     relay.cut();
     assert_eq!(marathon.ended().await.code(), Some(101));
     assert_eq!(master(&leader).state(soon()).await.unwrap().leading().unwrap().leader, elected);

@@ -199,7 +199,6 @@ async fn stand_ins(packager: &Path) -> Result<Vec<Source>> {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::PermissionsExt as _;
 
     use super::*;
 
@@ -219,8 +218,9 @@ mod tests {
         let program = directory.path().join("packager");
         let script = "#!/bin/sh\n[ \"$1 $2\" = 'packages --out' ] || exit 9\n\
             for name in mesos marathon; do printf '!<arch>\\ndebian-binary %s' $name > \"$3/$name.deb\"; done\n";
-        std::fs::write(&program, script).unwrap();
-        std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
+        // A child of another test would inherit a file that this process writes, and Linux runs no such file.
+        let write = ["-c", r#"printf %s "$0" > "$1" && chmod 755 "$1""#, script];
+        assert!(std::process::Command::new("sh").args(write).arg(&program).status().unwrap().success());
         let material = ResolvedPackages::load(&Packages::StandIn, Some(&program)).await.unwrap();
         let names: Vec<_> = material.local_files().map(|file| file.name.clone()).collect();
         assert_eq!(names, ["marathon.deb", "mesos.deb"]);
