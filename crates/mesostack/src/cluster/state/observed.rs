@@ -422,12 +422,14 @@ impl Observed {
 
     /// Returns true if the machine runs and its set-up was finished once, with whatever configuration.
     pub(crate) fn is_in_service(&self, host_name: &str) -> bool {
-        self.machine(host_name).filter(|machine| machine.state == MachineState::Running).is_some_and(
-            |machine| {
-                let mark = self.tag(&identity::set_up_tag(host_name));
-                mark.and_then(identity::marked_machine) == Some(machine.reference.id.as_str())
-            },
-        )
+        self.machine(host_name).is_some_and(|machine| machine.state == MachineState::Running)
+            && self.was_set_up(host_name)
+    }
+
+    /// Returns true if a node's present machine was set up, whether or not it runs.
+    pub(crate) fn was_set_up(&self, host_name: &str) -> bool {
+        let marked = self.tag(&identity::set_up_tag(host_name)).and_then(identity::marked_machine);
+        self.machine(host_name).is_some_and(|machine| marked == Some(machine.reference.id.as_str()))
     }
 
     /// Returns true if a node's machine runs and its set-up was never finished. Masters that are reconfigured can have no mark

@@ -132,12 +132,15 @@ impl<'a> RunContext<'a> {
         self.desired.masters().filter_map(endpoint).collect()
     }
 
+    /// Returns the state that a machine had before this run. Returns `None` if the run has created or destroyed it.
+    pub(super) fn state_before(&self, host_name: &str) -> Option<&MachineState> {
+        let (before, now) = (self.observed.machine(host_name)?, self.machine_id(host_name).ok()?);
+        (before.reference.id == now).then_some(&before.state)
+    }
+
     /// Returns whether a machine that served before this run still exists.
     pub(super) fn still_serves(&self, host_name: &str) -> bool {
-        let known = self.known();
-        let ids = self.observed.machine(host_name).zip(known.machines.get(host_name));
-        self.observed.is_in_service(host_name)
-            && ids.is_some_and(|(before, now)| before.reference.id == now.id)
+        self.observed.is_in_service(host_name) && self.state_before(host_name).is_some()
     }
 
     /// Returns the tag's value that says that a node's machine is set up for an ensemble of masters.

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::RunContext;
 use crate::{
-    cluster::{engine::StepError, state::MachineState},
+    cluster::{desired::WantedMachine, engine::StepError, state::MachineState},
     config::Node,
     node::{self, Configuration, Ensemble},
     protection::{Protection, Secrets},
@@ -97,42 +97,64 @@ impl RunContext<'_> {
     }
 
     /// Returns the secrets of each master that has some, with the master's number.
+    ///
+    /// Masters that were stopped are asked last, since they answer only after their start.
     async fn read_secrets(&self) -> Result<Vec<(u16, Secrets)>, StepError> {
-        let was_there = |host_name: &str| {
-            let machine = self.observed.machine(host_name);
-            let same = self.machine_id(host_name).ok();
-            machine.is_some_and(|machine| {
-                machine.state == MachineState::Running && same.as_ref() == Some(&machine.reference.id)
-            })
-        };
-        let masters = self.desired.masters().filter(|master| was_there(&master.host_name));
-        let masters = masters.filter_map(|master| self.endpoint(&master.host_name, &master.node).ok());
-        let masters = masters.collect::<Vec<_>>();
+        let existing = self.desired.masters().filter(|master| self.state_before(&master.host_name).is_some());
+        let (running, mut stopped): (Vec<_>, Vec<_>) =
+            existing.partition(|master| self.state_before(&master.host_name) == Some(&MachineState::Running));
+        let found = self.read_secrets_of(&running).await;
+        stopped.retain(|master| self.must_have_secrets(master));
+        match found {
+            Ok(found) if !found.is_empty() => Ok(found),
+            _ if !stopped.is_empty() => self.read_secrets_of(&[running, stopped].concat()).await,
+            found => found,
+        }
+    }
+
+    fn must_have_secrets(&self, master: &WantedMachine) -> bool {
+        self.observed.protection().is_some() && self.observed.was_set_up(&master.host_name)
+    }
+
+    /// Asks these masters for their secrets. Fails if there are none, but a master that did not answer may have some.
+    async fn read_secrets_of(&self, masters: &[&WantedMachine]) -> Result<Vec<(u16, Secrets)>, StepError> {
         let mut deadline = Instant::now() + self.engine.limits.set_up;
         let nodes = self.nodes()?;
-        let mut answers = masters
+        let reachable = masters
             .iter()
-            .map(|master| async move { (master, nodes.read_secrets(master, deadline).await) })
+            .filter_map(|master| Some((*master, self.endpoint(&master.host_name, &master.node).ok()?)));
+        let (mut awaited, endpoints): (Vec<_>, Vec<_>) = reachable.unzip();
+        awaited.retain(|master| self.must_have_secrets(master));
+        let mut answers = endpoints
+            .iter()
+            .map(|at| async move { (&at.node, nodes.read_secrets(at, deadline).await) })
             .collect::<FuturesUnordered<_>>();
         let (mut found, mut problem) = (Vec::new(), None);
-        while let Ok(Some((master, answer))) = timeout_at(deadline, answers.next()).await {
+        while let Ok(Some((node, answer))) = timeout_at(deadline, answers.next()).await {
             match answer {
                 Ok(text) => {
-                    found.extend(text.map(|text| (master.node.clone(), text)));
-                    deadline = deadline.min(Instant::now() + SLOW_MASTER_TIMEOUT);
+                    found.extend(text.map(|text| (node, text)));
+                    awaited.retain(|master| master.node != *node);
+                    if !found.is_empty() || awaited.is_empty() {
+                        deadline = deadline.min(Instant::now() + SLOW_MASTER_TIMEOUT);
+                    }
                 }
                 Err(error) => problem = Some(error),
             }
         }
         // A cluster that was protected before has secrets. New ones would lock out the masters that did not answer.
-        let was_protected = self.observed.protection().is_some();
-        if let (true, true, Some(error)) = (found.is_empty(), was_protected, problem) {
-            return Err(error.into());
+        if found.is_empty() && self.observed.protection().is_some() {
+            if let Some(error) = problem {
+                return Err(error.into());
+            }
+            if let Some(master) = awaited.first() {
+                return Err(StepError::Secrets(format!(
+                    "{} has them, and does not answer over SSH; apply again when it does",
+                    master.node.name()
+                )));
+            }
         }
-        found
-            .into_iter()
-            .map(|(node, text)| parse(&node, &text).map(|secrets| (node.number, secrets)))
-            .collect()
+        found.into_iter().map(|(node, text)| Ok((node.number, parse(node, &text)?))).collect()
     }
 }
 
