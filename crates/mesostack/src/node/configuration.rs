@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 use super::{SecretPart, Unit, secret_part::CannotIssue};
 use crate::protection::Secrets;
 
-/// A file on a node. `Debug` omits the contents if only the owner may read them.
+/// A file on a node. `Debug` omits the contents unless every user may read them.
 #[derive(Clone, PartialEq, Eq)]
 pub struct File {
     /// Absolute path.
@@ -50,7 +50,7 @@ impl File {
 
 impl fmt::Debug for File {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let private = self.mode & 0o077 == 0 || self.secret.is_some();
+        let private = self.mode & 0o004 == 0 || self.secret.is_some();
         f.debug_struct("File")
             .field("path", &self.path)
             .field("mode", &self.mode)
@@ -92,7 +92,7 @@ impl Configuration {
     pub(super) fn new(files: Vec<File>, enable: Vec<Unit>, disable: Vec<Unit>) -> Self {
         let mut sum = DigestBuilder::default();
         for file in &files {
-            sum.file(file, &file.contents);
+            sum.file(file, &file.contents, SecretPart::identity);
         }
         for unit in &enable {
             sum.field("enable");
@@ -139,7 +139,11 @@ impl Configuration {
     pub fn restart_digest(&self, unit: Unit) -> String {
         let mut sum = DigestBuilder::default();
         for file in self.files.iter().filter(|file| file.read_by.contains(&unit)) {
-            sum.file(file, file.restart_relevant.as_ref().unwrap_or(&file.contents));
+            sum.file(
+                file,
+                file.restart_relevant.as_ref().unwrap_or(&file.contents),
+                SecretPart::restart_identity,
+            );
         }
         sum.finish()
     }
@@ -156,14 +160,14 @@ impl DigestBuilder {
         self.0.update(text.as_bytes());
     }
 
-    fn file(&mut self, file: &File, contents: &str) {
+    fn file(&mut self, file: &File, contents: &str, identity: fn(&SecretPart) -> String) {
         self.field("file");
         self.field(&file.path);
         self.field(&format!("{:04o}", file.mode));
         self.field(&file.owner);
         self.field(contents);
         if let Some(secret) = &file.secret {
-            self.field(&secret.identity());
+            self.field(&identity(secret));
         }
         for unit in &file.read_by {
             self.field(unit.name());

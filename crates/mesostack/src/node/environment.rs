@@ -131,13 +131,18 @@ pub(crate) fn required_server_count(masters: u16) -> u16 {
     [127, 63, 31, 15, 7, 3, 2].into_iter().find(|needed| masters >= *needed).unwrap_or(1)
 }
 
-/// Shortens a list of ZooKeeper servers to the required ones.
+/// Shortens a URL of ZooKeeper to the required servers. Other values stay as they are.
 pub(super) fn required_servers_only(value: &str) -> String {
     let list = value.strip_prefix("zk://").and_then(|rest| rest.split_once('/'));
     let Some((servers, path)) = list else { return value.to_owned() };
+    format!("zk://{}/{path}", required_servers(servers))
+}
+
+/// Shortens a list of ZooKeeper servers to the required ones.
+pub(super) fn required_servers(servers: &str) -> String {
     let servers = servers.split(',').collect::<Vec<_>>();
     let needed = required_server_count(u16::try_from(servers.len()).unwrap_or(u16::MAX));
-    format!("zk://{}/{path}", servers[..usize::from(needed)].join(","))
+    servers[..usize::from(needed)].join(",")
 }
 
 /// Replaces characters that Mesos does not allow in attributes.

@@ -10,7 +10,7 @@ use sha1::{Digest, Sha1};
 
 use super::{
     File, Unit, authentication,
-    environment::required_servers_only,
+    environment::{required_servers, required_servers_only},
     ports::{self, OPERATOR_FILE, SECRETS_FILE},
 };
 use crate::{
@@ -142,6 +142,16 @@ impl SecretPart {
             other => return format!("{other:?}"),
         };
         format!("{text}{passwords}")
+    }
+
+    /// Describes the secret as far as a change of it requires a restart.
+    pub(super) fn restart_identity(&self) -> String {
+        match self {
+            Self::ZooKeeperUrl { servers, passwords } => {
+                Self::ZooKeeperUrl { servers: required_servers(servers), passwords: *passwords }.identity()
+            }
+            other => other.identity(),
+        }
     }
 
     /// Adds the secret to the other contents of the file.

@@ -144,3 +144,20 @@ fn the_firewall_lets_in_a_master_that_joins_before_the_others_know_it() {
         }
     }
 }
+
+#[test]
+fn a_fifth_master_restarts_no_protected_mesos_master() {
+    let digest = |masters, quorum| {
+        let (spec, ensemble) = (spec(7, 0), Ensemble { masters, quorum });
+        let configuration = render_with_ensemble(&spec, ensemble, &spec.masters()[0], &protected(all()));
+        configuration.restart_digest(Unit::MesosMaster)
+    };
+    assert_eq!(digest(4, 3), digest(5, 3));
+    assert_ne!(digest(6, 4), digest(7, 4), "three servers are not in every majority of seven");
+}
+
+#[test]
+fn a_file_that_a_group_can_read_is_not_printed() {
+    let given_key = File { mode: 0o640, ..File::public("/gateway.pem", "PRIVATE KEY".to_owned(), &[]) };
+    assert!(!format!("{given_key:?}").contains("PRIVATE"));
+}
