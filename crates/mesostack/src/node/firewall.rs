@@ -2,9 +2,13 @@
 //!
 //! Other ports are left alone. SSH and the gateway have no rule here: the virtual router decides who reaches them.
 
+use remote::RemoteFile;
+use tokio::time::Instant;
+
 use super::{
-    File,
+    Configuration, Error, File, NodeEndpoint, SshNodes,
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
+    script,
 };
 use crate::{
     config::{Node, Role, Spec},
@@ -15,8 +19,8 @@ use crate::{
 pub(super) const RULES_PATH: &str = "/etc/mesostack/firewall.nft";
 /// Service that applies them when the node boots.
 pub(super) const SERVICE: &str = "mesostack-firewall.service";
-/// Number of masters that can join before the others are configured again.
-const NEW_MASTERS: usize = 2;
+/// Number of addresses after the last master's that count as masters'. A list of addresses has no such ones.
+const NEXT_MASTERS: usize = 2;
 /// Ports of ZooKeeper's servers for each other.
 const ENSEMBLE_PORTS: [u16; 2] = [2888, 3888];
 
@@ -37,14 +41,11 @@ pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, protection: Prote
 
 fn rules(spec: &Spec, masters: &[Node], role: Role) -> String {
     let network = spec.network.range.to_string();
-    // A new master connects to the others before these are configured for it.
-    let most = masters.len().max(spec.cluster.masters.into()) + NEW_MASTERS;
+    let next = if spec.cluster.master_addresses.is_empty() { NEXT_MASTERS } else { 0 };
+    let most = masters.len().max(spec.cluster.masters.into()) + next;
     let possible =
         (1..=u16::try_from(most).unwrap_or(u16::MAX)).filter_map(|number| spec.node(Role::Master, number));
-    let masters = match spec.cluster.master_addresses.is_empty() {
-        true => possible.map(|master| master.address.to_string()).collect::<Vec<_>>().join(", "),
-        false => network.clone(),
-    };
+    let masters = possible.map(|master| master.address.to_string()).collect::<Vec<_>>().join(", ");
     let [quorum, election] = ENSEMBLE_PORTS;
     let from_masters = match role {
         Role::Master => vec![quorum, election, MARATHON_PORT],
@@ -69,4 +70,33 @@ fn rules(spec: &Spec, masters: &[Node], role: Role) -> String {
         rule(from_network, &network),
         ports::of_services().map(|port| port.to_string()).join(", "),
     )
+}
+
+impl Configuration {
+    /// Takes the firewall's rules from another configuration. The digest stays, so the rules last until the next change.
+    #[must_use]
+    pub(crate) fn with_firewall_of(mut self, other: Self) -> Self {
+        self.files.retain(|file| file.path != RULES_PATH);
+        self.files.extend(other.files.into_iter().filter(|file| file.path == RULES_PATH));
+        self
+    }
+}
+
+impl SshNodes {
+    /// Applies the firewall of a configuration, and nothing else of it.
+    pub(super) async fn apply_firewall(
+        &self,
+        at: &NodeEndpoint,
+        configuration: &Configuration,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        let files =
+            configuration.files.iter().filter(|file| file.path == RULES_PATH || file.path.ends_with(SERVICE));
+        let files = files.map(RemoteFile::from).collect::<Vec<_>>();
+        let delivered = self.reach(at, deadline).await?.deliver(&files, deadline).await;
+        delivered.map_err(|source| Error::Remote { node: at.node.name(), source })?;
+        self.run_as_root(at, "changing the firewall", script::only_firewall_script(), deadline).await?;
+        self.release(at).await;
+        Ok(())
+    }
 }

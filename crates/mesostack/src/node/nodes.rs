@@ -156,6 +156,19 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
         Ok(())
     }
 
+    /// Applies the firewall of a configuration. The node's services do not change.
+    ///
+    /// # Errors
+    /// Fails if the node is not reached by `deadline`, or refuses the rules.
+    async fn set_firewall(
+        &self,
+        _at: &NodeEndpoint,
+        _configuration: &Configuration,
+        _deadline: Instant,
+    ) -> Result<(), Error> {
+        Ok(())
+    }
+
     /// Restarts services of a node.
     ///
     /// # Errors
@@ -312,6 +325,15 @@ impl Nodes for SshNodes {
         };
         let saved = session.deliver(&[file], deadline).await;
         saved.map_err(|source| Error::Remote { node: at.node.name(), source })
+    }
+
+    async fn set_firewall(
+        &self,
+        at: &NodeEndpoint,
+        configuration: &Configuration,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        self.apply_firewall(at, configuration, deadline).await
     }
 
     async fn restart(

@@ -69,6 +69,23 @@ fi
     )
 }
 
+/// First lines of a script that changes services.
+fn prelude() -> String {
+    format!(
+        r#"set -eu
+applied={directory}/applied
+mkdir -p "$applied"
+failed() {{ systemctl status --no-pager --lines 10 "$@" >&2 || true; exit 1; }}
+"#,
+        directory = ports::CONFIG_DIRECTORY,
+    )
+}
+
+/// Script that applies the firewall's rules, and restarts no other service.
+pub(super) fn only_firewall_script() -> String {
+    prelude() + &firewall_script()
+}
+
 /// Script that applies the configuration. It restarts a service only if one of its files has changed. It
 /// needs root and bash.
 pub(super) fn apply_script(configuration: &Configuration) -> String {
@@ -79,10 +96,7 @@ pub(super) fn apply_script(configuration: &Configuration) -> String {
         .collect();
     let has_firewall = configuration.files.iter().any(|file| file.path == firewall::RULES_PATH);
     format!(
-        r#"set -eu
-applied={directory}/applied
-mkdir -p "$applied"
-declare -A wanted
+        r#"{prelude}declare -A wanted
 {wanted}
 enable='{enable}'
 disable='{disable}'
@@ -110,7 +124,6 @@ case " ${{restart[*]}} " in
   *" {zookeeper} "*) case " $enable " in *" {marathon} "*) restart+=({marathon});; esac;;
 esac
 if [ ${{#off[@]}} -gt 0 ]; then systemctl enable --quiet "${{off[@]}}"; fi
-failed() {{ systemctl status --no-pager --lines 10 "$@" >&2 || true; exit 1; }}
 if [ ${{#restart[@]}} -gt 0 ]; then
   systemctl reset-failed "${{restart[@]}}" 2>/dev/null || true
   systemctl restart "${{restart[@]}}" || failed "${{restart[@]}}"
@@ -125,7 +138,7 @@ fi
 {firewall}{logs}echo {digest} > {record}.new
 mv -f {record}.new {record}
 "#,
-        directory = ports::CONFIG_DIRECTORY,
+        prelude = prelude(),
         wanted = wanted.join("\n"),
         enable = unit_names(&configuration.enable),
         disable = unit_names(&configuration.disable),

@@ -10,6 +10,7 @@ mod census;
 mod counts;
 mod crashes;
 mod failures;
+mod firewalls;
 mod heal;
 mod lagging;
 mod lifecycle;

@@ -15,13 +15,16 @@ use mesostack::{
     config::{Node, Role},
     node::{
         self, Cause, Configuration, DrainOutcome, DrainedAgent, Health, NodeEndpoint, Nodes, Problem,
-        ReportWait, SetUp, Status,
+        ReportWait, SetUp, Status, Unit,
     },
 };
 use secrecy::SecretString;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::{agent_ids::AgentIds, passwords::Passwords, upgrade_model::UpgradeModel, voters::Voters};
+use crate::{
+    agent_ids::AgentIds, firewalls::Firewalls, passwords::Passwords, upgrade_model::UpgradeModel,
+    voters::Voters,
+};
 
 /// Nodes that record their configurations.
 #[derive(Debug, Default)]
@@ -51,7 +54,11 @@ pub(crate) struct FakeNodes {
     /// The agents' tasks and the instances of Marathon; only for upgrades.
     pub(crate) upgrade: Mutex<Option<UpgradeModel>>,
     /// The masters' secrets and the agents' passwords.
-    passwords: Mutex<Passwords>,
+    pub(crate) passwords: Mutex<Passwords>,
+    /// The rules of the nodes' firewalls.
+    pub(crate) firewalls: Mutex<Firewalls>,
+    /// The nodes whose services were restarted without another configuration, in their order.
+    pub(crate) restarted: Mutex<Vec<(String, BTreeSet<Unit>)>>,
     /// Masters that are restarting.
     restarting: Mutex<BTreeSet<String>>,
 }
@@ -141,6 +148,7 @@ impl Nodes for FakeNodes {
         }
         // A node without an SSH port can be reached only through a master.
         assert!(at.node.ssh_port.is_some() || !at.masters.is_empty(), "no way to {}", at.node.name());
+        self.firewalls.lock().expect("no panic").set_up(at, configuration);
         if at.node.role == Role::Master {
             self.voters.lock().expect("no panic").configure(at, configuration);
         } else {
@@ -176,8 +184,34 @@ impl Nodes for FakeNodes {
         Ok(Health::Healthy)
     }
 
-    async fn read_secrets(&self, at: &NodeEndpoint, _: Instant) -> Result<Option<SecretString>, node::Error> {
-        sleep(Duration::from_millis(500)).await;
+    async fn set_firewall(
+        &self,
+        at: &NodeEndpoint,
+        configuration: &Configuration,
+        deadline: Instant,
+    ) -> Result<(), node::Error> {
+        self.wait_until_reachable(at, deadline).await?;
+        self.firewalls.lock().expect("no panic").replace_rules(at, configuration);
+        Ok(())
+    }
+
+    async fn restart(
+        &self,
+        at: &NodeEndpoint,
+        units: &BTreeSet<Unit>,
+        _: Instant,
+    ) -> Result<(), node::Error> {
+        sleep(Duration::from_secs(1)).await;
+        self.restarted.lock().expect("no panic").push((at.node.name(), units.clone()));
+        Ok(())
+    }
+
+    async fn read_secrets(
+        &self,
+        at: &NodeEndpoint,
+        deadline: Instant,
+    ) -> Result<Option<SecretString>, node::Error> {
+        self.wait_until_reachable(at, deadline).await?;
         Ok(self.passwords.lock().expect("no panic").of_master(at))
     }
 

@@ -1,12 +1,17 @@
 //! The cluster's secrets on the masters, and the passwords that agents log in with.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use mesostack::{
     config::Role,
     node::{Configuration, NodeEndpoint},
 };
 use secrecy::{ExposeSecret, SecretString};
+
+use crate::test_cluster::{TestCluster, file};
 
 /// Secrets by host key, since a new machine has none.
 #[derive(Clone, Debug, Default)]
@@ -60,4 +65,49 @@ impl Passwords {
         let password = credential["secret"].as_str().expect("a password");
         self.newest.as_ref().is_some_and(|known| known.expose_secret().contains(password))
     }
+}
+
+impl TestCluster {
+    /// Returns the different secrets that masters have.
+    fn secrets(&self) -> BTreeSet<String> {
+        let passwords = self.nodes.passwords.lock().expect("no panic");
+        passwords.masters.values().map(|secrets| secrets.expose_secret().to_owned()).collect()
+    }
+
+    /// Powers the masters off, and waits until the zone has noticed it.
+    async fn power_off_masters(&self, masters: u16) {
+        for number in 1..=masters {
+            let id = self.machine(&format!("mesos-master-{number}")).await;
+            self.simulator.power_off(id.as_str().parse().expect("an id"));
+        }
+        tokio::time::sleep(Duration::from_secs(30)).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn passwords_stay_when_all_masters_were_stopped() {
+    for masters in [1, 3] {
+        let cluster = TestCluster::new().await;
+        cluster.apply(&file(masters, 1)).await;
+        let before = cluster.secrets();
+        cluster.power_off_masters(masters).await;
+        cluster.apply(&file(masters, 2)).await;
+        assert!(cluster.secrets() == before, "{masters} masters have other secrets");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_passwords_are_made_while_the_master_that_has_them_does_not_answer() {
+    let cluster = TestCluster::new().await;
+    cluster.apply(&file(1, 1)).await;
+    let before = cluster.secrets();
+    cluster.power_off_masters(1).await;
+    cluster.nodes.unreachable.lock().expect("no panic").insert("master-1".to_owned());
+    let unfinished = cluster.apply_over(cluster.client(), &file(1, 2)).await.expect_err("no master answers");
+    let failures = unfinished.failures.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
+    assert!(failures.contains("master-1") && failures.contains("SSH"), "{failures}");
+    assert!(!cluster.nodes.change_counts().contains_key("agent-2"));
+    cluster.nodes.unreachable.lock().expect("no panic").clear();
+    cluster.apply(&file(1, 2)).await;
+    assert!(cluster.secrets() == before, "the master has other secrets");
 }

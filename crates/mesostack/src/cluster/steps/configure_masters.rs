@@ -128,6 +128,7 @@ impl RunContext<'_> {
         let mut serving = first.ensemble.masters - u16::from(alone || grows && first.new_master().is_some());
         if grows {
             self.check_new_masters_answer(work, stages, serving).await?;
+            self.open_firewalls_to_new_masters(work).await?;
         }
         if alone {
             self.mark_second_master_as_initializer(work).await?;

@@ -20,6 +20,7 @@ mod marathon;
 mod network;
 mod network_tags;
 mod new_id;
+mod node_firewalls;
 mod own_rules;
 mod port_forwarding;
 mod public_address;

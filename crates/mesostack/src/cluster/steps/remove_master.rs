@@ -266,7 +266,9 @@ impl Removal<'_, '_> {
         let host_name = node::host_name(&self.run.desired.spec, node);
         let at = self.run.endpoint(&host_name, node)?;
         let facts = self.run.facts(&host_name)?;
-        let configuration = node::render_with_ensemble(&self.run.desired.spec, ensemble, node, &facts);
+        let render = |ensemble| node::render_with_ensemble(&self.run.desired.spec, ensemble, node, &facts);
+        // The leaving master's ZooKeeper server and gateway still connect to this one.
+        let configuration = render(ensemble).with_firewall_of(render(Ensemble::of(self.leaving.number)));
         self.run.engine.emit_waiting_for_node(self.work, node, "its configuration");
         if restarts {
             self.deliver(&at, &configuration.clone().without(&[Unit::MesosMaster])).await?;
