@@ -22,7 +22,7 @@ use mesos::{
 };
 use mesostack::{
     config::{Node, Spec},
-    node::{Unit, render, units},
+    node::{Unit, render, restart_script, units},
 };
 use rendered::{facts, file, spec_for_network};
 use tokio::time::Instant;
@@ -177,4 +177,69 @@ async fn three_masters_form_an_ensemble_and_survive_the_loss_of_their_leader() {
 async fn a_single_master_serves_alone() {
     let Some(ensemble) = Ensemble::start(Ipv4Addr::new(127, 91, 2, 0), 1) else { return };
     ensemble.wait_until("a server on its own", |answers| answers[0].1.mode == Mode::Standalone).await;
+}
+
+/// A master with a ZooKeeper server, and candidates of the election in it.
+struct Election {
+    ensemble: Ensemble,
+}
+
+impl Election {
+    /// Starts the server. Candidate 0 is this master. Candidate 1 has an address that begins like this master's.
+    async fn start(network: Ipv4Addr) -> Option<Self> {
+        let ensemble = Ensemble::start(network, 1)?;
+        ensemble.wait_until("a server on its own", |answers| answers[0].1.mode == Mode::Standalone).await;
+        let election = Self { ensemble };
+        let created = election.run(
+            "echo MESOS_IP=$own > mesos-master.env; echo zk://mesostack:secret@$own/mesos > mesos-zookeeper\n\
+             client 'create /mesos x world:anyone:r,auth::cdrwa'; join $own; join ${own}1",
+        );
+        assert!(created.0, "{created:?}");
+        Some(election)
+    }
+
+    /// Runs a script with functions for ZooKeeper. Returns whether it succeeded, and its output.
+    fn run(&self, script: &str) -> (bool, String) {
+        const FUNCTIONS: &str = r#"
+client() {
+  printf '%s\n' 'addauth digest mesostack:secret' "$1" quit |
+    java -cp /usr/share/java/zookeeper.jar:/usr/share/java/slf4j-api.jar:/usr/share/java/commons-cli.jar \
+      org.apache.zookeeper.ZooKeeperMain -server "$server" 2>/dev/null
+}
+join() { client "create -s /mesos/json.info_ {\"pid\":\"master@$1:5050\"}" >/dev/null; }
+server=$own
+"#;
+        let output = Command::new("bash")
+            .args(["-c", &format!("{FUNCTIONS}{}", script.replace("/etc/mesostack", "."))])
+            .env("own", self.ensemble.spec.masters()[0].address.to_string())
+            .current_dir(self.ensemble.directory.path())
+            .output()
+            .unwrap();
+        (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+    }
+
+    /// Restarts the Mesos master. The command `restart` runs in place of systemd.
+    fn restart_master(&self, restart: &str) -> (bool, String) {
+        let script = restart_script(&[Unit::MesosMaster].into());
+        self.run(&format!("systemctl() {{ [ $1 = is-active ] || {restart}; }}\n{script}"))
+    }
+
+    fn candidates(&self) -> String {
+        self.run("client 'ls /mesos' | grep -o 'json.info_[0-9]*' | grep -o '.$' | sort | xargs").1
+    }
+}
+
+#[tokio::test]
+async fn a_restart_removes_only_the_ended_master_from_the_election() {
+    let Some(mut election) = Election::start(Ipv4Addr::new(127, 91, 3, 0)).await else { return };
+    assert_eq!(election.restart_master("false"), (false, String::new()));
+    assert_eq!(election.candidates(), "0 1\n", "a master that may still run stays");
+    assert_eq!(election.restart_master("join $server"), (true, String::new()));
+    assert_eq!(election.candidates(), "1 2\n");
+    election.ensemble.kill(0);
+    assert_eq!(
+        election.restart_master("echo restarted"),
+        (true, "restarted\n".to_owned()),
+        "without ZooKeeper"
+    );
 }

@@ -16,6 +16,7 @@ mod clients;
 mod configuration;
 mod connect;
 mod drain;
+mod election;
 mod environment;
 mod failing;
 mod firewall;
@@ -50,6 +51,7 @@ pub(crate) use capacity::{TaskUse, agent_address, max_agents_away, others_have_c
 pub use configuration::{Configuration, File};
 pub(crate) use drain::MAX_CONCURRENT_DRAINS;
 pub use drain::{DrainOutcome, DrainedAgent};
+pub use election::restart_script;
 pub(crate) use environment::required_server_count;
 pub use failing::{FailingService, read_failures};
 pub(crate) use haproxy::metrics::path as metrics_path;

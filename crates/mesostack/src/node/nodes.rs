@@ -342,8 +342,7 @@ impl Nodes for SshNodes {
         services: &BTreeSet<Unit>,
         deadline: Instant,
     ) -> Result<(), Error> {
-        let names = services.iter().map(|unit| unit.name()).collect::<Vec<_>>().join(" ");
-        self.run_as_root(at, "restarting services", format!("systemctl restart {names}\n"), deadline).await
+        self.run_as_root(at, "restarting services", super::restart_script(services), deadline).await
     }
 
     async fn agent_resources(&self, masters: &[NodeEndpoint]) -> Option<Vec<AgentResources>> {

@@ -1,7 +1,9 @@
 //! Checks whether the quorum survives a change to a master. They use a [`Status`] that was fetched just
 //! before.
 
-use super::{MasterStatus, Status, ZooKeeperRole, ZooKeeperStatus};
+use std::collections::BTreeSet;
+
+use super::{MasterStatus, Status, Unit, ZooKeeperRole, ZooKeeperStatus};
 use crate::config::majority;
 
 impl Status {
@@ -90,6 +92,19 @@ impl Status {
         let marathon = self.leading_marathon.as_deref() == Some(master) && restarts.zookeeper;
         let mesos = self.leading_master.as_deref() == Some(master) && restarts.mesos;
         u8::from(zookeeper) + 2 * u8::from(marathon) + 4 * u8::from(mesos)
+    }
+
+    /// Returns the leading services of a master that another master can take over before this one is removed.
+    pub(crate) fn transferable_leaders(&self, master: &str) -> BTreeSet<Unit> {
+        let mesos = self.leading_master.as_deref() == Some(master);
+        // All instances of Marathon exit when ZooKeeper's leader is removed, also a new leader.
+        let marathon = self.leading_marathon.as_deref() == Some(master)
+            && !self.leads_zookeeper(master)
+            && !self.leaves_marathon_without_a_leader(master);
+        [mesos.then_some(Unit::MesosMaster), marathon.then_some(Unit::Marathon)]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     /// Returns true if no Marathon leads, although there are instances.
@@ -226,6 +241,23 @@ mod tests {
         );
         status.marathon[1].answers = true;
         assert!(!status.leaves_marathon_without_a_leader("master-1"));
+    }
+
+    #[test]
+    fn marathon_changes_its_leader_early_only_if_another_instance_can_keep_leading() {
+        let transferable = |leader: &str, others_answer: bool| {
+            let mut status = status(&[(true, true); 3]);
+            let instances = status.masters.iter().map(|master| {
+                let leading = master.node == leader;
+                MarathonStatus { node: master.node.clone(), answers: leading || others_answer, leading }
+            });
+            status.marathon = instances.collect();
+            status.leading_marathon = Some(leader.to_owned());
+            Vec::from_iter(status.transferable_leaders(leader))
+        };
+        assert_eq!(transferable("master-2", true), [Unit::Marathon]);
+        assert_eq!(transferable("master-2", false), []);
+        assert_eq!(transferable("master-1", true), [Unit::MesosMaster], "it leads ZooKeeper too");
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Script that applies a node's configuration after its files have been copied. It is the same over SSH and
 //! in user-data. If it runs again, it only does what is left to do.
 
-use super::{Configuration, Unit, firewall, journal, logs, ports};
+use super::{Configuration, Unit, election, firewall, journal, logs, ports};
 
 /// File with the digest of the applied configuration. It is written last.
 fn node_digest_file() -> String {
@@ -96,7 +96,7 @@ pub(super) fn apply_script(configuration: &Configuration) -> String {
         .collect();
     let has_firewall = configuration.files.iter().any(|file| file.path == firewall::RULES_PATH);
     format!(
-        r#"{prelude}declare -A wanted
+        r#"{prelude}{end_master}declare -A wanted
 {wanted}
 enable='{enable}'
 disable='{disable}'
@@ -106,6 +106,7 @@ for unit in $disable; do
   if systemctl is-enabled --quiet "$unit" 2>/dev/null || systemctl is-active --quiet "$unit"; then stop+=("$unit"); fi
   rm -f "$applied/$unit"
 done
+case " ${{stop[*]}} " in *" {master} "*) end_master stop;; esac
 if [ ${{#stop[@]}} -gt 0 ]; then systemctl disable --now --quiet "${{stop[@]}}"; fi
 {begin}off=()
 restart=()
@@ -125,6 +126,7 @@ case " ${{restart[*]}} " in
 esac
 if [ ${{#off[@]}} -gt 0 ]; then systemctl enable --quiet "${{off[@]}}"; fi
 if [ ${{#restart[@]}} -gt 0 ]; then
+  case " ${{restart[*]}} " in *" {master} "*) end_master stop;; esac
   systemctl reset-failed "${{restart[@]}}" 2>/dev/null || true
   systemctl restart "${{restart[@]}}" || failed "${{restart[@]}}"
   echo "restarted ${{restart[*]}}"
@@ -139,6 +141,8 @@ fi
 mv -f {record}.new {record}
 "#,
         prelude = prelude(),
+        end_master = election::end_master_function(),
+        master = Unit::MesosMaster.name(),
         wanted = wanted.join("\n"),
         enable = unit_names(&configuration.enable),
         disable = unit_names(&configuration.disable),

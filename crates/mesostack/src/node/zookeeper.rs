@@ -46,6 +46,22 @@ pub(super) fn files(masters: &[Node], own: &Node, protection: Option<Protection>
     ]
 }
 
+/// Command for ZooKeeper's own client, which reads its requests from standard input. `-server` has to follow.
+pub(super) fn client_command() -> String {
+    format!(
+        "/usr/bin/java -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=error \
+         -cp {ZOOKEEPER_CLASSES}:/usr/share/java/commons-cli.jar org.apache.zookeeper.ZooKeeperMain"
+    )
+}
+
+/// Lines of a script that set `login` to the client's request for logging in. Needs root.
+pub(super) fn login_script() -> String {
+    format!(
+        r#"password=$(sed -n 's,^zk://{ZOOKEEPER_USER}:\([A-Za-z0-9]*\)@.*,\1,p' {ZOOKEEPER_URL_FILE} 2>/dev/null)
+login="addauth digest {ZOOKEEPER_USER}:${{password:-none}}""#
+    )
+}
+
 /// Script that changes the access rights of all data of Mesos and Marathon in ZooKeeper.
 ///
 /// Needs root, and ZooKeeper 3.5 or later. The password is neither in the script nor in a process's arguments. The server's
@@ -58,12 +74,11 @@ pub fn access_script(master: &Node, access: DataAccess) -> String {
     format!(
         r#"set -u
 owner=$(sed -n 's/^DigestAuthenticationProvider.superDigest=//p' {config}/zookeeper/zoo.cfg)
-password=$(sed -n 's,^zk://{ZOOKEEPER_USER}:\([A-Za-z0-9]*\)@.*,\1,p' {ZOOKEEPER_URL_FILE} 2>/dev/null)
+{login}
 change() {{
-  printf '%s\n' "addauth digest {ZOOKEEPER_USER}:${{password:-none}}" "setAcl -R /mesos {mesos}" \
+  printf '%s\n' "$login" "setAcl -R /mesos {mesos}" \
     "setAcl -R /marathon {marathon}" "getAcl /mesos" "getAcl /marathon" quit |
-    /usr/bin/java -cp {ZOOKEEPER_CLASSES}:/usr/share/java/commons-cli.jar org.apache.zookeeper.ZooKeeperMain \
-      -server {address}:{ZOOKEEPER_PORT} 2>&1 | grep -v addauth
+    {client} -server {address}:{ZOOKEEPER_PORT} 2>&1 | grep -v addauth
 }}
 # The server may have just restarted.
 for attempt in 1 2 3 4; do
@@ -75,6 +90,8 @@ printf '%s\n' "$said" | grep -E 'KeeperErrorCode|Exception|not' | tail -n 1 >&2
 exit 1
 "#,
         address = master.address,
+        client = client_command(),
+        login = login_script(),
         config = ports::CONFIG_DIRECTORY,
     )
 }

@@ -6,10 +6,13 @@ use cloudstack::{
     JobLength, TagList,
     resource::{CreateTags, DeleteTags},
 };
-use mesostack::cluster::host_key_tag;
+use mesostack::{cluster::host_key_tag, node::Unit};
 use tokio::time::{Instant, sleep};
 
-use crate::test_cluster::{Request, TestCluster, file};
+use crate::{
+    test_cluster::{Request, TestCluster, file},
+    voters::LEADER,
+};
 
 fn soon() -> Instant {
     Instant::now() + Duration::from_secs(60)
@@ -117,4 +120,21 @@ async fn a_master_that_has_not_caught_up_does_not_count_for_the_quorum() {
     sleep(Duration::from_secs(610)).await;
     cluster.apply(Request::replacing(file(3, 1), "master-2")).await;
     cluster.assert_complete(&file(3, 1)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_leader_restarts_before_it_is_replaced_and_only_if_the_quorum_survives() {
+    let cluster = TestCluster::new().await;
+    let restarted = || cluster.nodes.restarted.lock().expect("no panic").clone();
+    cluster.apply(&file(3, 1)).await;
+    cluster.apply(Request::replacing(file(3, 1), "master-1")).await;
+    cluster.nodes.silent.lock().expect("no panic").insert("master-3".to_owned());
+    cluster
+        .apply_over(cluster.client(), Request::replacing(file(3, 1), LEADER))
+        .await
+        .expect_err("no quorum");
+    assert_eq!(restarted(), []);
+    cluster.nodes.silent.lock().expect("no panic").clear();
+    cluster.apply(Request::replacing(file(3, 1), LEADER)).await;
+    assert_eq!(restarted(), [(LEADER.to_owned(), [Unit::MesosMaster].into())]);
 }

@@ -79,11 +79,16 @@ impl RunContext<'_> {
         survives.map_err(|why| StepError::QuorumAtRisk { node: node.name(), why })
     }
 
+    /// Returns the node of a machine, if it is a master that is being replaced.
+    pub(super) fn replaced_master(&self, host_name: &str) -> Option<&Node> {
+        let master = self.desired.masters().find(|wanted| wanted.host_name == *host_name)?;
+        self.desired.changes.replaces(&master.node).then_some(&master.node)
+    }
+
     /// Checks the quorum right before a machine is destroyed, if it is a master that is being replaced.
     pub(super) async fn check_removable(&self, host_name: &str) -> Result<(), StepError> {
-        let master = self.desired.masters().find(|wanted| wanted.host_name == *host_name);
-        match master.filter(|master| self.desired.changes.replaces(&master.node)) {
-            Some(master) => self.check_quorum_survives_without(&master.node).await,
+        match self.replaced_master(host_name) {
+            Some(master) => self.check_quorum_survives_without(master).await,
             None => Ok(()),
         }
     }

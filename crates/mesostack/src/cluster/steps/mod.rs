@@ -15,6 +15,7 @@ mod drain;
 mod firewall;
 mod health;
 mod key_pair;
+mod leader_change;
 mod load_balancer;
 mod marathon;
 mod network;
