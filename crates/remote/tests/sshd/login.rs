@@ -46,7 +46,7 @@ async fn an_unauthorized_key_is_reported_by_its_fingerprint() {
 async fn keys_are_accepted_in_every_file_format() {
     let keys = tempfile::tempdir().unwrap();
     let kinds: [(&str, &[&str]); 7] = [
-        ("ecdsa-openssh", &["-t", "ecdsa", "-N", ""]),
+        ("ecdsa-openssh", &["-t", "ecdsa", "-b", "384", "-N", ""]),
         ("ecdsa-sec1", &["-t", "ecdsa", "-m", "PEM", "-N", ""]),
         ("ecdsa-pkcs8", &["-t", "ecdsa", "-b", "384", "-m", "PKCS8", "-N", ""]),
         ("ed25519", &["-t", "ed25519", "-N", ""]),
@@ -69,6 +69,16 @@ async fn keys_are_accepted_in_every_file_format() {
         assert!(public.starts_with(&identity.public_openssh()), "{name}");
         remote::wait_until_reachable(&server.target(), &identity, deadline()).await.unwrap();
     }
+}
+
+#[test]
+fn an_ecdsa_key_with_a_short_number_works_after_the_advised_conversion() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, include_str!("short-ecdsa.key")).unwrap();
+    let error = Identity::load(file.path()).unwrap_err().to_string();
+    assert!(error.contains("ssh-keygen -p -m PEM"), "{error}");
+    keygen(file.path(), &["-p", "-m", "PEM", "-N", ""]);
+    assert!(Identity::load(file.path()).unwrap().public_openssh().starts_with("ecdsa-sha2-nistp256 "));
 }
 
 #[test]
