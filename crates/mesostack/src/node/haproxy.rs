@@ -62,7 +62,7 @@ const HEALTH_CHECKS: &str = "
 /// Owner of files that only root and HAProxy can read.
 const OWNER: &str = "root:haproxy";
 /// Certificate of the gateway, with its key.
-const CERTIFICATE_PATH: &str = "/etc/mesostack/gateway.pem";
+pub(super) const CERTIFICATE_PATH: &str = "/etc/mesostack/gateway.pem";
 
 pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
     let guard = Guard::of(facts.protection, masters);

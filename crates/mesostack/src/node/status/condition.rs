@@ -1,4 +1,4 @@
-//! Disks and clocks of nodes, and restores that are not finished. One short command on a node reads all.
+//! Disks, clocks and certificates of nodes, and restores that are not finished. One short command on a node reads all.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -7,7 +7,7 @@ use remote::Command;
 use tokio::time::{Instant, timeout_at};
 
 use super::{Cause, Problem};
-use crate::node::{NodeEndpoint, SshNodes};
+use crate::node::{GATEWAY_MESOS_PORT, NodeEndpoint, SshNodes, haproxy::CERTIFICATE_PATH};
 
 /// Number of nodes that are asked at the same time.
 const MAX_CONCURRENT: usize = 32;
@@ -17,8 +17,11 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_CLOCK_DIFFERENCE_MS: i64 = 2_000;
 /// Free space in MiB that is enough on every disk.
 const ENOUGH_FREE_MB: u64 = 10 * 1024;
+/// Number of days before its end from which a certificate is reported.
+const CERTIFICATE_WARNING_DAYS: i64 = 30;
+const SECONDS_PER_DAY: i64 = 86_400;
 
-/// Disk, clock and Mesos id of a node.
+/// Disk, clock, certificate and Mesos id of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Condition {
     pub node: String,
@@ -32,6 +35,8 @@ pub struct Condition {
     pub agent_id: Option<String>,
     /// True if a restore has stopped the node's ZooKeeper, and has not finished.
     pub has_unfinished_restore: bool,
+    /// Whole days until the certificate that the node's gateway serves expires. It is negative afterwards.
+    pub certificate_days_left: Option<i64>,
 }
 
 /// Asks nodes about their condition, by `deadline` at most. Omits nodes that do not answer in a few seconds.
@@ -44,7 +49,7 @@ pub async fn conditions(nodes: &SshNodes, endpoints: &[NodeEndpoint], deadline: 
         let condition = async {
             let session = nodes.reach(at, deadline).await.ok()?;
             let before = now_ms();
-            let output = session.run(&Command::new(SCRIPT), deadline, |_, _| ()).await.ok()?;
+            let output = session.run(&Command::new(script()), deadline, |_, _| ()).await.ok()?;
             parse(&at.node.name(), &output.stdout_text(), (before, now_ms()))
         };
         let condition = timeout_at(deadline, condition).await.ok().flatten();
@@ -58,12 +63,25 @@ fn milliseconds(time: Duration) -> i64 {
     i64::try_from(time.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// Script that prints the time, the free and the whole space, the id of the Mesos agent or an empty line, and the name of the file
-/// that a restore keeps until it is finished. It needs no root.
-const SCRIPT: &str = "date +%s%3N\n\
-                      df --output=avail,size --block-size=1M /var/lib | tail -n 1\n\
-                      readlink /var/lib/mesos/agent/meta/slaves/latest || echo\n\
-                      ls /etc/systemd/system/zookeeper.service.d/mesostack-restore.conf 2>/dev/null || true\n";
+/// Script that prints five lines, without root. The last three can be empty.
+///
+/// 1. the time
+/// 2. the free and the whole space
+/// 3. the id of the Mesos agent
+/// 4. the name of the file that a restore keeps until it is finished
+/// 5. the end of the gateway's certificate
+fn script() -> String {
+    format!(
+        r#"date +%s%3N
+df --output=avail,size --block-size=1M /var/lib | tail -n 1
+readlink /var/lib/mesos/agent/meta/slaves/latest || echo
+ls /etc/systemd/system/zookeeper.service.d/mesostack-restore.conf 2>/dev/null || echo
+[ -e {CERTIFICATE_PATH} ] &&
+  end=$(timeout 2 openssl s_client -no-CAfile -connect 127.0.0.1:{GATEWAY_MESOS_PORT} </dev/null | openssl x509 -noout -enddate) &&
+  date --date "${{end#*=}}" +%s || echo
+"#
+    )
+}
 
 /// Parses the script's output. `asked` has the times before and after the question.
 fn parse(node: &str, output: &str, asked: (i64, i64)) -> Option<Condition> {
@@ -72,6 +90,8 @@ fn parse(node: &str, output: &str, asked: (i64, i64)) -> Option<Condition> {
     let mut space = lines.next()?.split_whitespace().map(str::parse::<u64>);
     let (free_mb, size_mb) = (space.next()?.ok()?, space.next()?.ok()?);
     let id = lines.next().and_then(|link| link.trim().rsplit('/').next()).filter(|id| !id.is_empty());
+    let has_unfinished_restore = lines.next().is_some_and(|file| !file.trim().is_empty());
+    let certificate_end = lines.next().and_then(|seconds| seconds.trim().parse::<i64>().ok());
     let error = (asked.1 - asked.0) / 2;
     Some(Condition {
         node: node.to_owned(),
@@ -79,11 +99,13 @@ fn parse(node: &str, output: &str, asked: (i64, i64)) -> Option<Condition> {
         size_mb,
         clock_ahead_ms: (clock.saturating_sub(asked.0 + error), error),
         agent_id: id.map(str::to_owned),
-        has_unfinished_restore: lines.next().is_some_and(|file| !file.trim().is_empty()),
+        has_unfinished_restore,
+        certificate_days_left: certificate_end
+            .map(|end| end.saturating_sub(asked.0 / 1000).div_euclid(SECONDS_PER_DAY)),
     })
 }
 
-/// Finds disks that are nearly full, and clocks that differ from those of most nodes.
+/// Finds disks that are nearly full, clocks that differ from those of most nodes, and the certificate that expires first.
 pub fn condition_problems(conditions: &[Condition]) -> Vec<Problem> {
     let disks = conditions.iter().filter(|one| one.free_mb < ENOUGH_FREE_MB.min(one.size_mb / 10));
     let disks = disks.map(|one| {
@@ -98,7 +120,11 @@ pub fn condition_problems(conditions: &[Condition]) -> Vec<Problem> {
         let limit = MAX_CLOCK_DIFFERENCE_MS + one.clock_ahead_ms.1 + error;
         (ahead_ms.saturating_abs() > limit).then(|| Problem::of(&one.node, Cause::ClockDiffers { ahead_ms }))
     });
-    disks.chain(clocks).collect()
+    let certificate = conditions.iter().filter_map(|one| Some((one.certificate_days_left?, &one.node))).min();
+    let certificate = certificate
+        .filter(|(days_left, _)| *days_left < CERTIFICATE_WARNING_DAYS)
+        .map(|(days_left, node)| Problem::of(node, Cause::CertificateExpires { days_left }));
+    disks.chain(clocks).chain(certificate).collect()
 }
 
 #[cfg(test)]
@@ -110,7 +136,15 @@ mod tests {
     fn node(name: &str, clock: i64, free_mb: u64) -> Condition {
         let clock_ahead_ms = (clock, 50);
         let (node, size_mb) = (name.to_owned(), 20_000);
-        Condition { node, free_mb, size_mb, clock_ahead_ms, agent_id: None, has_unfinished_restore: false }
+        Condition {
+            node,
+            free_mb,
+            size_mb,
+            clock_ahead_ms,
+            agent_id: None,
+            has_unfinished_restore: false,
+            certificate_days_left: None,
+        }
     }
 
     fn texts(conditions: &[Condition]) -> Vec<String> {
@@ -121,7 +155,7 @@ mod tests {
     fn the_script_says_the_time_and_the_space_of_this_host() {
         let now = || milliseconds(SystemTime::now().duration_since(UNIX_EPOCH).unwrap());
         let before = now();
-        let output = std::process::Command::new("bash").args(["-c", SCRIPT]).output().unwrap();
+        let output = std::process::Command::new("bash").args(["-c", &script()]).output().unwrap();
         let condition = parse("a", &String::from_utf8(output.stdout).unwrap(), (before, now())).unwrap();
         assert!(condition.clock_ahead_ms.0.abs() <= condition.clock_ahead_ms.1 + 1, "{condition:?}");
         assert!(condition.size_mb > 0 && condition.free_mb <= condition.size_mb);
@@ -147,6 +181,25 @@ mod tests {
     }
 
     #[test]
+    fn the_first_certificate_to_expire_is_named_from_thirty_days_before() {
+        let with_hours_left = |hours: i64| {
+            let now = 1_800_000_000;
+            let nodes = [("a", hours + 48), ("b", hours)].map(|(name, hours)| {
+                let output = format!("{now}000\n 5 10\n\n\n{}\n", now + hours * 3600);
+                parse(name, &output, (now * 1000, now * 1000)).unwrap()
+            });
+            texts(&nodes).join("; ")
+        };
+        assert_eq!(with_hours_left(30 * 24), "");
+        assert_eq!(
+            with_hours_left(30 * 24 - 1),
+            "the certificate of the gateway of b expires within 30 days"
+        );
+        assert_eq!(with_hours_left(1), "the certificate of the gateway of b expires within a day");
+        assert_eq!(with_hours_left(-1), "the certificate of the gateway of b has expired");
+    }
+
+    #[test]
     fn the_agents_id_is_the_last_part_of_the_link() {
         let id = |link: &str| parse("a", &format!("1000\n 5 10\n{link}"), (0, 0)).unwrap().agent_id;
         assert_eq!(id("/var/lib/mesos/agent/meta/slaves/a-S1\n").as_deref(), Some("a-S1"));
@@ -159,7 +212,7 @@ mod tests {
             .lines()
             .find_map(|line| line.strip_prefix("drop_in="));
         let file = file.unwrap();
-        assert!(SCRIPT.contains(file), "{file}");
+        assert!(script().contains(file), "{file}");
         let has_restore =
             |rest: &str| parse("a", &format!("1000\n 5 10\n{rest}"), (0, 0)).unwrap().has_unfinished_restore;
         assert!(has_restore(&format!("\n{file}\n")) && has_restore(&format!("latest/a-S1\n{file}\n")));

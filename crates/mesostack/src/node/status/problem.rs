@@ -71,6 +71,10 @@ pub enum Cause {
     ClockDiffers {
         ahead_ms: i64,
     },
+    /// The gateway's certificate expires soon. The number of whole days is negative if it has expired.
+    CertificateExpires {
+        days_left: i64,
+    },
     /// Images with their nodes.
     DifferentImages(Vec<(String, Vec<String>)>),
     /// Problem of a cluster that has lost most masters with their data. Only new masters end it.
@@ -126,6 +130,7 @@ impl Cause {
             GatewaySilent(_) | GatewayWithout(_) => "gateway",
             DiskNearlyFull { .. } => "disk",
             ClockDiffers { .. } => "clock",
+            CertificateExpires { .. } => "certificate",
             DifferentImages(_) => "image",
             MastersLost(cause) => cause.about(),
         }
@@ -218,6 +223,11 @@ impl Problem {
                 "`mesostack ssh {node} -- timedatectl` shows whether its clock is synchronized, and `mesostack ssh {node} \
                  -- sudo timedatectl set-ntp true` turns that on"
             ),
+            Cause::CertificateExpires { .. } => {
+                "`mesostack rotate` issues new ones; if `security.certificate` names your own, renew that file and run \
+                 `mesostack apply`"
+                    .to_owned()
+            }
             Cause::DifferentImages(_) => "`mesostack upgrade` gives all nodes the newest image".to_owned(),
         }
     }
@@ -280,6 +290,14 @@ impl fmt::Display for Problem {
                 let seconds = ahead_ms.unsigned_abs().div_ceil(1000);
                 let direction = if *ahead_ms < 0 { "behind" } else { "ahead of" };
                 write!(f, "the clock of {node} is {seconds} s {direction} the other nodes'")
+            }
+            Cause::CertificateExpires { days_left } => {
+                write!(f, "the certificate of the gateway of {node} ")?;
+                match days_left {
+                    ..0 => f.write_str("has expired"),
+                    0 => f.write_str("expires within a day"),
+                    days => write!(f, "expires within {} days", days + 1),
+                }
             }
             Cause::DifferentImages(images) => {
                 let images = images.iter().map(|(image, nodes)| format!("{} from {image}", list(nodes)));

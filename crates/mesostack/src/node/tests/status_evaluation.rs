@@ -250,6 +250,7 @@ fn an_interrupted_restore_is_named_in_place_of_the_services_that_it_stopped() {
         size_mb: 1,
         clock_ahead_ms: (0, 0),
         agent_id: None,
+        certificate_days_left: None,
         has_unfinished_restore: node != "master-3",
     };
     let mut status = evaluate(&spec.agents(), &answers);
@@ -282,6 +283,7 @@ fn the_registry_says_why_an_agent_is_missing() {
         size_mb: 1,
         clock_ahead_ms: (0, 0),
         agent_id: Some(id.to_owned()),
+        certificate_days_left: None,
         has_unfinished_restore: false,
     };
     let conditions = [1, 2, 3, 4].map(|number| condition(&format!("agent-{number}"), &format!("S{number}")));
