@@ -6,9 +6,10 @@ use super::{
     authentication, firewall,
     ports::{
         AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, OPERATOR_FILE,
-        SECRETS_FILE,
+        SECRETS_FILE, ZOOKEEPER_PORT,
     },
     secret_part::ZOOKEEPER_URL_FILE,
+    zookeeper,
 };
 use crate::{
     config::{Measures, Node, Role},
@@ -48,7 +49,7 @@ pub struct AuditProblem {
     pub cure: &'static str,
 }
 
-/// Script that collects the facts. It needs root and bash, sends harmless requests without a password, and changes nothing.
+/// Script that collects the facts. It needs root and bash, and changes nothing.
 pub fn audit_script(node: &Node, masters: &[Node]) -> String {
     let own = node.address;
     let requests = match node.role {
@@ -66,13 +67,17 @@ pub fn audit_script(node: &Node, masters: &[Node]) -> String {
     // Only masters may use this port of another master.
     let others = masters.iter().find(|master| master.address != own).filter(|_| node.role == Role::Agent);
     let reach = others.map(|master| format!("reach marathon-port {} {MARATHON_PORT}\n", master.address));
+    let (mesos_port, zookeeper) = match node.role {
+        Role::Master => (MASTER_PORT, zookeeper_script(own)),
+        Role::Agent => (AGENT_PORT, String::new()),
+    };
     format!(
         r#"ask() {{
   echo "$1 $(timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1" && printf "GET %s HTTP/1.0\r\nHost: audit\r\n\r\n" "$2" >&3 && head -n 1 <&3' \
     "$2" "$3" "$4" 2>/dev/null | cut -d ' ' -f 2)"
 }}
 reach() {{ timeout 2 bash -c ': <"/dev/tcp/$0/$1"' "$2" "$3" 2>/dev/null && echo "$1 open" || echo "$1 closed"; }}
-{requests}{reach}if command -v nft >/dev/null; then
+{requests}{reach}{zookeeper}if command -v nft >/dev/null; then
   echo "firewall $(nft list table inet mesostack 2>/dev/null | grep -c drop)"
 else
   echo "firewall missing"
@@ -84,9 +89,30 @@ if [ -n "$secrets" ] && grep -qaFf <(printf '%s\n' "$secrets") /proc/[0-9]*/cmdl
 else
   echo "arguments clean"
 fi
+page() {{
+  printf 'GET %s HTTP/1.0\r\nHost: audit\r\nConnection: close\r\nAuthorization: Basic %s\r\n\r\n' "$1" \
+    "$(tr -d '\n' < {OPERATOR_FILE} | base64 -w 0)" |
+    timeout 5 bash -c 'exec 3<>/dev/tcp/{own}/{mesos_port} && cat >&3 && cat <&3'
+}} 2>/dev/null
+[ -z "$secrets" ] || echo pages $(for path in /flags /state; do
+  if grep -qaFf <(printf '%s\n' "$secrets") <(page $path); then echo $path; fi
+done)
 "#,
         reach = reach.unwrap_or_default(),
         files = ROOT_FILES.join(" "),
+    )
+}
+
+/// Script that prints the rights of a client without a password to the data of Mesos and of Marathon.
+///
+/// A server that ignores access rights lists Marathon's data, whatever rights are stored.
+fn zookeeper_script(server: Ipv4Addr) -> String {
+    format!(
+        r#"said=$(printf '%s\n' 'getAcl /mesos' 'ls /marathon' quit | timeout 10 {client} -server {server}:{ZOOKEEPER_PORT} 2>&1)
+echo "mesos-data $(sed -n "/^'world,'anyone/{{n;s/^: //p}}" <<<"$said")"
+if grep -qx '\[.*\]' <<<"$said"; then echo "marathon-data r"; fi
+"#,
+        client = zookeeper::client_command(),
     )
 }
 
@@ -117,6 +143,17 @@ pub fn judge(
             add(format!("{service} answers without a password"), cure(*required));
         }
     }
+    // Agents read the data of Mesos without a password, to find the leader.
+    let is_data_open =
+        facts.get("mesos-data").contains(|right| right != 'r') || facts.get("marathon-data") == "r";
+    if wanted.authentication && is_data_open {
+        let cure = if required.authentication {
+            "`mesostack rotate --all` sets the access rights again"
+        } else {
+            SECURE
+        };
+        add("the data in ZooKeeper is open to clients without a password".to_owned(), cure);
+    }
     if wanted.firewall {
         match facts.get("firewall") {
             "missing" => add(
@@ -140,6 +177,13 @@ pub fn judge(
     if facts.get("arguments") == "exposed" {
         let cure = "`ps` on the node shows which; end it, and run `mesostack rotate` for new passwords";
         add("a process has a password among its arguments, which every user can read".to_owned(), cure);
+    }
+    if !facts.get("pages").is_empty() {
+        let cure = "remove it from the flag or the task that has it, and run `mesostack rotate --all` for new passwords";
+        add(
+            format!("Mesos shows a password of the cluster at {}", facts.get("pages").replace(' ', " and ")),
+            cure,
+        );
     }
     problems
 }
@@ -166,6 +210,20 @@ mod tests {
             problems(Role::Master, closed, Protection::of_new_cluster(Measures::ALL)),
             Vec::<String>::new()
         );
+    }
+
+    #[test]
+    fn strangers_may_only_read_the_data_of_mesos_in_zookeeper() {
+        let count = |facts| problems(Role::Master, facts, Protection::of_new_cluster(Measures::ALL)).len();
+        assert_eq!(count("mesos-data r\n"), 0);
+        assert_eq!(count("mesos-data cdrwa\n"), 1);
+        assert_eq!(count("mesos-data r\nmarathon-data r\n"), 1);
+    }
+
+    #[test]
+    fn pages_with_a_password_are_named() {
+        let found = problems(Role::Agent, "pages /flags /state\n", Protection::of_new_cluster(Measures::ALL));
+        assert!(found[0].contains("at /flags and /state"), "{found:?}");
     }
 
     #[test]

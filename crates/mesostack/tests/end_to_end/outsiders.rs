@@ -17,6 +17,9 @@ attempt "state of the master" MASTER 5050 GET /state
 attempt "operator call" MASTER 5050 POST /api/v1
 attempt "Marathon past the gateway" MASTER 8080 GET /v2/apps
 attempt "state of another agent" AGENT 5051 GET /state
+echo "refused by ZooKeeper: $(printf '%s\n' 'create /mesos/stranger' 'ls /marathon' 'create /marathon/stranger' quit |
+  java -cp /usr/share/java/zookeeper.jar:/usr/share/java/commons-cli.jar org.apache.zookeeper.ZooKeeperMain -server MASTER 2>&1 |
+  grep -c '^Insufficient permission') of 3"
 ls /etc/mesostack/agent.json >/dev/null && ! cat /etc/mesostack/agent.json 2>/dev/null && echo "password of the agent: unreadable"
 "#;
 
@@ -51,6 +54,6 @@ pub(crate) fn try_inside(rehearsal: &mut Rehearsal, output: &Value) {
     let script = ATTEMPTS.replace("MASTER", &address("masters", 0)).replace("AGENT", &address("agents", 1));
     let said = rehearsal.run(&["ssh", "agent-1", "--", &script]);
     let expected = "state of the master: 401\noperator call: 401\nMarathon past the gateway: \n\
-                    state of another agent: \npassword of the agent: unreadable\n";
+                    state of another agent: \nrefused by ZooKeeper: 3 of 3\npassword of the agent: unreadable\n";
     assert_eq!(said, expected);
 }
