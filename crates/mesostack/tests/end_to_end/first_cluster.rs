@@ -30,7 +30,7 @@ impl Examples {
         format!("{}\n[image]\npackages = \"standin\"\n", self.fill_in(&files[0]))
     }
 
-    fn fill_in(&self, text: &str) -> String {
+    pub(crate) fn fill_in(&self, text: &str) -> String {
         text.replace("zone-1", &self.zone).replace("203.0.113.0/24", &self.network)
     }
 }
@@ -48,11 +48,12 @@ pub(crate) fn run_all_commands(rehearsal: &mut Rehearsal, examples: &Examples) {
             let address = output["public_ip"].as_str().expect("an address");
             script = script.replace("198.51.100.10", address);
         }
-        run(rehearsal, &script);
+        run(rehearsal, &script, &[]);
     }
 }
 
-fn run(rehearsal: &mut Rehearsal, script: &str) {
+/// Runs a block of commands with these environment variables. It must succeed.
+pub(crate) fn run(rehearsal: &mut Rehearsal, script: &str, variables: &[(&str, &str)]) {
     let folder = program().parent().map(Path::to_owned).expect("a folder");
     let path = std::env::var("PATH").unwrap_or_default();
     let started = Instant::now();
@@ -62,6 +63,7 @@ fn run(rehearsal: &mut Rehearsal, script: &str) {
         .env("HOME", rehearsal.folder())
         .env("PATH", format!("{}:{path}", folder.display()))
         .env_remove("CLOUDSTACK_API_KEY")
+        .envs(variables.iter().copied())
         .output()
         .expect("a shell");
     let shown = script.trim().lines().next().unwrap_or_default().to_owned();
@@ -77,7 +79,7 @@ fn run(rehearsal: &mut Rehearsal, script: &str) {
 }
 
 /// Returns a page's blocks in a language.
-fn blocks(page: &str, language: &str) -> Vec<String> {
+pub(crate) fn blocks(page: &str, language: &str) -> Vec<String> {
     let fence = format!("```{language}\n");
     let parts = page.split(&fence).skip(1);
     parts.map(|rest| rest.split("```").next().unwrap_or_default().to_owned()).collect()

@@ -12,6 +12,7 @@
 
 mod cloud;
 mod first_cluster;
+mod from_2015;
 mod host;
 mod http;
 mod outsiders;
@@ -126,6 +127,8 @@ fn run_all_steps(rehearsal: &mut Rehearsal, zone: &str) {
     assert_eq!(cloud.census(), whole, "nothing twice, nothing lost");
     rehearsal.run(&["destroy", "--yes"]);
     assert_nothing_left(&cloud);
+
+    from_2015::run_all_commands(rehearsal, &examples);
 }
 
 /// Runs commands in a virtual machine with `zone exec`, which needs no network, key or rule.
