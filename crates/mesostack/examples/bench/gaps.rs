@@ -1,4 +1,4 @@
-//! The time without an answer of Mesos and Marathon at the public address, while a master is lost, replaced or added.
+//! The time without an answer of Mesos and Marathon at the public address, while masters, images and passwords change.
 //! The cluster runs on real machines and is asked twice a second. Needs root on Linux.
 //!
 //! `bench gaps` creates a zone and removes it. `bench gaps ZONE PORT RANGE` sets its name, port and public range.
@@ -6,7 +6,8 @@
 use std::{
     path::Path,
     process::{Command, Output},
-    thread::sleep,
+    sync::Arc,
+    thread::{scope, sleep},
     time::{Duration, Instant},
 };
 
@@ -18,6 +19,7 @@ use serde_json::Value;
 
 use crate::{
     Outcome,
+    interfaces::Interfaces,
     program::program,
     watch::{Gaps, Watch},
 };
@@ -28,6 +30,8 @@ const ZONE: [&str; 3] = ["gaps", "8889", "198.18.9.0/24"];
 const QUIET: Duration = Duration::from_secs(20);
 /// The longest allowed gap.
 const LONGEST: Duration = Duration::from_secs(300);
+/// The application whose tasks are counted.
+const APPLICATION: &str = r#"{"id": "/web", "cmd": "sleep 86400", "cpus": 0.1, "mem": 32, "instances": 10}"#;
 
 /// A zone with a cluster, used through the program's commands.
 struct Rehearsal {
@@ -70,7 +74,7 @@ impl Rehearsal {
         let text = format!(
             "[cloud]\ncommand = ['{program}', 'zone', 'credentials', '--name', '{zone}', '--json']\nzone = '{zone}'\n\
              [access]\nallow = ['{allowed}']\nprivate_key = 'key'\n[image]\npackages = 'standin'\n\
-             [cluster]\nmasters = {masters}\nagents = 2\n"
+             [cluster]\nmasters = {masters}\nagents = 5\n"
         );
         Ok(std::fs::write(self.folder.path().join("mesostack.toml"), text)?)
     }
@@ -86,6 +90,18 @@ impl Rehearsal {
                 None => sleep(Duration::from_secs(1)),
             }
         }
+    }
+
+    /// Runs a command that changes the password. The client reads it every few seconds, while both are valid.
+    fn rotate(&self, arguments: &[&str], interfaces: &Interfaces) -> Outcome {
+        scope(|threads| {
+            let command = threads.spawn(|| self.run(arguments).map(drop).map_err(|error| error.to_string()));
+            while !command.is_finished() {
+                sleep(Duration::from_secs(2));
+                interfaces.log_in(&self.ask(&["credentials"])?);
+            }
+            Ok(command.join().map_err(|_| "the command's thread panicked")??)
+        })
     }
 
     /// Forces a node's virtual machine to stop, like a power cut.
@@ -118,17 +134,22 @@ pub(crate) fn run(place: &[&str]) -> Outcome {
     rehearsal.run(&["apply", "--yes"])?;
     rehearsal.leader()?;
     let output = rehearsal.ask(&["output"])?;
-    let watch = Watch::begin(output["public_ip"].as_str().ok_or("no public address")?.parse()?);
+    let address = output["public_ip"].as_str().ok_or("no public address")?.parse()?;
+    let interfaces = Arc::new(Interfaces::new(address, &rehearsal.ask(&["credentials"])?)?);
+    interfaces.ask(8080, "POST /v2/apps", APPLICATION).ok_or("Marathon did not take the application")?;
+    let watch = Watch::begin(&interfaces);
     println!("\nAt the public address, asked twice a second\n");
-    println!("| event | took | Mesos away | Marathon away |\n| --- | --- | --- | --- |");
+    println!(
+        "| event | took | Mesos away | Marathon away | fewest of 10 tasks |\n| --- | --- | --- | --- | --- |"
+    );
+    watch.wait_until_quiet(QUIET, LONGEST)?;
     let measure = |event: &str, act: &dyn Fn() -> Outcome| -> Outcome {
-        watch.wait_until_quiet(QUIET, LONGEST)?;
         let started = Instant::now();
         act()?;
         let took = started.elapsed();
         watch.wait_until_quiet(QUIET, LONGEST)?;
-        let Gaps { mesos, marathon } = watch.gaps_since(started);
-        println!("| {event} | {:.0} s | {mesos} | {marathon} |", took.as_secs_f64());
+        let Gaps { mesos, marathon, fewest_tasks } = watch.gaps_since(started);
+        println!("| {event} | {:.0} s | {mesos} | {marathon} | {fewest_tasks} |", took.as_secs_f64());
         Ok(())
     };
     let leader = rehearsal.leader()?;
@@ -142,8 +163,14 @@ pub(crate) fn run(place: &[&str]) -> Outcome {
     let leader = rehearsal.leader()?;
     measure("the leading master replaced", &|| rehearsal.run(&["replace", &leader, "--yes"]).map(drop))?;
     rehearsal.leader()?;
-    rehearsal.write_file(&program, &host, 5)?;
-    measure("3 → 5 masters", &|| rehearsal.run(&["apply", "--yes"]).map(drop))?;
-    rehearsal.leader()?;
+    measure("`rotate`", &|| rehearsal.rotate(&["rotate", "--yes"], &interfaces))?;
+    measure("`rotate --all`", &|| rehearsal.rotate(&["rotate", "--all", "--yes"], &interfaces))?;
+    rehearsal.run(&["image", "build"])?;
+    measure("`upgrade` of all nodes", &|| rehearsal.run(&["upgrade", "--yes"]).map(drop))?;
+    for (event, masters) in [("3 → 5 masters", 5), ("5 → 3 masters", 3)] {
+        rehearsal.write_file(&program, &host, masters)?;
+        measure(event, &|| rehearsal.run(&["apply", "--yes"]).map(drop))?;
+        rehearsal.leader()?;
+    }
     Ok(())
 }

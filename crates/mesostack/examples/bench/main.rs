@@ -6,6 +6,7 @@
 
 mod counts;
 mod gaps;
+mod interfaces;
 mod large;
 mod lower_bound;
 mod process;

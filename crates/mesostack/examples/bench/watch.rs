@@ -2,8 +2,6 @@
 
 use std::{
     fmt,
-    io::{Read, Write},
-    net::{IpAddr, SocketAddr, TcpStream},
     sync::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicBool, Ordering},
@@ -12,15 +10,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::Outcome;
+use serde_json::Value;
+
+use crate::{Outcome, interfaces::Interfaces};
 
 /// The time between two requests.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// The time limit for a reply.
-const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The time of each request, and whether it was answered.
-type Answers = Arc<Mutex<Vec<(Instant, bool)>>>;
+/// The time of each request, and the number of agents or running tasks in its answer.
+type Answers = Arc<Mutex<Vec<(Instant, Option<u64>)>>>;
 
 /// The monitored services.
 pub(crate) struct Watch {
@@ -34,6 +32,8 @@ pub(crate) struct Watch {
 pub(crate) struct Gaps {
     pub(crate) mesos: Outages,
     pub(crate) marathon: Outages,
+    /// The smallest number of running tasks that Marathon reported.
+    pub(crate) fewest_tasks: u64,
 }
 
 /// The durations of a service's outages, each from the first failed request to the next successful one.
@@ -47,21 +47,20 @@ impl fmt::Display for Outages {
 }
 
 impl Watch {
-    pub(crate) fn begin(address: IpAddr) -> Self {
+    pub(crate) fn begin(interfaces: &Arc<Interfaces>) -> Self {
         let end = Arc::new(AtomicBool::new(false));
         let mut askers = Vec::new();
-        let mut ask = |port, path: &'static str, is_answer: fn(&str) -> bool| {
+        let mut ask = |port, request: &'static str, count: fn(Value) -> Option<u64>| {
             let (answers, end) = (Answers::default(), Arc::clone(&end));
-            let noted = Arc::clone(&answers);
+            let (noted, interfaces) = (Arc::clone(&answers), Arc::clone(interfaces));
             askers.push(spawn(move || {
                 while !end.load(Ordering::Relaxed) {
                     let started = Instant::now();
                     // Each request has its own thread, so that a hanging one does not delay the next.
-                    let noted = Arc::clone(&noted);
+                    let (noted, interfaces) = (Arc::clone(&noted), Arc::clone(&interfaces));
                     spawn(move || {
-                        let well =
-                            get(SocketAddr::new(address, port), path).is_some_and(|reply| is_answer(&reply));
-                        noted.lock().unwrap_or_else(PoisonError::into_inner).push((started, well));
+                        let answer = interfaces.ask(port, request, "").and_then(count);
+                        noted.lock().unwrap_or_else(PoisonError::into_inner).push((started, answer));
                     });
                     sleep(INTERVAL.saturating_sub(started.elapsed()));
                 }
@@ -69,8 +68,12 @@ impl Watch {
             answers
         };
         // A leading master that has not read its registry yet answers with an empty list.
-        let mesos = ask(5050, "/slaves", |reply| reply.contains("\"pid\""));
-        let marathon = ask(8080, "/v2/apps", |reply| reply.contains("\"apps\""));
+        let mesos = ask(5050, "GET /slaves", |reply| {
+            Some(reply["slaves"].as_array()?.len() as u64).filter(|agents| *agents > 0)
+        });
+        let marathon = ask(8080, "GET /v2/apps", |reply| {
+            Some(reply.get("apps")?[0]["tasksRunning"].as_u64().unwrap_or(0))
+        });
         Self { mesos, marathon, end, askers }
     }
 
@@ -80,7 +83,7 @@ impl Watch {
         while started.elapsed() < longest {
             let last = [&self.mesos, &self.marathon].into_iter().flat_map(|answers| {
                 let answers = answers.lock().unwrap_or_else(PoisonError::into_inner);
-                answers.iter().filter(|(_, well)| !well).map(|(at, _)| *at).max()
+                answers.iter().filter(|(_, answer)| answer.is_none()).map(|(at, _)| *at).max()
             });
             if last.max().unwrap_or(started).max(started).elapsed() >= quiet {
                 return Ok(());
@@ -95,8 +98,8 @@ impl Watch {
             let mut answers = answers.lock().unwrap_or_else(PoisonError::into_inner).clone();
             answers.sort_by_key(|(at, _)| *at);
             let (mut away, mut since) = (Vec::new(), None);
-            for (at, well) in answers.into_iter().filter(|(at, _)| *at >= started) {
-                match (well, since) {
+            for (at, answer) in answers.into_iter().filter(|(at, _)| *at >= started) {
+                match (answer.is_some(), since) {
                     (false, None) => since = Some(at),
                     (true, Some(from)) => {
                         away.push(at - from);
@@ -107,7 +110,10 @@ impl Watch {
             }
             Outages(away)
         };
-        Gaps { mesos: of(&self.mesos), marathon: of(&self.marathon) }
+        let (mesos, marathon) = (of(&self.mesos), of(&self.marathon));
+        let answers = self.marathon.lock().unwrap_or_else(PoisonError::into_inner);
+        let tasks = answers.iter().filter(|(at, _)| *at >= started).filter_map(|(_, tasks)| *tasks);
+        Gaps { mesos, marathon, fewest_tasks: tasks.min().unwrap_or(0) }
     }
 }
 
@@ -118,15 +124,4 @@ impl Drop for Watch {
             let _ = asker.join();
         }
     }
-}
-
-/// Returns the reply if its status is 200.
-fn get(server: SocketAddr, path: &str) -> Option<String> {
-    let mut stream = TcpStream::connect_timeout(&server, TIMEOUT).ok()?;
-    stream.set_read_timeout(Some(TIMEOUT)).ok()?;
-    write!(stream, "GET {path} HTTP/1.1\r\nHost: {server}\r\nConnection: close\r\n\r\n").ok()?;
-    let mut bytes = Vec::new();
-    stream.read_to_end(&mut bytes).ok()?;
-    let text = String::from_utf8_lossy(&bytes).into_owned();
-    (text.split(' ').nth(1)? == "200").then_some(text)
 }
