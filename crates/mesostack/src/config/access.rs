@@ -57,7 +57,7 @@ impl Access {
         keys.set_default("user", login);
         let access = Self {
             key_pair: keys.text("key_pair", "mesostack"),
-            private_key: base_path.resolve(&keys.text("private_key", "~/.ssh/mesostack")),
+            private_key: read_private_key(&mut keys, base_path),
             user: read_login(&mut keys, login),
             allow: read_allow(&mut keys),
             bootstrap: keys
@@ -83,6 +83,16 @@ impl Access {
         let everyone = self.allow.iter().any(|range| range.prefix_len() == 0);
         (!everyone).then(|| self.allow.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
     }
+}
+
+/// Reads the path of the private key. A missing key is created, so a misread path would not be noticed.
+fn read_private_key(keys: &mut Section<'_, '_>, base_path: &BasePath) -> PathBuf {
+    base_path.try_resolve(&keys.text("private_key", "~/.ssh/mesostack")).unwrap_or_else(|reason| {
+        let message = format!("`access.private_key` cannot be expanded: {reason}");
+        let problem = Problem::new(keys.found.spans.of("access.private_key"), message);
+        keys.found.add_problem(problem.help("write the whole path, or begin it with `~/`"));
+        PathBuf::new()
+    })
 }
 
 /// Reads the login name `user`.

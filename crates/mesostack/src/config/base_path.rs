@@ -1,6 +1,8 @@
-//! Paths in the file: relative to its folder, or to the user's home with `~`.
+//! Paths in the file: relative to its folder, with `~` and variables as in a shell, or as `file:` URLs.
 
-use std::path::PathBuf;
+use std::{path::PathBuf, process::Command};
+
+use url::Url;
 
 /// The folder of the file, and the home that `~` means.
 #[derive(Clone, Debug)]
@@ -10,19 +12,63 @@ pub(super) struct BasePath {
 }
 
 impl BasePath {
-    /// Turns a path as the file has it into a path of this machine. `~`, `$HOME` and `${HOME}` are the home directory.
+    /// Turns the path of a file to read into a path of this machine. A part that cannot be expanded stays, so that the error
+    /// of reading shows it.
     pub(super) fn resolve(&self, text: &str) -> PathBuf {
-        let text = text.strip_prefix("file://").unwrap_or(text);
-        let below_home = ["~", "$HOME", "${HOME}"].into_iter().find_map(|home| {
-            let rest = text.strip_prefix(home)?;
-            if rest.is_empty() { Some(rest) } else { rest.strip_prefix('/') }
-        });
-        match (below_home, &self.home) {
-            (Some(""), Some(home)) => home.clone(),
-            (Some(rest), Some(home)) => home.join(rest),
-            _ => self.folder.join(text),
+        self.try_resolve(text).unwrap_or_else(|_| self.folder.join(text))
+    }
+
+    /// Turns a path as the file has it into a path of this machine. Fails with the reason if a part cannot be expanded.
+    pub(super) fn try_resolve(&self, written: &str) -> Result<PathBuf, String> {
+        let text = written.strip_prefix("file://").unwrap_or(written);
+        let (first, rest) = text.split_once('/').unwrap_or((text, ""));
+        let (start, text) = match ["~", "$HOME", "${HOME}"].contains(&first) {
+            true => (self.home.clone().unwrap_or_else(|| self.folder.join(first)), rest),
+            false => (self.folder.clone(), text),
+        };
+        // Earlier releases expanded nothing else, and created private keys at such paths.
+        if start.join(text).exists() {
+            return Ok(start.join(text));
+        }
+        if let Some(path) =
+            written.starts_with("file:/").then(|| Url::parse(written).ok()?.to_file_path().ok()).flatten()
+        {
+            return Ok(path);
+        }
+        if first.len() > 2 && first.starts_with('%') && first[1..].contains('%') {
+            return Err("`%…%` is a variable of Windows".to_owned());
+        }
+        match first.strip_prefix('~').filter(|user| !user.is_empty()) {
+            Some(user) => Ok(home_of(user)
+                .ok_or_else(|| format!("there is no user {user}"))?
+                .join(expand_variables(rest)?)),
+            None => Ok(start.join(expand_variables(text.strip_prefix("file:").unwrap_or(text))?)),
         }
     }
+}
+
+/// Returns a user's home. `getent` also knows users of a directory service, which a static program cannot ask.
+fn home_of(user: &str) -> Option<PathBuf> {
+    let entry = Command::new("getent").args(["passwd", "--", user]).output().ok()?.stdout;
+    String::from_utf8(entry).ok()?.split(':').nth(5).map(PathBuf::from)
+}
+
+/// Replaces `$NAME` and `${NAME}` by the values of environment variables.
+fn expand_variables(text: &str) -> Result<String, String> {
+    let mut parts = text.split('$');
+    let mut expanded = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let end = part.find(|next: char| !next.is_ascii_alphanumeric() && next != '_').unwrap_or(part.len());
+        let in_braces = part.strip_prefix('{').and_then(|inside| inside.split_once('}'));
+        let (name, rest) = in_braces.unwrap_or_else(|| part.split_at(end));
+        if name.is_empty() {
+            expanded.extend(["$", part]);
+            continue;
+        }
+        let value = std::env::var(name).ok().filter(|value| !value.is_empty());
+        expanded.extend([&value.ok_or_else(|| format!("the variable {name} is not set"))?, rest]);
+    }
+    Ok(expanded)
 }
 
 #[cfg(test)]
@@ -41,9 +87,33 @@ mod tests {
             ("${HOME}/key", "/home/ada/key"),
             ("$HOMER/key", "/srv/mesos/$HOMER/key"),
             ("file:///etc/ca.pem", "/etc/ca.pem"),
-            ("~bob/key", "/srv/mesos/~bob/key"),
+            ("file:/etc/my%20ca.pem", "/etc/my ca.pem"),
+            ("file://localhost/etc/ca.pem", "/etc/ca.pem"),
+            ("file:ca.pem", "/srv/mesos/ca.pem"),
+            ("~root/mesostack.key", "/root/mesostack.key"),
+            ("~/$CARGO_PKG_NAME/${CARGO_PKG_NAME}2$", "/home/ada/mesostack/mesostack2$"),
         ] {
             assert_eq!(base_path.resolve(text), PathBuf::from(path), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_private_key_is_never_created_at_a_path_that_was_not_expanded() {
+        for (text, reason) in [
+            ("~no-such-user/key", "there is no user no-such-user"),
+            ("$NO_SUCH_FOLDER/key", "the variable NO_SUCH_FOLDER is not set"),
+            ("%USERPROFILE%/key", "a variable of Windows"),
+        ] {
+            let folder = tempfile::tempdir().unwrap();
+            let file =
+                format!("cloud.zone = 'a'\naccess.allow = ['192.0.2.1']\naccess.private_key = '{text}'");
+            let parse = || crate::config::Document::parse(&file, "mesostack.toml", folder.path());
+            let problem = parse().unwrap_err().problems()[0].to_string();
+            assert!(problem.contains(reason), "{problem}");
+            let existing = folder.path().join(text);
+            std::fs::create_dir(existing.parent().unwrap()).unwrap();
+            std::fs::write(&existing, "").unwrap();
+            assert_eq!(parse().unwrap().spec.access.private_key, existing, "an earlier release created it");
         }
     }
 }

@@ -12,7 +12,7 @@ pub enum Error {
     #[error("cannot read {}: {source}", path.display())]
     #[diagnostic(
         code(mesostack::spec::unreadable),
-        help("name another file with --file, or write one: the README has an example")
+        help("name another file with --file, or write one with `mesostack init`")
     )]
     Unreadable {
         /// Path of the file.

@@ -147,7 +147,14 @@ impl<'a, 'f> Section<'a, 'f> {
     pub(super) fn optional_text(&mut self, key: &'static str) -> Option<Located<String>> {
         let path = self.path_of(key);
         let value = self.value(key)?;
-        text_of(self.found, &path, value)
+        let text = text_of(self.found, &path, value)?;
+        if text.value.contains(['\u{a0}', '\u{202f}']) {
+            let message = format!(
+                "`{path}` has a no-break space, as text from a web page; a space is another character"
+            );
+            self.found.warn_at(text.span.clone(), message);
+        }
+        Some(text)
     }
 
     /// Reads a text with a default.

@@ -528,3 +528,10 @@ fn logs_stay_on_the_nodes_unless_a_syslog_server_is_named() {
         refused(&with(&[&format!("logs: syslog = \"{text}\"")]), problem, "syslog");
     }
 }
+
+#[test]
+fn a_no_break_space_in_a_name_gets_a_warning() {
+    let text = "cloud.zone = 'zone\u{a0}1'\naccess.allow = ['192.0.2.1']";
+    let warnings = Document::parse(text, "mesostack.toml", Path::new("/")).unwrap().warnings;
+    assert!(warnings.iter().any(|warning| warning.to_string().contains("`cloud.zone` has a no-break space")));
+}
