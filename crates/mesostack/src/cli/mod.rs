@@ -114,7 +114,11 @@ pub(crate) fn main() -> ExitCode {
 fn parse() -> Result<Cli, clap::Error> {
     let mut command = help::command();
     let matches = command.try_get_matches_from_mut(hints::join_wait(std::env::args_os()))?;
-    Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
+    let cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
+    if hints::is_misread_as_file(&cli.global.file, std::env::args_os()) {
+        return Err(command.error(clap::error::ErrorKind::UnknownArgument, "long options begin with `--`"));
+    }
+    Ok(cli)
 }
 
 fn start(cli: Cli) -> miette::Result<Exit> {
