@@ -120,6 +120,16 @@ fn doctor_passes_for_a_usable_zone_and_names_what_is_wrong() {
 }
 
 #[test]
+fn doctor_does_not_call_rejected_keys_ok() {
+    let mut zone = TestZone::with(Limits::CLOUDSTACK);
+    zone.keys.secret_key = "wrong".into();
+    let (_, output, _) = zone.run(&["doctor", "--json"]);
+    let checks: Vec<Value> = serde_json::from_str(&output).unwrap();
+    let outcomes = checks.iter().filter(|check| check["name"] == "API keys").map(|check| &check["outcome"]);
+    assert_eq!(outcomes.collect::<Vec<_>>(), ["failed"], "{output}");
+}
+
+#[test]
 fn doctor_stops_at_the_first_cause_without_a_server() {
     let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let folder = with_profile(&format!("http://{closed}/client/api"));

@@ -63,7 +63,10 @@ async fn examine(run: &Run) -> Vec<Check> {
             checks.extend(found);
             let desired = Desired::of(&document.spec, key);
             let cluster = Cluster { document, client, identity, desired };
-            checks.extend(examine_cloud(&cluster).await);
+            let found = examine_cloud(&cluster).await;
+            // Keys that were found can still be rejected.
+            checks.retain(|earlier| found.iter().all(|later| later.name != earlier.name));
+            checks.extend(found);
         }
         Err(found) => {
             checks.extend(found);
@@ -198,6 +201,7 @@ async fn examine_cloud(cluster: &Cluster) -> Vec<Check> {
         timeout(LIST_TIMEOUT, client.raw("listApis", Effect::Read, &[])),
         timeout(LIST_TIMEOUT, validate(cluster)),
     );
+    let rejects_keys = matches!(&allowed, Ok(Err(error)) if error.is_unauthorized());
     let mut checks = vec![match allowed {
         Ok(Ok(reply)) => check::permissions(&command_names(&reply)),
         Ok(Err(error)) => Check::not_checked("permissions", error.to_string()),
@@ -209,10 +213,11 @@ async fn examine_cloud(cluster: &Cluster) -> Vec<Check> {
             checks.extend(examine_nodes(cluster, &validation.observed).await);
         }
         Ok(Err(error)) => {
-            let explained =
-                cause::<cloudstack::Error>(&error).and_then(|error| explain(error, client.endpoint()));
+            let cause = cause::<cloudstack::Error>(&error);
+            let explained = cause.and_then(|error| explain(error, client.endpoint()));
             let cure = explained.map(|explained| explained.help).or_else(|| help_of(&error));
-            checks.push(Check::failed("names and limits", messages(&error), cure.unwrap_or_default()));
+            let name = if rejects_keys { "API keys" } else { "names and limits" };
+            checks.push(Check::failed(name, messages(&error), cure.unwrap_or_default()));
         }
         Err(_) => {
             checks.push(Check::failed("names and limits", "the cloud answers too slowly", "try again later"))
