@@ -32,6 +32,7 @@ pub struct Export {
     wanted: (u16, u16),
     /// Terraform's resource type, the resource's name and its id.
     resources: Vec<(&'static str, String, Id)>,
+    project: Option<String>,
 }
 
 /// A node, and how to connect to it.
@@ -103,7 +104,14 @@ impl Export {
             machines.map(|machine| ("cloudstack_instance", machine.name.clone(), machine.id.clone())),
         );
         let wanted = (desired.spec.cluster.masters, desired.spec.cluster.all_agents());
-        Some(Self { output, private_key: desired.spec.access.private_key.clone(), nodes, wanted, resources })
+        Some(Self {
+            output,
+            private_key: desired.spec.access.private_key.clone(),
+            nodes,
+            wanted,
+            resources,
+            project: desired.spec.cloud.project.clone(),
+        })
     }
 
     /// Writes the cluster in a format.
@@ -117,7 +125,7 @@ impl Export {
             Format::PrometheusConfig => prometheus::scrape_configuration(self),
             Format::Alerts => alerts(&self.output.cluster, self.wanted.0, self.wanted.1),
             Format::Dashboard => dashboard(&self.output.cluster),
-            Format::Terraform => terraform::import_blocks(&self.resources),
+            Format::Terraform => terraform::import_blocks(&self.resources, self.project.as_deref()),
         }
     }
 
@@ -172,6 +180,7 @@ pub(crate) mod tests {
             host_key: Some(format!("ssh-ed25519 {}", if is_master { "AAAA" } else { "BBBB" })),
         };
         Export {
+            project: None,
             nodes: vec![node(&master, true), node(&agent, false)],
             output: Output {
                 cluster: "mesos".to_owned(),

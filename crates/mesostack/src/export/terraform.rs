@@ -2,13 +2,14 @@
 
 use cloudstack::Id;
 
-/// Writes a block for each resource.
-pub(super) fn import_blocks(resources: &[(&'static str, String, Id)]) -> String {
+/// Writes a block for each resource. The provider finds a resource of a project as `PROJECT/ID`.
+pub(super) fn import_blocks(resources: &[(&'static str, String, Id)], project: Option<&str>) -> String {
+    let project = project.map(|project| format!("{project}/")).unwrap_or_default();
     let block = |(kind, name, id): &(&str, String, Id)| {
         format!(
             "import {{\n  to = {kind}.{}\n  id = {}\n}}\n",
             identifier(name),
-            serde_json::json!(id.as_str())
+            serde_json::json!(format!("{project}{id}").replace("${", "$${").replace("%{", "%%{"))
         )
     };
     resources.iter().map(block).collect::<Vec<_>>().join("\n")
@@ -30,6 +31,8 @@ mod tests {
     fn a_block_names_the_resource_and_its_id() {
         let blocks = example("/key").render(Format::Terraform);
         assert_eq!(blocks, "import {\n  to = cloudstack_instance.mesos-master-1\n  id = \"id-1\"\n}\n");
+        let in_project = import_blocks(&example("/key").resources, Some("Web ${Team}"));
+        assert!(in_project.contains(r#"id = "Web $${Team}/id-1""#), "{in_project}");
         assert_eq!(identifier("1 größer"), "_1_gr__er");
     }
 }
