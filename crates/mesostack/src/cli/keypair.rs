@@ -30,13 +30,13 @@ pub(super) async fn keypair(run: &Run, command: Keypair) -> miette::Result<Exit>
             [first, others @ ..] => {
                 let others =
                     if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
-                format!("{first}{others} were created with key pair {name}; they keep the key. ")
+                format!("{first}{others} were created with key pair {name}; they keep the key.")
             }
         };
-        if confirmation.yes && !warning.is_empty() {
-            run.print_note(warning.trim_end());
+        if !warning.is_empty() {
+            run.print_note(&warning);
         }
-        if !confirmation.confirm(run, &format!("{warning}Delete key pair {name} from the cloud?")).await? {
+        if !confirmation.confirm(run, &format!("Delete key pair {name} from the cloud?")).await? {
             run.print_note("nothing was deleted");
             return Ok(Exit::Failed);
         }

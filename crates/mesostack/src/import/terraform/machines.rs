@@ -238,7 +238,9 @@ impl<'a> Machines<'a> {
         if let Some(name) = host_label(before_role(&setting.text().unwrap_or_default())) {
             proposal.add("cluster.name", name, &setting.place);
         }
-        let text = format!("name: machines are called after the cluster, such as mesos-{}-1", role.name());
+        let cluster = proposal.text("cluster.name").unwrap_or("mesos");
+        let text =
+            format!("name: machines are called after the cluster, such as {cluster}-{}-1", role.name());
         proposal.remark(Some(&setting.place), text);
     }
 }
