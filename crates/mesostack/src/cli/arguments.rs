@@ -142,7 +142,7 @@ pub(crate) enum Command {
         /// The format
         format: ExportFormat,
     },
-    /// List the account's clusters
+    /// List the account's clusters and images
     List,
     /// Show how long the last runs took, and which steps took the time
     ///

@@ -1,11 +1,15 @@
-//! `mesostack list`: the account's clusters.
+//! `mesostack list`: the account's clusters, and its images in the file's zone.
 
 use std::time::Duration;
 
-use mesostack::inventory::{self, ClusterSummary};
+use mesostack::{
+    image::catalogue,
+    inventory::{self, ClusterSummary},
+};
 
 use super::{
-    agent_groups::in_groups, cloud::connect, exit::Exit, report::ErrorContext, run::Run, table::table,
+    agent_groups::in_groups, cloud::connect, exit::Exit, image::image_table, report::ErrorContext, run::Run,
+    table::table,
 };
 
 /// The longest time for the cloud's answers.
@@ -13,11 +17,21 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) async fn list(run: &Run) -> miette::Result<Exit> {
     let read = async {
-        let client = connect(run, &run.read_file()?).await?;
-        inventory::clusters(&client).await.context("could not list the clusters")
+        let document = run.read_file()?;
+        let client = connect(run, &document).await?;
+        let clusters = inventory::clusters(&client).await.context("could not list the clusters")?;
+        // The JSON is a list of clusters. Programs get the images from `image list`.
+        if run.options.json {
+            return Ok((clusters, Vec::new()));
+        }
+        let images = catalogue::list(&client, &document.spec.cloud.zone).await;
+        Ok((clusters, images.context("could not list the images")?))
     };
-    let clusters = run.run_cancellable(run.deadline(TIMEOUT), read).await?;
-    run.print_answer(&clusters, || text(&clusters))?;
+    let (clusters, images) = run.run_cancellable(run.deadline(TIMEOUT), read).await?;
+    run.print_answer(&clusters, || match images.is_empty() {
+        true => text(&clusters),
+        false => format!("{}\n\nimages:\n{}", text(&clusters).trim_end(), image_table(&images)),
+    })?;
     Ok(Exit::Done)
 }
 

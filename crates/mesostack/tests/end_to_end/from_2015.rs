@@ -39,8 +39,12 @@ pub(crate) fn run_all_commands(rehearsal: &mut Rehearsal, examples: &Examples) {
         .fill_in(&commands)
         .replace("mesostack init", "mesostack init --set image.packages=standin")
         .replace("mesostack apply", "mesostack apply --yes");
-    let checks =
-        ["mesostack status", r#"test "$(mesostack ssh master-1 hostname)" = vm-master-1"#, OWN_CERTIFICATE];
+    let checks = [
+        "mesostack status",
+        "mesostack list | grep '^Ubuntu1404_mesos .* ready'",
+        r#"test "$(mesostack ssh master-1 hostname)" = vm-master-1"#,
+        OWN_CERTIFICATE,
+    ];
     for script in commands.lines().chain(checks) {
         run(rehearsal, script, &variables);
     }

@@ -25,7 +25,7 @@ pub(super) async fn list(run: &Run) -> miette::Result<Exit> {
             images(&client, &document).await
         })
         .await?;
-    run.print_answer(&images, || text(&images))?;
+    run.print_answer(&images, || image_table(&images))?;
     Ok(Exit::Done)
 }
 
@@ -48,7 +48,8 @@ async fn images(client: &Client, document: &Document) -> miette::Result<Vec<Imag
     Ok(images)
 }
 
-fn text(images: &[Image]) -> String {
+/// Describes images for people.
+pub(in crate::cli) fn image_table(images: &[Image]) -> String {
     if images.is_empty() {
         return "there are no images yet; `mesostack image build` builds one".to_owned();
     }

@@ -20,7 +20,10 @@ use super::{
     run::Run,
 };
 
-pub(super) use self::{build::build, list::names};
+pub(super) use self::{
+    build::build,
+    list::{image_table, names},
+};
 
 /// Time limit for commands that only read.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(120);
