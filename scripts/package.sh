@@ -20,13 +20,24 @@ architecture=${platform%%-*}
 staging=$(mktemp -d)
 trap 'rm -rf "$staging"' EXIT
 
-flags="-C target-feature=+crt-static"
-# Packed relocations make the program 1.4 MB smaller. A C library before 2.36 doesn't apply them, and the program would crash.
-if printf '%s\n' 2.36 "$(getconf GNU_LIBC_VERSION | cut -d' ' -f2)" | sort -CV; then
-    flags+=" -C link-arg=-Wl,-z,pack-relative-relocs"
-fi
-# A platform is named so that the flags are for the programs only, not for what runs during the build.
+musl=$architecture-unknown-linux-musl
+musl_library=$(rustc --print sysroot)/lib/rustlib/$musl/lib/self-contained/libc.a
+
 if [ -z "$programs" ]; then
+    if [ -f "$musl_library" ] && command -v musl-gcc >/dev/null; then
+        platform=$musl
+        export TARGET_CC=musl-gcc
+    else
+        echo "linking with glibc; for musl, install the package musl-tools and run: rustup target add $musl" >&2
+    fi
+    # Packed relocations make the program 1.4 MB smaller. It would crash with glibc before 2.36 or musl before 1.2.4.
+    # With these it gets fixed addresses, which need no relocations.
+    flags="-C target-feature=+crt-static -C link-arg=-Wl,-z,pack-relative-relocs"
+    # shellcheck disable=SC2086 # the flags are several words
+    if ! { echo 'fn main() {}' | rustc - --target "$platform" $flags -o "$staging/empty" && "$staging/empty"; } 2>/dev/null; then
+        flags="-C target-feature=+crt-static -C relocation-model=static"
+    fi
+    # A platform is named so that the flags are for the programs only, not for what runs during the build.
     RUSTFLAGS=$flags cargo install --locked --path crates/mesostack --target "$platform" \
         --target-dir target --root "$staging/installed" --no-track
     programs=$staging/installed/bin
@@ -44,7 +55,13 @@ crates() {
 }
 
 # The C library is a part of static programs.
-c_library() { getconf GNU_LIBC_VERSION | sed 's/$/ LGPL-2.1-or-later/'; }
+c_library() {
+    if [ "$platform" = "$musl" ]; then
+        echo "musl $(strings "$musl_library" | grep -xE '1\.[0-9]+\.[0-9]+' | sed -n 1p) MIT"
+    else
+        echo "$(getconf GNU_LIBC_VERSION) LGPL-2.1-or-later"
+    fi
+}
 
 # Writes the components as a CycloneDX document.
 components() {
@@ -54,7 +71,7 @@ components() {
     while read -r name version licence; do
         printf '%s\n{"type":"library","name":"%s","version":"%s","licenses":[{"expression":"%s"}]' \
             "$comma" "$name" "$version" "$licence"
-        [ "$name" = glibc ] || printf ',"purl":"pkg:cargo/%s@%s"' "$name" "$version"
+        [ "$name" = glibc ] || [ "$name" = musl ] || printf ',"purl":"pkg:cargo/%s@%s"' "$name" "$version"
         printf '}'
         comma=,
     done
@@ -72,7 +89,8 @@ licences() {
                 \( -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'copyright*' -o -iname 'notice*' \) | sort)
         done
         # Debian has the text of the C library here.
-        [ "$name" != glibc ] || [ ! -f /usr/share/doc/libc6/copyright ] || files+=(/usr/share/doc/libc6/copyright)
+        folder=/usr/share/doc/${name/glibc/libc6}
+        case $name in glibc | musl) [ ! -f "$folder/copyright" ] || files+=("$folder/copyright") ;; esac
     done
     # The first file with each text stands for all of them.
     sha256sum "${files[@]}" | sort | awk '
