@@ -35,6 +35,7 @@ pub(crate) use self::discovery::{
     unsuitable, zone_in_templates,
 };
 pub(crate) use self::state::identity::CLUSTER as CLUSTER_TAG;
+pub(crate) use self::state::identity::node_of;
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{Desired, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},

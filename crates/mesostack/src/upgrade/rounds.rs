@@ -1,6 +1,8 @@
 //! The rounds of an upgrade. Each reads the state of the cloud, waits until the cluster is healthy, and replaces a master or
 //! agents. All agents after the masters are one round, in which each leaves as soon as another one is back.
 
+mod broken_nodes;
+
 use std::{collections::BTreeMap, future::Future, sync::Arc, time::Duration};
 
 use cloudstack::{Client, Id, is_same_name};
@@ -110,15 +112,17 @@ pub struct Upgraded {
     pub replaced: Vec<NodeName>,
 }
 
-/// Finds the image that was built before the newest one.
+/// Finds the newest earlier image that nodes still have, or else the one that was built before the newest one.
 ///
 /// # Errors
 /// There is none, or the images could not be listed.
 pub async fn previous_image(client: &Client, spec: &Spec) -> Result<Id, Error> {
     let images = catalogue::list(client, &spec.cloud.zone).await.map_err(Error::Images)?;
-    let mut named =
-        images.into_iter().filter(|image| image.ready && is_same_name(&image.name, &spec.image.name));
-    Ok(named.nth(1).ok_or_else(|| Error::NoEarlierImage(spec.image.name.clone()))?.id)
+    let named = images.iter().filter(|image| image.ready && is_same_name(&image.name, &spec.image.name));
+    let mut earlier = named.skip(1);
+    let is_node = |machine: &String| cluster::node_of(&spec.cluster.name, machine).is_some();
+    let found = earlier.clone().find(|image| image.machines.iter().any(is_node)).or_else(|| earlier.next());
+    Ok(found.ok_or_else(|| Error::NoEarlierImage(spec.image.name.clone()))?.id.clone())
 }
 
 /// The upgrade of a cluster.
@@ -175,7 +179,7 @@ impl<C: Command> Rounds<'_, C> {
     /// A node could not be replaced, or the cluster did not stay healthy. Another upgrade continues from there.
     pub async fn run(&self, observe_timeout: Duration) -> Result<Option<Upgraded>, C::Error> {
         let (mut replaced, mut repairs, mut is_confirmed) = (Vec::new(), 0, false);
-        let (mut labels, mut switched) = (None, Vec::new());
+        let (mut labels, mut switched, mut broken) = (None, Vec::new(), None);
         loop {
             let deadline = self.command.deadline(observe_timeout);
             let (observed, plan, upgrade) = self.observe_with(deadline, &mut labels).await?;
@@ -185,6 +189,15 @@ impl<C: Command> Rounds<'_, C> {
                 && !self.command.confirm(&overview).await?
             {
                 return Ok(None);
+            }
+            let broken = match &mut broken {
+                Some(broken) => broken,
+                None => broken.insert(self.find_broken_nodes(&observed, &upgrade).await?),
+            };
+            if let Some(batch) = self.replace_broken_nodes(&observed, &upgrade, broken).await? {
+                replaced.extend(batch.nodes.iter().copied());
+                self.watch_canary(&batch, observe_timeout).await?;
+                continue;
             }
             if !plan.is_empty() {
                 repairs += 1;
@@ -209,9 +222,7 @@ impl<C: Command> Rounds<'_, C> {
             };
             self.replace(observed, &upgrade, &batch).await?;
             replaced.extend(batch.nodes.iter().copied());
-            if let (true, Some(soak)) = (batch.is_canary, self.options.soak) {
-                self.watch(&batch, soak, observe_timeout).await?;
-            }
+            self.watch_canary(&batch, observe_timeout).await?;
         }
     }
 
@@ -324,7 +335,8 @@ impl<C: Command> Rounds<'_, C> {
     }
 
     /// Watches the cluster for a while after the first agents were replaced.
-    async fn watch(&self, batch: &Batch, soak: Duration, observe_timeout: Duration) -> Result<(), C::Error> {
+    async fn watch_canary(&self, batch: &Batch, observe_timeout: Duration) -> Result<(), C::Error> {
+        let Some(soak) = self.options.soak.filter(|_| batch.is_canary) else { return Ok(()) };
         self.command.note(&format!("watching {batch} for {} s", soak.as_secs()));
         let (observed, _, upgrade) = self.observe(self.command.deadline(observe_timeout)).await?;
         let until = Instant::now() + soak;

@@ -13,7 +13,7 @@ use mesostack::{
     cluster::{self, Desired, Observed, Plan, apply, lease::Lease},
     config::{NodeName, Role},
     node::Nodes,
-    upgrade::{Command, Error, MaxUnavailable, Options, Overview, Rounds},
+    upgrade::{Command, Error, MaxUnavailable, Options, Overview, Rounds, previous_image},
 };
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -240,4 +240,56 @@ async fn old_and_new_versions_of_marathon_do_not_lead_in_turn() {
         assert_eq!(switches > 0, changes, "{name}");
         assert!(!changes || led == [new_version - 1, new_version], "{name}: {led:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_upgrade_returns_from_an_image_that_does_not_work() {
+    for (node, canary) in [("agent-1", 1), ("master-1", 0)] {
+        let newest = file(3, 3);
+        let cluster = TestCluster::with_upgrade_model(&newest).await;
+        let working = cluster.build_newer_image("mesos-agent-3", "1.11.24").await;
+        cluster.upgrade(&newest, &OPTIONS).await;
+        let _never_used = cluster.build_newer_image("mesos-agent-3", "1.11.24").await;
+        cluster.build_newer_image("mesos-agent-3", "1.11.24").await;
+        cluster.nodes.unhealthy.lock().expect("no panic").insert(node.to_owned());
+        cluster.try_upgrade(cluster.client(), &newest, &Options { canary, ..OPTIONS }).await.expect_err(node);
+        cluster.nodes.silent.lock().expect("no panic").insert(node.to_owned());
+        let broken = cluster.machine(&format!("mesos-{node}")).await;
+        let works_with_another_machine = async {
+            let all = ListVirtualMachines::new();
+            while cluster
+                .client()
+                .list(&all)
+                .await
+                .expect("a list")
+                .iter()
+                .any(|machine| machine.id == broken)
+            {
+                sleep(Duration::from_secs(1)).await;
+            }
+            cluster.nodes.unhealthy.lock().expect("no panic").clear();
+            cluster.nodes.silent.lock().expect("no panic").clear();
+        };
+        let earlier =
+            previous_image(&cluster.client(), &cluster.desired(&newest).spec).await.expect("an image");
+        let back = newest.replace("Debian 12", earlier.as_str());
+        let (replaced, ()) = tokio::join!(cluster.upgrade(&back, &OPTIONS), works_with_another_machine);
+        assert_eq!(replaced[0], node, "the broken node is first");
+        cluster.assert_all_made_from(&working).await;
+        cluster.assert_complete(&back).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_is_away_for_a_moment_keeps_its_place_in_the_order() {
+    let cluster = TestCluster::with_upgrade_model(&file(3, 2)).await;
+    cluster.build_newer_image("mesos-agent-2", "1.11.24").await;
+    cluster.nodes.silent.lock().expect("no panic").insert("master-3".to_owned());
+    let returns = async {
+        sleep(Duration::from_secs(30)).await;
+        cluster.nodes.silent.lock().expect("no panic").clear();
+    };
+    let wanted = file(3, 2);
+    let (replaced, ()) = tokio::join!(cluster.upgrade(&wanted, &OPTIONS), returns);
+    assert_eq!(replaced[0], "agent-1");
 }

@@ -130,6 +130,15 @@ impl Status {
         }
     }
 
+    /// Returns the nodes with a service that does not answer. Returns none without a leader, since all depend on it.
+    pub(crate) fn silent_nodes(&self) -> BTreeSet<&str> {
+        let silent = self.problems.iter().filter(|problem| {
+            let is_cut_off = matches!(problem.cause, Cause::AgentDisconnected | Cause::AgentUnreachable);
+            self.leading_master.is_some() && (problem.cause.is_missing_service() || is_cut_off)
+        });
+        silent.filter_map(|problem| problem.node.as_deref()).collect()
+    }
+
     /// Returns true if most masters are lost with their data.
     pub fn has_lost_masters(&self) -> bool {
         self.problems.iter().any(|problem| matches!(problem.cause, Cause::MastersLost(_)))
