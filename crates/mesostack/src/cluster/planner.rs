@@ -68,6 +68,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     let mut machines = machines::classify(desired, observed, &mut obstacles).limited_to(&desired.changes);
     let ensemble_state = EnsembleState::of(desired, observed);
     ensemble::check(desired, observed, (&machines.blocked, &ensemble_state), &mut obstacles);
+    limited::check(desired, observed, &mut obstacles);
     ensemble::check_fewer(desired, observed, (&machines, &ensemble_state), &mut obstacles);
     ensemble::remove_others_at_once(desired, &mut machines, &ensemble_state);
     check_key_pair_name(desired, observed, &machines, &mut obstacles);

@@ -9,6 +9,7 @@
 mod ailments;
 mod choice;
 mod history;
+mod image;
 #[cfg(test)]
 mod tests;
 
@@ -23,6 +24,7 @@ pub use self::{
     ailments::{Ailment, ailments},
     choice::{Case, LOST_MASTERS, Next, next, steps},
     history::History,
+    image::keep_running_image,
 };
 use crate::{config::NodeName, node::Unit};
 

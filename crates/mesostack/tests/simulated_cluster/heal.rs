@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, time::Duration};
 use cloudstack::{JobLength, resource::StopVirtualMachine};
 use mesostack::{
     cluster::{Observed, RequestedChanges, apply, host_key_tag, plan},
-    heal::{Case, History, Next, Repair, ailments, next},
+    heal::{Case, History, Next, Repair, ailments, keep_running_image, next},
     node::{AgentState, AgentStatus, NodeEndpoint, Nodes as _, Status, host_name},
 };
 use tokio::time::{Instant, sleep};
@@ -55,7 +55,7 @@ impl TestCluster {
         let (mut history, mut repairs) = (History::default(), Vec::new());
         loop {
             let client = self.client();
-            let (_, desired, observed) = self.plan(&client, file).await;
+            let (_, desired, mut observed) = self.plan(&client, file).await;
             let existing = desired.existing(&observed);
             let status = self.health(&existing, &observed).await;
             let ailing = ailments(&existing, &observed, &status);
@@ -82,6 +82,7 @@ impl TestCluster {
             let changes =
                 RequestedChanges { only: Some(repair.nodes()), replace, ..RequestedChanges::default() };
             let target = existing.with_changes(changes);
+            keep_running_image(&mut observed, &target, &repair, &status);
             let plan = plan(&target, &observed);
             if !plan.obstacles.is_empty() {
                 history.refuse(&repair, &plan.obstacles[0].message, Instant::now());
@@ -142,4 +143,28 @@ async fn a_lost_majority_is_not_repaired() {
     assert!(nodes.values().all(|reason| reason.contains("their data are lost")), "{nodes:?}");
     let machines = cluster.client().list(&cloudstack::resource::ListVirtualMachines::new()).await;
     assert_eq!(machines.expect("a list").len(), 2, "nothing was created");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repair_does_not_bring_a_newer_image_into_the_cluster() {
+    let cluster = TestCluster::new().await;
+    cluster.apply(&file(3, 2)).await;
+    let (.., observed) = cluster.plan(&cluster.client(), &file(3, 2)).await;
+    cluster.build_newer_image("mesos-agent-2", "2.0.0").await;
+    cluster.destroy_machine("mesos-master-2").await;
+    cluster.destroy_machine("mesos-agent-1").await;
+    assert_eq!(cluster.heal(&file(3, 2)).await.1, Next::Nothing);
+    cluster.assert_all_made_from(&observed.catalogue.template.expect("an image").id).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_only_master_is_left_to_apply_when_the_passwords_are_lost_with_it() {
+    let cluster = TestCluster::new().await;
+    cluster.apply(&file(1, 1)).await;
+    cluster.destroy_machine("mesos-master-1").await;
+    let (_, ended) = cluster.heal(&file(1, 1)).await;
+    let Next::GivenUp(nodes) = ended else { panic!("{ended:?}") };
+    assert!(nodes.values().all(|reason| reason.contains("passwords")), "{nodes:?}");
+    cluster.apply(&file(1, 1)).await;
+    cluster.assert_complete(&file(1, 1)).await;
 }

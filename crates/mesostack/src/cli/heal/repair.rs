@@ -5,8 +5,8 @@ use std::time::Duration;
 use futures::future::join_all;
 use mesostack::{
     cluster::{self, lease::Lease},
-    heal::{LOST_MASTERS, Repair, ailments},
-    node::Nodes,
+    heal::{LOST_MASTERS, Repair, ailments, keep_running_image},
+    node::{Nodes, Status},
 };
 use tokio::time::Instant;
 
@@ -56,7 +56,7 @@ impl Healer<'_> {
             }
             HealEvent::Repairing { repair }.print(run)?;
             history.note(repair, Instant::now());
-            let work = carry_out((run, cluster, lease), repair, reader, time_budget).await;
+            let work = carry_out((run, cluster, lease), (repair, &status), reader, time_budget).await;
             history.note_end(repair, Instant::now());
             ended = work?;
             Ok(Exit::Done)
@@ -77,7 +77,7 @@ impl Healer<'_> {
 
 async fn carry_out(
     (run, cluster, lease): (&Run, &Cluster, &Lease),
-    repair: &Repair,
+    (repair, status): (&Repair, &Status),
     reader: &HealthReader<'_>,
     time_budget: TimeBudget,
 ) -> miette::Result<Ended> {
@@ -104,13 +104,14 @@ async fn carry_out(
             .into()),
         };
     }
-    let (observed, _) = run.run_cancellable(deadline, cluster.plan()).await?;
+    let (mut observed, _) = run.run_cancellable(deadline, cluster.plan()).await?;
     lease.expect_leftover_groups();
     let replaced = match repair {
         Repair::Replace(node) => Some(*node),
         _ => None,
     };
     let target = cluster.existing(&observed).limited_to(repair.nodes(), replaced);
+    keep_running_image(&mut observed, &target.desired, repair, status);
     let plan = cluster::plan(&target.desired, &observed);
     if !plan.obstacles.is_empty() {
         let reasons = plan.obstacles.iter().map(|obstacle| match &obstacle.help {

@@ -159,7 +159,7 @@ impl Desired {
 
     /// Returns true if nodes were set up and there are no masters any more. New masters make new passwords, so the agents have
     /// to be configured again.
-    fn has_lost_secrets(&self, observed: &Observed) -> bool {
+    pub(super) fn has_lost_secrets(&self, observed: &Observed) -> bool {
         let was_set_up =
             observed.tags().any(|(key, _)| identity::node_of_set_up_tag(self.cluster(), key).is_some());
         let mut usable = observed.machines.iter().filter(|machine| machine.state.is_usable());

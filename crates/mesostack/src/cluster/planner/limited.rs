@@ -3,7 +3,20 @@
 use std::collections::BTreeSet;
 
 use super::machines::MachineChanges;
-use crate::cluster::desired::RequestedChanges;
+use crate::cluster::{
+    desired::{Desired, RequestedChanges},
+    state::{Observed, Obstacle},
+};
+
+/// Refuses a limited plan that would make new passwords. The agents outside of it could not log in any more.
+pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
+    if desired.changes.only.is_some() && observed.protection().is_some() && desired.has_lost_secrets(observed)
+    {
+        let message = "no master is left, and the cluster's passwords and data are lost";
+        let help = "`mesostack apply` gives all nodes new passwords, and `mesostack restore FILE` brings a backup back";
+        obstacles.push(Obstacle::new("cluster", message).with_help(help));
+    }
+}
 
 impl MachineChanges<'_> {
     /// Drops the changes of other nodes if the command is limited.
