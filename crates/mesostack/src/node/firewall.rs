@@ -20,7 +20,7 @@ pub(super) const RULES_PATH: &str = "/etc/mesostack/firewall.nft";
 /// Service that applies them when the node boots.
 pub(super) const SERVICE: &str = "mesostack-firewall.service";
 /// Number of addresses after the last master's that count as masters'. A list of addresses has no such ones.
-const NEXT_MASTERS: usize = 2;
+const NEXT_MASTERS: u16 = 2;
 /// Ports of ZooKeeper's servers for each other.
 const ENSEMBLE_PORTS: [u16; 2] = [2888, 3888];
 
@@ -39,10 +39,14 @@ pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, protection: Prote
     ]
 }
 
+/// Returns the number of masters that the firewalls accept beyond those of the file.
+pub(crate) fn further_masters_accepted(spec: &Spec) -> u16 {
+    if spec.cluster.master_addresses.is_empty() { NEXT_MASTERS } else { 0 }
+}
+
 fn rules(spec: &Spec, masters: &[Node], role: Role) -> String {
     let network = spec.network.range.to_string();
-    let next = if spec.cluster.master_addresses.is_empty() { NEXT_MASTERS } else { 0 };
-    let most = masters.len().max(spec.cluster.masters.into()) + next;
+    let most = masters.len().max(spec.cluster.masters.into()) + usize::from(further_masters_accepted(spec));
     let possible =
         (1..=u16::try_from(most).unwrap_or(u16::MAX)).filter_map(|number| spec.node(Role::Master, number));
     let masters = possible.map(|master| master.address.to_string()).collect::<Vec<_>>().join(", ");

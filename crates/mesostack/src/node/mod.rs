@@ -54,6 +54,7 @@ pub use drain::{DrainOutcome, DrainedAgent};
 pub use election::restart_script;
 pub(crate) use environment::required_server_count;
 pub use failing::{FailingService, read_failures};
+pub(crate) use firewall::further_masters_accepted;
 pub(crate) use haproxy::metrics::path as metrics_path;
 pub use health::Health;
 pub(crate) use new_id::NEW_ID_PENDING;

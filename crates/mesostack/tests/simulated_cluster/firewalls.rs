@@ -36,6 +36,12 @@ impl Firewalls {
     }
 }
 
+const ADDRESSES: [&str; 4] = ["172.16.0.7", "172.16.0.31", "172.16.0.12", "172.16.0.50"];
+
+fn with_listed_masters(masters: u16) -> String {
+    format!("{}master_addresses = {:?}\n", file(masters, 1), &ADDRESSES[..usize::from(masters)])
+}
+
 async fn assert_no_master_is_refused(files: &[String]) {
     let cluster = TestCluster::new().await;
     for file in files {
@@ -54,12 +60,7 @@ async fn agents_accept_new_masters_before_these_can_lead() {
 
 #[tokio::test(start_paused = true)]
 async fn listed_masters_are_accepted_by_their_addresses_while_they_join_and_leave() {
-    let addresses = ["172.16.0.7", "172.16.0.31", "172.16.0.12", "172.16.0.50"];
-    let files = [2, 4, 3].map(|masters| {
-        let listed = format!("[cluster]\nmaster_addresses = {:?}", &addresses[..usize::from(masters)]);
-        file(masters, 1).replace("[cluster]", &listed)
-    });
-    assert_no_master_is_refused(&files).await;
+    assert_no_master_is_refused(&[2, 4, 3].map(with_listed_masters)).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -69,4 +70,15 @@ async fn an_agent_that_does_not_answer_does_not_keep_masters_from_joining() {
     cluster.nodes.unreachable.lock().expect("no panic").insert("agent-1".to_owned());
     cluster.apply_over(cluster.client(), &file(3, 1)).await.expect_err("the agent is not set up");
     assert!(cluster.nodes.change_counts().contains_key("master-3"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn agents_accept_a_master_that_could_not_be_removed() {
+    let cluster = TestCluster::new().await;
+    cluster.apply(&with_listed_masters(3)).await;
+    cluster.apply(&with_listed_masters(4)).await;
+    cluster.nodes.silent.lock().expect("no panic").insert("master-1".to_owned());
+    cluster.apply_over(cluster.client(), &with_listed_masters(3)).await.expect_err("master-1 does not serve");
+    let rule = &cluster.nodes.firewalls.lock().expect("no panic").rules["agent-1"];
+    assert!(rule.contains(ADDRESSES[3]), "{rule}");
 }

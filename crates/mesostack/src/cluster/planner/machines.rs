@@ -333,13 +333,13 @@ pub(super) fn set_up(
     let (from, masters) = (ensemble_state.masters, desired.spec.cluster.masters);
     let is_fresh = |wanted: &WantedMachine| to_configure.new_machines.contains(wanted.host_name.as_str());
     let mut done = Vec::new();
-    let one = |wanted: &WantedMachine, registry: Option<usize>, rolls: &[usize], plan: &mut Plan| {
+    let one = |wanted: &WantedMachine, needed: Option<usize>, rolls: &[usize], plan: &mut Plan| {
         let name = &wanted.host_name;
         let action = SetUp { host_name: name.clone(), node: wanted.node.clone(), fresh: is_fresh(wanted) };
         // A node is set up even if a master could not be created or configured.
         let create_masters =
             access_steps.create_masters.iter().filter(|_| wanted.node.ssh_port.is_none()).copied();
-        let after = access_steps.steps_before(wanted).chain(registry).collect::<Vec<_>>();
+        let after = access_steps.steps_before(wanted).chain(needed).collect::<Vec<_>>();
         let step = plan.add(action, after, create_masters.chain(rolls.iter().copied()));
         if !is_fresh(wanted) {
             plan.set_reason(step, Some(reasons::for_configuring(desired, wanted, observed, to_configure)));
@@ -348,6 +348,9 @@ pub(super) fn set_up(
     };
     let registry = registry_step(desired, (to_configure, ensemble_state), access_steps, plan);
     done.extend(to_configure.initial_masters.iter().map(|wanted| one(wanted, registry, &[], plan)));
+    // The agents' new firewalls would refuse a master that could not be removed.
+    let refuses_leaving = from > masters + node::further_masters_accepted(&desired.spec);
+    let last_removal = removed.last().copied().filter(|_| refuses_leaving);
     let mut rolls = removed;
     let mut roll = |those: &[&WantedMachine], done: &[usize], plan: &mut Plan| {
         let nodes = those.iter().map(|wanted| wanted.node.clone()).collect();
@@ -372,7 +375,7 @@ pub(super) fn set_up(
     }
     done.extend(&rolls);
     // Agents connect to the masters in their configuration, so they come last.
-    done.extend(to_configure.agents.iter().map(|wanted| one(wanted, None, &rolls, plan)));
+    done.extend(to_configure.agents.iter().map(|wanted| one(wanted, last_removal, &rolls, plan)));
     if done.is_empty() {
         return;
     }
