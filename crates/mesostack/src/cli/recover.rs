@@ -100,10 +100,12 @@ async fn recover_with(
         );
     }
     check_machines_are_real(&observed)?;
-    let stopped = masters_in(cluster, &observed, MachineState::Stopped);
+    let stopped = [MachineState::Stopped, MachineState::Changing]
+        .map(|state| masters_in(cluster, &observed, state))
+        .concat();
     if is_lost && interrupted.is_none() && !arguments.without_data && !stopped.is_empty() {
-        let message = format!("{} may have data, and its virtual machine is stopped", stopped.join(", "));
-        let help = "start it in CloudStack, and run the command again; --without-data gives its data up";
+        let message = format!("{} may have data, and its virtual machine does not run", stopped.join(", "));
+        let help = "start it in CloudStack, and run the command again when it is `Running`; --without-data gives its data up";
         return Err(UserError::new(message, help).into());
     }
     let remaining = masters_in(cluster, &observed, MachineState::Running);
