@@ -37,6 +37,23 @@ pub(super) enum Change {
 }
 
 impl Change {
+    /// Checks that the change can begin, and does not undo what an interrupted command has done.
+    fn check(self, current: Protection, is_marathon_stopped: bool) -> Result<(), UserError> {
+        let (message, help) = match self {
+            _ if is_marathon_stopped => {
+                ("an upgrade of Marathon was interrupted", "`mesostack upgrade` continues it")
+            }
+            Self::NewPasswords { .. } if current.accepted.is_empty() => {
+                ("the services of this cluster have no passwords", "`mesostack apply --secure` protects them")
+            }
+            Self::NewPasswords { .. } if current.accepted != current.required => {
+                ("a change of the protection was interrupted", "`mesostack apply --secure` continues it")
+            }
+            _ => return Ok(()),
+        };
+        Err(UserError::new(message, help))
+    }
+
     /// Returns the goal for a cluster in its first round. An interrupted change of passwords continues.
     fn goal(self, current: Protection, cluster: &Cluster) -> Goal {
         let goal = Goal {
@@ -81,10 +98,7 @@ pub(super) async fn change(
         let (observed, plan) = observe(run, cluster, time_budget).await?;
         lease.expect_leftover_groups();
         let current = observed.protection().unwrap_or_else(Protection::none);
-        if change != Change::ToFile && current.accepted.is_empty() {
-            let message = "the services of this cluster have no passwords";
-            return Err(UserError::new(message, "`mesostack apply --secure` protects them").into());
-        }
+        change.check(current, observed.is_marathon_stopped())?;
         let is_first = goal.is_none();
         let goal = *goal.get_or_insert_with(|| change.goal(current, cluster));
         if is_first {
@@ -230,4 +244,28 @@ async fn run_access_script(
     let output =
         session.run_checked("changing ZooKeeper's access rights", &command, deadline, |_, _| ()).await;
     output.map(drop).map_err(|error| error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use mesostack::config::Measures;
+
+    use super::*;
+
+    #[test]
+    fn rotate_continues_only_its_own_interrupted_change() {
+        let (rotate, mut state) = (Change::NewPasswords { all: false }, Protection::none());
+        let mut allowed = Vec::new();
+        for generation in [1, 2] {
+            while let Some((_, next)) =
+                state.next(Goal { measures: Measures::ALL, generation, masters_generation: 1 })
+            {
+                state = next;
+                allowed.push(rotate.check(state, false).is_ok());
+                assert!(Change::ToFile.check(state, false).is_ok());
+            }
+        }
+        assert_eq!(allowed, [false, false, true, true, true, true]);
+        assert!(rotate.check(state, true).is_err());
+    }
 }

@@ -41,7 +41,7 @@ pub fn plan_marathon(
 
 impl Observed {
     /// Returns whether an upgrade has stopped Marathon on masters, and was interrupted.
-    pub(crate) fn is_marathon_stopped(&self) -> bool {
+    pub fn is_marathon_stopped(&self) -> bool {
         self.tag(identity::MARATHON_STOPPED).is_some()
     }
 }
