@@ -154,6 +154,12 @@ pub fn judge(
         };
         add("the data in ZooKeeper is open to clients without a password".to_owned(), cure);
     }
+    if wanted.authentication && facts.0.get("mesos-data").is_some_and(String::is_empty) {
+        add(
+            "ZooKeeper did not tell its access rights".to_owned(),
+            "`mesostack status` shows whether it serves",
+        );
+    }
     if wanted.firewall {
         match facts.get("firewall") {
             "missing" => add(
@@ -216,6 +222,7 @@ mod tests {
     fn strangers_may_only_read_the_data_of_mesos_in_zookeeper() {
         let count = |facts| problems(Role::Master, facts, Protection::of_new_cluster(Measures::ALL)).len();
         assert_eq!(count("mesos-data r\n"), 0);
+        assert_eq!(count("mesos-data \n"), 1, "no answer");
         assert_eq!(count("mesos-data cdrwa\n"), 1);
         assert_eq!(count("mesos-data r\nmarathon-data r\n"), 1);
     }
