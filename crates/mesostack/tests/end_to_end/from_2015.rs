@@ -12,7 +12,7 @@ const PAGE: &str = include_str!("../../../../docs/coming-from-packer-and-terrafo
 /// Commands that give the cluster a certificate of the user's, which `status` has to report because it expires soon.
 const OWN_CERTIFICATE: &str = r#"
 openssl req -x509 -newkey rsa:2048 -nodes -days 3 -subj /CN=mesos -keyout own.key -out own.pem
-printf '[security]\ncertificate = "own.pem"\nprivate_key = "own.key"\n' >> mesostack.toml
+sed -i 's/^\[security\].*/&\ncertificate = "own.pem"\nprivate_key = "own.key"/' mesostack.toml
 mesostack apply --yes
 mesostack status | tee status.txt
 grep -q 'certificate of the gateway of master-1 expires within 3 days' status.txt
