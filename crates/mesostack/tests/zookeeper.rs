@@ -22,7 +22,7 @@ use mesos::{
 };
 use mesostack::{
     config::{Node, Spec},
-    node::{Unit, render, restart_script, units},
+    node::{Unit, protect_election_script, render, restart_script, units},
 };
 use rendered::{facts, file, spec_for_network};
 use tokio::time::Instant;
@@ -202,7 +202,7 @@ impl Election {
     fn run(&self, script: &str) -> (bool, String) {
         const FUNCTIONS: &str = r#"
 client() {
-  printf '%s\n' 'addauth digest mesostack:secret' "$1" quit |
+  printf '%s\n' "addauth digest mesostack:${password:-secret}" "$1" quit |
     java -cp /usr/share/java/zookeeper.jar:/usr/share/java/slf4j-api.jar:/usr/share/java/commons-cli.jar \
       org.apache.zookeeper.ZooKeeperMain -server "$server" 2>/dev/null
 }
@@ -242,4 +242,15 @@ async fn a_restart_removes_only_the_ended_master_from_the_election() {
         (true, "restarted\n".to_owned()),
         "without ZooKeeper"
     );
+}
+
+#[tokio::test]
+async fn an_election_that_an_agent_has_opened_is_closed_to_all_but_masters() {
+    let Some(election) = Election::start(Ipv4Addr::new(127, 91, 4, 0)).await else { return };
+    election.run("client 'setAcl /mesos world:anyone:cdrwa'; password=guess join 192.0.2.1");
+    assert_eq!(election.candidates(), "0 1 2\n", "a stranger has joined");
+    let protected = election.run(&protect_election_script(&election.ensemble.spec.masters()[0]));
+    assert!(protected.0, "{protected:?}");
+    election.run("password=guess client 'delete /mesos/json.info_0000000000'; password=guess join 192.0.2.1; join $own");
+    assert_eq!(election.candidates(), "0 1 2 3\n");
 }

@@ -108,7 +108,7 @@ done)
 /// A server that ignores access rights lists Marathon's data, whatever rights are stored.
 fn zookeeper_script(server: Ipv4Addr) -> String {
     format!(
-        r#"said=$(printf '%s\n' 'getAcl /mesos' 'ls /marathon' quit | timeout 10 {client} -server {server}:{ZOOKEEPER_PORT} 2>&1)
+        r#"said=$(printf '%s\n' 'getAcl /mesos' 'ls /marathon/state' quit | timeout 10 {client} -server {server}:{ZOOKEEPER_PORT} 2>&1)
 echo "mesos-data $(sed -n "/^'world,'anyone/{{n;s/^: //p}}" <<<"$said")"
 if grep -qx '\[.*\]' <<<"$said"; then echo "marathon-data r"; fi
 "#,

@@ -78,7 +78,7 @@ pub use tunnel::Tunnel;
 pub(crate) use unit::ZOOKEEPER_CLASSES;
 pub use unit::{Unit, units};
 pub use user_data::user_data;
-pub use zookeeper::access_script;
+pub use zookeeper::{access_script, protect_election_script};
 
 #[cfg(test)]
 mod tests;

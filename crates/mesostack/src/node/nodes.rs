@@ -169,6 +169,14 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
         Ok(())
     }
 
+    /// Lets only masters take part in their election, through the ZooKeeper server of a healthy master.
+    ///
+    /// # Errors
+    /// Fails if the node is not reached by `deadline`, or ZooKeeper refuses.
+    async fn protect_election(&self, _at: &NodeEndpoint, _deadline: Instant) -> Result<(), Error> {
+        Ok(())
+    }
+
     /// Restarts services of a node.
     ///
     /// # Errors
@@ -334,6 +342,11 @@ impl Nodes for SshNodes {
         deadline: Instant,
     ) -> Result<(), Error> {
         self.apply_firewall(at, configuration, deadline).await
+    }
+
+    async fn protect_election(&self, at: &NodeEndpoint, deadline: Instant) -> Result<(), Error> {
+        let script = super::protect_election_script(&at.node);
+        self.run_as_root(at, "setting access rights in ZooKeeper", script, deadline).await
     }
 
     async fn restart(

@@ -60,7 +60,8 @@ impl StepKind for AwaitHealth {
             report("its services");
             let healthy = async {
                 let at = run.endpoint(&machine.host_name, &machine.node)?;
-                run.wait_until_healthy(&at, deadline, &report).await
+                run.wait_until_healthy(&at, deadline, &report).await?;
+                run.protect_election_if_new(machine, &at).await
             };
             if let Err(error) = healthy.await {
                 return Some((machine.host_name.clone(), error.to_string()));
@@ -194,6 +195,19 @@ impl RunContext<'_> {
             }
             sleep(HEALTH_CHECK_INTERVAL).await;
         }
+    }
+
+    /// Protects the masters' election when a master begins to serve. An interrupted run leaves no mark, so it is repeated.
+    async fn protect_election_if_new(
+        &self,
+        machine: &WantedMachine,
+        at: &NodeEndpoint,
+    ) -> Result<(), StepError> {
+        let has_rights = self.protection.is_some_and(|protection| !protection.ignores_access_rights());
+        if has_rights && machine.is_master() && !self.still_serves(&machine.host_name) {
+            self.nodes()?.protect_election(at, Instant::now() + self.engine.limits.set_up).await?;
+        }
+        Ok(())
     }
 
     /// Returns the wanted machines of these names that are also in a set of the known resources.
