@@ -4,7 +4,10 @@
 //! variables and the ports of the real program. It takes part in an election through a real ZooKeeper, and serves the
 //! endpoints that operators use.
 //!
-//! Limits: a stand-in runs no tasks (Marathon's tasks are records with a sandbox), makes no offers and has no TLS.
+//! An agent runs a task's command as a process, with its ports and health checks. Marathon refuses containers, pods,
+//! volumes, fetched files and networks other than the host's.
+//!
+//! Limits: a stand-in enforces no resource limits, makes no offers and has no TLS.
 //! Access control lists apply to registrations, changes of agents and metrics, and hide nothing in other replies. Among
 //! themselves, the stand-ins use simple HTTP under `/standin/` instead of the protocol of Mesos.
 //!
@@ -17,6 +20,7 @@ mod acls;
 mod address;
 mod agent;
 mod credentials;
+mod executor;
 mod exit;
 mod flags;
 mod host;
@@ -35,6 +39,7 @@ mod replica;
 mod reply;
 mod resources;
 mod start;
+mod task;
 mod zookeeper;
 
 use std::process::ExitCode;
@@ -46,6 +51,7 @@ use self::exit::Exit;
 enum Role {
     Master,
     Agent,
+    Executor,
     Marathon,
     /// The tool mesos-log.
     Log,
@@ -57,6 +63,7 @@ impl Role {
         match name {
             "mesos-master" => Some(Self::Master),
             "mesos-agent" | "mesos-slave" => Some(Self::Agent),
+            executor::NAME => Some(Self::Executor),
             "marathon" => Some(Self::Marathon),
             "mesos-log" => Some(Self::Log),
             _ => None,
@@ -81,6 +88,7 @@ pub fn run(arguments: Vec<String>, environment: Vec<(String, String)>) -> ExitCo
     let exit = match role {
         Role::Master => master::main(&arguments, &environment),
         Role::Agent => agent::main(&arguments, &environment),
+        Role::Executor => executor::main(&arguments),
         Role::Marathon => marathon::main(&arguments, &environment),
         Role::Log => log_tool::main(&arguments),
     };

@@ -27,7 +27,7 @@ pub(crate) fn build() -> serde_json::Value {
 
 /// The first line of a log.
 pub(crate) fn first_line(daemon: &str, version: &str) -> String {
-    format!("This is mesostack's stand-in for {daemon} {version}: it runs no tasks")
+    format!("This is mesostack's stand-in for {daemon} {version}: it runs commands, but no containers")
 }
 
 /// The page at `/`.
@@ -39,7 +39,7 @@ pub(crate) fn page(daemon: &str, version: &str, facts: &[(&str, String)]) -> Str
     format!(
         "<!doctype html>\n<title>{daemon} (stand-in)</title>\n<h1>A stand-in for {daemon} {version}</h1>\n\
          <p>This is mesostack's stand-in, made for rehearsals. It is not {daemon}: elections, registrations and \
-         endpoints are real, tasks are not.</p>\n<table>\n{rows}</table>\n"
+         tasks with a command are real. It runs no containers.</p>\n<table>\n{rows}</table>\n"
     )
 }
 

@@ -8,14 +8,19 @@ use serde::{Deserialize, Serialize};
 
 use crate::credentials::Credential;
 use crate::resources::Resources;
+use crate::task::{Statuses, Task};
 
 /// Agent → master: registers, or registers again with the known id.
 pub(crate) const AGENTS: &str = "/standin/agents";
 /// Agent → master: unregisters.
 pub(crate) const UNREGISTER: &str = "/standin/agents/unregister";
-/// Framework → master: subscribes and reports the tasks. The reply lists the agents. Repeated every few seconds.
+/// Agent → master: reports the tasks' statuses. The reply lists the tasks that should run, or is `null` until a framework
+/// has subscribed.
+pub(crate) const TASKS: &str = "/standin/agents/tasks";
+/// Framework → master: subscribes and lists the tasks that should run. The reply has the agents and the tasks' statuses.
+/// Repeated every few seconds.
 pub(crate) const FRAMEWORKS: &str = "/standin/frameworks";
-/// Master → agent or framework: checks that it runs, and sends its state.
+/// Master → agent or framework: checks that it runs. An agent then reports its tasks, and a framework subscribes.
 pub(crate) const PING: &str = "/standin/ping";
 
 /// Master → master: requests the status of the log's replica.
@@ -61,6 +66,15 @@ pub(crate) struct Registration {
     /// The id of an earlier registration.
     pub(crate) id: Option<String>,
     pub(crate) info: AgentInfo,
+    #[serde(default)]
+    pub(crate) statuses: Statuses,
+}
+
+/// An agent's report about its tasks.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Report {
+    pub(crate) id: String,
+    pub(crate) statuses: Statuses,
 }
 
 /// The master's answer to a registration.
@@ -69,9 +83,6 @@ pub(crate) struct Registered {
     pub(crate) id: String,
     /// The time without a ping after which the agent must register again.
     pub(crate) ping_timeout_ms: u64,
-    /// The agent's tasks.
-    #[serde(default)]
-    pub(crate) tasks: Vec<Assignment>,
 }
 
 /// A request to unregister an agent.
@@ -86,6 +97,8 @@ pub(crate) struct Subscription {
     pub(crate) id: Option<String>,
     pub(crate) name: String,
     pub(crate) user: String,
+    #[serde(default)]
+    pub(crate) role: Option<String>,
     pub(crate) hostname: String,
     /// The address for the master's pings.
     pub(crate) ip: String,
@@ -93,29 +106,6 @@ pub(crate) struct Subscription {
     pub(crate) webui_url: String,
     pub(crate) failover_timeout: f64,
     pub(crate) tasks: Vec<Task>,
-}
-
-/// A task of a framework on an agent. It is a record, no process.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Task {
-    pub(crate) id: String,
-    pub(crate) name: String,
-    pub(crate) agent_id: String,
-    pub(crate) cpus: f64,
-    pub(crate) mem: f64,
-    /// The command of a real task.
-    #[serde(default)]
-    pub(crate) command: String,
-    /// The Unix time of the start.
-    #[serde(default)]
-    pub(crate) since: f64,
-}
-
-impl Task {
-    /// The id of the task's container: the last part of the task id.
-    pub(crate) fn container(&self) -> &str {
-        self.id.rsplit('.').next().unwrap_or_default()
-    }
 }
 
 /// A task with its framework, in the format for the agent.
@@ -133,6 +123,9 @@ pub(crate) struct Subscribed {
     pub(crate) id: String,
     /// The agents that are not lost. Tasks on other agents are lost.
     pub(crate) agents: Vec<KnownAgent>,
+    /// The statuses that agents have reported to this master.
+    #[serde(default)]
+    pub(crate) statuses: Statuses,
 }
 
 /// The description of an agent for frameworks.
@@ -147,6 +140,11 @@ pub(crate) struct KnownAgent {
     /// Masters of earlier images do not send them.
     #[serde(default)]
     pub(crate) attributes: BTreeMap<String, String>,
+    #[serde(default)]
+    pub(crate) ip: String,
+    /// The first and the last port of each range.
+    #[serde(default)]
+    pub(crate) ports: Vec<(u16, u16)>,
 }
 
 /// The availability of an agent for tasks.
@@ -167,7 +165,4 @@ pub(crate) struct Ping {
     pub(crate) id: String,
     /// Set if the master counts the peer as connected. Otherwise the peer registers again.
     pub(crate) connected: bool,
-    /// The agent's tasks; none if the ping does not change them.
-    #[serde(default)]
-    pub(crate) tasks: Option<Vec<Assignment>>,
 }

@@ -55,7 +55,8 @@ impl Resources {
             // A stand-in ignores the role of a reserved resource.
             let name = name.split('(').next().unwrap_or_default();
             if name == "ports" {
-                resources.ports = ranges(&value)?;
+                ranges(&value)?;
+                resources.ports = value;
                 continue;
             }
             let number: f64 = match value.parse() {
@@ -107,19 +108,21 @@ fn pairs(text: &str) -> Result<Vec<(String, String)>, String> {
         .collect()
 }
 
-fn ranges(text: &str) -> Result<String, String> {
+/// Parses ranges such as `[31000-32000]` into their first and last ports.
+pub(crate) fn ranges(text: &str) -> Result<Vec<(u16, u16)>, String> {
     let invalid =
         || format!("Bad value for resources, '{text}' is no list of port ranges like [31000-32000]");
     let inner = text.strip_prefix('[').and_then(|text| text.strip_suffix(']')).ok_or_else(invalid)?;
+    let mut ranges = Vec::new();
     for range in inner.split(',') {
         let (first, last) = range.trim().split_once('-').ok_or_else(invalid)?;
         let (first, last) = (first.trim().parse::<u16>(), last.trim().parse::<u16>());
         match (first, last) {
-            (Ok(first), Ok(last)) if first <= last => {}
+            (Ok(first), Ok(last)) if first <= last => ranges.push((first, last)),
             _ => return Err(invalid()),
         }
     }
-    Ok(text.to_owned())
+    Ok(ranges)
 }
 
 #[cfg(test)]

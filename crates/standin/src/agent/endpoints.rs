@@ -24,8 +24,8 @@ pub(super) fn router(agent: Arc<Agent>) -> Router {
     let endpoints = Router::new()
         .route("/flags", view(|agent| json!({ "flags": agent.flags.shown() })))
         .route("/state", view(state))
-        .route("/containers", view(|agent| agent.sandboxes().statistics().into()))
-        .route("/monitor/statistics", view(|agent| agent.sandboxes().statistics().into()))
+        .route("/containers", view(|agent| agent.tasks().statistics().into()))
+        .route("/monitor/statistics", view(|agent| agent.tasks().statistics().into()))
         .route_layer(realm.clone())
         .route("/health", get(StatusCode::OK));
     Router::new()
@@ -52,7 +52,7 @@ fn view(show: fn(&Agent) -> Value) -> axum::routing::MethodRouter<Arc<Agent>> {
 async fn snapshot(State(agent): Shared, Query(parameters): Parameters) -> Response {
     agent.snapshots.wait().await;
     let registered = agent.registered.borrow().is_some();
-    let tasks = agent.sandboxes().count() as f64;
+    let tasks = agent.tasks().count() as f64;
     let metrics = json!({
         "slave/registered": f64::from(u8::from(registered)),
         "slave/uptime_secs": master::now() - agent.started,
@@ -82,7 +82,7 @@ fn state(agent: &Agent) -> Value {
         "reserved_resources": {},
         "attributes": agent.info.attributes,
         "flags": agent.flags.shown(),
-        "frameworks": agent.sandboxes().frameworks(&id),
+        "frameworks": agent.tasks().frameworks(),
         "completed_frameworks": [],
         "id": id,
     });
@@ -97,9 +97,7 @@ async fn ping(State(agent): Shared, Json(ping): Json<Ping>) -> Response {
         return (StatusCode::CONFLICT, "another agent is at this address").into_response();
     }
     *agent.pinged() = Instant::now();
-    if let Some(tasks) = ping.tasks {
-        agent.sandboxes().update(&agent.directory(&ping.id), tasks);
-    }
+    agent.report.notify_one();
     if !ping.connected {
         agent.disconnected.notify_one();
     }

@@ -84,8 +84,13 @@ fn requested_path(agent: &Agent, parameters: &HashMap<String, String>) -> Result
         .get("path")
         .filter(|path| !path.is_empty())
         .ok_or_else(|| (StatusCode::BAD_REQUEST, "Expecting 'path=value' in query.\n".to_owned()))?;
+    // The real agent also serves each sandbox under `/frameworks/ID/executors/ID/runs/latest`.
+    let path = match (path.strip_prefix("/frameworks/"), agent.identity().id()) {
+        (Some(rest), Some(id)) => agent.launcher.directory(id).join("frameworks").join(rest),
+        _ => PathBuf::from(path),
+    };
     let path = std::fs::canonicalize(path).map_err(|_| missing())?;
-    if agent.sandboxes().contains(&path) { Ok(path) } else { Err(missing()) }
+    if agent.tasks().contains(&path) { Ok(path) } else { Err(missing()) }
 }
 
 fn describe(path: &Path) -> Option<Value> {

@@ -6,10 +6,11 @@ mod detector;
 mod endpoints;
 mod files;
 mod identity;
+mod launcher;
 mod registration;
-mod sandboxes;
+mod tasks;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -19,7 +20,8 @@ use tokio::time::{Instant, sleep};
 pub(crate) use self::detector::{Detector, Leader};
 
 use self::identity::Identity;
-use self::sandboxes::Sandboxes;
+use self::launcher::Launcher;
+use self::tasks::Tasks;
 use crate::acls::Acls;
 use crate::address::Addresses;
 use crate::credentials::{Credential, Credentials};
@@ -33,7 +35,7 @@ use crate::resources::{self, Found, Resources};
 use crate::start::Start;
 use crate::{http, log, master, notice};
 
-/// The state that the agent's tasks share.
+/// The state of the agent.
 #[derive(Debug)]
 struct Agent {
     info: AgentInfo,
@@ -42,7 +44,10 @@ struct Agent {
     credential: Option<Credential>,
     /// The realm of endpoints that show the agent.
     readonly: Arc<Realm>,
-    sandboxes: Mutex<Sandboxes>,
+    launcher: Launcher,
+    tasks: Mutex<Tasks>,
+    /// Notified when the agent must report its tasks.
+    report: Notify,
     /// The rate limit of `/metrics/snapshot`.
     snapshots: RateLimit,
     identity: Mutex<Identity>,
@@ -61,13 +66,8 @@ impl Agent {
         self.identity.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn sandboxes(&self) -> MutexGuard<'_, Sandboxes> {
-        self.sandboxes.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// The directory of the tasks of the agent with this id.
-    fn directory(&self, id: &str) -> PathBuf {
-        Path::new(self.flags.get("work_dir").unwrap_or_default()).join("slaves").join(id)
+    fn tasks(&self) -> MutexGuard<'_, Tasks> {
+        self.tasks.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn pinged(&self) -> MutexGuard<'_, Instant> {
@@ -111,6 +111,8 @@ async fn start(flags: Flags, environment: &[(String, String)]) -> Result<Exit, E
     containers::check(&flags, &std::fs::read_to_string("/proc/mounts").unwrap_or_default())
         .map_err(refuse)?;
     check_policy(&flags).map_err(refuse)?;
+    check_executor_key(&flags).map_err(refuse)?;
+    let launcher = Launcher::of(&flags, &work_dir, addresses.ip).map_err(refuse)?;
     let credential = Credential::of_agent(&flags).map_err(refuse)?;
     let readonly = realms(&flags).map_err(refuse)?;
     let info = AgentInfo {
@@ -134,7 +136,9 @@ async fn start(flags: Flags, environment: &[(String, String)]) -> Result<Exit, E
         flags,
         credential,
         readonly,
-        sandboxes: Mutex::default(),
+        tasks: Mutex::new(Tasks::recover(&launcher)),
+        launcher,
+        report: Notify::new(),
         snapshots: RateLimit::of(environment).map_err(refuse)?,
         identity: Mutex::new(identity),
         started: master::now(),
@@ -149,13 +153,18 @@ async fn run(agent: Arc<Agent>, detector: Detector, listener: tokio::net::TcpLis
     let leader = watch::Sender::new(None);
     let leader_known = leader.subscribe();
     let server = http::serve(listener, endpoints::router(Arc::clone(&agent)));
-    tokio::select! {
+    let exit = tokio::select! {
         error = server => Exit::failed(1, format!("Failed to serve: {error}")),
         never = detector.follow(&leader) => match never {},
-        never = sandboxes::write_task_output(&agent) => match never {},
+        never = tasks::follow_master(&agent) => match never {},
         exit = registration::stay_registered(&agent, leader_known) => exit,
         exit = leave_on_signal(&agent) => exit,
+    };
+    // An agent that has left the cluster ends its tasks. After an error they keep running.
+    if matches!(exit, Exit::Success { .. }) {
+        agent.tasks().keep_only(&[]);
     }
+    exit
 }
 
 /// Returns the realm of the endpoints that show the agent. This stand-in has none that change it.
@@ -165,6 +174,17 @@ fn realms(flags: &Flags) -> Result<Arc<Realm>, String> {
     let realm = |name, flag| Realm::new(name, flags.is(flag), credentials.as_ref(), &acls);
     realm("mesos-agent-readwrite", "authenticate_http_readwrite")?;
     realm("mesos-agent-readonly", "authenticate_http_readonly")
+}
+
+/// Checks the key with which the real agent signs the tokens of executors.
+fn check_executor_key(flags: &Flags) -> Result<(), String> {
+    match flags.get("jwt_secret_key").map(|path| std::fs::read(path.trim_start_matches("file://"))) {
+        Some(Err(error)) => Err(format!("Failed to read the file specified by --jwt_secret_key: {error}")),
+        None if flags.is("authenticate_http_executors") => {
+            Err("--jwt_secret_key must be specified when --authenticate_http_executors is set to true".into())
+        }
+        _ => Ok(()),
+    }
 }
 
 fn check_policy(flags: &Flags) -> Result<(), String> {

@@ -34,6 +34,7 @@ pub(super) async fn stay_registered(agent: &Arc<Agent>, mut leader: watch::Recei
             }
         };
         agent.registered.send_replace(Some(master));
+        agent.report.notify_one();
         let silence = Duration::from_millis(registered.ping_timeout_ms);
         tokio::select! {
             changed = leader.changed() => drop(changed),
@@ -53,7 +54,7 @@ async fn register(agent: &Agent, master: &Leader) -> Result<Registered, Exit> {
     let mut longest = factor;
     loop {
         let id = agent.identity().id().map(str::to_owned);
-        let message = Registration { id, info: agent.info.clone() };
+        let message = Registration { id, info: agent.info.clone(), statuses: agent.tasks().statuses() };
         let registration = Authenticated { credential: agent.credential.clone(), message };
         match http::post::<Registered>(master.socket, AGENTS, &registration, TIMEOUT).await {
             Ok(registered) => {
@@ -61,7 +62,6 @@ async fn register(agent: &Agent, master: &Leader) -> Result<Registered, Exit> {
                     return Err(Exit::failed(1, format!("Failed to checkpoint agent info: {error}")));
                 }
                 *agent.pinged() = Instant::now();
-                agent.sandboxes().update(&agent.directory(&registered.id), registered.tasks.clone());
                 tracing::info!("Registered with master@{}; given agent ID {}", master.socket, registered.id);
                 return Ok(registered);
             }

@@ -1,15 +1,19 @@
-//! Applications and their deployments. A task is a record on an agent. The placement of tasks is a pure function of the
-//! applications and the known agents.
+//! Applications and their deployments. This module uses no clock and no network: all times are parameters.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
 mod constraints;
+mod definition;
+mod placement;
+mod views;
 
-use super::groups;
-use crate::protocol::{AgentAvailability, KnownAgent, Task};
+pub(super) use self::views::Embed;
+
+use self::definition::{Definition, with_defaults};
+use crate::task::{Status, Task};
 
 /// All applications, by id.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -22,25 +26,46 @@ pub(super) struct Apps {
     pub(super) unsaved: bool,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 struct App {
-    /// The posted definition.
+    /// The posted definition, with its role.
     definition: Map<String, Value>,
     instances: usize,
     cpus: f64,
     mem: f64,
     version: String,
+    /// The version of the last change of more than `instances`.
+    configured: Option<String>,
     tasks: Vec<Placed>,
+    last_failure: Option<Placed>,
+    /// The Unix time at which the delay before the next launch began, and its length in seconds.
+    delay: Option<(f64, f64)>,
+    waiting: Option<Waiting>,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 struct Placed {
     id: String,
     agent_id: String,
     host: String,
-    /// The Unix time of the start.
-    #[serde(default)]
+    ip: String,
+    ports: Vec<u16>,
+    /// The Unix time of the placement.
     since: f64,
+    version: String,
+    /// Set if the definition has changed since, so that the task must be replaced.
+    outdated: bool,
+    status: Status,
+}
+
+/// The state of an application with tasks that are not placed.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+struct Waiting {
+    since: f64,
+    /// One reason for each agent on which the next task does not fit.
+    declined: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -60,6 +85,11 @@ pub(super) enum Refused {
     /// A definition with an invalid field.
     #[error("{message}")]
     Invalid { message: &'static str, path: String, error: String },
+    /// A definition that only the real programs can run.
+    #[error(
+        "This is mesostack's stand-in for Marathon, which can't run {what}. Use an image with real packages."
+    )]
+    Unsupported { path: String, what: String },
     #[error(
         "App is locked by one or more deployments. Override with the option '?force=true'. View details at \
          '/v2/deployments/<DEPLOYMENT_ID>'."
@@ -72,11 +102,19 @@ impl Refused {
         Self::Invalid { message: "Invalid JSON", path: path.to_owned(), error: error.to_owned() }
     }
 
+    fn invalid(path: &str, error: &str) -> Self {
+        Self::Invalid { message: "Object is not valid", path: path.to_owned(), error: error.to_owned() }
+    }
+
+    pub(super) fn unsupported(path: &str, what: &str) -> Self {
+        Self::Unsupported { path: path.to_owned(), what: what.to_owned() }
+    }
+
     pub(super) fn status(&self) -> u16 {
         match self {
             Self::Exists(_) | Self::Locked(_) => 409,
             Self::Unknown(_) => 404,
-            Self::Invalid { .. } => 422,
+            Self::Invalid { .. } | Self::Unsupported { .. } => 422,
         }
     }
 }
@@ -89,6 +127,8 @@ pub(super) struct Change {
     pub(super) force: bool,
     /// Missing fields of an update keep their values.
     pub(super) partial: bool,
+    /// Marathon's `mesos_role`.
+    pub(super) role: String,
 }
 
 impl Apps {
@@ -130,34 +170,36 @@ impl Apps {
         Ok(())
     }
 
-    fn put(&mut self, id: String, definition: Map<String, Value>, change: &Change) -> Result<(), Refused> {
+    fn put(
+        &mut self,
+        id: String,
+        mut definition: Map<String, Value>,
+        change: &Change,
+    ) -> Result<(), Refused> {
         self.check_lock(&id, change)?;
-        let number = |name: &str, default: f64| match definition.get(name) {
-            None => Ok(default),
-            Some(value) => match value.as_f64() {
-                Some(number) if number >= 0.0 => Ok(number),
-                Some(_) => Err(Refused::json(&format!("/{name}"), "error.min")),
-                None => Err(Refused::json(&format!("/{name}"), "error.expected.jsnumber")),
-            },
-        };
-        let instances = number("instances", 1.0)?;
-        if instances.fract() != 0.0 || instances > 100_000.0 {
-            return Err(Refused::json("/instances", "error.expected.int"));
+        definition.entry("role").or_insert_with(|| change.role.as_str().into());
+        let Definition { instances, cpus, mem, role, .. } = Definition::read(&definition)?;
+        // An application in a group may also have the role of its top-level group.
+        let group = id.trim_start_matches('/').split_once('/').map(|(group, _)| group);
+        if role != change.role && Some(role.as_str()) != group {
+            return Err(Refused::invalid(
+                "/role",
+                &format!("got {role}, expected one of: [{}]", change.role),
+            ));
         }
-        if !["cmd", "args", "container"].iter().any(|name| definition.contains_key(*name)) {
-            let error = "AppDefinition must either contain one of 'cmd' or 'args', and/or a 'container'.";
-            let (message, path) = ("Object is not valid", "/".to_owned());
-            return Err(Refused::Invalid { message, path, error: error.to_owned() });
-        }
-        let app = App {
-            cpus: number("cpus", 1.0)?,
-            mem: number("mem", 128.0)?,
-            instances: instances as usize,
-            version: change.version.clone(),
-            tasks: self.apps.remove(&id).map(|app| app.tasks).unwrap_or_default(),
-            definition,
+        let configuration = |definition: &Map<String, Value>| {
+            let mut fields = with_defaults(definition);
+            fields.retain(|name, _| name != "id" && name != "instances");
+            fields
         };
-        self.apps.insert(id.clone(), app);
+        let mut app = self.apps.remove(&id).unwrap_or_default();
+        if configuration(&app.definition) != configuration(&definition) {
+            app.tasks.iter_mut().for_each(|task| task.outdated = true);
+            app.configured = Some(change.version.clone());
+            app.delay = None;
+        }
+        let version = change.version.clone();
+        self.apps.insert(id.clone(), App { definition, instances, cpus, mem, version, ..app });
         self.deployments.retain(|deployment| deployment.app != id);
         self.deploy(&id, change);
         Ok(())
@@ -182,186 +224,48 @@ impl Apps {
         self.unsaved = true;
     }
 
-    /// Places missing tasks, removes surplus ones and those on lost or draining agents, and ends finished deployments.
-    /// Returns true if anything changed.
-    pub(super) fn place(
-        &mut self,
-        agents: &[KnownAgent],
-        now: f64,
-        mut new_id: impl FnMut() -> String,
-    ) -> bool {
-        let mut changed = false;
-        for app in self.apps.values_mut() {
-            let before = app.tasks.len();
-            app.tasks.retain(|task| {
-                agents.iter().any(|agent| {
-                    agent.id == task.agent_id && agent.availability != AgentAvailability::Draining
-                })
-            });
-            app.tasks.truncate(app.instances);
-            changed |= app.tasks.len() != before;
-        }
-        let mut free: Vec<Free<'_>> = agents
-            .iter()
-            .filter(|agent| agent.availability == AgentAvailability::Open)
-            .map(|agent| self.free_on(agent))
-            .collect();
-        for (id, app) in &mut self.apps {
-            while app.tasks.len() < app.instances {
-                let others =
-                    app.tasks.iter().filter_map(|task| agents.iter().find(|agent| agent.id == task.agent_id));
-                let others = others.collect::<Vec<_>>();
-                let constraints = app.definition.get("constraints");
-                let fitting = free.iter_mut().filter(|free| {
-                    free.cpus >= app.cpus
-                        && free.mem >= app.mem
-                        && constraints::allow(constraints, free.agent, &others)
-                });
-                let Some(place) = fitting.min_by_key(|free| free.tasks) else { break };
-                place.cpus -= app.cpus;
-                place.mem -= app.mem;
-                place.tasks += 1;
-                app.tasks.push(Placed {
-                    id: format!("{}.{}", id.trim_start_matches('/').replace('/', "_"), new_id()),
-                    agent_id: place.agent.id.clone(),
-                    host: place.agent.hostname.clone(),
-                    since: now,
-                });
-                changed = true;
-            }
-        }
-        let apps = &self.apps;
-        let before = self.deployments.len();
-        self.deployments.retain(|deployment| {
-            apps.get(&deployment.app).is_some_and(|app| app.tasks.len() != app.instances)
-        });
-        changed | (self.deployments.len() != before)
-    }
-
-    fn free_on<'a>(&self, agent: &'a KnownAgent) -> Free<'a> {
-        let mut free = Free { agent, cpus: agent.cpus, mem: agent.mem, tasks: 0 };
-        for app in self.apps.values() {
-            for _ in app.tasks.iter().filter(|task| task.agent_id == agent.id) {
-                free.cpus -= app.cpus;
-                free.mem -= app.mem;
-                free.tasks += 1;
-            }
-        }
-        free
-    }
-
-    /// All tasks, in the format for the master.
+    /// All tasks, in the format for the master. An agent ignores changes to a task that it has started.
     pub(super) fn tasks(&self) -> Vec<Task> {
-        let of = |(id, app): (&String, &App)| {
-            let name = id.trim_start_matches('/').to_owned();
-            let (cpus, mem, command) = (app.cpus, app.mem, app.command());
-            app.tasks
-                .iter()
-                .map(|task| Task {
-                    id: task.id.clone(),
-                    name: name.clone(),
-                    agent_id: task.agent_id.clone(),
-                    cpus,
-                    mem,
-                    command: command.clone(),
-                    since: task.since,
-                })
-                .collect::<Vec<_>>()
-        };
-        self.apps.iter().flat_map(of).collect()
-    }
-
-    /// `/v2/apps`.
-    pub(super) fn list(&self) -> Value {
-        json!({ "apps": self.apps.iter().map(|(id, app)| self.shown(id, app)).collect::<Vec<_>>() })
-    }
-
-    /// `/v2/apps/{id}`: an application with its tasks.
-    pub(super) fn show(&self, id: &str) -> Result<Value, Refused> {
-        let app = self.apps.get(id).ok_or_else(|| Refused::Unknown(id.to_owned()))?;
-        let mut shown = self.shown(id, app);
-        if let Some(shown) = shown.as_object_mut() {
-            shown.insert("tasks".into(), app.shown_tasks(id).into());
+        let mut tasks = Vec::new();
+        for (id, app) in &self.apps {
+            let Ok(definition) = Definition::read(&app.definition) else { continue };
+            tasks.extend(app.tasks.iter().map(|task| Task {
+                id: task.id.clone(),
+                name: id.trim_start_matches('/').to_owned(),
+                agent_id: task.agent_id.clone(),
+                cpus: app.cpus,
+                mem: app.mem,
+                command: definition.command.clone(),
+                arguments: definition.arguments.clone(),
+                since: task.since,
+                user: definition.user.clone(),
+                role: Some(definition.role.clone()),
+                environment: environment(id, &definition, task),
+                ports: task.ports.clone(),
+                checks: definition.checks(&task.ports).unwrap_or_default(),
+                kill_grace: definition.kill_grace,
+            }));
         }
-        Ok(shown)
-    }
-
-    /// `/v2/tasks`.
-    pub(super) fn all_tasks(&self) -> Value {
-        json!({ "tasks": self.apps.iter().flat_map(|(id, app)| app.shown_tasks(id)).collect::<Vec<_>>() })
-    }
-
-    fn shown(&self, id: &str, app: &App) -> Value {
-        let deployments: Vec<Value> = self
-            .deployments
-            .iter()
-            .filter(|deployment| deployment.app == id)
-            .map(|deployment| json!({ "id": deployment.id }))
-            .collect();
-        let mut shown = app.definition.clone();
-        shown.extend([
-            ("id".to_owned(), json!(id)),
-            ("instances".to_owned(), json!(app.instances)),
-            ("cpus".to_owned(), json!(app.cpus)),
-            ("mem".to_owned(), json!(app.mem)),
-            ("version".to_owned(), json!(app.version)),
-            ("tasksStaged".to_owned(), json!(0)),
-            ("tasksRunning".to_owned(), json!(app.tasks.len())),
-            ("tasksHealthy".to_owned(), json!(0)),
-            ("tasksUnhealthy".to_owned(), json!(0)),
-            ("deployments".to_owned(), deployments.into()),
-        ]);
-        Value::Object(shown)
-    }
-
-    /// `/v2/groups?embed=group.groups`.
-    pub(super) fn groups(&self) -> Value {
-        groups::tree(self.apps.keys().map(String::as_str))
-    }
-
-    /// `/v2/deployments`.
-    pub(super) fn deployments(&self) -> Value {
-        self.deployments
-            .iter()
-            .map(|deployment| {
-                json!({
-                    "id": deployment.id, "version": deployment.version, "affectedApps": [deployment.app],
-                    "affectedPods": [], "steps": [], "currentActions": [], "currentStep": 1, "totalSteps": 1,
-                })
-            })
-            .collect()
+        tasks
     }
 }
 
-impl App {
-    /// The command of the application's tasks.
-    fn command(&self) -> String {
-        let text = |name: &str| self.definition.get(name).and_then(Value::as_str).map(str::to_owned);
-        let given = |name: &str| self.definition.get(name).map(Value::to_string);
-        text("cmd").or_else(|| given("args")).or_else(|| given("container")).unwrap_or_default()
+/// The variables that Marathon gives a task.
+fn environment(id: &str, definition: &Definition, task: &Placed) -> BTreeMap<String, String> {
+    let own = [("HOST", task.host.as_str()), ("MESOS_TASK_ID", &task.id), ("MARATHON_APP_ID", id)];
+    let mut variables = BTreeMap::from(own.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    variables.insert("MARATHON_APP_VERSION".to_owned(), task.version.clone());
+    let ports: Vec<String> = task.ports.iter().map(u16::to_string).collect();
+    if let Some(first) = ports.first() {
+        variables.extend([("PORT".to_owned(), first.clone()), ("PORTS".to_owned(), ports.join(","))]);
     }
-
-    fn shown_tasks(&self, id: &str) -> Vec<Value> {
-        let time = |seconds: f64| {
-            let time = jiff::Timestamp::from_millisecond((seconds * 1000.0) as i64).unwrap_or_default();
-            time.strftime("%Y-%m-%dT%H:%M:%S.%3fZ").to_string()
-        };
-        let shown = |task: &Placed| {
-            json!({
-                "id": task.id, "appId": id, "host": task.host, "slaveId": task.agent_id, "ports": [],
-                "state": "TASK_RUNNING", "stagedAt": time(task.since), "startedAt": time(task.since),
-                "version": self.version, "role": "*",
-            })
-        };
-        self.tasks.iter().map(shown).collect()
+    for (index, (port, wanted)) in ports.into_iter().zip(&definition.ports).enumerate() {
+        variables
+            .extend(wanted.name.iter().map(|name| (format!("PORT_{}", name.to_uppercase()), port.clone())));
+        variables.insert(format!("PORT{index}"), port);
     }
-}
-
-struct Free<'a> {
-    agent: &'a KnownAgent,
-    cpus: f64,
-    mem: f64,
-    tasks: usize,
+    variables.extend(definition.environment.clone());
+    variables
 }
 
 /// The absolute id of a definition.

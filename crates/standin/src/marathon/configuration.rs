@@ -27,6 +27,7 @@ pub(super) struct Configuration {
     pub(super) master_url: String,
     pub(super) framework_name: String,
     pub(super) user: String,
+    pub(super) role: String,
     pub(super) failover_timeout: f64,
     /// The address at which the master reaches the framework; port 0 selects a free port.
     pub(super) scheduler: SocketAddr,
@@ -89,6 +90,7 @@ impl Configuration {
             master_url,
             framework_name: flags.get("framework_name").unwrap_or("marathon").to_owned(),
             user: flags.get("mesos_user").or(variable("USER")).unwrap_or("root").to_owned(),
+            role: flags.get("mesos_role").unwrap_or("*").to_owned(),
             failover_timeout: flags.parsed("failover_timeout").unwrap_or(604_800.0),
             scheduler: SocketAddr::new(scheduler_ip, scheduler_port),
             credential: credential(flags)?,

@@ -16,8 +16,9 @@ use axum::{Json, Router, middleware};
 use futures::stream::{self, Stream, StreamExt as _};
 use serde_json::{Map, Value, json};
 
-use super::apps::{Change, Refused};
+use super::apps::{Change, Embed, Refused};
 use super::{Marathon, proxy};
+use crate::master::now;
 use crate::notice::{self, MARATHON_VERSION};
 
 type Shared = State<Arc<Marathon>>;
@@ -38,7 +39,10 @@ pub(super) fn router(marathon: &Arc<Marathon>) -> Router {
         .route("/v2/apps/", get(list))
         .route("/v2/apps/{*id}", get(show).put(update).delete(delete))
         .route("/v2/groups", get(|State(marathon): Shared| async move { Json(marathon.apps().groups()) }))
-        .route("/v2/pods", get(|| async { Json(json!([])) }))
+        .route("/v2/pods", get(no_pods).post(refuse_pod))
+        .route("/v2/pods/", get(no_pods).post(refuse_pod))
+        .route("/v2/pods/{*id}", get(pod).delete(pod).put(refuse_pod))
+        .route("/v2/queue", get(|State(marathon): Shared| async move { Json(marathon.apps().queue(now())) }))
         .route("/v2/deployments", get(deployments))
         .route("/v2/tasks", get(|State(marathon): Shared| async move { Json(marathon.apps().all_tasks()) }))
         .route("/v2/events", get(events))
@@ -76,6 +80,8 @@ async fn info(State(marathon): Shared) -> Json<Value> {
             "checkpoint": true,
             "hostname": configuration.hostname,
             "mesos_leader_ui_url": configuration.mesos_leader_ui_url,
+            "mesos_role": configuration.role,
+            "mesos_user": configuration.user,
             "webui_url": configuration.webui_url,
         },
         "zookeeper_config": { "zk": configuration.ensemble.to_string() },
@@ -107,10 +113,10 @@ async fn create(
         Ok(definition) => definition,
         Err(refused) => return refused.into_response(),
     };
-    let change = change(&parameters);
+    let change = change(&marathon, &parameters);
     let created = {
         let mut apps = marathon.apps();
-        apps.create(definition, &change).and_then(|id| apps.show(&id))
+        apps.create(definition, &change).and_then(|id| apps.show(&id, Embed::default()))
     };
     match created {
         Ok(shown) => deployed(&marathon, StatusCode::CREATED, &change, shown),
@@ -122,22 +128,47 @@ async fn metrics(State(marathon): Shared) -> Json<Value> {
     let apps = marathon.apps();
     let count = |all: &Value, key: &str| all[key].as_array().map_or(0, Vec::len);
     let gauges = json!({
-        "marathon.apps.active.gauge": { "value": count(&apps.list(), "apps") },
-        "marathon.instances.running.gauge": { "value": apps.tasks().len() },
+        "marathon.apps.active.gauge": { "value": count(&apps.list("", Embed::default()), "apps") },
+        "marathon.instances.running.gauge": { "value": apps.running() },
         "marathon.deployments.active.gauge": { "value": apps.deployments().as_array().map_or(0, Vec::len) },
     });
     Json(json!({ "version": "4.0.0", "gauges": gauges }))
 }
 
-async fn list(State(marathon): Shared) -> Json<Value> {
-    Json(marathon.apps().list())
+async fn list(State(marathon): Shared, Query(parameters): Query<Vec<(String, String)>>) -> Json<Value> {
+    let given =
+        |name: &'static str| parameters.iter().filter(move |(key, _)| key == name).map(|(_, value)| value);
+    let embeds =
+        |part: &str| given("embed").any(|value| value.ends_with(part) || value.ends_with("failures"));
+    let embed = Embed { tasks: embeds("tasks"), last_failure: embeds("lastTaskFailure") };
+    Json(marathon.apps().list(given("id").next().map_or("", String::as_str), embed))
 }
 
+/// Shows an application, or with `/tasks` after its id only its tasks.
 async fn show(State(marathon): Shared, Path(id): Path<String>) -> Response {
-    match marathon.apps().show(&absolute(&id)) {
+    let of_tasks = id.strip_suffix("/tasks");
+    match marathon.apps().show(&absolute(of_tasks.unwrap_or(&id)), Embed::ALL) {
+        Ok(shown) if of_tasks.is_some() => Json(json!({ "tasks": shown["tasks"] })).into_response(),
         Ok(shown) => Json(json!({ "app": shown })).into_response(),
         Err(refused) => refusal(&refused),
     }
+}
+
+async fn no_pods() -> Json<Value> {
+    Json(json!([]))
+}
+
+async fn pod(Path(id): Path<String>) -> Response {
+    match id.trim_end_matches("::status") {
+        "" => no_pods().await.into_response(),
+        id => {
+            refused(StatusCode::NOT_FOUND, &format!("Pod '{}' does not exist", absolute(id))).into_response()
+        }
+    }
+}
+
+async fn refuse_pod(_definition: Bytes) -> Response {
+    refusal(&Refused::unsupported("/", "pods"))
 }
 
 async fn update(
@@ -151,7 +182,7 @@ async fn update(
         Ok(definition) => definition,
         Err(refused) => return refused.into_response(),
     };
-    let change = change(&parameters);
+    let change = change(&marathon, &parameters);
     let updated = marathon.apps().update(&absolute(&id), definition, &change);
     match updated {
         Ok(is_new) => {
@@ -163,7 +194,7 @@ async fn update(
 }
 
 async fn delete(State(marathon): Shared, Path(id): Path<String>, Query(parameters): Parameters) -> Response {
-    let change = change(&parameters);
+    let change = change(&marathon, &parameters);
     let deleted = marathon.apps().delete(&absolute(&id), &change);
     match deleted {
         Ok(()) => deployed(&marathon, StatusCode::OK, &change, receipt(&change)),
@@ -206,12 +237,13 @@ fn absolute(id: &str) -> String {
     format!("/{}", id.trim_matches('/'))
 }
 
-fn change(parameters: &HashMap<String, String>) -> Change {
+fn change(marathon: &Marathon, parameters: &HashMap<String, String>) -> Change {
     Change {
         deployment: uuid::Uuid::new_v4().to_string(),
         version: jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S.%3fZ").to_string(),
         force: parameters.get("force").is_some_and(|force| force == "true"),
         partial: parameters.get("partialUpdate").is_none_or(|partial| partial != "false"),
+        role: marathon.configuration.role.clone(),
     }
 }
 
@@ -234,6 +266,9 @@ fn refusal(refused: &Refused) -> Response {
         }
         Refused::Invalid { path, error, .. } => {
             json!({ "message": message, "details": [{ "path": path, "errors": [error] }] })
+        }
+        Refused::Unsupported { path, .. } => {
+            json!({ "message": message, "details": [{ "path": path, "errors": [message] }] })
         }
         _ => json!({ "message": message }),
     };

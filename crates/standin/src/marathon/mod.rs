@@ -1,6 +1,6 @@
 //! The stand-in for Marathon. Several instances elect a leader in ZooKeeper, and the others forward all requests to it.
-//! The leader is a framework of Mesos and stores the applications. Their tasks are records on the registered agents, no
-//! processes. Like a real Marathon, it ends after serious errors, with the same exit codes.
+//! The leader is a framework of Mesos and stores the applications. It places their tasks on the registered agents.
+//! Like a real Marathon, it ends after serious errors, with the same exit codes.
 
 mod apps;
 mod configuration;
@@ -40,7 +40,7 @@ mod code {
     pub(super) const TERMINATED: u8 = 143;
 }
 
-/// The state that the instance's tasks share.
+/// The state of the instance.
 #[derive(Debug)]
 struct Marathon {
     configuration: Configuration,
@@ -48,7 +48,7 @@ struct Marathon {
     leader_state: watch::Sender<LeaderState>,
     apps: Mutex<Apps>,
     framework_id: Mutex<Option<String>>,
-    /// Notified when applications have changed, or the master counts the framework as disconnected.
+    /// Notified when applications have changed, or the master has sent a ping.
     resubscribe: Notify,
     /// Notified when the leader must abdicate.
     abdicate: Notify,

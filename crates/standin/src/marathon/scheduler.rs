@@ -1,6 +1,6 @@
 //! The leading Marathon as a framework of Mesos. It subscribes with the leading master, and sends its tasks every few
-//! seconds. The reply lists the agents, on which missing tasks are placed. The master pings the framework at a separate
-//! port (`LIBPROCESS_IP`, `LIBPROCESS_PORT`).
+//! seconds. The reply has the tasks' statuses and the agents, on which missing tasks are placed. The master pings the
+//! framework at a separate port (`LIBPROCESS_IP`, `LIBPROCESS_PORT`).
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use crate::zookeeper::{Session, SessionLost};
 
 /// The time between two reports of the tasks to the master.
 const INTERVAL: Duration = Duration::from_secs(3);
-/// The pause after a refused subscription.
+/// The pause after a refused subscription, and while an application waits for the end of its delay.
 const RETRY: Duration = Duration::from_secs(1);
 /// The time limit for a report.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -84,6 +84,9 @@ async fn subscribe(
                         subscribed_with = Some(leader.clone());
                     }
                     again = apply_reply(marathon, session, answer).await?;
+                    if marathon.apps().is_delayed(crate::master::now()) {
+                        pause = RETRY;
+                    }
                 }
                 Err(failure) if failure.status() == Some(REFUSED) => {
                     return Ok(Exit::failed(code::REFUSED_BY_MASTER, format!("Not subscribed: {failure}")));
@@ -114,9 +117,10 @@ async fn apply_reply(
     if marathon.framework_id().as_ref() != Some(&answer.id) {
         store::keep_framework_id(marathon, session, &answer.id).await?;
     }
-    let changed =
-        marathon.apps().place(&answer.agents, crate::master::now(), || uuid::Uuid::new_v4().to_string());
-    if changed || std::mem::take(&mut marathon.apps().unsaved) {
+    let changed = marathon
+        .apps()
+        .place(&answer.agents, &answer.statuses, crate::master::now(), || uuid::Uuid::new_v4().to_string());
+    if std::mem::take(&mut marathon.apps().unsaved) || changed {
         store::keep_apps(marathon, session).await?;
     }
     Ok(changed)
@@ -128,6 +132,7 @@ fn subscription(marathon: &Marathon, bound: SocketAddr) -> Subscription {
         id: marathon.framework_id().clone(),
         name: configuration.framework_name.clone(),
         user: configuration.user.clone(),
+        role: Some(configuration.role.clone()),
         hostname: configuration.hostname.clone(),
         ip: bound.ip().to_string(),
         port: bound.port(),
@@ -137,13 +142,11 @@ fn subscription(marathon: &Marathon, bound: SocketAddr) -> Subscription {
     }
 }
 
-async fn ping(State(marathon): State<Arc<Marathon>>, Json(ping): Json<Ping>) -> StatusCode {
-    if marathon.framework_id().as_ref() != Some(&ping.id) {
-        // The reply to the first subscription has not arrived yet.
-        return if marathon.framework_id().is_none() { StatusCode::OK } else { StatusCode::CONFLICT };
+async fn ping(State(marathon): State<Arc<Marathon>>, Json(ping): Json<Ping>) -> (StatusCode, Json<()>) {
+    // Without an id, the reply to the first subscription has not arrived yet.
+    if marathon.framework_id().as_ref().is_some_and(|id| *id != ping.id) {
+        return (StatusCode::CONFLICT, Json(()));
     }
-    if !ping.connected {
-        marathon.resubscribe.notify_one();
-    }
-    StatusCode::OK
+    marathon.resubscribe.notify_one();
+    (StatusCode::OK, Json(()))
 }

@@ -8,8 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use super::maintenance::{Machine, Maintenance};
 use crate::protocol::{
-    AgentAvailability, AgentInfo, Assignment, KnownAgent, Ping, Registration, Subscription, Task,
+    AgentAvailability, AgentInfo, Assignment, KnownAgent, Ping, Registration, Subscription,
 };
+use crate::resources;
+use crate::task::{Status, Statuses, Task};
 
 /// The state of the leading master.
 #[derive(Debug, Clone, Default)]
@@ -36,6 +38,8 @@ pub(super) struct Agent {
     pub(super) connected: bool,
     pub(super) registered: f64,
     pub(super) reregistered: Option<f64>,
+    /// The agent's last report.
+    pub(super) statuses: Statuses,
     link: u64,
 }
 
@@ -51,7 +55,7 @@ pub(super) struct Entry {
 impl Entry {
     /// The agent's address, and the message that it is no longer registered. It registers again then, and is refused.
     pub(super) fn dismissal(&self) -> Option<Notification> {
-        Some((self.info.socket()?, Ping { id: self.id.clone(), connected: false, tasks: None }))
+        Some((self.info.socket()?, Ping { id: self.id.clone(), connected: false }))
     }
 }
 
@@ -112,7 +116,7 @@ pub(super) struct Link {
     number: u64,
 }
 
-/// The address of an agent, and the message for it.
+/// The address of an agent or a framework, and the message for it.
 pub(super) type Notification = (SocketAddr, Ping);
 
 impl Cluster {
@@ -145,7 +149,7 @@ impl Cluster {
 
     /// Registers an agent, also again.
     pub(super) fn register(&mut self, registration: Registration, now: f64) -> Result<Link, Refused> {
-        let Registration { id, info } = registration;
+        let Registration { id, info, statuses } = registration;
         if id.as_ref().is_some_and(|id| self.gone.contains(id)) {
             return Err(Refused::Gone);
         }
@@ -171,6 +175,7 @@ impl Cluster {
                 connected: true,
                 registered,
                 reregistered: known.then_some(now),
+                statuses,
                 link: link.number,
             },
         );
@@ -273,6 +278,7 @@ impl Cluster {
             id: None,
             name: name.to_owned(),
             user: String::new(),
+            role: None,
             hostname: String::new(),
             ip: ip.to_owned(),
             port: port.parse().unwrap_or_default(),
@@ -311,6 +317,8 @@ impl Cluster {
                 cpus: entry.info.resources.cpus,
                 mem: entry.info.resources.mem,
                 attributes: entry.info.attributes.clone(),
+                ip: entry.info.ip.clone(),
+                ports: resources::ranges(&entry.info.resources.ports).unwrap_or_default(),
                 availability: match () {
                     () if entry.drain.is_some() => AgentAvailability::Draining,
                     () if connected && !entry.deactivated => AgentAvailability::Open,
@@ -331,25 +339,57 @@ impl Cluster {
         })
     }
 
-    /// An agent's address, and the next ping for it.
-    pub(super) fn ping(&self, agent_id: &str) -> Option<(SocketAddr, Ping)> {
-        let agent = self.agents.get(agent_id)?;
+    /// The tasks that should run on an agent. Returns none until a framework has subscribed, so that tasks continue
+    /// after a change of the leader.
+    pub(super) fn assignments(&self, agent_id: &str) -> Option<Vec<Assignment>> {
         let assignment = |(framework, task): (&Framework, &Task)| Assignment {
             framework_id: framework.id.clone(),
             framework: framework.subscription.name.clone(),
             user: framework.subscription.user.clone(),
             task: task.clone(),
         };
-        let tasks = Some(self.tasks_on(agent_id).map(assignment).collect());
-        Some((
-            agent.entry.info.socket()?,
-            Ping { id: agent_id.to_owned(), connected: agent.connected, tasks },
-        ))
+        let known = self.frameworks.values().any(|framework| !framework.silent);
+        known.then(|| self.tasks_on(agent_id).map(assignment).collect())
+    }
+
+    /// The status that a task's agent has reported.
+    pub(super) fn status(&self, task: &Task) -> Status {
+        let reported = self.agents.get(&task.agent_id).and_then(|agent| agent.statuses.get(&task.id));
+        reported.cloned().unwrap_or_default()
+    }
+
+    /// Stores an agent's report. Returns the pings that tell the frameworks of a change, or none for an unknown agent.
+    pub(super) fn report(&mut self, agent_id: &str, statuses: Statuses) -> Option<Vec<Notification>> {
+        let agent = self.agents.get_mut(agent_id)?;
+        let changed = agent.statuses != statuses;
+        agent.statuses = statuses;
+        let told =
+            self.frameworks.values().filter(|framework| changed && framework.connected && !framework.silent);
+        let ping = |framework: &Framework| {
+            let Subscription { ip, port, .. } = &framework.subscription;
+            Some((
+                SocketAddr::new(ip.parse().ok()?, *port),
+                Ping { id: framework.id.clone(), connected: true },
+            ))
+        };
+        Some(told.filter_map(ping).collect())
+    }
+
+    /// An agent's address, and the next ping for it.
+    pub(super) fn ping(&self, agent_id: &str) -> Option<Notification> {
+        let agent = self.agents.get(agent_id)?;
+        Some((agent.entry.info.socket()?, Ping { id: agent_id.to_owned(), connected: agent.connected }))
+    }
+
+    /// Returns true if no task should run on an agent, and none still does.
+    fn is_empty(&self, agent_id: &str) -> bool {
+        let mut reported = self.agents.get(agent_id).into_iter().flat_map(|agent| agent.statuses.values());
+        self.tasks_on(agent_id).next().is_none() && reported.all(|status| status.state.is_terminal())
     }
 
     /// Returns true if an agent is drained, which means that it has no tasks left.
     pub(super) fn drained(&self, agent: &Agent) -> bool {
-        agent.entry.drain.is_some() && self.tasks_on(&agent.entry.id).next().is_none()
+        agent.entry.drain.is_some() && self.is_empty(&agent.entry.id)
     }
 
     /// Marks drained agents as gone if `mark_gone` was requested. Returns the messages for them.
@@ -387,7 +427,7 @@ impl Cluster {
 
     /// Reactivates an agent. Draining cannot be cancelled, so a draining agent is refused until it has no tasks.
     pub(super) fn reactivate(&mut self, id: &str) -> Result<(), Refused> {
-        let empty = self.tasks_on(id).next().is_none();
+        let empty = self.is_empty(id);
         let entry = self.agent(id).map_err(|_| Refused::NotDeactivated)?;
         if !entry.deactivated {
             return Err(Refused::NotDeactivated);

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::body::Bytes;
-use axum::extract::{ConnectInfo, Query, Request, State};
+use axum::extract::{ConnectInfo, DefaultBodyLimit, Query, Request, State};
 use axum::http::header::{ACCEPT, ALLOW, CONTENT_TYPE, LOCATION, USER_AGENT};
 use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use axum::middleware::{self, Next};
@@ -19,7 +19,7 @@ use super::api::{self, Call, NewSchedule, Outcome};
 use super::cluster::Cluster;
 use super::info::MasterInfo;
 use super::{Master, members, messages, metrics, now, pages, registry, views};
-use crate::protocol::{AGENTS, FRAMEWORKS, LOG, UNREGISTER};
+use crate::protocol::{AGENTS, FRAMEWORKS, LOG, TASKS, UNREGISTER};
 use crate::realm::{self, Principal};
 use crate::replica::Status;
 use crate::{notice, reply};
@@ -62,7 +62,8 @@ pub(super) fn router(master: Arc<Master>) -> Router {
     let between_stand_ins = Router::new()
         .route(AGENTS, post(members::register))
         .route(UNREGISTER, post(members::unregister))
-        .route(FRAMEWORKS, post(members::subscribe))
+        .route(TASKS, post(members::report))
+        .route(FRAMEWORKS, post(members::subscribe).layer(DefaultBodyLimit::max(64 << 20)))
         .route(LOG, post(log))
         .layer(middleware::from_fn(cluster_only));
     Router::new()
@@ -206,7 +207,7 @@ async fn execute(master: &Master, principal: Option<String>, call: Call) -> Resp
         }
         Outcome::Changed(departed) => match registry::store(master).await {
             Ok(()) => {
-                members::notify_agents(departed);
+                members::notify(departed);
                 StatusCode::OK.into_response()
             }
             Err(error) => reply::refused(StatusCode::SERVICE_UNAVAILABLE, error.to_string()),

@@ -17,8 +17,9 @@ use crate::credentials::Credential;
 use crate::http;
 use crate::peer_monitor::{self, PeerEvent};
 use crate::protocol::{
-    Authenticated, PING, Ping, Registered, Registration, Subscribed, Subscription, Task, Unregistration,
+    Authenticated, PING, Ping, Registered, Registration, Report, Subscribed, Subscription, Unregistration,
 };
+use crate::task::Task;
 
 type Shared = State<Arc<Master>>;
 
@@ -75,9 +76,8 @@ pub(super) async fn register(
     }
     tracing::info!("{} agent {id} at {pid}", if again { "Re-registered" } else { "Registered" });
     let ping_timeout = master.configuration.pings.total().as_millis();
-    let tasks = master.cluster().ping(&id).and_then(|(_, ping)| ping.tasks).unwrap_or_default();
     let ping_timeout_ms = u64::try_from(ping_timeout).unwrap_or(u64::MAX);
-    Json(Registered { id, ping_timeout_ms, tasks }).into_response()
+    Json(Registered { id, ping_timeout_ms }).into_response()
 }
 
 pub(super) async fn unregister(
@@ -97,6 +97,34 @@ pub(super) async fn unregister(
     Json(serde_json::json!({})).into_response()
 }
 
+pub(super) async fn report(
+    State(master): Shared,
+    Json(Authenticated { credential, message: report }): Json<Authenticated<Report>>,
+) -> Response {
+    let admission = || not_admitted(&master, Peer::Agent, credential.as_ref(), &report.id);
+    if let Some(refused) = not_leading(&master).or_else(admission) {
+        return refused;
+    }
+    let Some(frameworks) = master.cluster().report(&report.id, report.statuses) else {
+        return (StatusCode::NOT_FOUND, Refused::UnknownAgent.to_string()).into_response();
+    };
+    notify(frameworks);
+    let assignments = master.cluster().assignments(&report.id);
+    settle_drains(&master).await;
+    Json(assignments).into_response()
+}
+
+/// Marks drained agents as gone if that was requested, and tells them.
+async fn settle_drains(master: &Master) {
+    let departed = master.cluster().settle_drains();
+    if !departed.is_empty() {
+        match registry::store(master).await {
+            Ok(()) => notify(departed),
+            Err(error) => tracing::warn!("{error}"),
+        }
+    }
+}
+
 pub(super) async fn subscribe(
     State(master): Shared,
     Json(Authenticated { credential, message: subscription }): Json<Authenticated<Subscription>>,
@@ -110,28 +138,24 @@ pub(super) async fn subscribe(
     };
     let peer = SocketAddr::new(ip, subscription.port);
     let name = subscription.name.clone();
-    let (id, link, departed, concerned, agents) = {
+    let (id, link, concerned) = {
         let mut cluster = master.cluster();
         let known = subscription.id.as_ref().and_then(|id| cluster.frameworks.get(id));
         let before = known.map(|known| known.subscription.tasks.clone()).unwrap_or_default();
         let changed = changed(&before, &subscription.tasks);
         let (id, link) = cluster.subscribe(subscription, now());
-        let departed = cluster.settle_drains();
         let concerned: Vec<_> = changed.iter().filter_map(|agent| cluster.ping(agent)).collect();
-        (id, link, departed, concerned, cluster.known_agents())
+        (id, link, concerned)
     };
-    notify_agents(concerned);
-    if !departed.is_empty() {
-        match registry::store(&master).await {
-            Ok(()) => notify_agents(departed),
-            Err(error) => tracing::warn!("{error}"),
-        }
-    }
+    notify(concerned);
+    settle_drains(&master).await;
     if let Some(link) = link {
         tracing::info!("Subscribed framework '{name}' with id {id} at {peer}");
         monitor_framework(&master, link, peer);
     }
-    Json(Subscribed { id, agents }).into_response()
+    let cluster = master.cluster();
+    let statuses = cluster.agents.values().flat_map(|agent| agent.statuses.clone()).collect();
+    Json(Subscribed { id, agents: cluster.known_agents(), statuses }).into_response()
 }
 
 /// The ids of agents whose tasks have changed.
@@ -142,12 +166,12 @@ fn changed(before: &[Task], now: &[Task]) -> BTreeSet<String> {
     places(before).symmetric_difference(&places(now)).map(|(agent, _)| agent.clone()).collect()
 }
 
-/// Sends agents their state at once. An agent that is not reached gets it with the next ping.
-pub(super) fn notify_agents(agents: impl IntoIterator<Item = (SocketAddr, Ping)>) {
-    for (peer, ping) in agents {
+/// Pings agents or frameworks at once. One that is not reached learns of the change after the next regular ping.
+pub(super) fn notify(peers: impl IntoIterator<Item = (SocketAddr, Ping)>) {
+    for (peer, ping) in peers {
         tokio::spawn(async move {
             if let Err(failure) = http::post::<()>(peer, PING, &ping, Duration::from_secs(5)).await {
-                tracing::warn!("Failed to send agent {} its tasks: {failure}", ping.id);
+                tracing::warn!("Failed to ping {}: {failure}", ping.id);
             }
         });
     }
@@ -195,7 +219,7 @@ fn monitor_framework(master: &Arc<Master>, link: Link, peer: SocketAddr) {
         let pings = master.configuration.pings;
         let ping = || {
             let connected = master.cluster().framework_connected(&link);
-            connected.then(|| Ping { id: link.id.clone(), connected, tasks: None })
+            connected.then(|| Ping { id: link.id.clone(), connected })
         };
         let on_event = |event| match event {
             PeerEvent::Answered => master.cluster().framework_connected(&link),

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::cluster::Cluster;
 use super::election::ElectionState;
+use super::views;
 
 /// All metrics. `running` is the time since the start, in seconds.
 pub(super) fn snapshot(election: &ElectionState, cluster: &Cluster, running: f64) -> BTreeMap<String, f64> {
@@ -30,7 +31,7 @@ pub(super) fn snapshot(election: &ElectionState, cluster: &Cluster, running: f64
         ("master/frameworks_inactive", count(cluster.frameworks.len() - frameworks_connected)),
         ("master/frameworks_connected", count(frameworks_connected)),
         ("master/frameworks_disconnected", count(cluster.frameworks.len() - frameworks_connected)),
-        ("master/tasks_running", count(tasks().count())),
+        ("master/tasks_running", count(views::running(cluster, tasks()))),
         ("master/cpus_total", cpus),
         ("master/cpus_used", tasks().map(|task| task.cpus).sum()),
         ("master/mem_total", mem),

@@ -4,7 +4,7 @@ use serde_json::{Map, Value, json};
 
 use super::Master;
 use super::cluster::{Agent, Cluster, Entry, Framework};
-use crate::protocol::Task;
+use crate::task::{State, Task};
 use crate::{notice, resources};
 
 /// The capabilities of an agent 1.11.
@@ -68,15 +68,15 @@ fn extend(value: &mut Value, more: Value) {
 
 /// `/state-summary`.
 pub(super) fn summary(master: &Master, cluster: &Cluster) -> Value {
-    let running = |shown: &mut Value, tasks: usize| extend(shown, json!({ "TASK_RUNNING": tasks }));
+    let add = |shown: &mut Value, tasks: usize| extend(shown, json!({ "TASK_RUNNING": tasks }));
     let mut slaves = agents(cluster);
     for agent in &mut slaves {
         let id = agent["id"].as_str().unwrap_or_default().to_owned();
-        running(agent, cluster.tasks_on(&id).count());
+        add(agent, running(cluster, cluster.tasks_on(&id).map(|(_, task)| task)));
     }
     let frameworks = cluster.frameworks.values().map(|framework| {
         let mut shown = framework_head(framework);
-        running(&mut shown, framework.subscription.tasks.len());
+        add(&mut shown, running(cluster, framework.subscription.tasks.iter()));
         shown
     });
     let mut summary = json!({
@@ -108,7 +108,6 @@ fn frameworks(cluster: &Cluster) -> Vec<Value> {
         .values()
         .map(|framework| {
             let mut shown = framework_head(framework);
-            let tasks = framework.subscription.tasks.iter().map(|shown| task(framework, shown));
             let more = json!({
                 "user": framework.subscription.user,
                 "failover_timeout": framework.subscription.failover_timeout,
@@ -116,8 +115,8 @@ fn frameworks(cluster: &Cluster) -> Vec<Value> {
                 "registered_time": framework.registered,
                 "reregistered_time": framework.reregistered,
                 "unregistered_time": 0.0,
-                "roles": ["*"],
-                "tasks": tasks.collect::<Vec<_>>(),
+                "roles": [framework.subscription.role.as_deref().unwrap_or("*")],
+                "tasks": tasks_of(cluster, framework),
                 "unreachable_tasks": [],
                 "completed_tasks": [],
             });
@@ -129,20 +128,16 @@ fn frameworks(cluster: &Cluster) -> Vec<Value> {
 
 /// The tasks of all frameworks.
 pub(super) fn tasks(cluster: &Cluster) -> Vec<Value> {
-    let of = |framework: &Framework| {
-        framework.subscription.tasks.iter().map(|shown| task(framework, shown)).collect::<Vec<_>>()
-    };
-    cluster.frameworks.values().flat_map(of).collect()
+    cluster.frameworks.values().flat_map(|framework| tasks_of(cluster, framework)).collect()
 }
 
-fn task(framework: &Framework, task: &Task) -> Value {
-    let container = json!({ "container_id": { "value": task.container() } });
-    json!({
-        "id": task.id, "name": task.name, "framework_id": framework.id, "executor_id": "",
-        "slave_id": task.agent_id, "state": "TASK_RUNNING", "resources": resources::scalars(task.cpus, task.mem),
-        "role": "*",
-        "statuses": [{ "state": "TASK_RUNNING", "timestamp": task.since, "container_status": container }],
-    })
+fn tasks_of(cluster: &Cluster, framework: &Framework) -> Vec<Value> {
+    framework.subscription.tasks.iter().map(|task| task.shown(&framework.id, &cluster.status(task))).collect()
+}
+
+/// Counts the tasks that run.
+pub(super) fn running<'t>(cluster: &Cluster, tasks: impl Iterator<Item = &'t Task>) -> usize {
+    tasks.filter(|task| cluster.status(task).state == State::Running).count()
 }
 
 fn framework_head(framework: &Framework) -> Value {

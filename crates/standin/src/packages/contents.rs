@@ -85,7 +85,7 @@ fn package(
          Description: stand-in for {stands_for}, for rehearsals\n \
          Not the real {stands_for}, but\n \
          mesostack's stand-in: the same paths, flags, ports and endpoints, with a\n \
-         real election through ZooKeeper. It runs no tasks.\n"
+         real election through ZooKeeper. It runs commands, but no containers.\n"
     );
     Ok(Package {
         file_name: format!("{name}_{version}+standin_{architecture}.deb"),

@@ -1,4 +1,4 @@
-//! A stand-in as a process with its own port, directory and log. It is killed on drop.
+//! A stand-in as a process with its own port, directory and log. It is killed on drop, and so are an agent's tasks.
 
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
 use mesos::Address;
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_standin");
@@ -34,6 +35,8 @@ pub(crate) struct Plan {
 pub(crate) struct Daemon {
     child: Child,
     plan: Plan,
+    /// Set if an agent's tasks are left for its next run.
+    leaves_tasks: bool,
 }
 
 impl Plan {
@@ -81,8 +84,9 @@ impl Plan {
         let work_dir = directory.join(format!("agent-{}", plan.port));
         plan.with(&format!("--master={master}"))
             .with(&format!("--work_dir={}", work_dir.display()))
-            .with("--resources=cpus:2;mem:1024;disk:1024")
+            .variable("MESOS_RESOURCES", "cpus:2;mem:1024;disk:1024")
             .with("--launcher=posix")
+            .with(&format!("--switch_user={}", rustix::process::geteuid().is_root()))
             .with("--zk_session_timeout=4secs")
             .with("--registration_backoff_factor=200ms")
             .on_loopback()
@@ -130,7 +134,7 @@ impl Plan {
             .stderr(log)
             .spawn()
             .unwrap();
-        Daemon { child, plan: self }
+        Daemon { child, plan: self, leaves_tasks: false }
     }
 }
 
@@ -143,8 +147,9 @@ impl Daemon {
         std::fs::read_to_string(&self.plan.log).unwrap()
     }
 
-    /// Kills the daemon with SIGKILL.
+    /// Kills the daemon with SIGKILL. An agent's tasks end when its directory is removed, at the latest.
     pub(crate) fn kill(mut self) -> Plan {
+        self.leaves_tasks = true;
         self.stop();
         self.plan.clone()
     }
@@ -163,6 +168,25 @@ impl Daemon {
 
     pub(crate) fn runs(&mut self) -> bool {
         self.child.try_wait().unwrap().is_none()
+    }
+
+    /// Lists the process ids of an agent's executors.
+    pub(crate) fn executors(&self) -> Vec<Pid> {
+        let start = format!("mesos-executor\0{}/", self.plan.work_dir().display());
+        let processes = std::fs::read_dir("/proc").unwrap().flatten().filter(|process| {
+            std::fs::read_to_string(process.path().join("cmdline")).is_ok_and(|line| line.starts_with(&start))
+        });
+        processes.filter_map(|process| Pid::from_raw(process.file_name().to_str()?.parse().ok()?)).collect()
+    }
+
+    fn end_tasks(&self) {
+        for executor in self.executors() {
+            let _ = kill_process(executor, Signal::TERM);
+        }
+        let deadline = Instant::now() + super::TIMEOUT;
+        while !self.executors().is_empty() && Instant::now() < deadline {
+            std::thread::sleep(Duration::from_millis(20));
+        }
     }
 
     fn stop(&mut self) {
@@ -227,6 +251,9 @@ impl Reply {
 impl Drop for Daemon {
     fn drop(&mut self) {
         self.stop();
+        if self.plan.role == "mesos-agent" && !self.leaves_tasks {
+            self.end_tasks();
+        }
         if std::thread::panicking() {
             eprintln!("=== {}\n{}", self.plan.log.display(), self.log());
         }

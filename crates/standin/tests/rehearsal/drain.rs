@@ -18,11 +18,11 @@ async fn a_drained_agents_tasks_move_and_the_next_leader_keeps_its_state() {
         (0..2).map(|_| Some(Plan::master(zookeeper.directory(), &zookeeper.mesos(), 1).start())).collect();
     let first = leading(&masters).await;
     let leader = masters[first].take().unwrap();
-    let _agents: Vec<Daemon> =
+    let agents: Vec<Daemon> =
         (0..2).map(|_| Plan::agent(zookeeper.directory(), &zookeeper.mesos()).start()).collect();
     let ids = active_agents(&leader, 2).await;
     let marathon = Plan::marathon(zookeeper.directory(), &zookeeper.address()).start();
-    let app = json!({ "id": "web", "cmd": "x", "cpus": 0.1, "mem": 16, "instances": 2 });
+    let app = json!({ "id": "web", "cmd": "sleep 3600", "cpus": 0.1, "mem": 16, "instances": 2 });
     until("Marathon takes an application", || async {
         let ready = super::marathon_at(&marathon)
             .ping(super::soon())
@@ -55,6 +55,10 @@ async fn a_drained_agents_tasks_move_and_the_next_leader_keeps_its_state() {
     })
     .await;
 
+    let executors = || agents.iter().flat_map(Daemon::executors).collect::<Vec<_>>();
+    let running =
+        until("two processes run", || async { Some(executors()).filter(|all| all.len() == 2) }).await;
+
     leader.kill();
     let second = leading(&masters).await;
     let leader = masters[second].take().unwrap();
@@ -69,4 +73,9 @@ async fn a_drained_agents_tasks_move_and_the_next_leader_keeps_its_state() {
     assert_eq!(call(&leader, "REACTIVATE_AGENT", &ids[0]).0, 200);
     assert_eq!(call(&leader, "REACTIVATE_AGENT", &ids[0]).0, 400);
     active_agents(&leader, 2).await;
+    until("the next leader knows the tasks", || async {
+        (leader.get("/metrics/snapshot").json()["master/tasks_running"] == 2.0).then_some(())
+    })
+    .await;
+    assert_eq!(executors(), running, "the tasks run on");
 }

@@ -244,6 +244,8 @@ pub(crate) fn marathons(leader: &Daemon, standby: &Daemon) {
         ("/v2/apps", 200, JSON),
         ("/v2/tasks", 200, JSON),
         ("/v2/deployments", 200, JSON),
+        ("/v2/queue", 200, JSON),
+        ("/v2/pods/::status", 200, JSON),
         ("/v2/nothing", 500, JSON),
         ("/v2/apps//nowhere", 404, JSON),
     ] {

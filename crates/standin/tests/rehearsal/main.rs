@@ -15,6 +15,7 @@ mod marathon;
 mod program;
 mod relay;
 mod sandboxes;
+mod tasks;
 mod zookeeper;
 
 use std::future::Future;

@@ -22,11 +22,13 @@ async fn a_task_has_a_sandbox_and_needs_an_offer_to_start() {
         (marathon_at(&marathon).ping(soon()).await.ok()? == mesos::Ping::Leading).then_some(())
     })
     .await;
-    let app = |id: &str| json!({ "id": id, "cmd": "echo hello", "cpus": 0.1, "mem": 16 });
+    let app = |id: &str| json!({ "id": id, "cmd": "echo hello; sleep 3600", "cpus": 0.1, "mem": 16 });
     assert_eq!(marathon.ask("POST", "/v2/apps", &app("web")).0, 201);
     let executor = until("the agent has the task", || async {
         let state = agent.get("/slave(1)/state").json();
-        Some(state["frameworks"][0]["executors"][0].clone()).filter(Value::is_object)
+        let executor = state["frameworks"][0]["executors"][0].clone();
+        let output = std::fs::read_to_string(format!("{}/stdout", executor["directory"].as_str()?)).ok()?;
+        (executor["tasks"][0]["state"] == "TASK_RUNNING" && !output.is_empty()).then_some(executor)
     })
     .await;
     assert_eq!(executor["id"], tasks_of(&marathon, "web")[0]["id"]);
@@ -40,7 +42,9 @@ async fn a_task_has_a_sandbox_and_needs_an_offer_to_start() {
     let paths: Vec<_> = files.as_array().unwrap().iter().filter_map(|file| file["path"].as_str()).collect();
     assert_eq!(paths, [format!("{directory}/stderr"), format!("{directory}/stdout")]);
     let part = agent.get(&format!("/files/read?path={directory}/stdout&offset=0&length=50000")).json();
-    assert!(part["data"].as_str().unwrap().contains("Command: echo hello"), "{part}");
+    assert_eq!(part["data"], "hello\n");
+    let executor = &directory[directory.find("/frameworks/").unwrap()..directory.find("/runs/").unwrap()];
+    assert_eq!(agent.get(&format!("/files/read?path={executor}/runs/latest/stdout&offset=0")).json(), part);
     let whole = agent.get(&format!("/files/download?path={directory}/stdout"));
     assert!(whole.body.starts_with(part["data"].as_str().unwrap()));
     assert!(whole.header("content-disposition").unwrap().contains("stdout"));

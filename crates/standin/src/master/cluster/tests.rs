@@ -4,6 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::resources::{Found, Resources};
+use crate::task::State;
 
 fn info(host: u8) -> AgentInfo {
     AgentInfo {
@@ -17,7 +18,10 @@ fn info(host: u8) -> AgentInfo {
 }
 
 fn register(cluster: &mut Cluster, id: Option<&str>, host: u8) -> Result<Link, Refused> {
-    cluster.register(Registration { id: id.map(str::to_owned), info: info(host) }, 1.0)
+    cluster.register(
+        Registration { id: id.map(str::to_owned), info: info(host), statuses: Statuses::new() },
+        1.0,
+    )
 }
 
 fn subscription(tasks: &[(&str, &str)]) -> Subscription {
@@ -27,13 +31,13 @@ fn subscription(tasks: &[(&str, &str)]) -> Subscription {
         agent_id: (*agent).into(),
         cpus: 0.1,
         mem: 32.0,
-        command: "sleep 1".into(),
-        since: 1.0,
+        ..Task::default()
     };
     Subscription {
         id: Some("f".into()),
         name: "marathon".into(),
         user: "root".into(),
+        role: None,
         hostname: "m".into(),
         ip: "10.0.0.1".into(),
         port: 9090,
@@ -103,11 +107,25 @@ fn a_draining_agent_takes_no_tasks_and_is_drained_when_it_has_none() {
     assert_eq!(cluster.known_agents()[0].availability, AgentAvailability::Draining);
     assert!(!cluster.drained(&cluster.agents[&id]));
     assert_eq!(cluster.reactivate(&id), Err(Refused::StillDraining));
+    let report = |state| [("t1".to_owned(), Status { state, ..Status::default() })].into();
+    cluster.report(&id, report(State::Running));
     cluster.subscribe(subscription(&[]), 2.0);
+    assert!(!cluster.drained(&cluster.agents[&id]), "the process has not ended yet");
+    cluster.report(&id, report(State::Killed));
     assert!(cluster.drained(&cluster.agents[&id]));
     cluster.reactivate(&id).unwrap();
     assert_eq!(cluster.known_agents()[0].availability, AgentAvailability::Open);
     assert_eq!(cluster.reactivate(&id), Err(Refused::NotDeactivated));
+}
+
+#[test]
+fn a_new_leader_lists_no_tasks_until_a_framework_has_subscribed() {
+    let mut cluster = Cluster::new("m".into());
+    let id = register(&mut cluster, None, 21).unwrap().id;
+    cluster.subscribe_silent("scheduler-1@192.0.2.1:40000", 1.0);
+    assert_eq!(cluster.assignments(&id), None);
+    cluster.subscribe(subscription(&[]), 2.0);
+    assert_eq!(cluster.assignments(&id), Some(Vec::new()));
 }
 
 #[test]
@@ -154,7 +172,7 @@ proptest! {
             match event {
                 Event::Register(known, host) => {
                     let id = known.and_then(|index| links.get(index)).map(|link| link.id.clone());
-                    if let Ok(link) = cluster.register(Registration { id, info: info(host) }, 0.0) {
+                    if let Ok(link) = cluster.register(Registration { id, info: info(host), statuses: Statuses::new() }, 0.0) {
                         links.push(link);
                     }
                 }
