@@ -81,11 +81,9 @@ impl RunContext<'_> {
             None => format!("{host_name} to answer through a master"),
         };
         self.engine.emit_waiting(work, waits_for);
-        let machine = self.machine_id(host_name)?;
-        let before = self.observed.machine(host_name);
         let set_up = async {
             // An agent on a new machine has no id yet.
-            let new_id = match before.is_some_and(|before| before.reference.id == machine) {
+            let new_id = match self.state_before(host_name).is_some() {
                 true => self.drain_if_id_changes(work, &at, &configuration).await?,
                 false => None,
             };
