@@ -3,7 +3,10 @@
 use std::{fmt::Write, time::Duration};
 
 use cloudstack::Proxy;
-use mesostack::config::{Document, Setting, without_passwords};
+use mesostack::{
+    config::{Document, Setting, without_passwords},
+    node::replaced_flags,
+};
 use serde::Serialize;
 
 use super::{
@@ -24,6 +27,8 @@ struct Answer {
     unused: Vec<UnusedRow>,
     /// Reason why the keys or the address are missing.
     problem: Option<String>,
+    /// Flags of the file that replace settings of mesostack.
+    remarks: Vec<String>,
 }
 
 #[derive(Debug, PartialEq, Eq, Serialize)]
@@ -57,7 +62,7 @@ pub(super) async fn config(run: &Run) -> miette::Result<Exit> {
         Err(error) => problem = Some(messages(&error)),
     }
     settings.extend(variables());
-    let answer = Answer { settings, unused, problem };
+    let answer = Answer { settings, unused, problem, remarks: replaced_flags(&document.spec) };
     run.print_answer(&answer, || text(&answer))?;
     Ok(Exit::Done)
 }
@@ -80,6 +85,10 @@ fn file_settings(document: &Document) -> Vec<Row> {
     let file = document.source.name();
     let row = |setting: Setting| {
         let value = match setting.name.as_str() {
+            // Flags of the file can take their place.
+            "security.authentication" => Some(spec.security.measures.authentication.to_string()),
+            "tasks.user" => spec.tasks.as_ref().map(|tasks| tasks.user.clone()),
+            "tasks.role" => spec.tasks.as_ref().map(|tasks| tasks.role.clone()),
             "access.private_key" => Some(spec.access.private_key.display().to_string()),
             "cloud.ca_file" => spec.cloud.ca_file.as_ref().map(|path| path.display().to_string()),
             _ => setting.value,
@@ -150,7 +159,7 @@ fn text(answer: &Answer) -> String {
             let _ = writeln!(text, "  {}  {}", unused.name, shown(&unused.value, true));
         }
     }
-    if let Some(problem) = &answer.problem {
+    for problem in answer.remarks.iter().chain(&answer.problem) {
         let _ = write!(text, "\n\n! {problem}");
     }
     text

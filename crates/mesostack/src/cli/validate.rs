@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use mesostack::{
     cluster::{self, obstacles_error},
     image::{Error as ImageError, recipe::Additions},
+    node::replaced_flags,
 };
 use serde::Serialize;
 
@@ -12,6 +13,8 @@ use super::{agent_groups::in_groups, arguments, cluster::Cluster, exit::Exit, ru
 
 /// Time limit for the calls to the cloud.
 const TIMEOUT: Duration = Duration::from_secs(60);
+
+const WITHOUT_TASKS: &str = "the file has no [tasks], which gives limits, Docker, an unprivileged user for tasks, and a role for persistent volumes";
 
 #[derive(Debug, Serialize)]
 struct Valid {
@@ -24,7 +27,7 @@ struct Valid {
     /// Number of agents in each group.
     groups: BTreeMap<String, u16>,
     warnings: Vec<String>,
-    /// Notes about things that could not be checked.
+    /// Notes about things that could not be checked, that the file lacks, or that its flags replace.
     remarks: Vec<String>,
 }
 
@@ -50,6 +53,11 @@ pub(super) async fn validate(run: &Run, arguments: arguments::Validate) -> miett
         return Err(refused.into());
     }
     let spec = &document.spec;
+    // The plan of the other check has them too.
+    if arguments.offline {
+        remarks.extend(replaced_flags(spec));
+    }
+    remarks.extend(spec.tasks.is_none().then(|| WITHOUT_TASKS.to_owned()));
     let valid = Valid {
         file: document.source.name().to_owned(),
         against_the_cloud: !arguments.offline,

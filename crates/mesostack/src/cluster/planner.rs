@@ -28,6 +28,7 @@ mod reasons;
 mod recovery;
 mod removal;
 mod rules;
+mod task_features;
 #[cfg(test)]
 mod tests;
 mod unmanaged;
@@ -53,7 +54,7 @@ use super::{
         RegisterKeyPair, WriteTags,
     },
 };
-use crate::{config::Measures, protection::Protection};
+use crate::{config::Measures, node, protection::Protection};
 
 /// Plans the steps that make the cluster as the file says, or reports what prevents that.
 pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
@@ -86,6 +87,8 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     plan.remarks.extend(protection_remark(desired, observed));
     plan.remarks.extend(adopted_rules::remark(desired, observed));
     plan.remarks.extend(agent_groups::remark(desired, observed, &machines));
+    plan.remarks.extend(task_features::remarks(desired, observed, &machines));
+    plan.remarks.extend(node::replaced_flags(&desired.spec));
     let unmanaged = describe_drift(desired, observed, &machines, &leftovers, &mut plan);
     if plan.obstacles.is_empty() {
         plan.resources = needs.resources();

@@ -54,7 +54,7 @@ impl Additions {
         let files = read_files(image, base_path);
         let scripts =
             texts(image.texts("scripts")).iter().map(|script| base_path.resolve(&script.value)).collect();
-        Self { install, files, scripts, environment: read_environment(image) }
+        Self { install, files, scripts, environment: read_environment(&mut image.section("environment")) }
     }
 }
 
@@ -144,8 +144,8 @@ fn wrong_path(path: &str) -> Option<String> {
     Some(format!("must not be in {own}, which mesostack writes itself"))
 }
 
-fn read_environment(image: &mut Section<'_, '_>) -> BTreeMap<String, String> {
-    let variables = image.section("environment");
+/// Reads a section whose keys are environment variables.
+pub(super) fn read_environment(variables: &mut Section<'_, '_>) -> BTreeMap<String, String> {
     let mut environment = BTreeMap::new();
     for (name, value) in variables.entries() {
         let is_name = !name.value.starts_with(|first: char| first.is_ascii_digit())
@@ -156,12 +156,13 @@ fn read_environment(image: &mut Section<'_, '_>) -> BTreeMap<String, String> {
             variables.found.add_problem(Problem::new(name.span, message));
             continue;
         }
+        let path = variables.path_of(&name.value);
+        variables.found.spans.insert(path.clone(), value.span());
         match value.get_ref() {
             DeValue::String(text) if !text.contains('\0') => {
                 environment.insert(name.value, text.to_string());
             }
             other => {
-                let path = format!("image.environment.{}", name.value);
                 variables.found.add_problem(wrong_type(&path, value.span(), "a text in quotes", other));
             }
         }

@@ -5,14 +5,15 @@ use std::{mem::take, path::Path};
 use toml::de::DeTable;
 
 use super::{
-    Access, Cloud, Cluster, Deadlines, GivenCertificate, Image, Logs, Network, Parallel, ProgramFlags,
-    Security, Spec,
+    Access, Cloud, Cluster, Daemons, Deadlines, GivenCertificate, Image, Logs, Network, Parallel,
+    ProgramFlags, RegistryLogins, Security, Spec, Tasks,
     base_path::BasePath,
     encoding, file_checks,
     packages::reject_dead_repository,
     problem::{Error, Problem, Warning},
     section::{Findings, Section},
     source::Source,
+    task_checks,
 };
 
 /// A specification and the file it was read from.
@@ -47,6 +48,10 @@ impl Document {
             document.spec.security.certificate.as_mut().map(GivenCertificate::load)
         {
             problems.push(document.source.problem(key, reason));
+        }
+        let logins = document.spec.tasks.as_mut().and_then(|tasks| tasks.registry_logins.as_mut());
+        if let Some(Err(reason)) = logins.map(RegistryLogins::load) {
+            problems.push(document.source.problem("tasks.registry_logins", reason));
         }
         if problems.is_empty() { Ok(document) } else { Err(document.source.report(problems)) }
     }
@@ -136,6 +141,7 @@ pub(crate) fn check_keys(keys: &toml::Table) -> Vec<Problem> {
 pub(super) fn read_spec(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath) -> Spec {
     let spec = read_sections(table, found, base_path);
     spec.cluster.check(&spec.network, &spec.access, found);
+    task_checks::check(&spec, found);
     table.iter().for_each(|(_, value)| reject_dead_repository(value, found));
     // `image.packages` can be reported for the same reason already.
     found.problems.dedup_by(|one, other| one == other);
@@ -155,8 +161,23 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let logs = Logs::read(root.section("logs"));
     let program_flags = ProgramFlags::read(&mut root, base_path);
     let security = Security::read(root.section("security"), &program_flags, base_path);
+    let tasks = Tasks::read(root.section("tasks"), &program_flags.marathon, base_path);
+    let daemons = Daemons::read(&mut root);
     root.reject_unknown_keys();
-    Spec { cloud, access, network, image, cluster, deadlines, parallel, logs, program_flags, security }
+    Spec {
+        cloud,
+        access,
+        network,
+        image,
+        cluster,
+        deadlines,
+        parallel,
+        logs,
+        program_flags,
+        security,
+        tasks,
+        daemons,
+    }
 }
 
 /// Returns the user that cloud-init creates on the distribution of `image.base`.

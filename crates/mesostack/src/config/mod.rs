@@ -14,6 +14,7 @@ mod base_path;
 mod cloud;
 mod cluster;
 mod container_image;
+mod daemons;
 mod deadlines;
 mod document;
 mod encoding;
@@ -33,6 +34,8 @@ mod security;
 mod settings;
 mod similarity;
 mod source;
+mod task_checks;
+mod tasks;
 #[cfg(test)]
 mod tests;
 
@@ -43,6 +46,7 @@ pub use self::{
     cloud::{Cloud, Credentials},
     cluster::Cluster,
     container_image::ContainerImage,
+    daemons::{Daemons, Variables},
     deadlines::Deadlines,
     document::{Document, login_of},
     image::{BuildAccess, Image},
@@ -57,6 +61,7 @@ pub use self::{
     security::{GivenCertificate, Measures, Security},
     settings::{Setting, without_passwords},
     source::Source,
+    tasks::{RegistryLogins, TaskFeatures, Tasks},
 };
 pub(crate) use self::{
     document::check_keys,
@@ -88,6 +93,10 @@ pub struct Spec {
     pub program_flags: ProgramFlags,
     /// `[security]`: what protects the services from others.
     pub security: Security,
+    /// `[tasks]`: limits, Docker, the tasks' user and Marathon's role. `None` if the file has no such section.
+    pub tasks: Option<Tasks>,
+    /// `[heap]` and `[environment]`: settings of the daemons' processes.
+    pub daemons: Daemons,
 }
 
 /// Returns how many of `members` are a majority: half of them, rounded down, plus one.
@@ -129,6 +138,11 @@ impl Spec {
             _ => addresses::address_at(self.network.range, first.checked_add(u32::from(index))?)?,
         };
         Some(Node { role, number, address, ssh_port, group: None })
+    }
+
+    /// Returns the parts of `[tasks]` that an image from this file provides.
+    pub fn task_features(&self) -> TaskFeatures {
+        self.tasks.as_ref().map(|tasks| tasks.effective(&self.image.packages).features()).unwrap_or_default()
     }
 
     /// Returns how many masters are a majority.

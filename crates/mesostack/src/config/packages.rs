@@ -39,6 +39,9 @@ pub enum Packages {
 /// The fingerprint of the key that signs ClusterD's archive ("AVENTER Support").
 pub const CLUSTERD_KEY_FINGERPRINT: &str = "BA227EBC312D2E43498A533963F8CEE149ACA59E";
 
+/// The release of ClusterD that mesostack was tested with. The next one can conflict with the distribution's packages.
+const CLUSTERD_VERSION: &str = "1.11.0-0.9.";
+
 /// ClusterD's package archive, or a mirror of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Archive {
@@ -48,6 +51,10 @@ pub struct Archive {
     pub key: String,
     /// Fingerprint of the signing key.
     pub fingerprint: String,
+    /// Start of the package's version.
+    pub version: String,
+    /// A package that is installed instead of the archive's.
+    pub package: Option<Box<PackageSource>>,
 }
 
 impl Default for Archive {
@@ -56,6 +63,8 @@ impl Default for Archive {
             base_url: "http://rpm.aventer.biz".to_owned(),
             key: "https://www.aventer.biz/assets/support_aventer.asc".to_owned(),
             fingerprint: CLUSTERD_KEY_FINGERPRINT.to_owned(),
+            version: CLUSTERD_VERSION.to_owned(),
+            package: None,
         }
     }
 }
@@ -144,6 +153,28 @@ fn read_clusterd(mut keys: Section<'_, '_>, base_path: &BasePath) -> Packages {
     {
         archive.fingerprint = fingerprint;
     }
+    if let Some(version) = keys.optional_text("version") {
+        let is_legal = |c: char| c.is_ascii_alphanumeric() || ".+-~:".contains(c);
+        if !version.value.starts_with(|first: char| first.is_ascii_digit())
+            || !version.value.chars().all(is_legal)
+        {
+            let problem = Problem::new(version.span, "`version` is not the start of a package's version");
+            keys.found.add_problem(problem.help(format!("write it like \"{CLUSTERD_VERSION}\"")));
+        }
+        archive.version = version.value;
+    }
+    if let Some(package) = keys.value("package") {
+        archive.package = read_source(&keys.path_of("package"), package, keys.found, base_path).map(Box::new);
+        let of_archive =
+            ["mirror", "key", "fingerprint", "version"].into_iter().find(|key| keys.contains(key));
+        if let Some(key) = of_archive {
+            let problem = Problem::new(
+                package.span(),
+                format!("`package` replaces the archive, so `{key}` has no effect"),
+            );
+            keys.found.add_problem(problem.help("remove one of them"));
+        }
+    }
     keys.reject_unknown_keys();
     Packages::ClusterD { marathon: marathon.unwrap_or_else(ContainerImage::last_marathon_release), archive }
 }
@@ -176,17 +207,23 @@ fn read_debs(debs: &Spanned<DeValue<'_>>, found: &mut Findings, base_path: &Base
             return Vec::new();
         }
     };
-    let mut sources = Vec::new();
-    for entry in entries {
-        match entry.get_ref() {
-            DeValue::String(file) => sources.extend(read_file(file, entry.span(), found, base_path)),
-            DeValue::Table(table) => {
-                sources.extend(read_entry(Section::inline(PATH, entry.span(), table, found), base_path));
-            }
-            other => found.add_problem(wrong_type(PATH, entry.span(), "a file or a table", other)),
+    entries.iter().filter_map(|entry| read_source(PATH, entry, found, base_path)).collect()
+}
+
+fn read_source(
+    path: &str,
+    entry: &Spanned<DeValue<'_>>,
+    found: &mut Findings,
+    base_path: &BasePath,
+) -> Option<PackageSource> {
+    match entry.get_ref() {
+        DeValue::String(file) => read_file(file, entry.span(), found, base_path),
+        DeValue::Table(table) => read_entry(Section::inline(path, entry.span(), table, found), base_path),
+        other => {
+            found.add_problem(wrong_type(path, entry.span(), "a file or a table", other));
+            None
         }
     }
-    sources
 }
 
 fn read_file(

@@ -114,6 +114,11 @@ impl<'a, 'f> Section<'a, 'f> {
         join(&self.path, key)
     }
 
+    /// Returns true if the file has this section, even an empty one.
+    pub(super) fn exists(&self) -> bool {
+        self.table.is_some()
+    }
+
     pub(super) fn contains(&self, key: &str) -> bool {
         self.table.is_some_and(|table| table.contains_key(key))
     }

@@ -4,9 +4,9 @@ use std::{fmt, path::PathBuf};
 
 use secrecy::{ExposeSecret, SecretString};
 
-use super::{ProgramFlags, base_path::BasePath, problem::Problem, section::Section};
+use super::{ProgramFlags, base_path::BasePath, encoding, problem::Problem, section::Section};
 
-/// The largest file with a certificate or its key, in bytes.
+/// The largest file with a certificate, a key or logins, in bytes.
 const MAX_FILE_SIZE: u64 = 64 * 1024;
 
 /// Protection of a cluster's services.
@@ -157,6 +157,7 @@ impl GivenCertificate {
 
     /// Reads the files. Returns a problem with the key of the file that it is about.
     pub(super) fn load(&mut self) -> Result<(), (&'static str, String)> {
+        let read = |key, path| read_text_file(path).map_err(|reason| (key, reason));
         let mut text = read("security.certificate", &self.certificate)?;
         if let Some(path) = &self.private_key {
             text.push_str(&read("security.private_key", path)?);
@@ -182,14 +183,15 @@ impl GivenCertificate {
     }
 }
 
-/// Reads a PEM file, with the line ends of any system.
-fn read(key: &'static str, path: &std::path::Path) -> Result<String, (&'static str, String)> {
-    let failed = |reason: String| (key, format!("cannot read {}: {reason}", path.display()));
+/// Reads a small text file, with the encoding and the line ends of any system.
+pub(super) fn read_text_file(path: &std::path::Path) -> Result<String, String> {
+    let failed = |reason: String| format!("cannot read {}: {reason}", path.display());
     let size = std::fs::metadata(path).map_err(|error| failed(error.to_string()))?.len();
     if size > MAX_FILE_SIZE {
         return Err(failed(format!("it has {size} bytes, and at most {MAX_FILE_SIZE} are possible")));
     }
-    let text = std::fs::read_to_string(path).map_err(|error| failed(error.to_string()))?;
+    let text = std::fs::read(path).and_then(|bytes| encoding::decode(&bytes));
+    let text = text.map_err(|error| failed(error.to_string()))?;
     Ok(format!("{}\n", text.trim_start_matches('\u{feff}').replace("\r\n", "\n").trim()))
 }
 

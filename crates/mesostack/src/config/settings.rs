@@ -18,8 +18,21 @@ pub struct Setting {
 }
 
 /// Sections in the order of the documents.
-const SECTIONS: [&str; 10] =
-    ["cloud", "access", "network", "image", "cluster", "deadlines", "parallel", "logs", "mesos", "marathon"];
+const SECTIONS: [&str; 13] = [
+    "cloud",
+    "access",
+    "network",
+    "image",
+    "cluster",
+    "tasks",
+    "deadlines",
+    "parallel",
+    "logs",
+    "heap",
+    "environment",
+    "mesos",
+    "marathon",
+];
 
 impl Source {
     /// Lists all settings: those of the file, and the defaults of the others.
@@ -34,7 +47,9 @@ impl Source {
         };
         // A flag that is written in another way has its usual name too.
         let is_alias = |name: &str| flag_name(name).is_some_and(|(program, name)| !is_flag(program, name));
-        let names = names.iter().filter(|name| !is_section(name) && !is_alias(name));
+        // The defaults of `[tasks]` count only if the file has the section.
+        let is_off = |name: &str| name.starts_with("tasks.") && self.written("tasks").is_none();
+        let names = names.iter().filter(|name| !is_section(name) && !is_alias(name) && !is_off(name));
         let mut settings = names.map(|name| self.setting(name)).collect::<Vec<_>>();
         let section = |setting: &Setting| {
             SECTIONS.iter().position(|section| setting.name.split('.').next() == Some(section))
@@ -78,13 +93,13 @@ fn is_flag(program: Program, name: &str) -> bool {
     program.flag(name).is_some_and(|flag| flag.name == name)
 }
 
-/// Returns true if the value can contain a secret: arguments of a command, and texts of the programs' flags.
+/// Returns true if the value can contain a secret: arguments of a command, the daemons' variables, and texts of the programs' flags.
 fn can_be_secret(name: &str) -> bool {
     let flag = flag_name(name).and_then(|(program, name)| program.flag(name));
     // A path can be written as the text that the file would have.
     let is_text =
         |kind| matches!(kind, ValueType::Text | ValueType::List | ValueType::Json | ValueType::Path);
-    name == "cloud.command" || flag.is_some_and(|flag| is_text(flag.kind))
+    name == "cloud.command" || name.starts_with("environment.") || flag.is_some_and(|flag| is_text(flag.kind))
 }
 
 /// Returns a TOML value as one line, and a text without its quotes.

@@ -4,6 +4,7 @@ mod additions;
 mod agent_groups;
 mod any_file;
 mod documents;
+mod tasks;
 
 use std::{net::Ipv4Addr, path::Path};
 

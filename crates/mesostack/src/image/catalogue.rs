@@ -14,6 +14,7 @@ use super::{
     error::{Error, Result},
     manifest::{Label, TAG_PREFIX},
 };
+use crate::config::TaskFeatures;
 
 /// An image built by mesostack.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -50,6 +51,12 @@ pub(crate) fn is_unmanaged(template: &Template) -> bool {
     }
     // CloudStack shows a template's status only to its owner, who can also see its tags.
     template.status.is_some() || template.source_template_id.is_none()
+}
+
+/// Returns the parts of `[tasks]` that an image provides. Returns `None` for the stand-ins, and if the tags don't say.
+pub(crate) fn task_features(template: &Template) -> Option<TaskFeatures> {
+    let label = Label::from_tags(template.tags.iter().map(|tag| (tag.key.as_str(), tag.value.as_str())))?;
+    (label.head.source != "standin").then(|| TaskFeatures::from_names(&label.head.tasks))
 }
 
 /// Returns true for CloudStack's simulator, whose machines are records. Nothing of theirs answers at their addresses.

@@ -89,6 +89,12 @@ impl Error {
         let Self::Machine { source, .. } = self else { return false };
         matches!(source.downcast_ref(), Some(remote::Error::Unreachable { last, .. }) if last.is_transient())
     }
+
+    /// Returns true if the build machine never let the build log in, as when cloud-init does not run.
+    pub fn may_lack_user_data(&self) -> bool {
+        let Self::Machine { source, .. } = self else { return false };
+        matches!(source.downcast_ref(), Some(remote::Error::Unreachable { .. }))
+    }
 }
 
 fn list(problems: &[String]) -> String {
@@ -116,7 +122,8 @@ mod tests {
         let silent = remote::Error::Connect { target: target.clone(), source: refused };
         assert!(unreachable(silent).may_be_blocked());
         let refuses_key = remote::Error::Authentication { target, identity: "SHA256:…".to_owned() };
-        assert!(!unreachable(refuses_key).may_be_blocked());
+        let refuses_key = unreachable(refuses_key);
+        assert!(!refuses_key.may_be_blocked() && refuses_key.may_lack_user_data());
         assert!(!Error::Cancelled { doing: "reach build machine".to_owned() }.may_be_blocked());
     }
 }

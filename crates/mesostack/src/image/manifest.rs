@@ -39,6 +39,9 @@ pub struct Head {
     /// it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub added: BTreeMap<String, String>,
+    /// Parts of `[tasks]` that the image provides: `limits` and `docker`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tasks: Vec<String>,
 }
 
 /// Complete manifest, as stored in the image.
@@ -99,7 +102,7 @@ impl Label {
     /// values are omitted.
     pub fn tags(&self) -> Vec<(String, String)> {
         let head = &self.head;
-        let built = head.built.to_string();
+        let (built, tasks) = (head.built.to_string(), head.tasks.join(" "));
         let mut tags = vec![
             ("version", head.mesostack.as_str()),
             ("image", &head.image),
@@ -109,6 +112,7 @@ impl Label {
             ("source", &head.source),
             ("base-id", &head.base_id),
             ("base", &head.base),
+            ("tasks", &tasks),
         ]
         .into_iter()
         .map(|(key, value)| (format!("{TAG_PREFIX}{key}"), truncate(value)))
@@ -139,6 +143,7 @@ impl Label {
             base_id: take("base-id").unwrap_or_default(),
             base: take("base").unwrap_or_default(),
             added: BTreeMap::new(),
+            tasks: take("tasks").unwrap_or_default().split_whitespace().map(str::to_owned).collect(),
         };
         let programs = known
             .into_iter()
@@ -169,6 +174,7 @@ pub(super) mod tests {
             base_id: "2f4c".into(),
             base: "Debian \"12\"".into(),
             added: BTreeMap::new(),
+            tasks: vec!["limits".into(), "docker".into()],
         }
     }
 

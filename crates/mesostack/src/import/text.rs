@@ -183,9 +183,9 @@ mod tests {
     }
 
     #[test]
-    fn without_other_values_everything_is_a_default() {
+    fn without_other_values_tasks_are_on_and_everything_is_a_default() {
         let text = to_toml(&least());
-        let smallest = "[cloud]\nzone = \"z\"\n[access]\nallow = [\"192.0.2.0/24\"]\n";
+        let smallest = "[cloud]\nzone = \"z\"\n[access]\nallow = [\"192.0.2.0/24\"]\n[tasks]\n";
         assert_eq!(read(&text), read(smallest));
         assert!(text.contains("# masters = 3"), "{text}");
     }

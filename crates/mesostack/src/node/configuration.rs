@@ -5,7 +5,7 @@ use std::fmt;
 use jiff::civil::Date;
 use sha2::{Digest, Sha256};
 
-use super::{SecretPart, Unit, secret_part::CannotIssue};
+use super::{SecretPart, Unit, ports::IMAGE_DIRECTORY, secret_part::CannotIssue};
 use crate::protection::Secrets;
 
 /// A file on a node. `Debug` omits the contents unless every user may read them.
@@ -38,6 +38,11 @@ impl File {
             restart_relevant: None,
             secret: None,
         }
+    }
+
+    /// Creates a program of the image.
+    pub(super) fn program(name: &str, script: &str) -> Self {
+        Self { mode: 0o755, ..Self::public(format!("{IMAGE_DIRECTORY}/{name}"), script.to_owned(), &[]) }
     }
 
     /// Creates a file with a secret. `owner` can read it, and its group if that is not root's.

@@ -6,12 +6,15 @@
 //! [`settings`] adds the flags of the user's file.
 
 use super::{
-    Facts, File, SecretPart, Unit, authentication, journal,
+    Facts, File, SecretPart, Unit, authentication, containers, journal,
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT},
     secret_part::{self, MastersPasswords},
     settings,
 };
 use crate::config::{self, Node, Spec};
+
+/// Share of the master's memory that Marathon's heap can take, unless the file gives its size.
+const MARATHON_HEAP_PERCENT: u8 = 30;
 
 /// Environment of the Mesos master. It advertises the public address as its host name, so that redirects and
 /// the web interface's requests lead to the gateway. Daemons use `MESOS_IP` among themselves.
@@ -42,9 +45,9 @@ pub(super) fn master(spec: &Spec, (masters, quorum): (&[Node], u16), own: &Node,
 
 /// Environment of the Mesos agent.
 ///
-/// The posix launcher and isolators measure resource use without limiting it, and work on every host. The
-/// linux ones need a cgroups version that depends on the host, the distribution and Mesos. Support for
-/// systemd is off because it prevents the agent's start on hosts with cgroups v2.
+/// The posix launcher and isolators measure resource use without limiting it, and work on every host. An image
+/// with limits or Docker replaces them: see [`containers`]. Support for systemd is off because it prevents the
+/// agent's start on hosts with cgroups v2.
 pub(super) fn agent(spec: &Spec, masters: &[Node], own: &Node, facts: &Facts) -> File {
     let mut variables = vec![
         ("MESOS_MASTER", ports::zookeeper_url(masters, "mesos")),
@@ -67,14 +70,15 @@ pub(super) fn agent(spec: &Spec, masters: &[Node], own: &Node, facts: &Facts) ->
         variables.push(("MESOS_ATTRIBUTES", format!("image:{}", legal_attribute(template))));
     }
     variables.extend(facts.protection.map(authentication::of_agent).unwrap_or_default());
+    variables.extend(spec.tasks.as_ref().and_then(containers::logins_variable));
     file(spec, Unit::MesosAgent, "mesos-agent", &variables)
 }
 
 /// Environment of Marathon. Masters and agents connect to `LIBPROCESS_*`, other instances to its host name.
 ///
 /// Marathon exits when its ZooKeeper server goes away. It only knows the server of its own master. Therefore
-/// it keeps running when another master is lost, and a new master does not change its configuration. It finds
-/// the Mesos leader through the same server.
+/// it keeps running when another master is lost, unless that one led ZooKeeper. A new master does not change its
+/// configuration. It finds the Mesos leader through the same server.
 pub(super) fn marathon(spec: &Spec, own: &Node, facts: &Facts) -> File {
     let server = std::slice::from_ref(own);
     let own = own.address.to_string();
@@ -90,17 +94,18 @@ pub(super) fn marathon(spec: &Spec, own: &Node, facts: &Facts) -> File {
         ("MARATHON_HTTP_ADDRESS", own.clone()),
         ("MARATHON_HTTP_PORT", MARATHON_PORT.to_string()),
         // Marathon's own user does not exist on agents.
-        ("MARATHON_MESOS_USER", "root".to_owned()),
+        ("MARATHON_MESOS_USER", spec.tasks.as_ref().map_or("root", |tasks| &tasks.user).to_owned()),
         ("MARATHON_WEBUI_URL", url(config::MARATHON_PORT)),
         ("MARATHON_MESOS_LEADER_UI_URL", url(config::MESOS_PORT)),
         ("LIBPROCESS_IP", own),
         ("LIBPROCESS_PORT", MARATHON_LIBPROCESS_PORT.to_string()),
-        ("JAVA_OPTS", "-Xmx384m".to_owned()),
+        ("JAVA_OPTS", settings::heap_option(spec.daemons.marathon_heap, MARATHON_HEAP_PERCENT)),
         // Marathon needs access to `java.lang`, which Java 16 and later refuse without this option. Java
         // 8 does not know the option, but ignores this variable.
         ("JDK_JAVA_OPTIONS", "--add-opens=java.base/java.lang=ALL-UNNAMED".to_owned()),
         ("JAVA_TOOL_OPTIONS", format!("-Dlogback.configurationFile={}", journal::LOGBACK_CONFIG_PATH)),
     ];
+    variables.extend(spec.tasks.as_ref().map(|tasks| ("MARATHON_MESOS_ROLE", tasks.role.clone())));
     if authenticates {
         // The address with the password is part of the secret lines.
         variables.retain(|(name, _)| *name != "MARATHON_ZK");

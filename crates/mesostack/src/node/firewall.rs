@@ -6,7 +6,7 @@ use remote::RemoteFile;
 use tokio::time::Instant;
 
 use super::{
-    Configuration, Error, File, NodeEndpoint, SshNodes,
+    Configuration, Error, File, NodeEndpoint, SshNodes, containers,
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
     script,
 };
@@ -66,9 +66,14 @@ fn rules(spec: &Spec, masters: &[Node], role: Role) -> String {
             false => format!("        tcp dport {{ {ports} }} ip saddr != {{ {from} }} drop\n"),
         }
     };
+    // Executors in the bridge network connect to their agent.
+    let bridge = match role {
+        Role::Master => String::new(),
+        Role::Agent => format!("        iifname \"{}\" meta nfproto ipv4 accept\n", containers::BRIDGE),
+    };
     format!(
         "table inet mesostack {{\n    chain input {{\n        type filter hook input priority filter; policy accept;\n\
-         \x20       iif lo accept\n{}{}\
+         \x20       iif lo accept\n{bridge}{}{}\
          \x20       meta nfproto ipv6 tcp dport {{ {} }} drop\n    }}\n}}\n",
         rule(from_masters, &masters),
         rule(from_network, &network),

@@ -15,6 +15,7 @@ mod capacity;
 mod clients;
 mod configuration;
 mod connect;
+mod containers;
 mod drain;
 mod election;
 mod environment;
@@ -33,6 +34,7 @@ mod ports;
 mod quorum;
 mod reach;
 mod render;
+mod replaced_flags;
 mod script;
 mod secret_part;
 mod set_up;
@@ -65,6 +67,7 @@ pub use ports::{host_name, host_name_of};
 pub(crate) use quorum::RestartedServices;
 pub use reach::{NodeEndpoint, SshNodes};
 pub use render::{Ensemble, Facts, render, render_with_ensemble};
+pub use replaced_flags::replaced_flags;
 pub use secret_part::{GATEWAY_USER, SecretPart};
 pub use set_up::{SetUp, set_up};
 pub use simulated::SimulatedNodes;
@@ -75,8 +78,8 @@ pub use status::{
     status,
 };
 pub use tunnel::Tunnel;
-pub(crate) use unit::ZOOKEEPER_CLASSES;
 pub use unit::{Unit, units};
+pub(crate) use unit::{ZOOKEEPER_CLASSES, image_files};
 pub use user_data::user_data;
 pub use zookeeper::{access_script, protect_election_script};
 

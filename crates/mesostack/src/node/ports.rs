@@ -33,6 +33,8 @@ pub(super) fn of_services() -> [u16; 7] {
 
 /// Directory for all of mesostack's files on a node.
 pub(super) const CONFIG_DIRECTORY: &str = "/etc/mesostack";
+/// Directory for the programs and settings that the image has from mesostack.
+pub(super) const IMAGE_DIRECTORY: &str = "/usr/lib/mesostack";
 /// File with all secrets of the cluster, on each master. Only root can read it.
 pub(crate) const SECRETS_FILE: &str = "/etc/mesostack/secrets.json";
 /// File with the name and the password that mesostack uses on a node. Only root can read it.

@@ -5,8 +5,8 @@ use std::net::Ipv4Addr;
 use serde::Serialize;
 
 use super::{
-    Configuration, Unit, environment, firewall, haproxy, hosts, journal, logs, secret_part, settings, tasks,
-    zookeeper,
+    Configuration, Unit, containers, environment, firewall, haproxy, hosts, journal, logs, secret_part,
+    settings, tasks, unit, zookeeper,
 };
 use crate::{
     config::{Node, Role, Spec, majority},
@@ -50,19 +50,21 @@ pub fn render_with_ensemble(spec: &Spec, ensemble: Ensemble, node: &Node, facts:
     let spec = &*spec.for_node(node);
     let masters = (1..=ensemble.masters).filter_map(|number| spec.node(Role::Master, number));
     let masters = masters.collect::<Vec<_>>();
-    let mut files = vec![hosts::file(spec, &masters, node), journal::journald_config()];
+    let mut files =
+        vec![hosts::file(spec, &masters, node), journal::journald_config(), unit::needrestart_config()];
     let enable = match node.role {
         Role::Master => {
-            files.extend(zookeeper::files(&masters, node, facts.protection));
+            files.extend(zookeeper::files(spec, &masters, node, facts.protection));
             files.push(environment::master(spec, (&masters, ensemble.quorum), node, facts));
             files.push(environment::marathon(spec, node, facts));
             files.push(journal::marathon_logback());
             files.extend(haproxy::files(spec, &masters, facts));
-            vec![Unit::ZooKeeper, Unit::MesosMaster, Unit::Marathon, Unit::Gateway]
+            Unit::OF_MASTERS.to_vec()
         }
         Role::Agent => {
             files.push(environment::agent(spec, &masters, node, facts));
             files.extend(tasks::files());
+            files.extend(containers::files(spec));
             vec![Unit::MesosAgent]
         }
     };

@@ -1,7 +1,7 @@
 //! Script that applies a node's configuration after its files have been copied. It is the same over SSH and
 //! in user-data. If it runs again, it only does what is left to do.
 
-use super::{Configuration, Unit, election, firewall, journal, logs, ports};
+use super::{Configuration, Unit, containers, election, firewall, journal, logs, ports};
 
 /// File with the digest of the applied configuration. It is written last.
 fn node_digest_file() -> String {
@@ -96,7 +96,7 @@ pub(super) fn apply_script(configuration: &Configuration) -> String {
         .collect();
     let has_firewall = configuration.files.iter().any(|file| file.path == firewall::RULES_PATH);
     format!(
-        r#"{prelude}{end_master}declare -A wanted
+        r#"{prelude}{end_master}{containers}declare -A wanted
 {wanted}
 enable='{enable}'
 disable='{disable}'
@@ -141,6 +141,7 @@ fi
 mv -f {record}.new {record}
 "#,
         prelude = prelude(),
+        containers = containers::script(&configuration.files),
         end_master = election::end_master_function(),
         master = Unit::MesosMaster.name(),
         wanted = wanted.join("\n"),

@@ -4,7 +4,7 @@
 use mesos::flags::{Program, ValueType};
 
 use super::{File, Unit, ports};
-use crate::config::{FlagValue, FlagValues, Spec};
+use crate::config::{FlagValue, FlagValues, Spec, Variables};
 
 impl Unit {
     /// Program with flags that this unit runs, and the base name of its files.
@@ -26,8 +26,18 @@ fn flags_of(spec: &Spec, program: Program) -> &FlagValues {
     }
 }
 
-/// Lines of a program's environment file. The user's flags replace those of mesostack, except an agent's
-/// attributes, which are merged.
+/// Variables with options for Java. The user's options follow those of mesostack, and Java takes the last of a kind.
+const JAVA_OPTIONS: [&str; 4] =
+    ["JAVA_OPTS", "JDK_JAVA_OPTIONS", "JAVA_TOOL_OPTIONS", "ZOOKEEPER_JAVA_OPTIONS"];
+
+/// Java's option for the largest heap: the given megabytes, or a share of the machine's memory.
+pub(super) fn heap_option(megabytes: Option<u32>, percent: u8) -> String {
+    // Java 8 takes the share only with a decimal point.
+    megabytes.map_or_else(|| format!("-XX:MaxRAMPercentage={percent}.0"), |size| format!("-Xmx{size}m"))
+}
+
+/// Lines of a program's environment file. The user's flags and variables replace those of mesostack. An agent's attributes
+/// and Java's options are merged.
 pub(super) fn environment_lines(spec: &Spec, unit: Unit, variables: &[(&str, String)]) -> String {
     let mut variables: Vec<(String, String)> =
         variables.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect();
@@ -39,6 +49,22 @@ pub(super) fn environment_lines(spec: &Spec, unit: Unit, variables: &[(&str, Str
                 Some((_, there)) => *there = text,
                 None => variables.push((variable, text)),
             }
+        }
+    }
+    let own = match unit {
+        Unit::ZooKeeper => Some(&spec.daemons.zookeeper),
+        Unit::MesosMaster => Some(&spec.daemons.master),
+        Unit::MesosAgent => Some(&spec.daemons.agent),
+        Unit::Marathon => Some(&spec.daemons.marathon),
+        Unit::Gateway => None,
+    };
+    for (name, text) in own.into_iter().flat_map(Variables::iter) {
+        match variables.iter_mut().find(|(known, _)| known == name) {
+            Some((_, there)) if JAVA_OPTIONS.contains(&name) => {
+                *there = format!("{there} {text}").trim_end().to_owned()
+            }
+            Some((_, there)) => text.clone_into(there),
+            None => variables.push((name.to_owned(), text.to_owned())),
         }
     }
     variables.into_iter().map(|(name, value)| format!("{name}={}\n", quote_value(&value))).collect()
@@ -69,13 +95,14 @@ fn flag_file_path(unit: Unit, flag: &str) -> Option<String> {
     unit.program().map(|(_, name)| format!("{}/{name}.{flag}", ports::CONFIG_DIRECTORY))
 }
 
-/// Files for Mesos flags that take a path, readable only by root. Marathon gets none, because it may run in a
+/// Files for Mesos flags that take a path, readable only by their program. Marathon gets none, because it may run in a
 /// container.
 pub(super) fn files(spec: &Spec, unit: Unit) -> Vec<File> {
     let Some((program @ (Program::Master | Program::Agent), _)) = unit.program() else { return Vec::new() };
     let files = flags_of(spec, program).iter().filter_map(|(name, value)| match value {
         FlagValue::File(file) => Some(File {
-            mode: 0o600,
+            // The master reads this list again while it runs, when the file belongs to root again.
+            mode: if name == "whitelist" { 0o644 } else { 0o600 },
             ..File::public(flag_file_path(unit, name)?, file.contents().to_owned(), &[unit])
         }),
         FlagValue::Text(_) | FlagValue::Switch(_) => None,

@@ -3,8 +3,8 @@
 //! All units are part of the image, and are disabled there. A node's set-up enables those of its role. The
 //! packages' own units are not used: they differ between sources, and some packages have none.
 
-use super::{File, journal, ports};
-use crate::config::Packages;
+use super::{File, containers, journal, ports};
+use crate::config::{Packages, TaskFeatures};
 
 /// A service of the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -21,6 +21,10 @@ impl Unit {
     /// All services.
     pub const ALL: [Self; 5] =
         [Self::ZooKeeper, Self::MesosMaster, Self::MesosAgent, Self::Marathon, Self::Gateway];
+
+    /// Services of a master, in the order of their dependencies.
+    pub(crate) const OF_MASTERS: [Self; 4] =
+        [Self::ZooKeeper, Self::MesosMaster, Self::Marathon, Self::Gateway];
 
     /// Name of the systemd unit.
     pub fn name(self) -> &'static str {
@@ -72,6 +76,22 @@ pub fn units(packages: &Packages) -> Vec<File> {
         .collect()
 }
 
+/// Creates the image's files beside the units.
+pub(crate) fn image_files(features: TaskFeatures) -> Vec<File> {
+    let mut files = containers::image_files(features);
+    files.push(File::program("prepare-master", include_str!("scripts/prepare-master.sh")));
+    files
+}
+
+/// Keeps needrestart from restarting the services. Ubuntu runs it after its daily upgrades, on all masters at about the same
+/// time and without regard to the quorum.
+pub(super) fn needrestart_config() -> File {
+    let names = Unit::ALL.map(Unit::name).into_iter().chain(["docker.service", "containerd.service"]);
+    let lines = names.map(|name| format!("$nrconf{{override_rc}}{{qr(^\\Q{name}\\E$)}} = 0;\n"));
+    let text = format!("# Written by mesostack\n{}", lines.collect::<String>());
+    File::public("/etc/needrestart/conf.d/mesostack.conf", text, &[])
+}
+
 /// Class path of ZooKeeper and its logger, valid for the packages of all supported distributions. The jar of
 /// ZooKeeper 3.4 (Ubuntu 22.04) does not name `slf4j-api.jar` itself.
 pub(crate) const ZOOKEEPER_CLASSES: &str =
@@ -104,8 +124,11 @@ fn zookeeper() -> String {
 /// Service section of the Mesos master. The program is searched in the path, because packages install it in
 /// /usr/bin or /usr/sbin.
 const MESOS_MASTER: &str = "\
+User=mesos-master
+Group=mesos-master
+NoNewPrivileges=yes
 EnvironmentFile=/etc/mesostack/mesos-master.env
-ExecStartPre=/usr/bin/mkdir -p /var/lib/mesos/master
+ExecStartPre=+/usr/lib/mesostack/prepare-master
 ExecStart=/usr/bin/env mesos-master
 LimitNOFILE=16384
 RestartSec=1
@@ -129,12 +152,15 @@ fn marathon(packages: &Packages) -> String {
     match packages {
         Packages::ClusterD { marathon, .. } => format!(
             "ExecStart=/usr/bin/podman run --rm --replace --name marathon --pull never --log-driver none --network host \
-             --volume {log}:{log}:ro --env-file /etc/mesostack/marathon.env {marathon}\n\
+             --user 65534:65534 --volume {log}:{log}:ro --env-file /etc/mesostack/marathon.env {marathon}\n\
              ExecStop=/usr/bin/podman stop --ignore --time 10 marathon\n\
              RestartSec=3\n",
             log = journal::LOGBACK_CONFIG_PATH,
         ),
-        Packages::StandIn | Packages::Debs(_) => "EnvironmentFile=/etc/mesostack/marathon.env\n\
+        Packages::StandIn | Packages::Debs(_) => "User=marathon\n\
+             Group=marathon\n\
+             NoNewPrivileges=yes\n\
+             EnvironmentFile=/etc/mesostack/marathon.env\n\
              ExecStart=/usr/bin/env marathon\n\
              SuccessExitStatus=143\n\
              LimitNOFILE=16384\n\

@@ -4,15 +4,18 @@ use super::{
     File, SecretPart, Unit, ZOOKEEPER_CLASSES,
     ports::{self, ZOOKEEPER_PORT},
     secret_part::{MastersPasswords, ZOOKEEPER_URL_FILE, ZOOKEEPER_USER},
+    settings,
 };
 use crate::{
-    config::Node,
+    config::{Node, Spec},
     protection::{DataAccess, Protection},
 };
 
-/// Options for Java. The heap size is fixed, because Java would calculate it from the host's memory in a
-/// container.
-const JAVA_OPTIONS: &str = "-Xms64m -Xmx256m -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError";
+/// Share of the master's memory that the heap can take, unless the file gives its size.
+const HEAP_PERCENT: u8 = 20;
+
+/// Options for Java, without the largest heap.
+const JAVA_OPTIONS: &str = "-Xms64m -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError";
 
 /// Option that keeps ZooKeeper from logging an error for each node that its owner creates: the owner has a second identity,
 /// for which there is no provider.
@@ -28,12 +31,13 @@ const OWNER_AND_READERS: &str = "world:anyone:r,auth::cdrwa";
 ///
 /// If Mesos and Marathon log in, their user has access to all data, also to that of a restored backup, whose owner had another
 /// password. While not all log in with the same password, access rights don't count: data can have an earlier owner.
-pub(super) fn files(masters: &[Node], own: &Node, protection: Option<Protection>) -> Vec<File> {
+pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, protection: Option<Protection>) -> Vec<File> {
     let file = |name: &str, contents: String| {
         File::public(format!("{}/zookeeper/{name}", ports::CONFIG_DIRECTORY), contents, &[Unit::ZooKeeper])
     };
     let mut settings = file("zoo.cfg", configuration(masters, own));
-    let mut options = JAVA_OPTIONS.to_owned();
+    let mut options =
+        format!("{} {JAVA_OPTIONS}", settings::heap_option(spec.daemons.zookeeper_heap, HEAP_PERCENT));
     if protection.is_some_and(Protection::ignores_access_rights) {
         options = format!("{options} {IGNORE_ACCESS_RIGHTS}");
     }
@@ -42,10 +46,13 @@ pub(super) fn files(masters: &[Node], own: &Node, protection: Option<Protection>
         settings.secret = Some(SecretPart::ZooKeeperOwner(MastersPasswords::newest(protection)));
         options = format!("{options} {QUIET_OWNER}");
     }
+    let variables =
+        settings::environment_lines(spec, Unit::ZooKeeper, &[("ZOOKEEPER_JAVA_OPTIONS", options)]);
     vec![
         settings,
         file("myid", format!("{}\n", own.number)),
-        file("environment", format!("ZOOKEEPER_JAVA_OPTIONS=\"{options}\"\n")),
+        // The user's variables can be secrets.
+        File { mode: 0o600, ..file("environment", variables) },
     ]
 }
 

@@ -47,10 +47,14 @@ impl AskOperator for TerminalPrompt {
     }
 }
 
+/// cloud-init recognizes CloudStack only under KVM, and turns itself off elsewhere.
+const DATASOURCE_HINT: &str = "On XenServer, XCP-ng and VMware, the base template gets its keys only if a file in \
+    /etc/cloud/cloud.cfg.d says `datasource_list: [CloudStack]`";
+
 pub(in crate::cli) async fn build(run: &Run, on_error: arguments::OnError) -> miette::Result<()> {
     let document = run.read_file()?;
     let spec = &document.spec;
-    let recipe = Recipe::load(&spec.image, None).await.context("the build recipe cannot be created")?;
+    let recipe = Recipe::of_spec(spec, None).await.context("the build recipe cannot be created")?;
     let client = connect(run, &document).await?;
     let journal = Journal::start(run, "image build", spec, &client);
     let builder =
@@ -78,7 +82,13 @@ pub(in crate::cli) async fn build(run: &Run, on_error: arguments::OnError) -> mi
             let hint = allowed_networks_hint(&spec.access).unwrap_or_else(|| {
                 "`--on-error keep` keeps the machine; its console in the cloud shows what it does".to_owned()
             });
+            let hint = format!("{hint}. {DATASOURCE_HINT}");
             return Err(UserError::new("the image could not be built", hint).caused_by(error).into());
+        }
+        Err(error) if error.may_lack_user_data() => {
+            return Err(UserError::new("the image could not be built", DATASOURCE_HINT)
+                .caused_by(error)
+                .into());
         }
         built => built.context("the image could not be built")?,
     };

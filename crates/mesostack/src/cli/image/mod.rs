@@ -49,7 +49,7 @@ async fn validate_image(run: &Run) -> miette::Result<Exit> {
     let document = run.read_file()?;
     let spec = &document.spec;
     run.run_cancellable(run.deadline(QUERY_TIMEOUT), async {
-        let recipe = Recipe::load(&spec.image, None).await.context("the build recipe cannot be created")?;
+        let recipe = Recipe::of_spec(spec, None).await.context("the build recipe cannot be created")?;
         if let Some(message) = recipe.warning() {
             run.progress.listener().on_event(Event::Warning { message });
         }

@@ -229,11 +229,14 @@ impl Desired {
     /// Returns the value of the tag that says: this machine was set up with this configuration, for an
     /// ensemble of this size.
     pub(crate) fn set_up_mark(&self, node: &Node, ensemble: Ensemble, machine: &Id, facts: &Facts) -> String {
-        let digest = node::render_with_ensemble(&self.spec, ensemble, node, facts).digest;
+        let configuration = node::render_with_ensemble(&self.spec, ensemble, node, facts);
         let masters = (node.role == Role::Master).then_some(ensemble.masters);
-        let mark = identity::set_up_mark(machine.as_str(), &digest, masters);
+        let mark = identity::set_up_mark(machine.as_str(), &configuration.digest, masters);
         match node.role {
-            Role::Master => mark,
+            Role::Master => {
+                let short = |unit| configuration.restart_digest(unit)[..8].to_owned();
+                identity::with_service_digests(&mark, &node::Unit::OF_MASTERS.map(short))
+            }
             Role::Agent => {
                 identity::with_agent_info(mark, AgentInfo::from_flags(&self.spec.agent_flags(node)).encode())
             }

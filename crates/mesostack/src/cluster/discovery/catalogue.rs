@@ -16,7 +16,7 @@ use crate::{
         state::{Catalogue, Observed, Obstacle, ResourceRef, Size},
     },
     config::BuildAccess,
-    image::catalogue::is_unmanaged,
+    image::catalogue::{is_unmanaged, task_features},
 };
 
 /// Result of checking a file against the cloud.
@@ -192,6 +192,9 @@ impl Catalogue {
         let sizes =
             templates.iter().filter_map(|template| Some((template.id.clone(), bytes_to_gib(template.size?))));
         self.template_sizes = sizes.collect();
+        let features =
+            templates.iter().filter_map(|template| Some((template.id.clone(), task_features(template)?)));
+        self.task_features = features.collect();
         let is_wanted = |template: &&Template| resource_ref(&template.id, &template.name).matches(wanted);
         let here = templates.iter().filter(|template| self.in_zone(template));
         let named = here.filter(is_wanted).collect::<Vec<_>>();

@@ -450,15 +450,22 @@ fn is_set_up(desired: &Desired, wanted: &WantedMachine, observed: &Observed, ens
     if wanted.is_master() && observed.tag(identity::RECONFIGURING_MASTERS).is_some() {
         return false;
     }
-    let (Some(machine), Some(address)) = (observed.machine(&wanted.host_name), observed.public_address())
-    else {
-        return false;
-    };
+    let mark = wanted_mark(desired, wanted, observed, ensemble);
+    mark.is_some_and(|mark| observed.tag(&identity::set_up_tag(&wanted.host_name)) == Some(&mark))
+}
+
+/// Returns the mark that a node's present machine has after its set-up.
+pub(super) fn wanted_mark(
+    desired: &Desired,
+    wanted: &WantedMachine,
+    observed: &Observed,
+    ensemble: Ensemble,
+) -> Option<String> {
+    let (machine, address) = (observed.machine(&wanted.host_name)?, observed.public_address()?);
     let facts = node::Facts {
         public_address: address.address,
         template: Some(machine.template.id.to_string()),
         protection: desired.protection(observed),
     };
-    let mark = desired.set_up_mark(&wanted.node, ensemble, &machine.reference.id, &facts);
-    observed.tag(&identity::set_up_tag(&wanted.host_name)) == Some(&mark)
+    Some(desired.set_up_mark(&wanted.node, ensemble, &machine.reference.id, &facts))
 }

@@ -2,14 +2,14 @@
 
 use super::{
     ensemble::EnsembleState,
-    machines::{MachineChanges, NodesToConfigure},
+    machines::{MachineChanges, NodesToConfigure, wanted_mark},
 };
 use crate::{
     cluster::{
         desired::{Desired, WantedMachine},
         state::{MachineState, Observed, identity},
     },
-    node::{self, AgentInfo, RestartEffect},
+    node::{self, AgentInfo, Ensemble, RestartEffect, Unit},
 };
 
 /// Returns why an existing node gets a new machine, as far as the tags say.
@@ -68,9 +68,33 @@ pub(super) fn for_configuring(
             return format!("it is configured for another number of masters than {masters}");
         }
         Some(mark) if !wanted.is_master() => return for_configuring_agent(desired, wanted, mark),
-        Some(_) => "its configuration changed",
+        Some(mark) => {
+            let wanted = wanted_mark(desired, wanted, observed, Ensemble::of(masters)).unwrap_or_default();
+            return format!("its configuration changed; {}", restarts(mark, &wanted));
+        }
     };
     why.to_owned()
+}
+
+/// Says which services of a master restart when its mark changes.
+fn restarts(before: &str, after: &str) -> String {
+    let (before, after) = (identity::marked_service_digests(before), identity::marked_service_digests(after));
+    if before.len() != after.len() {
+        return "all its services can restart".to_owned();
+    }
+    let units = Unit::OF_MASTERS.into_iter().zip(before.iter().zip(&after));
+    let changed =
+        units.filter(|(_, (before, after))| before != after).map(|(unit, _)| unit).collect::<Vec<_>>();
+    // Marathon exits with its ZooKeeper server.
+    let restarts =
+        |unit: &Unit| changed.contains(unit) || *unit == Unit::Marathon && changed.contains(&Unit::ZooKeeper);
+    let names =
+        Unit::OF_MASTERS.into_iter().filter(restarts).map(|unit| unit.name().trim_end_matches(".service"));
+    match names.collect::<Vec<_>>().as_slice() {
+        [] => "no service restarts".to_owned(),
+        [one] => format!("{one} restarts"),
+        [others @ .., last] => format!("{} and {last} restart", others.join(", ")),
+    }
 }
 
 /// Returns why an agent is reconfigured, and whether it keeps its tasks.
@@ -83,7 +107,9 @@ fn for_configuring_agent(desired: &Desired, wanted: &WantedMachine, mark: &str) 
         None => RestartEffect::NeedsNewId("its attributes or resources change".to_owned()),
     };
     match restart {
-        RestartEffect::Continues => "its configuration changed".to_owned(),
+        RestartEffect::Continues => {
+            "its configuration changed; mesos-agent can restart, and keeps its tasks".to_owned()
+        }
         RestartEffect::NeedsNewId(why) | RestartEffect::MayNeedNewId(why) => {
             format!("{why}; its tasks move to other agents, and it registers with a new id")
         }

@@ -13,7 +13,7 @@ use crate::{
         desired::Desired,
         state::{MachineState, NetworkState, Observed, ResourceRef, VirtualMachine},
     },
-    config::{AgentAccess, AgentGroup, Bootstrap, BuildAccess, Measures, Security, Spec},
+    config::{AgentAccess, AgentGroup, Bootstrap, BuildAccess, Measures, Security, Spec, Tasks},
 };
 
 /// Returns the file's settings.
@@ -76,8 +76,20 @@ pub(super) fn wanted_facts(desired: &Desired) -> Facts {
 /// valid. New settings are added at its end, and only if the file has them. Paths, credentials and the way in
 /// which the image is built do not matter to a cluster.
 fn digest(spec: &Spec) -> String {
-    let Spec { cloud, access, network, image, cluster, deadlines, parallel, logs, program_flags, security } =
-        spec;
+    let Spec {
+        cloud,
+        access,
+        network,
+        image,
+        cluster,
+        deadlines,
+        parallel,
+        logs,
+        program_flags,
+        security,
+        tasks,
+        daemons,
+    } = spec;
     let bootstrap = match access.bootstrap {
         Bootstrap::Ssh => "Ssh",
         Bootstrap::UserData => "UserData",
@@ -159,6 +171,17 @@ fn digest(spec: &Spec) -> String {
         for (flag, value) in flags.iter() {
             text += &format!("\ngroup {name:?} {flag}={:?}", value.text());
         }
+    }
+    if let Some(Tasks { limits, docker, user, role, registry_logins }) = tasks {
+        let logins =
+            registry_logins.as_ref().map(|logins| sha256(logins.contents().expose_secret().as_bytes()));
+        text += &format!("\ntasks: {limits}, {docker}, {user:?}, {role:?}, {logins:?}");
+    }
+    for (daemon, heap) in [("zookeeper", daemons.zookeeper_heap), ("marathon", daemons.marathon_heap)] {
+        text.extend(heap.map(|heap| format!("\nheap.{daemon}={heap}")));
+    }
+    for (daemon, variables) in daemons.variables() {
+        text.extend(variables.iter().map(|(name, value)| format!("\nenvironment.{daemon}.{name}={value:?}")));
     }
     sha256(text.as_bytes())
 }

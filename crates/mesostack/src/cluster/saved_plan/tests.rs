@@ -206,6 +206,7 @@ fn saved_plan_document() {
     let settings = {
         let mut settings = insta::Settings::clone_current();
         settings.add_filter("[0-9a-f]{64}", "SHA-256");
+        settings.add_filter(r"([0-9a-f]{8}\.){3}[0-9a-f]{8}", "SERVICES");
         settings
     };
     settings.bind(|| insta::assert_snapshot!(text));

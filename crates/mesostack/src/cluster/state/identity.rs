@@ -193,6 +193,16 @@ pub(crate) fn with_agent_info(mark: String, info: Option<String>) -> String {
     info.map_or(mark.clone(), |info| format!("{mark} {info}"))
 }
 
+/// Adds a short digest of each service's files to a master's mark. A plan compares them to say which services restart.
+pub(crate) fn with_service_digests(mark: &str, digests: &[String]) -> String {
+    format!("{mark} {}", digests.join("."))
+}
+
+/// Returns the digests of the services in a master's mark. Marks of earlier releases have none.
+pub(crate) fn marked_service_digests(mark: &str) -> Vec<&str> {
+    mark.split(' ').nth(3).map(|digests| digests.split('.').collect()).unwrap_or_default()
+}
+
 /// Returns the attributes and resources in an agent's mark; empty if the file gave none.
 pub(crate) fn marked_agent_info(mark: &str) -> &str {
     mark.split(' ').nth(2).unwrap_or_default()

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Allowance, HasName, NameIndex, Obstacle, OpenPortRange, Size, identity};
 use crate::{
-    config::{NodeName, Role},
+    config::{NodeName, Role, TaskFeatures},
     protection::Protection,
 };
 
@@ -75,6 +75,8 @@ pub struct Catalogue {
     pub template: Option<ResourceRef>,
     /// Template sizes in GiB, rounded up.
     pub template_sizes: BTreeMap<Id, u64>,
+    /// Limits and Docker of the images with real Mesos, as their tags say.
+    pub task_features: BTreeMap<Id, TaskFeatures>,
     /// Names in the file that the cloud does not have or that cannot be used.
     pub problems: Vec<Obstacle>,
 }

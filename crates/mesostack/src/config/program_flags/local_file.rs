@@ -87,7 +87,7 @@ fn credentials_problem(flag: &str, text: &str, json: Option<&serde_json::Value>)
 
 /// Returns whether systemd and podman read the same value from an environment file. systemd interprets outer quotes and
 /// backslashes, podman does not.
-pub(super) fn is_plain(text: &str) -> bool {
+pub(in crate::config) fn is_plain(text: &str) -> bool {
     text.trim() == text
         && !text.starts_with(['"', '\''])
         && !text.contains(|c: char| c == '\\' || c.is_control())

@@ -20,12 +20,32 @@ pub(crate) use self::{
     local_file::LocalFile,
     mesos_value::{MesosValue, entries},
 };
+pub(super) use self::{local_file::is_plain, units::megabytes};
 use super::{
     base_path::BasePath,
     problem::Problem,
     section::{Located, Section},
     similarity::most_similar,
 };
+
+/// Flags that say who logs in, how, and with which rights. Time limits of authentication are not among them.
+const SET_UP_AUTHENTICATION: [&str; 15] = [
+    "acls",
+    "authenticate_agents",
+    "authenticate_frameworks",
+    "authenticate_http_frameworks",
+    "authenticatee",
+    "authenticators",
+    "credential",
+    "credentials",
+    "http_authenticators",
+    "http_credentials",
+    "http_framework_authenticators",
+    "mesos_authentication",
+    "mesos_authentication_principal",
+    "mesos_authentication_secret",
+    "mesos_authentication_secret_file",
+];
 
 /// The flags that the file sets, by program.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -125,16 +145,14 @@ impl ProgramFlags {
     }
 
     /// Returns the first flag that sets up authentication or authorization, such as `mesos.master.credentials`.
-    pub(super) fn first_about_authentication(&self) -> Option<String> {
+    pub(crate) fn first_about_authentication(&self) -> Option<String> {
         let programs = [
             (Program::Master, &self.master),
             (Program::Agent, &self.agent),
             (Program::Marathon, &self.marathon),
         ];
-        let is_about =
-            |name: &str| name == "acls" || name.contains("authentic") || name.contains("credential");
         programs.into_iter().find_map(|(program, flags)| {
-            let (name, _) = flags.iter().find(|(name, _)| is_about(name))?;
+            let (name, _) = flags.iter().find(|(name, _)| SET_UP_AUTHENTICATION.contains(name))?;
             Some(format!("{}.{name}", section_of(program)))
         })
     }

@@ -44,7 +44,7 @@ pub(super) fn mesos_size(text: &str) -> Option<String> {
 }
 
 /// Converts a size to megabytes, the unit of the resources `mem` and `disk`.
-pub(super) fn megabytes(text: &str) -> Option<f64> {
+pub(in crate::config) fn megabytes(text: &str) -> Option<f64> {
     Some(sum(&parts(text, SIZES)?) / 1_048_576.0)
 }
 

@@ -95,7 +95,7 @@ fn the_flags_of_the_example_are_valid() {
     let flags = flags.lines().map(|line| line.strip_prefix("#   ").unwrap_or(line)).collect::<Vec<_>>();
     let flags = accepted(&format!("{keys}[mesos.master]\n{}", flags.join("\n"))).spec.program_flags;
     let names = format!("{flags:?}");
-    for flag in ["weights", "credentials", "attributes", "resources", "work_dir", "mesos_role"] {
+    for flag in ["weights", "credentials", "attributes", "resources", "work_dir", "zk_compression"] {
         assert!(names.contains(flag), "{flag}: {names}");
     }
 }

@@ -212,6 +212,7 @@ impl Build<'_> {
             base_id: self.inputs.base.id.to_string(),
             base: self.inputs.base.name.clone(),
             added: self.recipe.added().clone(),
+            tasks: self.recipe.tasks(),
         }
     }
 

@@ -33,6 +33,7 @@ pub(in crate::image) fn check_user_data(image: &str, recipe: &Recipe) -> Result<
         base_id: unknown(),
         base: unknown(),
         added: recipe.added().clone(),
+        tasks: recipe.tasks(),
     };
     let steps = recipe.steps(&BuildContext { head, build_key: None });
     user_data::unattended(recipe.files(), &steps, Duration::from_secs(3600)).map(drop)

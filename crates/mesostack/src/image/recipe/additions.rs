@@ -108,7 +108,7 @@ impl Additions {
     pub(super) fn steps(&self) -> Vec<Step> {
         let mut steps = Vec::new();
         if !self.files.is_empty() {
-            let script = script(&[], &[&self.copy_files()]);
+            let script = script(&[], &[&self.copy_files(false)]);
             steps.push(Step { name: "copy your files", kind: "copy_own_files", script });
         }
         if !self.packages.is_empty() {
@@ -130,14 +130,21 @@ impl Additions {
         steps
     }
 
-    fn copy_files(&self) -> String {
+    /// Returns the step that adds the certificates among the files. It precedes the downloads, which can need them.
+    pub(super) fn certificates_step(&self) -> Option<Step> {
+        let copy = Some(self.copy_files(true)).filter(|copy| !copy.is_empty())?;
+        let script =
+            script(&[], &[&copy, "update-ca-certificates || fail \"the certificates could not be added\"\n"]);
+        Some(Step { name: "trust your certificates", kind: "trust_own_certificates", script })
+    }
+
+    fn copy_files(&self, only_certificates: bool) -> String {
         let mut text = String::new();
-        for (staged, path, mode) in &self.files {
+        let files =
+            self.files.iter().filter(|(_, path, _)| !only_certificates || path.starts_with(CERTIFICATES));
+        for (staged, path, mode) in files {
             let (staged, path) = (quote(staged), quote(path));
             text.push_str(&format!("install -D -m {mode:04o} -o root -g root -- {staged} {path}\n"));
-        }
-        if self.files.iter().any(|(_, path, _)| path.starts_with(CERTIFICATES)) {
-            text.push_str("update-ca-certificates || fail \"the certificates could not be added\"\n");
         }
         text
     }

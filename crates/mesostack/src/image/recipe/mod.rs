@@ -21,11 +21,11 @@ use digest::digest;
 use packages::Source;
 pub use packages::{ResolvedPackages, STANDIN_VARIABLE};
 pub use quote::quote;
-use sources::{add_sources, added_lists, base_packages, cluster_packages, install, uploaded};
+use sources::{add_sources, added_lists, base_packages, check_version, cluster_packages, install, uploaded};
 
 use super::manifest::Head;
 use crate::{
-    config::{self, ContainerImage},
+    config::{self, ContainerImage, Spec, TaskFeatures},
     image::error::Result,
     node,
 };
@@ -33,8 +33,10 @@ use crate::{
 pub use crate::config::CLUSTERD_KEY_FINGERPRINT;
 
 /// Advice for a build that cannot use ClusterD's archive, its key or its package.
-const INSTEAD_OF_CLUSTERD: &str = "Name a mirror of the archive (image.packages = { clusterd = { mirror = \"https://…\", \
-    key = \"…\", fingerprint = \"…\" } }) or packages of your own (image.packages = { debs = [ … ] })";
+const INSTEAD_OF_CLUSTERD: &str = "Name ClusterD's package with a checksum that you trust, which needs no key \
+    (image.packages = { clusterd = { package = { url = \"https://….deb\", sha256 = \"…\" } } }), a mirror of the archive \
+    (image.packages = { clusterd = { mirror = \"https://…\", key = \"…\", fingerprint = \"…\" } }) or packages of your own \
+    (image.packages = { debs = [ … ] })";
 
 /// Advice for a build that cannot pull Marathon's container image.
 const INSTEAD_OF_MARATHON: &str = "Name a copy of the image in another registry (image.packages = { clusterd = { marathon = \
@@ -90,6 +92,7 @@ pub struct Recipe {
     digest: String,
     /// SHA-256 of the users' own files and scripts.
     added: BTreeMap<String, String>,
+    features: TaskFeatures,
 }
 
 impl From<&node::File> for File {
@@ -99,16 +102,33 @@ impl From<&node::File> for File {
 }
 
 impl Recipe {
-    /// Loads the recipe for `image`, with our units. `standin` is the path of the program that makes the
-    /// stand-in packages, if it is not beside this executable.
+    /// Loads the recipe for a file's image, with our units and what `[tasks]` needs. `standin` is the path of the program
+    /// that makes the stand-in packages, if it is not beside this executable.
+    ///
+    /// # Errors
+    /// As for [`Additions::load`] and [`ResolvedPackages::load`].
+    pub async fn of_spec(spec: &Spec, standin: Option<&Path>) -> Result<Self> {
+        Self::load_with(&spec.image, spec.task_features(), standin).await
+    }
+
+    /// Loads a recipe like [`Recipe::of_spec`], without limits and Docker.
     ///
     /// # Errors
     /// As for [`Additions::load`] and [`ResolvedPackages::load`].
     pub async fn load(image: &config::Image, standin: Option<&Path>) -> Result<Self> {
+        Self::load_with(image, TaskFeatures::default(), standin).await
+    }
+
+    async fn load_with(
+        image: &config::Image,
+        features: TaskFeatures,
+        standin: Option<&Path>,
+    ) -> Result<Self> {
         let additions = Additions::load(&image.additions)?;
         let material = ResolvedPackages::load(&image.packages, standin).await?;
-        let ours: Vec<File> = node::units(&image.packages).iter().map(File::from).collect();
-        Ok(Self::with_additions(&material, &ours, &additions))
+        let ours = [node::units(&image.packages), node::image_files(features)].concat();
+        let ours: Vec<File> = ours.iter().map(File::from).collect();
+        Ok(Self::with_features(&material, &ours, &additions, features))
     }
 
     /// Creates the recipe that installs `material` and our own files `ours`, given by their final paths.
@@ -118,6 +138,15 @@ impl Recipe {
 
     /// Creates a recipe with the users' own packages, files and scripts. Without any, it is the same as [`Recipe::new`].
     pub fn with_additions(material: &ResolvedPackages, ours: &[File], additions: &Additions) -> Self {
+        Self::with_features(material, ours, additions, TaskFeatures::default())
+    }
+
+    fn with_features(
+        material: &ResolvedPackages,
+        ours: &[File],
+        additions: &Additions,
+        features: TaskFeatures,
+    ) -> Self {
         let our_units = unit_names(ours);
         let mut files: Vec<File> =
             ours.iter().map(|file| File { path: staging_path(&file.path), ..file.clone() }).collect();
@@ -127,13 +156,24 @@ impl Recipe {
             contents: file.contents.clone(),
         }));
         files.extend_from_slice(additions.uploads());
-        let steps = steps(material, ours, &our_units, additions);
+        let steps = steps(material, ours, &our_units, additions, features);
         let digest = digest(&steps, &files, &[&[PRELUDE, WRITE_MANIFEST], SEAL_SCRIPTS].concat());
         let local_files = material.local_files().next().is_some() || additions.has_local_packages;
         let unpinned = marathon_image(material).filter(|image| !image.is_pinned()).cloned();
         let marathon_image = marathon_name(material);
         let (label, added) = (material.label, additions.digests.clone());
-        Self { steps, files, our_units, label, marathon_image, unpinned, local_files, digest, added }
+        Self {
+            steps,
+            files,
+            our_units,
+            label,
+            marathon_image,
+            unpinned,
+            local_files,
+            digest,
+            added,
+            features,
+        }
     }
 
     /// Files to copy before the first step.
@@ -144,6 +184,11 @@ impl Recipe {
     /// SHA-256 of the users' own files by their paths in the image, and of their scripts and packages by name.
     pub fn added(&self) -> &BTreeMap<String, String> {
         &self.added
+    }
+
+    /// Lists the parts of `[tasks]` that the image provides.
+    pub fn tasks(&self) -> Vec<String> {
+        self.features.names().into_iter().map(str::to_owned).collect()
     }
 
     /// Returns true if packages of this machine have to be copied to the build machine.
@@ -243,7 +288,13 @@ fn script(variables: &[(&str, &str)], bodies: &[&str]) -> String {
     text
 }
 
-fn steps(material: &ResolvedPackages, ours: &[File], our_units: &str, additions: &Additions) -> Vec<Step> {
+fn steps(
+    material: &ResolvedPackages,
+    ours: &[File],
+    our_units: &str,
+    additions: &Additions,
+    features: TaskFeatures,
+) -> Vec<Step> {
     let marathon_image = marathon_name(material);
     let marathon = ("MARATHON_IMAGE", marathon_image.as_str());
     let units = [("OUR_UNITS", our_units), ("FOREIGN_UNITS", FOREIGN_UNITS)];
@@ -260,6 +311,7 @@ fn steps(material: &ResolvedPackages, ours: &[File], our_units: &str, additions:
             script: script(&[], &[&install(&base_packages(material)), include_str!("scripts/syslog.sh")]),
         },
     ];
+    steps.extend(additions.certificates_step());
     let instead = ("INSTEAD", if marathon.1.is_empty() { "" } else { INSTEAD_OF_CLUSTERD });
     let sources = add_sources(material);
     if !sources.is_empty() {
@@ -279,7 +331,7 @@ fn steps(material: &ResolvedPackages, ours: &[File], our_units: &str, additions:
     steps.push(Step {
         name: "install Mesos and Marathon",
         kind: "install_mesos_and_marathon",
-        script: script(&[instead], &[&install(&cluster_packages(material))]),
+        script: script(&[instead], &[&check_version(material), &install(&cluster_packages(material))]),
     });
     if !marathon.1.is_empty() {
         steps.push(Step {
@@ -299,6 +351,12 @@ fn steps(material: &ResolvedPackages, ours: &[File], our_units: &str, additions:
             &[include_str!("scripts/programs.sh"), include_str!("scripts/web_interface.sh")],
         ),
     });
+    if !features.is_empty() {
+        let (name, docker) =
+            if features.docker { ("set up cgroups and Docker", "yes") } else { ("set up cgroups", "") };
+        let script = script(&[("DOCKER", docker)], &[include_str!("scripts/tasks.sh")]);
+        steps.push(Step { name, kind: "set_up_tasks", script });
+    }
     let bodies = [include_str!("scripts/layout.sh"), &install_files(ours), include_str!("scripts/units.sh")];
     steps.push(Step { name: "install units", kind: "install_units", script: script(&units, &bodies) });
     steps.extend(additions.steps());
@@ -310,7 +368,7 @@ fn steps(material: &ResolvedPackages, ours: &[File], our_units: &str, additions:
 /// Marathon's container image, if it is not installed from a package.
 fn marathon_image(material: &ResolvedPackages) -> Option<&ContainerImage> {
     material.sources.iter().find_map(|source| match source {
-        Source::ClusterD { marathon, .. } => Some(marathon),
+        Source::MarathonImage(marathon) => Some(marathon),
         _ => None,
     })
 }

@@ -32,7 +32,8 @@ pub struct ResolvedPackages {
 /// A source of packages, with local files read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Source {
-    ClusterD { marathon: ContainerImage, archive: String, key: Key, fingerprint: String },
+    ClusterD { archive: String, key: Key, fingerprint: String, version: String },
+    MarathonImage(ContainerImage),
     Local(LocalFile),
     Url { url: String, sha256: String },
     Apt { source: String, key: Key, fingerprint: String, install: Vec<String> },
@@ -98,13 +99,16 @@ impl ResolvedPackages {
     pub async fn load(packages: &Packages, standin: Option<&Path>) -> Result<Self> {
         Ok(match packages {
             Packages::ClusterD { marathon, archive } => {
-                let source = Source::ClusterD {
-                    marathon: marathon.clone(),
-                    archive: archive.base_url.clone(),
-                    key: Key::load(&archive.key).await?,
-                    fingerprint: archive.fingerprint.clone(),
+                let mesos = match &archive.package {
+                    Some(package) => resolve(package).await?,
+                    None => Source::ClusterD {
+                        archive: archive.base_url.clone(),
+                        key: Key::load(&archive.key).await?,
+                        fingerprint: archive.fingerprint.clone(),
+                        version: archive.version.clone(),
+                    },
                 };
-                Self { label: "clusterd", sources: vec![source] }
+                Self { label: "clusterd", sources: vec![mesos, Source::MarathonImage(marathon.clone())] }
             }
             Packages::StandIn => {
                 Self { label: "standin", sources: stand_ins(&find_packager(standin)?).await? }

@@ -12,28 +12,32 @@ use super::{
 /// Dependencies that ClusterD's package does not declare, and the program that runs Marathon's container
 /// image.
 const CLUSTERD_NEEDS: &[&str] =
-    &["curl", "gnupg", "libsasl2-2", "libsasl2-modules", "libsvn1", "libunwind8", "podman", "zlib1g"];
+    &["libsasl2-2", "libsasl2-modules", "libsvn1", "libunwind8", "podman", "zlib1g"];
 
-/// Packages of the distribution that every image needs, and the programs for downloads. `zookeeper` and not
+/// Packages of the distribution that every image needs. Mesos calls curl for health checks and images, and the
+/// programs for archives that tasks fetch. `zookeeper` and not
 /// `zookeeperd`: the latter only adds an init script that starts the daemon immediately. The node exporter
 /// is the only daemon that its own package starts on every node.
 pub(super) fn base_packages(material: &ResolvedPackages) -> BTreeSet<String> {
     let mut names: BTreeSet<&str> = [
+        "bzip2",
         "ca-certificates",
+        "curl",
         "default-jre-headless",
         "haproxy",
         "nftables",
         "prometheus-node-exporter",
+        "unzip",
+        "xz-utils",
         "zookeeper",
     ]
     .into_iter()
     .collect();
     for source in &material.sources {
         match source {
-            Source::ClusterD { .. } => names.extend(CLUSTERD_NEEDS),
-            Source::Local(_) => {}
-            Source::Url { .. } => names.extend(["curl"]),
-            Source::Apt { .. } => names.extend(["curl", "gnupg"]),
+            Source::MarathonImage(_) => names.extend(CLUSTERD_NEEDS),
+            Source::ClusterD { .. } | Source::Apt { .. } => names.extend(["gnupg"]),
+            Source::Local(_) | Source::Url { .. } => {}
         }
     }
     names.into_iter().map(quote).collect()
@@ -43,13 +47,28 @@ pub(super) fn cluster_packages(material: &ResolvedPackages) -> Vec<String> {
     let mut words = Vec::new();
     for (at, source) in material.sources.iter().enumerate() {
         match source {
-            Source::ClusterD { .. } => words.push(quote("aventer-mesos")),
+            // The distribution's name follows the version.
+            Source::ClusterD { version, .. } => words.push(quote(&format!("aventer-mesos={version}*"))),
+            Source::MarathonImage(_) => {}
             Source::Local(file) => words.push(quote(&uploaded(file))),
             Source::Url { .. } => words.push(quote(&fetched(at))),
             Source::Apt { install, .. } => words.extend(install.iter().map(|name| quote(name))),
         }
     }
     words
+}
+
+/// Script that checks that ClusterD's archive has the pinned version. Empty for other sources.
+pub(super) fn check_version(material: &ResolvedPackages) -> String {
+    let scripts = material.sources.iter().filter_map(|source| match source {
+        Source::ClusterD { version, .. } => Some(format!(
+            "CLUSTERD_VERSION={}\n{}",
+            quote(version),
+            include_str!("scripts/clusterd_version.sh")
+        )),
+        _ => None,
+    });
+    scripts.collect()
 }
 
 pub(super) fn install<'a>(words: impl IntoIterator<Item = &'a String>) -> String {
@@ -62,7 +81,7 @@ pub(super) fn added_lists(material: &ResolvedPackages) -> String {
     let names = material.sources.iter().enumerate().filter_map(|(at, source)| match source {
         Source::ClusterD { .. } => Some("clusterd".to_owned()),
         Source::Apt { .. } => Some(source_name(at)),
-        Source::Local(_) | Source::Url { .. } => None,
+        Source::Local(_) | Source::Url { .. } | Source::MarathonImage(_) => None,
     });
     names.collect::<Vec<_>>().join(" ")
 }
@@ -87,7 +106,7 @@ pub(super) fn add_sources(material: &ResolvedPackages) -> String {
                 }
                 text.push_str(include_str!("scripts/clusterd_source.sh"));
             }
-            Source::Local(_) => {}
+            Source::Local(_) | Source::MarathonImage(_) => {}
             Source::Url { url, sha256 } => {
                 let (url, file, sum) = (quote(url), quote(&fetched(at)), quote(sha256));
                 text.push_str(&format!("fetch {url} {file}\nexpect_sum {sum} {file}\n"));

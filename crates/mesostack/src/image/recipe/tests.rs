@@ -31,12 +31,12 @@ fn material(sources: Vec<Source>) -> ResolvedPackages {
 fn clusterd(marathon: ContainerImage) -> ResolvedPackages {
     let archive = config::Archive::default();
     let source = Source::ClusterD {
-        marathon,
+        version: archive.version,
         archive: archive.base_url,
         key: Key::Url(archive.key),
         fingerprint: archive.fingerprint,
     };
-    ResolvedPackages { label: "clusterd", sources: vec![source] }
+    ResolvedPackages { label: "clusterd", sources: vec![source, Source::MarathonImage(marathon)] }
 }
 
 fn units() -> Vec<File> {
@@ -118,8 +118,8 @@ fn clusterd_is_used_only_after_its_pinned_key_was_verified() {
     let at = |needle: &str| text.find(needle).unwrap_or_else(|| panic!("{needle} is missing"));
     assert!(text.contains(CLUSTERD_KEY_FINGERPRINT));
     assert!(at("trust clusterd") < at("/etc/apt/sources.list.d/clusterd.list"));
-    assert!(at("/etc/apt/sources.list.d/clusterd.list") < at("install -- aventer-mesos"));
-    assert!(at("libsasl2-modules") < at("install -- aventer-mesos"));
+    assert!(at("/etc/apt/sources.list.d/clusterd.list") < at("install -- 'aventer-mesos=1.11.0-0.9.*'"));
+    assert!(at("libsasl2-modules") < at("install -- 'aventer-mesos=1.11.0-0.9.*'"));
     assert!(text.contains("signed-by=/etc/apt/keyrings/clusterd.gpg"));
 }
 
@@ -131,7 +131,7 @@ fn a_container_image_without_a_digest_causes_a_warning() {
     let spec = format!(
         "[cloud]\nzone='z'\n[access]\nallow=['192.0.2.1']\n[image]\npackages={{clusterd={{marathon='{name}'}}}}"
     );
-    let (spec, _) = config::Spec::parse(&spec, "mesostack.toml", Path::new("/")).unwrap();
+    let (spec, _) = Spec::parse(&spec, "mesostack.toml", Path::new("/")).unwrap();
     let config::Packages::ClusterD { marathon, .. } = &spec.image.packages else {
         panic!("{:?}", spec.image)
     };

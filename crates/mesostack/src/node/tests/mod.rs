@@ -5,6 +5,7 @@ mod draining;
 mod protection;
 mod reaching;
 mod status_evaluation;
+mod tasks;
 mod user_data;
 
 use std::{collections::BTreeSet, net::Ipv4Addr, path::Path};

@@ -109,7 +109,7 @@ fn ensemble_grows_from_the_smallest_configured_number() {
     tags.insert(identity::masters_tag(3), identity::FLAG_VALUE.to_owned());
     assert_eq!(EnsembleState::of(&wanted, &observed).masters, 4, "all are marked");
     let key = identity::set_up_tag("mesos-master-2");
-    let old = observed.tag(&key).expect("a mark").trim_end_matches('4').to_owned() + "3";
+    let old = observed.tag(&key).expect("a mark").replace(" 4 ", " 3 ");
     observed.network.as_mut().expect("it").tags.insert(key, old);
     assert_eq!(EnsembleState::of(&wanted, &observed).masters, 3);
 }

@@ -147,7 +147,7 @@ fn plans_show_the_reasons_for_repairs() {
         reasons(&plan(&wanted, &observed)),
         [
             "deploy mesos-agent-1: its machine is gone",
-            "set up mesos-agent-2: its configuration changed",
+            "set up mesos-agent-2: its configuration changed; mesos-agent can restart, and keeps its tasks",
             "set up mesos-agent-3: its machine is not the one that was set up",
             "set up mesos-agent-4: it was never seen healthy",
         ]

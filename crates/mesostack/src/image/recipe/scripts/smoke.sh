@@ -5,3 +5,7 @@ timeout 300 cloud-init status --wait >/dev/null || [ $? != 124 ] || fail "cloud-
 grep -qF "\"recipe\":\"$RECIPE\"" /etc/mesostack/manifest.json 2>/dev/null ||
     fail "the image does not carry the manifest of recipe $RECIPE: its build did not come to its end"
 [ ! -e "$workshop" ] || fail "the build's files are still there"
+# The boot options of an image with limits or Docker are in force. A container has its host's.
+if [ -e /usr/lib/mesostack/cgroups.env ] && ! systemd-detect-virt --quiet --container; then
+    env "$(cat /usr/lib/mesostack/cgroups.env)" /usr/lib/mesostack/prepare-cgroups
+fi

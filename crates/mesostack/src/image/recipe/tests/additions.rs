@@ -38,7 +38,8 @@ fn files_packages_and_scripts_come_in_this_order_before_the_check() {
     assert_eq!(names[names.len() - 7..names.len() - 2], end);
     recipe.steps(&circumstances()).iter().for_each(|step| is_bash(&step.script));
     let text = whole(&recipe);
-    assert!(text.contains("'/usr/local/share/ca-certificates/my ca.crt'\nupdate-ca-certificates"), "{text}");
+    let (before_mesos, _) = text.rsplit_once("mesos.deb").unwrap();
+    assert!(before_mesos.contains("/ca-certificates/my ca.crt'\n\nupdate-ca-certificates"), "{text}");
     let (before, after) = text.split_once("apt-get -q install -- prometheus-node-exporter").unwrap();
     assert!(before.contains("policy-rc.d"), "no service starts during the build");
     assert!(

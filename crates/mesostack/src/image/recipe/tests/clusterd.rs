@@ -2,9 +2,10 @@
 
 use std::{path::Path, process::Command};
 
+use sha2::{Digest as _, Sha256};
 use tempfile::TempDir;
 
-use super::{Recipe, Step, circumstances, sandbox, server::Server};
+use super::{Recipe, Step, circumstances, hex, sandbox, server::Server};
 use crate::config::Spec;
 
 /// Creates `$1/Debian` with one package, signed by a new key. `$2` is the key's expiry. The other arguments
@@ -19,7 +20,7 @@ mkdir -p "$root/Debian/dists/bookworm/main/binary-$(dpkg --print-architecture)" 
 for path in "$@"; do
     install -D -m 0755 /dev/stdin "$root/package$path" <<<$'#!/bin/sh\necho 1.11.0'
 done
-printf 'Package: aventer-mesos\nVersion: 1.11.0-1\nArchitecture: all\nMaintainer: test <t@example.org>\nDescription: test\n' \
+printf 'Package: aventer-mesos\nVersion: 1.11.0-0.9.0.debian12\nArchitecture: all\nMaintainer: test <t@example.org>\nDescription: test\n' \
     >"$root/package/DEBIAN/control"
 dpkg-deb --root-owner-group --build "$root/package" "$root/Debian/mesos.deb" >/dev/null
 cd "$root/Debian/dists/bookworm"
@@ -69,14 +70,22 @@ impl Archive {
         self.directory.path().join(name)
     }
 
+    /// Returns the keys of the `clusterd` source for this archive.
+    fn settings(&self) -> String {
+        let (address, fingerprint) = (self.server.address(), &self.fingerprint);
+        format!(
+            "mirror = 'http://{address}/'\nkey = 'http://{address}/key.asc'\nfingerprint = '{fingerprint}'\n"
+        )
+    }
+
+    async fn install(&self) -> Result<String, String> {
+        self.install_from(&self.settings()).await
+    }
+
     /// Runs the recipe's steps until the daemons are found, except those that need a distribution or a
     /// registry.
-    async fn install(&self) -> Result<String, String> {
-        let (address, fingerprint) = (self.server.address(), &self.fingerprint);
-        let settings = format!(
-            "mirror = 'http://{address}/'\nkey = 'http://{address}/key.asc'\nfingerprint = '{fingerprint}'\n"
-        );
-        let mut steps = steps(&settings).await;
+    async fn install_from(&self, settings: &str) -> Result<String, String> {
+        let mut steps = steps(settings).await;
         let end = steps.iter().position(|step| step.name == "find the daemons").unwrap();
         steps.truncate(end + 1);
         steps.retain(|step| !step.name.contains("ZooKeeper") && !step.name.contains("pull"));
@@ -143,8 +152,34 @@ async fn errors_of_the_archive_are_reported_with_advice() {
         let first = said.lines().next().unwrap();
         assert!(first.ends_with(step), "{step}: {said}");
         assert!(said.contains(reason), "{reason}: {said}");
-        assert!(said.contains("Name a mirror") && said.contains("packages of your own"), "{reason}: {said}");
+        let ways = ["package with a checksum", "a mirror", "packages of your own"];
+        assert!(ways.iter().all(|way| said.contains(way)), "{reason}: {said}");
     }
+}
+
+#[tokio::test]
+async fn only_the_pinned_release_is_installed() {
+    if cannot() {
+        return;
+    }
+    let archive = Archive::new("never", &DAEMONS);
+    let said =
+        archive.install_from(&format!("{}version = '1.11.0-0.8.'", archive.settings())).await.unwrap_err();
+    assert!(said.contains("has no version 1.11.0-0.8.…, only 1.11.0-0.9.0.debian12"), "{said}");
+}
+
+#[tokio::test]
+async fn a_package_with_a_checksum_needs_no_key() {
+    if cannot() {
+        return;
+    }
+    let archive = Archive::new("1y", &DAEMONS);
+    let url = format!("http://{}/Debian/mesos.deb", archive.server.address());
+    let package = |sum: &str| format!("package = {{ url = '{url}', sha256 = '{sum}' }}");
+    let sum = hex(&Sha256::digest(std::fs::read(archive.path("Debian/mesos.deb")).unwrap()));
+    archive.install_from(&package(&sum)).await.unwrap_or_else(|error| panic!("{error}"));
+    let said = archive.install_from(&package(&"0".repeat(64))).await.unwrap_err();
+    assert!(said.contains("does not have the SHA-256"), "{said}");
 }
 
 /// Creates a registry in `$1` with the image `marathon:1`, and prints its digest.

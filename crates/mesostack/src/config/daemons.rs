@@ -1,0 +1,123 @@
+//! The sections `[heap]` and `[environment]`: Java's heaps and the daemons' environment variables.
+
+use std::{collections::BTreeMap, fmt};
+
+use super::{
+    additions::read_environment,
+    problem::Problem,
+    program_flags::{is_plain, megabytes},
+    section::Section,
+};
+
+/// Smallest and largest heap, in megabytes.
+const HEAP_SIZES: std::ops::RangeInclusive<f64> = 64.0..=1_048_576.0;
+
+/// Settings of the daemons' processes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Daemons {
+    /// Largest heap of ZooKeeper in megabytes. Without one, it is a share of the master's memory.
+    pub zookeeper_heap: Option<u32>,
+    /// Largest heap of Marathon in megabytes. Without one, it is a share of the master's memory.
+    pub marathon_heap: Option<u32>,
+    /// Variables of ZooKeeper.
+    pub zookeeper: Variables,
+    /// Variables of the Mesos masters.
+    pub master: Variables,
+    /// Variables of the Mesos agents.
+    pub agent: Variables,
+    /// Variables of Marathon.
+    pub marathon: Variables,
+}
+
+/// Environment variables. Values can be secrets, so [`Debug`](fmt::Debug) prints only the names.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct Variables(BTreeMap<String, String>);
+
+impl Variables {
+    /// Lists the variables with their values, by name.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
+    }
+}
+
+impl fmt::Debug for Variables {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_set().entries(self.0.keys()).finish()
+    }
+}
+
+impl Daemons {
+    /// Reads both sections.
+    pub(super) fn read(root: &mut Section<'_, '_>) -> Self {
+        let mut heap = root.section("heap");
+        let (zookeeper_heap, marathon_heap) =
+            (read_heap(&mut heap, "zookeeper"), read_heap(&mut heap, "marathon"));
+        heap.reject_unknown_keys();
+        let mut environment = root.section("environment");
+        let [zookeeper, master, agent, marathon] = ["zookeeper", "master", "agent", "marathon"]
+            .map(|daemon| read_variables(&mut environment, daemon));
+        environment.reject_unknown_keys();
+        Self { zookeeper_heap, marathon_heap, zookeeper, master, agent, marathon }
+    }
+
+    /// Lists each daemon's key in `[environment]` with its variables.
+    pub(crate) fn variables(&self) -> [(&'static str, &Variables); 4] {
+        [
+            ("zookeeper", &self.zookeeper),
+            ("master", &self.master),
+            ("agent", &self.agent),
+            ("marathon", &self.marathon),
+        ]
+    }
+}
+
+fn read_heap(keys: &mut Section<'_, '_>, key: &'static str) -> Option<u32> {
+    let text = keys.optional_text(key)?;
+    let size = megabytes(&text.value).filter(|size| HEAP_SIZES.contains(size));
+    if size.is_none() {
+        let message = format!("`{}` must be a size from 64MB to 1TB, not {}", keys.path_of(key), text.value);
+        keys.found
+            .add_problem(Problem::new(text.span, message).help("write a size such as \"512MB\" or \"2GB\""));
+    }
+    size.map(|size| size as u32)
+}
+
+fn read_variables(environment: &mut Section<'_, '_>, daemon: &'static str) -> Variables {
+    let mut section = environment.section(daemon);
+    let variables = read_environment(&mut section);
+    for (name, value) in &variables {
+        let path = section.path_of(name);
+        if let Some((reason, help)) = refusal(daemon, name, value) {
+            let problem = Problem::new(section.found.spans.of(&path), format!("`{path}` {reason}"));
+            section.found.add_problem(problem.help(help));
+        }
+    }
+    Variables(variables)
+}
+
+/// Returns why a daemon cannot get a variable, and what to do instead.
+fn refusal(daemon: &str, name: &str, value: &str) -> Option<(&'static str, String)> {
+    let flags = match daemon {
+        "master" | "agent" if name.starts_with("MESOS_") => Some(format!("mesos.{daemon}")),
+        "marathon" if name.starts_with("MARATHON_") => Some(daemon.to_owned()),
+        _ => None,
+    };
+    if let Some(section) = flags {
+        return Some(("would be read as a flag", format!("move it to [{section}]")));
+    }
+    if ["IP", "PORT", "ADVERTISE_IP", "ADVERTISE_PORT"]
+        .contains(&name.strip_prefix("LIBPROCESS_").unwrap_or_default())
+    {
+        return Some(("is an address that mesostack sets itself", "remove it".to_owned()));
+    }
+    if value.contains(char::is_control) {
+        return Some((
+            "has a line end or another control character",
+            "write the value in one line".to_owned(),
+        ));
+    }
+    // Marathon can run under podman, which reads no quotes and escapes.
+    (daemon == "marathon" && !is_plain(value)).then(|| {
+        ("has a backslash, outer spaces or outer quotes", "Marathon cannot get them: remove them".to_owned())
+    })
+}

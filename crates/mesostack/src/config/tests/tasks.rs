@@ -1,0 +1,125 @@
+//! The sections `[tasks]`, `[heap]` and `[environment]`, and flags that replace those of mesostack.
+
+use secrecy::ExposeSecret;
+
+use super::*;
+use crate::node::replaced_flags;
+
+fn file(text: &str) -> String {
+    format!("{MINIMAL}{text}")
+}
+
+#[test]
+fn the_heading_alone_turns_everything_on() {
+    assert_eq!(accepted(MINIMAL).spec.tasks, None);
+    let spec = accepted(&file("[tasks]\n")).spec;
+    assert_eq!(spec.task_features().names(), ["limits", "docker"]);
+    let tasks = spec.tasks.expect("the section");
+    assert_eq!((tasks.user.as_str(), tasks.role.as_str()), ("nobody", "marathon"));
+    assert!(accepted(&file("[image]\npackages = 'standin'\n[tasks]\n")).spec.task_features().is_empty());
+}
+
+#[test]
+fn flags_of_marathon_take_the_place_of_user_and_role() {
+    let tasks = accepted(&file("[tasks]\n[marathon]\nmesos_role = 'web'\n")).spec.tasks.expect("the section");
+    assert_eq!(tasks.role, "web");
+    refused(&file("[tasks]\nrole = 'a'\n[marathon]\nmesos_role = 'web'\n"), "differ", "role = 'a'");
+    refused(&file("[tasks]\nrole = '*'\n"), "cannot be `*`", "role");
+    refused(&file("[tasks]\nuser = 'a b'\n"), "cannot be `a b`", "user");
+}
+
+#[test]
+fn flags_with_which_agents_cannot_run_tasks_are_refused() {
+    let agent = |flag: &str| file(&format!("[tasks]\n[mesos.agent]\n{flag}\n"));
+    refused(&agent("launcher = 'posix'"), "must be \"linux\"", "launcher");
+    refused(
+        &agent("isolation = 'cgroups/cpu,filesystem/linux,docker/runtime'"),
+        "lacks cgroups/mem",
+        "isolation",
+    );
+    refused(&agent("isolation = 'cgroups/all'"), "lacks filesystem/linux and docker/runtime", "isolation");
+    refused(&agent("containerizers = 'mesos'"), "lacks docker", "containerizers");
+    refused(&agent("agent_subsystems = 'cpu'"), "ClusterD", "agent_subsystems");
+    let blkio = "isolation = 'cgroups/all,cgroups/blkio,filesystem/linux,docker/runtime'";
+    refused(&agent(blkio), "cgroup v2", "isolation");
+    accepted(&format!("{}[image]\npackages = {{ debs = ['mesos.deb'] }}\n", agent(blkio)));
+    let group = "[tasks]\n[[cluster.group]]\nname = 'a'\nagents = 1\nmesos = { launcher = 'posix' }\n";
+    refused(&file(group), "`cluster.group.a.mesos.launcher`", "launcher");
+    accepted(&file("[mesos.agent]\nlauncher = 'posix'\n"));
+}
+
+#[test]
+fn registry_logins_lose_the_settings_of_the_users_machine() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let read = |logins: &str| {
+        std::fs::write(folder.path().join("docker.json"), logins).expect("a file");
+        let path = folder.path().join("mesostack.toml");
+        std::fs::write(&path, file("[tasks]\nregistry_logins = 'docker.json'\n")).expect("a file");
+        Document::read(&path).map_err(|error| error.problems()[0].message.clone())
+    };
+    let document =
+        read("\u{feff}{\"auths\": {\"r\": {\"auth\": \"c2VjcmV0\"}},\r\n\"credsStore\": \"pass\"}");
+    let spec = document.expect("a valid file").spec;
+    assert!(!format!("{spec:?}").contains("c2VjcmV0"));
+    let logins = spec.tasks.and_then(|tasks| tasks.registry_logins).expect("logins");
+    assert_eq!(logins.contents().expose_secret(), "{\"auths\":{\"r\":{\"auth\":\"c2VjcmV0\"}}}\n");
+    let error = read("{\"auths\": {\"r\": {}}, \"credsStore\": \"pass\"}").expect_err("no password");
+    assert!(error.contains("no password for \"r\""), "{error}");
+}
+
+#[test]
+fn time_limits_of_authentication_leave_it_on() {
+    for flag in [
+        "[mesos.agent]\nauthentication_timeout_max = '2mins'",
+        "[mesos.agent]\nauthentication_backoff_factor = '2secs'",
+        "[mesos.master]\nauthentication_v0_timeout = '1mins'",
+    ] {
+        let spec = accepted(&file(flag)).spec;
+        assert!(spec.security.measures.authentication, "{flag}");
+        assert_eq!(replaced_flags(&spec), [""; 0]);
+    }
+}
+
+#[test]
+fn flags_that_replace_those_of_mesostack_are_named() {
+    let flags = "[tasks]\n[mesos.master]\nauthenticate_agents = true\noffer_timeout = '1mins'\n[mesos.agent]\n\
+                 work_dir = '/data'\nlauncher = 'linux'\ncgroups_enable_cfs = false\nattributes = { a = 'b' }\n";
+    let remarks = replaced_flags(&accepted(&file(flags)).spec);
+    assert!(remarks[0].starts_with("`mesos.master.authenticate_agents` replaces mesostack's authentication"));
+    let others = [
+        "`mesos.agent.cgroups_enable_cfs` replaces mesostack's value, true",
+        "`mesos.agent.work_dir` replaces mesostack's value, /var/lib/mesos/agent",
+    ];
+    assert_eq!(remarks[1..], others);
+}
+
+#[test]
+fn heaps_and_variables_are_checked() {
+    let daemons = accepted(&file("[heap]\nmarathon = '1.5 GiB'\n")).spec.daemons;
+    assert_eq!((daemons.marathon_heap, daemons.zookeeper_heap), (Some(1536), None));
+    refused(&file("[heap]\nzookeeper = '2'\n"), "must be a size", "zookeeper");
+    refused(&file("[environment.agent]\nMESOS_IP = 'x'\n"), "would be read as a flag", "MESOS_IP");
+    refused(&file("[environment.master]\nLIBPROCESS_PORT = '1'\n"), "sets itself", "LIBPROCESS_PORT");
+    refused(&file("[environment.zookeeper]\nA = \"a\\nB=b\"\n"), "line end", "A =");
+    refused(&file("[environment.marathon]\nA = 'a\\b'\n"), "backslash", "A =");
+    let document = accepted(&file("[environment.agent]\nTOKEN = 'secret'\n"));
+    assert!(!format!("{:?} {:?}", document.spec, document.source.settings()).contains("secret\""));
+}
+
+#[test]
+fn clusterd_can_be_a_package_with_a_checksum() {
+    let sum = "ab".repeat(32);
+    let image = |more: &str| {
+        file(&format!(
+            "[image.packages.clusterd]\npackage = {{ url = 'https://a/b.deb', sha256 = '{sum}' }}\n{more}"
+        ))
+    };
+    let Packages::ClusterD { archive, .. } = accepted(&image("")).spec.image.packages else {
+        panic!("ClusterD")
+    };
+    assert_eq!(
+        archive.package.as_deref(),
+        Some(&PackageSource::Url { url: "https://a/b.deb".into(), sha256: sum.clone() })
+    );
+    refused(&image("mirror = 'https://a'"), "`mirror` has no effect", "package");
+}
