@@ -17,9 +17,9 @@ packages=(gcc libc6-dev make curl "${zone_packages[@]}")
 case $purpose in
 demo) ;;
 zone-packages) printf '%s\n' "${zone_packages[@]}" && exit ;;
-# For tests: the library of ZooKeeper, without a daemon, and Python for third-party clients.
+# For tests: the library of ZooKeeper, without a daemon, Python for third-party clients, and QEMU.
 test)
-    packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv)
+    packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv qemu-system-x86)
     ;;
 *) echo "usage: $0 demo|test|zone-packages" >&2 && exit 64 ;;
 esac

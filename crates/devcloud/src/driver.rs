@@ -3,7 +3,7 @@
 //! The model contains the zone's rules; a driver makes no decisions. It receives complete states: a network
 //! with all its guests and rules, or a machine with its disks and interfaces. It changes the host to match.
 //! Repeated calls do no harm, and a restart works like a first start. There are two drivers: `machines`
-//! (systemd-nspawn, nftables, dnsmasq, HAProxy) and `simulator` (records only).
+//! (systemd-nspawn, QEMU, nftables, dnsmasq, HAProxy) and `simulator` (records only).
 
 mod checked_text;
 mod tuning;
@@ -377,6 +377,13 @@ pub trait Driver: Send + Sync + std::fmt::Debug {
     /// Starts the machine, and creates its writable layer if there is none. Returns when the machine has
     /// started, which is before it has booted.
     async fn start_machine(&self, machine: &Machine) -> Result<(), DriverError>;
+
+    /// Starts the machine like [`Driver::start_machine`], with its own kernel and a root disk of this size.
+    ///
+    /// The default method is for drivers whose machines have neither kernels nor disks.
+    async fn start_qemu_machine(&self, machine: &Machine, _root_bytes: u64) -> Result<(), DriverError> {
+        self.start_machine(machine).await
+    }
 
     /// Stops the machine and keeps its disk.
     async fn stop_machine(&self, machine: Uuid, how: Stop) -> Result<(), DriverError>;

@@ -1,14 +1,12 @@
-//! Builds the base template with mmdebstrap and copies it into a zone as a layer. A failed build leaves no
-//! layer.
+//! Builds a layer with mmdebstrap and copies it into a zone. A failed build leaves no layer.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use super::host_packages::SUITE;
+use super::host_packages::{HostPackages, SUITE};
 use super::recipe::{PACKAGES, Recipe};
-use crate::driver::LayerId;
 
 /// Time limit of a whole build on a slow connection, in seconds.
 const DEADLINE_SECONDS: &str = "1800";
@@ -16,7 +14,7 @@ const DEADLINE_SECONDS: &str = "1800";
 /// Debian's own keys, for hosts that are not Debian.
 const KEYRING: &str = "/usr/share/keyrings/debian-archive-keyring.gpg";
 
-/// Reason why the base template could not be provided.
+/// Reason why the base template or the kernel could not be provided.
 #[derive(Debug, thiserror::Error)]
 pub enum BaseError {
     /// mmdebstrap could not be started.
@@ -46,7 +44,7 @@ pub enum BaseError {
     },
 }
 
-trait At<T> {
+pub(super) trait At<T> {
     fn at(self, action: &'static str, path: &Path) -> Result<T, BaseError>;
 }
 
@@ -61,48 +59,43 @@ pub(super) fn size_of(layer: &Path) -> Option<u64> {
     layer.is_dir().then(|| crate::machines::tree_size(layer).ok()).flatten()
 }
 
-/// Puts the base template into `layers` and returns its size in bytes. Builds the template first if the cache
-/// does not have it.
+/// Copies the tree `cached` as a zone's layer, and returns its size in bytes. `fill` builds the tree if the
+/// cache does not have it.
 pub(super) fn provide_layer(
-    recipe: &Recipe,
-    cache: &Path,
-    layer: &LayerId,
-    layers: &Path,
-    progress: &dyn Fn(&str),
+    cached: &Path,
+    layer_path: &Path,
+    fill: impl FnOnce(&Path) -> Result<(), BaseError>,
+    before_copy: impl FnOnce(),
 ) -> Result<u64, BaseError> {
-    let layer_path = layers.join(&layer.0);
-    if let Some(bytes) = size_of(&layer_path) {
+    if let Some(bytes) = size_of(layer_path) {
         return Ok(bytes);
     }
-    for path in [cache, layers] {
+    for path in [cached, layer_path].into_iter().filter_map(Path::parent) {
         fs::create_dir_all(path).at("make", path)?;
     }
     // Only one build runs on this host at a time. The second caller finds the result of the first.
-    let lock_path = cache.join("base.lock");
+    let lock_path = cached.with_file_name("base.lock");
     let lock = File::create(&lock_path).at("make", &lock_path)?;
     lock.lock().at("lock", &lock_path)?;
-    let cached = cache.join(&layer.0);
     if !cached.is_dir() {
-        build(recipe, &cached, progress)?;
+        build(cached, fill)?;
     }
     drop(lock);
-    progress("copying the base template into the zone");
-    copy_into_zone(&cached, &layer_path)?;
-    size_of(&layer_path).ok_or_else(|| BaseError::Step {
-        what: "read the base template",
+    before_copy();
+    copy_into_zone(cached, layer_path)?;
+    size_of(layer_path).ok_or_else(|| BaseError::Step {
+        what: "read a layer",
         output: format!("{} is not a readable directory", layer_path.display()),
     })
 }
 
-fn build(recipe: &Recipe, result: &Path, progress: &dyn Fn(&str)) -> Result<(), BaseError> {
+fn build(result: &Path, fill: impl FnOnce(&Path) -> Result<(), BaseError>) -> Result<(), BaseError> {
     let building = result.with_extension("building");
     remove(&building)?;
-    progress("building the base template (Debian 12) with mmdebstrap; this is done once");
-    let outcome = bootstrap(recipe, &building, progress).and_then(|()| finish(recipe, &building));
-    if let Err(error) = outcome {
+    if let Err(error) = fill(&building) {
         // The next build removes what is left here.
         if let Err(error) = remove(&building) {
-            tracing::warn!(%error, "the files of a failed base template could not be removed");
+            tracing::warn!(%error, "the files of a failed build could not be removed");
         }
         return Err(error);
     }
@@ -110,24 +103,39 @@ fn build(recipe: &Recipe, result: &Path, progress: &dyn Fn(&str)) -> Result<(), 
     fs::rename(&building, result).at("name", result)
 }
 
-fn bootstrap(recipe: &Recipe, tree: &Path, progress: &dyn Fn(&str)) -> Result<(), BaseError> {
+/// Builds the base template in the directory `tree`.
+pub(super) fn base_template(recipe: &Recipe, tree: &Path, progress: &dyn Fn(&str)) -> Result<(), BaseError> {
+    progress("building the base template (Debian 12) with mmdebstrap; this is done once");
+    let what = "build the base template with mmdebstrap (does this host reach its Debian mirror?)";
+    mmdebstrap(what, &recipe.packages, "minbase", &PACKAGES.join(","), tree, progress)?;
+    finish(recipe, tree)
+}
+
+/// Runs mmdebstrap with these packages, separated by commas. `what` names the action in an error.
+pub(super) fn mmdebstrap(
+    what: &'static str,
+    host: &HostPackages,
+    variant: &str,
+    packages: &str,
+    tree: &Path,
+    progress: &dyn Fn(&str),
+) -> Result<(), BaseError> {
     let mut command = Command::new("timeout");
     command
         .args(["--foreground", "--kill-after=10", DEADLINE_SECONDS, "mmdebstrap"])
-        .args(["--mode=root", "--format=directory", "--variant=minbase", "--dpkgopt=force-unsafe-io"])
+        .args([
+            "--mode=root",
+            "--format=directory",
+            &format!("--variant={variant}"),
+            "--dpkgopt=force-unsafe-io",
+        ])
         .arg("--aptopt=Acquire::Languages \"none\"")
-        .args(
-            recipe
-                .packages
-                .settings
-                .iter()
-                .map(|setting| format!("--aptopt={}", setting.trim_end_matches(';'))),
-        )
-        .arg(format!("--include={}", PACKAGES.join(",")));
+        .args(host.settings.iter().map(|setting| format!("--aptopt={}", setting.trim_end_matches(';'))))
+        .arg(format!("--include={packages}"));
     if Path::new(KEYRING).exists() {
         command.arg(format!("--keyring={KEYRING}"));
     }
-    command.arg(SUITE).arg(tree).args(&recipe.packages.sources);
+    command.arg(SUITE).arg(tree).args(&host.sources);
     // mmdebstrap unpacks with the caller's umask.
     let mut child = command
         .env("LC_ALL", "C.UTF-8")
@@ -154,10 +162,7 @@ fn bootstrap(recipe: &Recipe, tree: &Path, progress: &dyn Fn(&str)) -> Result<()
     if status.success() {
         return Ok(());
     }
-    Err(BaseError::Step {
-        what: "build the base template with mmdebstrap (does this host reach its Debian mirror?)",
-        output: last.join("\n"),
-    })
+    Err(BaseError::Step { what, output: last.join("\n") })
 }
 
 fn finish(recipe: &Recipe, tree: &Path) -> Result<(), BaseError> {
@@ -168,10 +173,15 @@ fn finish(recipe: &Recipe, tree: &Path) -> Result<(), BaseError> {
         }
         fs::write(&path, text).at("write", &path)?;
     }
+    run_inside("finish the base template", tree, &["/bin/sh", "-c", &recipe.script()])
+}
+
+/// Runs a command with `tree` as its root. `what` names the action in an error.
+pub(super) fn run_inside(what: &'static str, tree: &Path, command: &[&str]) -> Result<(), BaseError> {
     let output = Command::new("timeout")
         .args(["--kill-after=5", "120", "chroot"])
         .arg(tree)
-        .args(["/bin/sh", "-c", &recipe.script()])
+        .args(command)
         .env_clear()
         .env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
         .env("LC_ALL", "C.UTF-8")
@@ -180,10 +190,7 @@ fn finish(recipe: &Recipe, tree: &Path) -> Result<(), BaseError> {
     if output.status.success() {
         return Ok(());
     }
-    Err(BaseError::Step {
-        what: "finish the base template",
-        output: String::from_utf8_lossy(&output.stderr).trim().to_owned(),
-    })
+    Err(BaseError::Step { what, output: String::from_utf8_lossy(&output.stderr).trim().to_owned() })
 }
 
 /// Copies the cached tree, with hard links if both directories are on one file system. Layers are never
@@ -205,14 +212,14 @@ fn copy_into_zone(cached: &Path, layer_path: &Path) -> Result<(), BaseError> {
     }
     if !output.status.success() {
         return Err(BaseError::Step {
-            what: "copy the base template into the zone",
+            what: "copy a layer into the zone",
             output: String::from_utf8_lossy(&output.stderr).trim().to_owned(),
         });
     }
     fs::rename(&arriving, layer_path).at("name", layer_path)
 }
 
-fn remove(tree: &Path) -> Result<(), BaseError> {
+pub(super) fn remove(tree: &Path) -> Result<(), BaseError> {
     match fs::remove_dir_all(tree) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error).at("remove", tree),
         _ => Ok(()),

@@ -6,6 +6,7 @@
 
 mod build;
 mod host_packages;
+mod kernel;
 mod recipe;
 
 use std::path::Path;
@@ -15,6 +16,7 @@ use self::host_packages::HostPackages;
 pub use self::host_packages::reachable;
 use self::recipe::Recipe;
 use crate::driver::{BaseTemplate, LayerId};
+use crate::machines::qemu::KERNEL_LAYER;
 
 /// Name of the base template in the zone.
 pub const NAME: &str = "Debian 12";
@@ -28,13 +30,31 @@ pub const NAME: &str = "Debian 12";
 pub fn prepare(cache: &Path, layers: &Path, progress: &dyn Fn(&str)) -> Result<BaseTemplate, BaseError> {
     let recipe = Recipe::new(HostPackages::find());
     let layer = LayerId(format!("debian-12-{}", recipe.digest()));
-    let bytes = build::provide_layer(&recipe, cache, &layer, layers, progress)?;
+    let bytes = build::provide_layer(
+        &cache.join(&layer.0),
+        &layers.join(&layer.0),
+        |tree| build::base_template(&recipe, tree, progress),
+        || progress("copying the base template into the zone"),
+    )?;
     Ok(BaseTemplate {
         name: NAME.to_owned(),
         os_type: "Debian GNU/Linux 12 (64-bit)".to_owned(),
         layers: vec![layer],
         bytes,
     })
+}
+
+/// Provides the kernel of QEMU machines as a layer in `layers`, like [`prepare`]. A zone keeps its first kernel,
+/// since its machines' disks have that kernel's modules.
+pub(crate) fn prepare_kernel(cache: &Path, layers: &Path, progress: &dyn Fn(&str)) -> Result<(), BaseError> {
+    let packages = HostPackages::find();
+    build::provide_layer(
+        &cache.join(format!("{KERNEL_LAYER}-{}", recipe::digest(&kernel::inputs(&packages)))),
+        &layers.join(KERNEL_LAYER),
+        |tree| kernel::build(&packages, tree, progress),
+        || progress("copying the kernel into the zone"),
+    )
+    .map(drop)
 }
 
 /// Returns the base template if it is in `layers` already. Never builds it.

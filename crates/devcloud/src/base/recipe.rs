@@ -70,6 +70,13 @@ const ENABLED: &[&str] = &["ssh.service", "systemd-networkd.service", "systemd-r
 const PASSWORD_AT_EVERY_BOOT: &str = "sed -i 's/^ *- set-passwords$/ - [set-passwords, always]/' /etc/cloud/cloud.cfg\n\
                                       grep -q 'set-passwords, always' /etc/cloud/cloud.cfg";
 
+/// Returns 16 hexadecimal digits that change with a layer's inputs.
+pub(super) fn digest(inputs: &impl serde::Serialize) -> String {
+    // Plain text and lists always serialise.
+    let text = serde_json::to_vec(inputs).unwrap_or_default();
+    Sha256::digest(text).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+}
+
 /// Inputs that determine the base template.
 #[derive(Clone, Debug)]
 pub(super) struct Recipe {
@@ -83,11 +90,7 @@ impl Recipe {
 
     /// Returns 16 hexadecimal digits that change with the recipe.
     pub(super) fn digest(&self) -> String {
-        let everything =
-            (PACKAGES, self.files(), self.script(), &self.packages.sources, &self.packages.settings);
-        // Plain text and lists always serialise.
-        let text = serde_json::to_vec(&everything).unwrap_or_default();
-        Sha256::digest(text).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+        digest(&(PACKAGES, self.files(), self.script(), &self.packages.sources, &self.packages.settings))
     }
 
     /// Returns the files to add to the finished tree.

@@ -7,7 +7,7 @@ use super::call::{format_time, merge_objects};
 use super::response_fields::ResponseFields;
 use super::{Call, Command, CommonParameters, Entity, Listing, Parameter};
 use crate::error::ApiError;
-use crate::model::{DiskOffering, Entity as _, ServiceOffering, Size};
+use crate::model::{DiskOffering, Entity as _, QEMU_HOST_TAG, ServiceOffering, Size};
 
 pub(super) const COMMANDS: &[Command] = &[
     Command::list(
@@ -46,6 +46,7 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::long("rootdisksize").with_description("GiB"),
             Parameter::boolean("dynamicscalingenabled"),
             Parameter::boolean("offerha"),
+            Parameter::text("hosttags").with_description("only qemu: runs the machines under QEMU"),
             Parameter::text("storagetype"),
             Parameter::text("provisioningtype"),
         ],
@@ -56,7 +57,6 @@ pub(super) const COMMANDS: &[Command] = &[
         "domainid",
         "encryptroot",
         "gpucount",
-        "hosttags",
         "mincpunumber",
         "maxcpunumber",
         "minmemory",
@@ -142,7 +142,7 @@ const SERVICE_OFFERING: ResponseFields = ResponseFields::of(&[
     &["id", "name", "displaytext", "state", "cpunumber", "cpuspeed", "memory", "created", "storagetype"],
     &["provisioningtype", "offerha", "limitcpuuse", "isvolatile", "issystem", "defaultuse", "iscustomized"],
     &["rootdisksize", "dynamicscalingenabled", "diskofferingstrictness", "diskofferingid"],
-    &["diskofferingname", "diskofferingdisplaytext", "encryptroot", "hasannotations"],
+    &["diskofferingname", "diskofferingdisplaytext", "encryptroot", "hasannotations", "hosttags"],
 ]);
 
 const DISK_OFFERING: ResponseFields = ResponseFields::of(&[
@@ -228,6 +228,15 @@ fn create_service_offering(call: &mut Call<'_>) -> Result<Value, ApiError> {
             ));
         }
     };
+    let qemu = match arguments.text("hosttags") {
+        None | Some("") => false,
+        Some(QEMU_HOST_TAG) => true,
+        Some(_) => {
+            return Err(ApiError::invalid(format!(
+                "The hosts of this zone have only the tag {QEMU_HOST_TAG}: give that as hosttags, or none"
+            )));
+        }
+    };
     let (id, disk_offering) = (call.model.next_id(), call.model.next_id());
     let offering = ServiceOffering {
         number: call.model.next_number(),
@@ -237,6 +246,7 @@ fn create_service_offering(call: &mut Call<'_>) -> Result<Value, ApiError> {
         name,
         size,
         root_gigabytes: positive_number(call, "rootdisksize", "root disk size")?.unwrap_or(0),
+        qemu,
         dynamically_scalable: arguments.boolean("dynamicscalingenabled") == Some(true),
         offers_ha: arguments.boolean("offerha") == Some(true),
         active: true,
@@ -314,6 +324,7 @@ fn service_offering_view(offering: &ServiceOffering) -> Value {
         "defaultuse": false,
         "iscustomized": size.is_none(),
         "rootdisksize": offering.root_gigabytes,
+        "hosttags": offering.qemu.then_some(QEMU_HOST_TAG),
         "dynamicscalingenabled": offering.dynamically_scalable,
         "diskofferingstrictness": false,
         "diskofferingid": offering.disk_offering,

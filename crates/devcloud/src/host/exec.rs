@@ -45,6 +45,13 @@ pub async fn exec(
             found.name, found.state
         )));
     }
+    #[cfg(target_os = "linux")]
+    if crate::machines::qemu::runs_machine(&places.zone(name).directory, found.id) {
+        return Err(Error::Option(format!(
+            "machine {} runs under QEMU, and only containers can be entered: connect to it with SSH",
+            found.name
+        )));
+    }
     run(name, &found, command, stop).await
 }
 

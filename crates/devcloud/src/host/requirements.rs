@@ -21,13 +21,16 @@ const PROGRAMS: &[(&str, &str)] = &[
 /// Keyring of Debian's archive. Other distributions have it in a package.
 const KEYRING: (&str, &str) = ("/usr/share/keyrings/debian-archive-keyring.gpg", "debian-archive-keyring");
 
-/// Returns the packages that machines need and this host lacks.
-pub fn missing_packages() -> Vec<&'static str> {
+/// Returns true if this host has the program.
+pub(super) fn is_installed(program: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     // A normal user's PATH may not include the directories of administration programs.
-    let directories: Vec<_> =
-        std::env::split_paths(&path).chain(["/usr/sbin", "/sbin"].map(PathBuf::from)).collect();
-    let is_installed = |program: &str| directories.iter().any(|directory| directory.join(program).is_file());
+    let mut directories = std::env::split_paths(&path).chain(["/usr/sbin", "/sbin"].map(PathBuf::from));
+    directories.any(|directory| directory.join(program).is_file())
+}
+
+/// Returns the packages that machines need and this host lacks.
+pub fn missing_packages() -> Vec<&'static str> {
     let mut missing: Vec<_> =
         PROGRAMS.iter().filter(|(program, _)| !is_installed(program)).map(|(_, package)| *package).collect();
     if !Path::new(KEYRING.0).exists() {

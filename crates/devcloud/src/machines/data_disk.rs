@@ -1,4 +1,4 @@
-//! Data disks: sparse files that machines use as block devices.
+//! Data disks, and root disks of QEMU machines: sparse files that machines use as block devices.
 
 use std::fs::{self, File, OpenOptions};
 use std::path::{Path, PathBuf};
@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use uuid::Uuid;
 
 use super::disk::{COPY_TIMEOUT, Disks, size};
-use super::error::{At, Result};
+use super::error::{At, HostError, Result};
 use super::files;
 use super::program::Program;
 use crate::driver::{CapturedLayer, DataDisk, LayerId};
@@ -17,7 +17,7 @@ const MAKE_FILE_SYSTEM: &str = r#"mount -t overlay overlay -o "ro,index=off,lowe
 exec mke2fs -q -F -t ext4 -d "$3" "$2""#;
 
 impl Disks {
-    /// Returns the path of a data disk's file.
+    /// Returns the path of a volume's file.
     pub(crate) fn image(&self, volume: Uuid) -> PathBuf {
         self.volume(volume).join("disk")
     }
@@ -25,18 +25,56 @@ impl Disks {
     /// Returns the data disk's file with the right size. Creates it from the disk's initial layers if it does
     /// not exist.
     pub(crate) fn provide(&self, disk: &DataDisk) -> Result<PathBuf> {
-        let image = self.image(disk.volume);
+        self.provide_file(disk.volume, disk.bytes, |unfinished| self.create_file(disk, unfinished))
+    }
+
+    /// Returns the file of a QEMU machine's root disk. Creates it with the files below `tree` if it does not
+    /// exist. It never shrinks, since that would destroy its file system.
+    pub(crate) fn provide_root(&self, volume: Uuid, tree: &Path, bytes: u64) -> Result<PathBuf> {
+        let before = fs::metadata(self.image(volume)).map_or(0, |found| found.len());
+        self.provide_file(volume, bytes.max(before), |unfinished| {
+            File::create(unfinished).and_then(|file| file.set_len(bytes)).at("make", unfinished)?;
+            let program = Program::new("mke2fs").line("-q -F -t ext4 -E lazy_journal_init=1 -d");
+            let program = program.args([tree.to_string_lossy(), unfinished.to_string_lossy()]);
+            program.within_time(COPY_TIMEOUT).run().map(drop).map_err(|error| {
+                HostError::Other(format!(
+                    "could not copy the template to a root disk of {} MiB; a larger rootdisksize may help: {error}",
+                    bytes >> 20
+                ))
+            })
+        })
+    }
+
+    /// Checks that a root disk's written data is in its writable layer, and not in the file of a QEMU machine.
+    pub(crate) fn check_not_of_qemu(&self, volume: Uuid) -> Result<()> {
+        if !self.image(volume).exists() {
+            return Ok(());
+        }
+        Err(HostError::Other(format!(
+            "volume {volume} is the root disk of a QEMU machine and cannot become a template, a snapshot or a \
+             container's disk: use a machine whose service offering has no host tag"
+        )))
+    }
+
+    /// Returns a volume's file with this size. `create` writes a new one at the path that it is given.
+    fn provide_file(
+        &self,
+        volume: Uuid,
+        bytes: u64,
+        create: impl FnOnce(&Path) -> Result<()>,
+    ) -> Result<PathBuf> {
+        let image = self.image(volume);
         if !image.exists() {
-            let directory = self.volume(disk.volume);
+            let directory = self.volume(volume);
             fs::create_dir_all(&directory).at("make", &directory)?;
             let unfinished = directory.join(".disk.unfinished");
             files::remove(&unfinished)?;
-            self.create_file(disk, &unfinished)?;
+            create(&unfinished)?;
             move_into_place(&unfinished, &image)?;
         }
         let file = OpenOptions::new().write(true).open(&image).at("open", &image)?;
-        if file.metadata().at("read the metadata of", &image)?.len() != disk.bytes {
-            file.set_len(disk.bytes).at("resize", &image)?;
+        if file.metadata().at("read the metadata of", &image)?.len() != bytes {
+            file.set_len(bytes).at("resize", &image)?;
         }
         Ok(image)
     }

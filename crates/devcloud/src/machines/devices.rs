@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::disk::Disks;
 use super::error::{At, HostError, Result};
 use super::machine::HostMachine;
-use super::{enter, files, loops};
+use super::{enter, files, loops, qemu};
 use crate::driver::{DataDisk, Machine};
 
 /// Device node in a machine.
@@ -39,11 +39,14 @@ fn device_name(place: u32) -> String {
     }
 }
 
-/// Returns the nodes of a disk: one by its position, and one by the first 20 digits of its volume's id, like
-/// with KVM.
+/// Returns a disk's serial number: the first 20 digits of its volume's id, like with KVM.
+pub(super) fn serial(volume: Uuid) -> String {
+    volume.simple().to_string().chars().take(20).collect()
+}
+
+/// Returns the nodes of a disk: one by its position, and one by its serial number.
 fn device_nodes(disk: &DataDisk, device: &Path) -> [Node; 2] {
-    let id = disk.volume.simple().to_string();
-    let serial = id.get(..20).unwrap_or(&id);
+    let serial = serial(disk.volume);
     [format!("dev/{}", device_name(disk.place)), format!("dev/disk/by-id/virtio-{serial}")].map(|path| Node {
         path,
         device: device.to_owned(),
@@ -79,6 +82,9 @@ impl HostMachine<'_> {
     pub(crate) fn update_disks(&self, machine: &Machine, disks: &Disks) -> Result<()> {
         if !self.runs() {
             return self.clean_up();
+        }
+        if qemu::runs_machine(self.state, self.machine) {
+            return self.check_qemu_disks(machine);
         }
         let guest = Guest::open(self)?;
         let had = self.nodes()?;

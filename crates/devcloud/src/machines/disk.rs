@@ -96,6 +96,7 @@ impl Disks {
         let upper = directory.join("upper");
         let frozen = self.layer(layer)?;
         if !frozen.is_dir() {
+            self.check_not_of_qemu(volume)?;
             self.unmount(volume)?;
             for path in [&upper, &self.layers()] {
                 fs::create_dir_all(path).at("make", path)?;
@@ -160,6 +161,7 @@ impl Disks {
         let upper = self.volume(volume).join("upper");
         let copied = self.layer(layer)?;
         if !copied.is_dir() {
+            self.check_not_of_qemu(volume)?;
             let unfinished = self.layers().join(format!(".{}.unfinished", layer.0));
             for path in [&upper, &self.layers()] {
                 fs::create_dir_all(path).at("make", path)?;

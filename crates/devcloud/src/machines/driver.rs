@@ -12,6 +12,8 @@ use super::config::MachinesConfig;
 use super::disk::Disks;
 use super::error::{HostError, Result};
 use super::host::Host;
+use super::machine::Runtime;
+use super::qemu::KERNEL_LAYER;
 use super::uplink::{self, Uplink};
 use super::{files, metadata, process};
 use crate::driver::{
@@ -100,6 +102,13 @@ impl Machines {
             .await
             .map_err(|error| failed(&error))?
             .map_err(Into::into)
+    }
+
+    async fn start(&self, machine: &Machine, runtime: Runtime) -> Result<(), DriverError> {
+        let _turn = self.lock(machine.id).await;
+        let _disks = self.lock_disks(&machine.disks).await;
+        let machine = machine.clone();
+        self.on_host(move |host| host.start(&machine, runtime)).await
     }
 
     /// Starts the network's metadata service, or updates its guests.
@@ -203,10 +212,11 @@ impl Driver for Machines {
     }
 
     async fn start_machine(&self, machine: &Machine) -> Result<(), DriverError> {
-        let _turn = self.lock(machine.id).await;
-        let _disks = self.lock_disks(&machine.disks).await;
-        let machine = machine.clone();
-        self.on_host(move |host| host.start(&machine)).await
+        self.start(machine, Runtime::Nspawn).await
+    }
+
+    async fn start_qemu_machine(&self, machine: &Machine, root_bytes: u64) -> Result<(), DriverError> {
+        self.start(machine, Runtime::Qemu { root_bytes }).await
     }
 
     async fn stop_machine(&self, machine: Uuid, how: Stop) -> Result<(), DriverError> {
@@ -288,7 +298,9 @@ impl Driver for Machines {
             };
             let built_in = host.config.base_templates.iter().flat_map(|template| &template.layers);
             let built_in: BTreeSet<&LayerId> = built_in.collect();
-            let layers = host.disks.finished_layers()?;
+            let mut layers = host.disks.finished_layers()?;
+            // The kernel has no record, also while it is being copied into the zone.
+            layers.retain(|layer| !layer.0.starts_with(KERNEL_LAYER));
             Ok(Stored {
                 layers: layers.into_iter().filter(|layer| !built_in.contains(layer)).collect(),
                 volumes: ids("volumes")?.into_iter().collect(),

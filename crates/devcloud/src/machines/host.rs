@@ -11,7 +11,7 @@ use super::cgroup::Group;
 use super::config::MachinesConfig;
 use super::disk::Disks;
 use super::error::{HostError, Result};
-use super::machine::{self, HostMachine};
+use super::machine::{self, HostMachine, Runtime};
 use super::names::Owner;
 use super::password::TakenPasswords;
 use super::router::Router;
@@ -68,8 +68,8 @@ impl Host {
         self.router(network.id).raise(network, &self.uplink, self.mtu)
     }
 
-    pub(super) fn start(&self, machine: &Machine) -> Result<()> {
-        self.host_machine(machine.id).start(machine, &self.disks, |namespace| {
+    pub(super) fn start(&self, machine: &Machine, runtime: Runtime) -> Result<()> {
+        self.host_machine(machine.id).start(machine, runtime, &self.disks, self.mtu, |namespace| {
             let _wiring = self.link_lock.lock().unwrap_or_else(PoisonError::into_inner);
             for (number, interface) in machine.interfaces.iter().enumerate() {
                 let name = format!("eth{number}");

@@ -1,4 +1,5 @@
-//! A virtual machine: systemd-nspawn on an overlay root, in its own network namespace and control group.
+//! A virtual machine in its own network namespace and control group: systemd-nspawn on an overlay root, or
+//! [`qemu`].
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -13,11 +14,11 @@ use super::disk::Disks;
 use super::error::{At, HostError, Result};
 use super::hardware::{self, Hardware};
 use super::process::{Detached, tail};
-use super::{files, mounts, namespace, router};
+use super::{files, mounts, namespace, qemu, router};
 use crate::driver::{Machine, Stop};
 use crate::zone_name::ZoneName;
 
-/// Time limit for a machine's first process to run.
+/// Time limit for a machine's first process to run, or for QEMU to answer.
 const START_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Runs systemd-nspawn with the data disks that the file `$0` lists, and the script `$1` in the machine.
@@ -40,6 +41,16 @@ pub(crate) struct HostMachine<'a> {
     pub(crate) state: &'a Path,
 }
 
+/// Program that runs a machine.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Runtime {
+    Nspawn,
+    /// QEMU, with a root disk of this size.
+    Qemu {
+        root_bytes: u64,
+    },
+}
+
 /// Prefix of the names of machines' control groups.
 const GROUP_PREFIX: &str = "machine-";
 
@@ -58,7 +69,7 @@ impl HostMachine<'_> {
         self.state.join("machines").join(self.machine.to_string())
     }
 
-    fn root(&self) -> PathBuf {
+    pub(super) fn root(&self) -> PathBuf {
         self.directory().join("root")
     }
 
@@ -85,7 +96,7 @@ impl HostMachine<'_> {
         }
     }
 
-    fn namespace(&self) -> String {
+    pub(super) fn namespace(&self) -> String {
         self.zone.machine_namespace(self.machine)
     }
 
@@ -104,7 +115,9 @@ impl HostMachine<'_> {
     pub(crate) fn start(
         &self,
         machine: &Machine,
+        runtime: Runtime,
         disks: &Disks,
+        mtu: u32,
         connect: impl FnOnce(&str) -> Result<()>,
     ) -> Result<()> {
         if self.runs() {
@@ -115,7 +128,12 @@ impl HostMachine<'_> {
         fs::create_dir_all(&directory).at("make", &directory)?;
         let started = (|| {
             namespace::ensure(&self.namespace())?;
-            connect(&self.namespace())?;
+            let connect = || connect(&self.namespace());
+            if let Runtime::Qemu { root_bytes } = runtime {
+                return self.spawn_qemu(machine, root_bytes, disks, mtu, connect);
+            }
+            disks.check_not_of_qemu(machine.volume)?;
+            connect()?;
             disks.mount(machine.volume, &machine.layers, &self.root())?;
             self.provide(machine, disks)?;
             self.spawn(machine)
@@ -167,20 +185,30 @@ impl HostMachine<'_> {
             // Otherwise a machine in an existing namespace sees the host's interfaces under /sys.
             ("SYSTEMD_NSPAWN_API_VFS_WRITABLE", "network"),
         ];
-        let mut child =
-            Detached { command, namespace: None, group: &group, limits, log, environment }.start()?;
+        let child = Detached { command, namespace: None, group: &group, limits, log, environment }.start()?;
         // The group "payload" appears when systemd-nspawn has started the machine's first process.
         let payload = group.child("payload");
+        self.wait_for_start(machine, "systemd-nspawn", child, || payload.populated())
+    }
+
+    /// Waits until `started` is true of the machine, which the process `child` of `program` runs.
+    pub(super) fn wait_for_start(
+        &self,
+        machine: &Machine,
+        program: &str,
+        mut child: tokio::process::Child,
+        started: impl Fn() -> bool,
+    ) -> Result<()> {
         let deadline = Instant::now() + START_TIMEOUT;
-        while !payload.populated() {
+        while !started() {
             let failed = match child.try_wait() {
                 Ok(None) if Instant::now() < deadline => None,
-                Ok(None) => Some(format!("its first process did not run within {START_TIMEOUT:?}")),
-                Ok(Some(status)) => Some(format!("systemd-nspawn ended with {status}")),
-                Err(error) => Some(format!("systemd-nspawn cannot be watched: {error}")),
+                Ok(None) => Some(format!("{program} did not run it within {START_TIMEOUT:?}")),
+                Ok(Some(status)) => Some(format!("{program} ended with {status}")),
+                Err(error) => Some(format!("{program} cannot be watched: {error}")),
             };
             if let Some(failed) = failed {
-                let console = tail(log, 2000).unwrap_or_default();
+                let console = tail(&self.console(), 2000).unwrap_or_default();
                 return Err(HostError::Other(format!(
                     "machine {} ({}) did not start: {failed}; console: {}",
                     machine.host_name,
@@ -188,7 +216,7 @@ impl HostMachine<'_> {
                     console.trim()
                 )));
             }
-            // Nothing reports when the group appears. The wait is short, and this thread does not belong to
+            // Nothing reports the start. The wait is short, and this thread does not belong to
             // the runtime.
             std::thread::sleep(Duration::from_millis(5));
         }
@@ -198,22 +226,29 @@ impl HostMachine<'_> {
     /// Stops the machine and removes everything except its disk and console log.
     pub(crate) fn stop(&self, how: Stop, grace: Duration) -> Result<()> {
         let group = self.group();
-        if how == Stop::Orderly && group.populated() {
-            let supervisor = group.child("supervisor");
-            for pid in supervisor.members() {
-                supervisor.signal(pid, Signal::TERM);
-            }
-            if !group.wait_until_empty(grace)? {
-                tracing::warn!(machine = %self.machine, ?grace, "the machine did not power off in time and was killed");
-            }
+        if how == Stop::Orderly && group.populated() && !self.power_off(grace)? {
+            tracing::warn!(machine = %self.machine, "the machine did not power off in time and was killed");
         }
         group.kill()?;
         self.clean_up()
     }
 
+    /// Asks the machine to power off and waits for that. Returns false if its time for that is over.
+    fn power_off(&self, grace: Duration) -> Result<bool> {
+        if qemu::runs_machine(self.state, self.machine) {
+            return self.power_off_qemu(grace);
+        }
+        let supervisor = self.group().child("supervisor");
+        for pid in supervisor.members() {
+            supervisor.signal(pid, Signal::TERM);
+        }
+        self.group().wait_until_empty(grace)
+    }
+
     /// Removes what a stopped machine has left on the host.
     pub(super) fn clean_up(&self) -> Result<()> {
         self.release_disks()?;
+        self.forget_qemu()?;
         let root = self.root();
         let lock = lock_of(&root);
         mounts::unmount_if_mounted(&root)?;

@@ -1,9 +1,9 @@
-//! The driver for real machines on this host: systemd-nspawn machines, and virtual routers made of network
-//! namespaces, nftables, dnsmasq, HAProxy and a metadata service.
+//! The driver for real machines on this host: systemd-nspawn or QEMU machines, and virtual routers made of
+//! network namespaces, nftables, dnsmasq, HAProxy and a metadata service.
 //!
 //! The host itself holds the state. Control groups show what runs, and namespaces and mounts show what
 //! exists. A daemon that was killed at any time finds everything again, and a zone can be removed without
-//! records. All items have the zone's name ([`names`]). A machine's root runs on this host's kernel with most
+//! records. All items have the zone's name ([`names`]). A container's root runs on this host's kernel with most
 //! privileges removed. Machines are for rehearsing a cluster and not for isolating hostile guests.
 //!
 //! The work is done by programs and kernel files of the host, on blocking threads. Every step has a deadline.
@@ -32,6 +32,7 @@ mod namespace;
 mod password;
 mod process;
 mod program;
+pub(crate) mod qemu;
 mod router;
 mod uplink;
 

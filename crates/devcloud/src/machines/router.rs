@@ -148,11 +148,18 @@ impl Router<'_> {
         if link_exists_in(router, link)? {
             ip_in(router, "link delete").args([link]).run()?;
         }
+        // A QEMU guest is behind a bridge, which forwards no frames for the address of one of its own ports.
+        let bridge = bridge_of(name);
+        let bridged = link_exists_in(machine, &bridge)?;
+        let hardware = if bridged { String::new() } else { format!("address {mac}") };
         ip("link add")
             .args([link, "netns", router])
-            .line(&format!("mtu {mtu} type veth peer name {name} address {mac} mtu {mtu}"))
+            .line(&format!("mtu {mtu} type veth peer name {name} {hardware} mtu {mtu}"))
             .args(["netns", machine])
             .run()?;
+        if bridged {
+            ip_in(machine, "link set").args([name, "master", &bridge, "up"]).run()?;
+        }
         ip_in(router, "link set").args([link, "master", GUESTS, "up"]).run()?;
         Ok(())
     }
@@ -206,6 +213,11 @@ pub(crate) fn delete_links(of: &str) -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// Returns the name of the bridge between an interface of a machine's namespace and its QEMU guest.
+pub(super) fn bridge_of(interface: &str) -> String {
+    format!("br-{interface}")
 }
 
 #[derive(Debug, Deserialize)]

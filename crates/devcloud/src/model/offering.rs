@@ -6,6 +6,9 @@ use uuid::Uuid;
 
 use super::{Model, VirtualMachine, entity};
 
+/// Host tag of service offerings whose machines run under QEMU.
+pub(crate) const QEMU_HOST_TAG: &str = "qemu";
+
 /// Size of a machine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct ServiceOffering {
@@ -18,6 +21,9 @@ pub(crate) struct ServiceOffering {
     pub(crate) size: Option<Size>,
     /// Size of root disks in GiB; 0 means the template's size.
     pub(crate) root_gigabytes: u64,
+    /// True if the offering has the host tag [`QEMU_HOST_TAG`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) qemu: bool,
     pub(crate) dynamically_scalable: bool,
     pub(crate) offers_ha: bool,
     pub(crate) active: bool,
@@ -50,6 +56,13 @@ entity!(ServiceOffering, "service offering");
 entity!(DiskOffering, "disk offering");
 
 impl Model {
+    /// Returns the size of a machine's root disk if the machine's offering runs it under QEMU.
+    pub(crate) fn qemu_root_bytes(&self, machine: Uuid) -> Option<u64> {
+        let machine = self.virtual_machines.get(machine)?;
+        let bytes = self.volumes.get(machine.volume)?.bytes;
+        self.service_offerings.get(machine.offering)?.qemu.then_some(bytes)
+    }
+
     /// Returns the size of a machine: its own one, or that of its offering.
     pub(crate) fn size_of(&self, machine: &VirtualMachine) -> Size {
         let offered = || self.service_offerings.get(machine.offering).and_then(|offering| offering.size);

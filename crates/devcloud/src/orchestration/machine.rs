@@ -171,7 +171,11 @@ impl Core {
             Ok(())
         })
         .await?;
-        self.driver().start_machine(&machine).await.map_err(|error| match error {
+        let started = match self.read(|model| model.qemu_root_bytes(id)) {
+            Some(root_bytes) => self.driver().start_qemu_machine(&machine, root_bytes).await,
+            None => self.driver().start_machine(&machine).await,
+        };
+        started.map_err(|error| match error {
             DriverError::Capacity(why) => ApiError::capacity(
                 4335,
                 format!("Unable to create a deployment for VM [{id}] after 1 attempts: {why}"),

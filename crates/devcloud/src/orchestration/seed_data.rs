@@ -92,6 +92,7 @@ fn seed_offerings(
                     display_text: configured.name.clone(),
                     size,
                     root_gigabytes: 0,
+                    qemu: false,
                     dynamically_scalable: false,
                     offers_ha: false,
                     active: true,

@@ -108,6 +108,11 @@ async fn root_disk_size_of_the_service_offering_takes_precedence() {
     assert_eq!(root("a", Some(&offering), &[]).await, Some(40 * GIB));
     assert_eq!(root("b", Some(&offering), &[("rootdisksize", "60")]).await, Some(40 * GIB));
     assert_eq!(root("c", None, &[("rootdisksize", "60")]).await, Some(60 * GIB));
+    let tagged = |tag| [("name", "tagged"), ("cpunumber", "1"), ("memory", "512"), ("hosttags", tag)];
+    assert_eq!(admin.refused("createServiceOffering", &tagged("gpu")).await.0, 431);
+    let qemu = &admin.call("createServiceOffering", &tagged("qemu")).await["serviceoffering"];
+    assert_eq!(qemu["hosttags"], "qemu");
+    assert_eq!(root("qemu", Some(&text(&qemu["id"])), &[]).await, Some(8 * GIB));
     let wanted = user.machine(&network, "d").await;
     for size in ["0", "-5"] {
         let asked = [("rootdisksize", size)];

@@ -215,7 +215,7 @@ impl Command {
                 matches!(image, Image::Build { .. } | Image::Delete { .. } | Image::Gc { .. })
             }
             Self::Zone(zone) => {
-                matches!(zone, Zone::Up(_) | Zone::Down(_) | Zone::Snapshot { .. } | Zone::Reset { .. })
+                matches!(zone, Zone::Up { .. } | Zone::Down(_) | Zone::Snapshot { .. } | Zone::Reset { .. })
             }
             Self::Init(_)
             | Self::Keypair(_)

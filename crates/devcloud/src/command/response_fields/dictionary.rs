@@ -176,6 +176,7 @@ pub(super) const FIELDS: &[(&str, &str, &str)] = &[
     ("hostha", "hostharesponse", "the high availability state of the host"),
     ("hostid", "string", "the host's id"),
     ("hostname", "string", "the host's name"),
+    ("hosttags", "string", "the tags that a host needs for it"),
     ("hypervisor", "string", "the hypervisor's name"),
     ("hypervisortype", "string", "the hypervisor"),
     ("hypervisorversion", "string", "the hypervisor's version"),

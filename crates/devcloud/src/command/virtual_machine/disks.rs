@@ -6,6 +6,9 @@ use crate::command::{Call, volume};
 use crate::error::ApiError;
 use crate::model::{Format, Resource, Template, Volume};
 
+/// Default size of a QEMU machine's root disk. A template's size leaves no room beside its files.
+const QEMU_ROOT_BYTES: u64 = 8 << 30;
+
 /// Returns the size of the root disk in bytes. As in CloudStack, the size in the service offering takes precedence over
 /// `rootdisksize`. The default and the minimum are the size of the template. Machines that boot from an ISO use the
 /// size of the disk offering.
@@ -22,7 +25,8 @@ pub(super) fn root_disk_size(call: &Call<'_>, offering: Uuid, template: &Templat
         return Ok(volume::size_for(call, offering, call.arguments.integer("size"))? << 30);
     }
     let template = template.bytes;
-    let offered = call.model.service_offerings.get(offering).map_or(0, |offering| offering.root_gigabytes);
+    let offering = call.model.service_offerings.get(offering);
+    let offered = offering.map_or(0, |offering| offering.root_gigabytes);
     let asked = match call.arguments.integer("rootdisksize") {
         None => None,
         // A size that overflows the number of bytes is invalid.
@@ -37,6 +41,7 @@ pub(super) fn root_disk_size(call: &Call<'_>, offering: Uuid, template: &Templat
     };
     match asked {
         _ if offered > 0 => Ok(offered.saturating_mul(1 << 30).max(template)),
+        None if offering.is_some_and(|offering| offering.qemu) => Ok(template.max(QEMU_ROOT_BYTES)),
         None => Ok(template),
         Some((gigabytes, bytes)) if bytes < template => Err(ApiError::invalid(format!(
             "Unsupported: rootdisksize override ({gigabytes} GB) is smaller than template size {template} bytes"

@@ -6,6 +6,7 @@
 mod data_disks;
 mod disk_and_password;
 mod hardware;
+mod qemu;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -12,7 +12,13 @@ use crate::cli::completion::names;
 #[derive(Debug, Subcommand)]
 pub(crate) enum Zone {
     /// Start the zone, unless it is running
-    Up(ZoneUp),
+    Up {
+        #[command(flatten)]
+        up: ZoneUp,
+        /// Add the service offering t1.qemu, whose machines run under QEMU with their own kernel
+        #[arg(long, conflicts_with = "simulator")]
+        qemu: bool,
+    },
     /// Show the state of the zone, its addresses and its machines
     Status(ZoneName),
     /// Remove the zone and everything in it from this host

@@ -33,8 +33,8 @@ const ACCOUNT: &str = "mesostack";
 
 pub(super) async fn zone(run: &Run, command: arguments::Zone) -> miette::Result<Exit> {
     match command {
-        arguments::Zone::Up(up) => {
-            let zone = start_zone(run, &up).await?;
+        arguments::Zone::Up { up, qemu } => {
+            let zone = start(run, &up, qemu).await?;
             run.print_result(&zone, || text(&zone))?;
             Ok(Exit::Done)
         }
@@ -117,7 +117,15 @@ fn text(zone: &Zone) -> String {
 
 /// Starts a zone, unless it is running.
 pub(super) async fn start_zone(run: &Run, up: &ZoneUp) -> miette::Result<Zone> {
+    start(run, up, false).await
+}
+
+/// Starts a zone, unless it is running. With `qemu`, also lets it run machines under QEMU.
+async fn start(run: &Run, up: &ZoneUp, qemu: bool) -> miette::Result<Zone> {
     const PHASE: &str = "zone";
+    if qemu {
+        host::can_run_qemu().context("--qemu cannot be used")?;
+    }
     let (places, options) = (host_folders()?, options(up)?);
     let listener = run.progress.listener();
     let work = Work::new(format!("raise {}", options.name));
@@ -132,8 +140,13 @@ pub(super) async fn start_zone(run: &Run, up: &ZoneUp) -> miette::Result<Zone> {
     };
     let raised = run
         .run_cancellable(run.deadline(START_TIMEOUT), async {
-            let raised = host::up_as(&places, &options, up.cloudstack, progress).await;
-            raised.context(format!("zone {} was not started", options.name))
+            let raised = host::up_as(&places, &options, up.cloudstack, progress.clone()).await;
+            let status = raised.context(format!("zone {} was not started", options.name))?;
+            if qemu {
+                let enabled = host::enable_qemu(&places, &options.name, progress).await;
+                enabled.context(format!("zone {} runs, but without QEMU", options.name))?;
+            }
+            Ok(status)
         })
         .await;
     let zone = match raised {
