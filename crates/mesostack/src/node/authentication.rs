@@ -3,6 +3,8 @@
 //! The names of agents and operators contain the generation of their passwords, because Mesos knows one password for each
 //! name. Marathon's name never changes: Mesos refuses a framework that comes back with another one.
 
+pub(super) mod executors;
+
 use serde_json::{Map, Value, json};
 
 use crate::protection::Protection;
@@ -63,6 +65,7 @@ pub(super) fn of_agent(protection: Protection) -> Variables {
         variables.push(("MESOS_HTTP_CREDENTIALS", AGENT_HTTP_CREDENTIALS_FILE.to_owned()));
         variables.push(("MESOS_AUTHENTICATE_HTTP_READONLY", "true".to_owned()));
         variables.push(("MESOS_AUTHENTICATE_HTTP_READWRITE", "true".to_owned()));
+        variables.extend(executors::variables());
     }
     variables
 }

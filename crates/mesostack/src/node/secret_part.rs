@@ -100,6 +100,7 @@ pub(super) fn files(masters: &[Node], own: &Node, protection: Protection) -> Vec
         if protection.required.authentication {
             let secret = SecretPart::AgentOperators { generations };
             files.push(root(authentication::AGENT_HTTP_CREDENTIALS_FILE, secret, agent));
+            files.extend(authentication::executors::files());
         }
         return files;
     }

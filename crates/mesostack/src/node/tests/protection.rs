@@ -85,6 +85,24 @@ fn a_master_accepts_what_agents_of_the_neighbouring_states_use() {
 }
 
 #[test]
+fn an_agent_whose_api_needs_a_password_gives_executors_limited_tokens() {
+    let spec = spec(1, 1);
+    for state in states() {
+        let agent = render(&spec, &spec.agents()[0], &protected(state));
+        let is_closed = value(&agent, AGENT, "MESOS_AUTHENTICATE_HTTP_READWRITE").is_some();
+        for variable in ["MESOS_AUTHENTICATE_HTTP_EXECUTORS", "MESOS_ACLS"] {
+            assert_eq!(value(&agent, AGENT, variable).is_some(), is_closed, "{variable} in {state}");
+        }
+        if is_closed {
+            let key = value(&agent, AGENT, "MESOS_JWT_SECRET_KEY").unwrap();
+            assert!(agent.files.iter().all(|file| file.path != key), "{state} would replace the key");
+            let service = text(&agent, "/etc/systemd/system/mesos-agent.service.d/mesostack-executors.conf");
+            assert!(service.contains(key), "{service}");
+        }
+    }
+}
+
+#[test]
 fn marathon_keeps_its_name_for_ever() {
     let spec = spec(1, 0);
     let name = |state| {
