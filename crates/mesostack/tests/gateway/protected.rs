@@ -4,6 +4,7 @@ use std::{
     io::{Read, Write},
     net::{Ipv4Addr, TcpStream},
     sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
 };
 
 use jiff::civil::Date;
@@ -45,8 +46,8 @@ fn login(user: &str, password: &str) -> String {
     format!("Authorization: Basic {}\r\n", BASE64_STANDARD.encode(format!("{user}:{password}")))
 }
 
-/// Sends a request over TLS, and returns the reply. Trusts the cluster's authority only.
-fn ask_over_tls(network: Ipv4Addr, port: u16, secrets: &Secrets, headers: &str) -> std::io::Result<String> {
+/// Prepares a TLS connection that trusts the cluster's authority only.
+fn tls_client(network: Ipv4Addr, secrets: &Secrets) -> ClientConnection {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(secrets.authority_certificate().as_bytes()).unwrap()).unwrap();
     let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -56,8 +57,12 @@ fn ask_over_tls(network: Ipv4Addr, port: u16, secrets: &Secrets, headers: &str) 
         .with_root_certificates(roots)
         .with_no_client_auth();
     let name = network.to_string().try_into().unwrap();
-    let connection = ClientConnection::new(Arc::new(config), name).unwrap();
-    let mut stream = StreamOwned::new(connection, TcpStream::connect((network, port))?);
+    ClientConnection::new(Arc::new(config), name).unwrap()
+}
+
+/// Sends a request over TLS, and returns the reply.
+fn ask_over_tls(network: Ipv4Addr, port: u16, secrets: &Secrets, headers: &str) -> std::io::Result<String> {
+    let mut stream = StreamOwned::new(tls_client(network, secrets), TcpStream::connect((network, port))?);
     write!(stream, "GET /state HTTP/1.1\r\nHost: x\r\nConnection: close\r\n{headers}\r\n")?;
     let mut answer = String::new();
     let _ = stream.read_to_string(&mut answer);
@@ -110,6 +115,35 @@ async fn a_protected_gateway_needs_tls_and_a_password_and_uses_its_own_behind_it
     let operator = operator.trim().strip_prefix("Authorization: ").map(str::to_owned);
     assert_eq!(used[&DaemonKind::Master], operator);
     assert_eq!(used[&DaemonKind::Marathon], None);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_tls_hello_may_arrive_in_any_number_of_segments() {
+    let network = Ipv4Addr::new(127, 90, 22, 0);
+    let protection = Protection::of_new_cluster(Measures::ALL).unwrap();
+    let secrets = Secrets::new("mesos", today()).unwrap().for_protection(protection);
+    // The sockets inside have names that must differ from those of other tests.
+    let mut configuration = configuration(network, protection, &secrets);
+    for file in &mut configuration.files {
+        file.contents = file.contents.replace("abns@mesostack", "abns@segments");
+    }
+    let Some(cluster) = Cluster::start_with(network, 1, &configuration).await else { return };
+    let login = login(GATEWAY_USER, secrets.passwords(1).unwrap().gateway.expose_secret());
+    let head = format!("GET /state HTTP/1.1\r\n{login}");
+    cluster.wait_for_answer_to((MESOS, &head), "Ask again in a few seconds.\n", "-").await;
+    for (port, size) in [(MESOS, 1), (MESOS, 100), (MARATHON, 100)] {
+        let (mut client, mut hello) = (tls_client(network, &secrets), Vec::new());
+        client.write_tls(&mut hello).unwrap();
+        let mut stream = TcpStream::connect((network, port)).unwrap();
+        stream.set_nodelay(true).unwrap();
+        stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
+        for segment in hello.chunks(size) {
+            stream.write_all(segment).unwrap();
+            tokio::time::sleep(Duration::from_micros(500 * size as u64)).await;
+        }
+        client.complete_io(&mut stream).unwrap();
+        assert!(!client.is_handshaking(), "port {port}, segments of {size} bytes");
+    }
 }
 
 #[test]

@@ -13,7 +13,7 @@ pub(super) struct Guard {
     masters: String,
 }
 
-/// Settings for the connections that are sorted by their first bytes.
+/// Settings for the connections that are sorted by their first byte.
 const LISTENER_SETTINGS: &str = "\
 defaults
     mode tcp
@@ -103,7 +103,9 @@ impl Guard {
         }
     }
 
-    /// Listeners at the public ports. They pass each connection on by its first bytes, with the client's address.
+    /// Listeners at the public ports. They pass each connection on by its first byte, with the client's address.
+    ///
+    /// TLS begins with the byte 0x16. The rest of its hello can arrive in later segments.
     pub(super) fn listeners(&self, ports: [(&str, u16); 2]) -> Vec<String> {
         if !self.accepts_tls() {
             return Vec::new();
@@ -117,7 +119,7 @@ impl Guard {
             format!(
                 "frontend {name}-port\n    bind :{port}\n    tcp-request inspect-delay 10s\n\
                  \x20   tcp-request content accept if {{ req.len gt 0 }}\n\
-                 \x20   use_backend {name}-tls if {{ req.ssl_hello_type 1 }}\n\
+                 \x20   use_backend {name}-tls if {{ req.payload(0,1) -m bin 16 }}\n\
                  \x20   default_backend {name}-plain\n{}{}",
                 server("plain"),
                 server("tls"),
