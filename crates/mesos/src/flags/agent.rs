@@ -1,4 +1,4 @@
-//! Flags of mesos-agent.
+//! Flags of mesos-agent, in Apache Mesos 1.11.0 and ClusterD 0.9.
 
 use super::{
     Table,
@@ -15,8 +15,9 @@ pub(super) const TABLE: Table = &[
         "check_agent_port_range_only", "disallow_sharing_agent_ipc_namespace", "disallow_sharing_agent_pid_namespace",
         "docker_ignore_runtime", "docker_kill_orphans", "docker_volume_chown", "egress_unique_flow_per_container",
         "enforce_container_disk_quota", "enforce_container_ports", "gc_non_executor_container_sandboxes", "help",
-        "hostname_lookup", "http_command_executor", "http_executor_domain_sockets", "initialize_driver_logging",
-        "memory_profiling", "network_cni_metrics", "network_cni_root_dir_persist", "network_enable_snmp_statistics",
+        "hostname_lookup", "http_command_executor", "http_executor_domain_sockets",
+        "ingress_isolate_existing_containers", "initialize_driver_logging", "memory_profiling", "network_cni_metrics",
+        "network_cni_root_dir_persist", "network_enable_rate_statistics", "network_enable_snmp_statistics",
         "network_enable_socket_statistics_details", "network_enable_socket_statistics_summary", "quiet",
         "revocable_cpu_low_priority", "strict", "switch_user", "systemd_enable_support", "version",
         "xfs_kill_containers",
@@ -26,15 +27,21 @@ pub(super) const TABLE: Table = &[
         "cgroups_destroy_timeout", "container_disk_watch_interval", "container_ports_watch_interval",
         "disk_watch_interval", "docker_remove_delay", "docker_stop_timeout", "executor_registration_timeout",
         "executor_reregistration_retry_interval", "executor_reregistration_timeout", "executor_shutdown_grace_period",
-        "fetcher_stall_timeout", "gc_delay", "http_heartbeat_interval", "oversubscribed_resources_interval",
+        "fetcher_stall_timeout", "gc_delay", "http_heartbeat_interval", "network_rate_statistics_interval",
+        "network_rate_statistics_window", "oversubscribed_resources_interval",
         "perf_duration", "perf_interval", "qos_correction_interval_min", "recovery_timeout",
         "register_retry_interval_min", "registration_backoff_factor", "zk_session_timeout",
     ]),
-    (Integer, &["ephemeral_ports_per_container", "logbufsecs", "max_completed_executors_per_framework", "port"]),
+    (Integer, &[
+        "cleanup_log_files", "ephemeral_ports_per_container", "logbufsecs", "max_completed_executors_per_framework",
+        "port",
+    ]),
     (Number, &["gc_disk_headroom"]),
     (Size, &[
         "default_container_shm_size", "egress_burst", "egress_ceil_limit", "egress_rate_limit_per_container",
-        "egress_rate_per_cpu", "fetcher_cache_size", "maximum_egress_rate_limit", "minimum_egress_rate_limit",
+        "egress_rate_per_cpu", "fetcher_cache_size", "ingress_burst", "ingress_ceil_limit",
+        "ingress_rate_limit_per_container", "maximum_egress_rate_limit", "maximum_ingress_rate_limit",
+        "minimum_egress_rate_limit", "minimum_ingress_rate_limit", "network_link_speed", "xfs_quota_headroom",
     ]),
     (List, &[
         "agent_subsystems", "containerizers", "hooks", "http_authenticators", "image_providers", "isolation",
@@ -53,8 +60,9 @@ pub(super) const TABLE: Table = &[
         "disk_profile_adaptor", "docker", "docker_mesos_image", "docker_registry", "docker_socket", "docker_store_dir",
         "docker_volume_checkpoint_dir", "domain_socket_location", "egress_flow_classifier_parent", "eth0_name",
         "external_log_file", "fetcher_cache_dir", "frameworks_home", "hadoop_home", "host_path_volume_force_creation",
-        "hostname", "image_provisioner_backend", "ip", "ip6", "ip6_discovery_command", "ip_discovery_command",
-        "launcher", "launcher_dir", "lo_name", "log_dir", "logging_level", "master", "master_detector", "modules_dir",
+        "hostname", "image_provisioner_backend", "ingress_rate_per_cpu", "ip", "ip6", "ip6_discovery_command",
+        "ip_discovery_command", "launcher", "launcher_dir", "lo_name", "log_dir", "logging_level", "master",
+        "master_detector", "modules_dir",
         "network_cni_config_dir", "network_cni_plugins_dir", "qos_controller", "reconfiguration_policy", "recover",
         "resource_estimator", "resource_provider_config_dir", "runtime_dir", "sandbox_directory", "seccomp_config_dir",
         "seccomp_profile_name", "secret_resolver", "systemd_runtime_directory", "volume_gid_range", "work_dir",

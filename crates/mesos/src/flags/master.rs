@@ -1,4 +1,4 @@
-//! Flags of mesos-master.
+//! Flags of mesos-master, in Apache Mesos 1.11.0 and ClusterD 0.9. Only later builds of ClusterD have `http_cors_allowed_origins`.
 
 use super::{
     Table,
@@ -19,9 +19,10 @@ pub(super) const TABLE: Table = &[
         "registry_max_agent_age", "registry_store_timeout", "zk_session_timeout",
     ]),
     (Integer, &[
-        "logbufsecs", "max_agent_ping_timeouts", "max_completed_frameworks", "max_completed_tasks_per_framework",
-        "max_executors_per_agent", "max_operator_event_stream_subscribers", "max_unreachable_tasks_per_framework",
-        "offer_constraints_re2_max_program_size", "port", "quorum", "registry_max_agent_count",
+        "cleanup_log_files", "logbufsecs", "max_agent_ping_timeouts", "max_completed_frameworks",
+        "max_completed_tasks_per_framework", "max_executors_per_agent", "max_operator_event_stream_subscribers",
+        "max_unreachable_tasks_per_framework", "offer_constraints_re2_max_program_size", "port", "quorum",
+        "registry_max_agent_count",
     ]),
     (Number, &["allocator_agent_recovery_factor"]),
     (Size, &["offer_constraints_re2_max_mem"]),

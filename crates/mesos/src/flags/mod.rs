@@ -177,6 +177,19 @@ mod tests {
     }
 
     #[test]
+    fn flags_that_only_clusterd_has_are_known() {
+        for (program, name, expected) in [
+            (Program::Master, "cleanup_log_files", ValueType::Integer),
+            (Program::Agent, "cleanup_log_files", ValueType::Integer),
+            (Program::Agent, "ingress_rate_per_cpu", ValueType::Text),
+            (Program::Agent, "network_rate_statistics_window", ValueType::Duration),
+            (Program::Agent, "xfs_quota_headroom", ValueType::Size),
+        ] {
+            assert_eq!(program.flag(name).map(|flag| flag.kind), Some(expected), "{name}");
+        }
+    }
+
+    #[test]
     fn variables_are_named_as_the_programs_read_them() {
         assert_eq!(Program::Agent.variable("work_dir"), "MESOS_WORK_DIR");
         assert_eq!(Program::Marathon.variable("disable_ha"), "MARATHON_DISABLE_HA");
