@@ -11,7 +11,7 @@ use super::{
     Contents, Error,
     archive::NewFile,
     error::local,
-    zookeeper::{DataFile, Replay, transaction_in},
+    zookeeper::{DataFile, Replay, empty_snapshot, transaction_in},
 };
 use crate::{
     config::{NodeName, Role},
@@ -141,6 +141,8 @@ pub(super) async fn list(nodes: &SshNodes, at: &NodeEndpoint) -> Result<Vec<Data
 }
 
 /// Copies a snapshot and its logs from a server to `folder`, and reads them on the way. The logs go on growing.
+///
+/// Logs without a snapshot get an empty one.
 pub(super) async fn fetch(
     nodes: &SshNodes,
     at: &NodeEndpoint,
@@ -176,6 +178,13 @@ fn unpack(from: impl io::Read, folder: &Path) -> Result<(Vec<NewFile>, Contents)
         if snapshot.or(transaction_in(&name, "log")).is_none() {
             return Err(Error::Incomplete(format!("{name:?} is not a file of ZooKeeper")));
         }
+        if snapshot.is_none() && replay.is_none() {
+            let (name, bytes) = ("snapshot.0".to_owned(), empty_snapshot());
+            let path = folder.join(&name);
+            std::fs::write(&path, &bytes).map_err(local(&path))?;
+            replay = Some(Replay::of_snapshot(0, &bytes[..], io::sink()).map_err(incomplete)?);
+            files.push(NewFile::Stored { name, path });
+        }
         let path = folder.join(&name);
         let file = io::BufWriter::new(std::fs::File::create_new(&path).map_err(local(&path))?);
         let in_file = |error: io::Error| Error::Incomplete(format!("{name}: {error}"));
@@ -194,7 +203,7 @@ fn unpack(from: impl io::Read, folder: &Path) -> Result<(Vec<NewFile>, Contents)
     }
     // An archive has zeros after its end, which the node wants to send too.
     io::copy(&mut archive.into_inner(), &mut io::sink()).map_err(incomplete)?;
-    let replay = replay.ok_or_else(|| Error::Incomplete("there was no snapshot".to_owned()))?;
+    let replay = replay.ok_or_else(|| Error::Incomplete("the server sent no file".to_owned()))?;
     Ok((files, replay.finish().map_err(Error::Incomplete)?))
 }
 
@@ -238,6 +247,24 @@ mod tests {
         put("restored", "third");
         assert!(run_in(folder.path(), Script::Replace));
         assert_eq!(state(), ["third", "second"], "another restore");
+    }
+
+    #[test]
+    fn logs_without_a_snapshot_get_an_empty_one() {
+        let [_, (name, log)] = crate::backup::zookeeper::tests::sample();
+        let mut archive =
+            tar::Builder::new(flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast()));
+        let mut header = tar::Header::new_ustar();
+        header.set_size(log.len() as u64);
+        archive.append_data(&mut header, name, &log[..]).unwrap();
+        let sent = archive.into_inner().unwrap().finish().unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        let (files, contents) = unpack(&sent[..], folder.path()).unwrap();
+        assert!(matches!(&files[..], [NewFile::Stored { name, .. }, _] if name == "snapshot.0"), "{files:?}");
+        assert_eq!(
+            (contents.last_transaction, contents.paths["/a"], contents.paths["/zookeeper"]),
+            (10, 2, 2)
+        );
     }
 
     fn names(text: &str) -> Vec<NodeName> {

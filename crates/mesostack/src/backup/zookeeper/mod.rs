@@ -16,8 +16,11 @@ use std::{
 
 use mesos::zookeeper::NodeCounts;
 
-pub(super) use self::selection::{DataFile, select, transaction_in};
 use self::{log::End, tree::Tree};
+pub(super) use self::{
+    selection::{DataFile, select, transaction_in},
+    snapshot::empty_snapshot,
+};
 
 /// Contents of a copy.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -18,8 +18,10 @@ pub(crate) fn transaction_in(name: &str, kind: &str) -> Option<u64> {
     u64::from_str_radix(number, 16).ok().filter(|_| is_plain)
 }
 
-/// Selects the last complete snapshot, and the logs with all transactions after it, in their order. Returns `None` without a
-/// complete snapshot.
+/// Selects the last complete snapshot, and the logs with all transactions after it, in their order.
+///
+/// ZooKeeper 3.4 writes its first snapshot after 50,000 transactions or more. Until then, its logs alone are selected. Returns `None`
+/// if the files cannot make a copy.
 pub(crate) fn select(files: &[DataFile]) -> Option<Vec<&str>> {
     let of_kind = |kind| {
         let files = files.iter().filter_map(move |file| Some((transaction_in(&file.name, kind)?, file)));
@@ -28,8 +30,13 @@ pub(crate) fn select(files: &[DataFile]) -> Option<Vec<&str>> {
         files
     };
     let snapshots = of_kind("snapshot");
-    let (snapshot, file) = snapshots.iter().rev().find(|(_, file)| file.end == SEALED)?;
     let logs = of_kind("log");
+    if snapshots.is_empty() {
+        // The lower half of a transaction counts from 1 in each epoch.
+        let has_beginning = logs.first().is_some_and(|(first, _)| first & 0xffff_ffff == 1);
+        return has_beginning.then(|| logs.iter().map(|(_, log)| log.name.as_str()).collect());
+    }
+    let (snapshot, file) = snapshots.iter().rev().find(|(_, file)| file.end == SEALED)?;
     // The log before can go on after the snapshot.
     let first = logs.iter().rposition(|(first, _)| first <= snapshot).unwrap_or(0);
     let logs = logs[first..].iter().map(|(_, log)| log.name.as_str());
@@ -64,6 +71,17 @@ mod tests {
         let all = files(&names);
         let expected = ["snapshot.1000000ff", "log.100000001", "log.200000001", "log.200000051"];
         assert_eq!(select(&all).unwrap(), expected);
+    }
+
+    #[test]
+    fn without_any_snapshot_all_logs_are_selected_if_they_have_their_beginning() {
+        assert_eq!(
+            select(&files(&["log.200000001", "log.100000001"])).unwrap(),
+            ["log.100000001", "log.200000001"]
+        );
+        assert_eq!(select(&files(&["log.1"])).unwrap(), ["log.1"]);
+        assert_eq!(select(&files(&["log.100000051"])), None);
+        assert_eq!(select(&[]), None);
     }
 
     #[test]

@@ -28,6 +28,23 @@ impl<R: Read, W: Write> Read for Copying<R, W> {
     }
 }
 
+/// Creates the snapshot of a ZooKeeper 3.4 before its first transaction. Later versions refuse to start with logs alone.
+pub(in crate::backup) fn empty_snapshot() -> Vec<u8> {
+    /// Number that stands for the rights of everyone to everything.
+    const OPEN: i64 = -1;
+    let text = |text: &str| [&(text.len() as u32).to_be_bytes(), text.as_bytes()].concat();
+    // The header with version and database id, no sessions, and no lists of access rights.
+    let mut bytes = [&b"ZKSN"[..], &2_i32.to_be_bytes(), &(-1_i64).to_be_bytes(), &[0; 4], &[0; 4]].concat();
+    for path in ["", "/zookeeper", "/zookeeper/quota"] {
+        // A node has no data. Its transactions, times, versions and owner are 0.
+        bytes.extend([&text(path)[..], &text(""), &OPEN.to_be_bytes(), &[0; 60]].concat());
+    }
+    bytes.extend(text("/"));
+    let mut checksum = Adler32::NEW;
+    checksum.update(&bytes);
+    [&bytes[..], &checksum.value().to_be_bytes(), &text("/")].concat()
+}
+
 /// Reads a snapshot into `tree`, and copies it. Returns the latest transaction that changed one of its nodes.
 pub(super) fn read(from: impl Read, to: impl Write, tree: &mut Tree) -> io::Result<u64> {
     let mut input = Input(Copying { from: BufReader::new(from), to, checksum: Adler32::NEW });
