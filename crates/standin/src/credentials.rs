@@ -42,6 +42,11 @@ impl Credential {
         Some(Self::new(principal, secret.to_owned()))
     }
 
+    /// Returns true if Mesos can read the credential from a request. It refuses a secret with a colon.
+    pub(crate) fn is_valid_over_http(&self) -> bool {
+        !self.secret.expose_secret().contains(':')
+    }
+
     /// Returns true if principal and secret are the same.
     pub(crate) fn is(&self, other: &Self) -> bool {
         self.principal == other.principal && self.secret.expose_secret() == other.secret.expose_secret()

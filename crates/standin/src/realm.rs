@@ -52,7 +52,8 @@ pub(crate) async fn authenticate(
     let principal = match &realm.accepted {
         None => None,
         Some(accepted) => {
-            match Credential::of_request(request.headers()).filter(|credential| accepted.accept(credential)) {
+            let given = Credential::of_request(request.headers()).filter(Credential::is_valid_over_http);
+            match given.filter(|credential| accepted.accept(credential)) {
                 Some(credential) => Some(credential.principal),
                 None => {
                     let challenge = format!("Basic realm=\"{}\"", realm.name);

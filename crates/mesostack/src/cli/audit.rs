@@ -20,7 +20,7 @@ use tokio::{
 use super::{cluster::Cluster, exit::Exit, run::Run};
 
 /// Time limit for all nodes together.
-const TIMEOUT: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(300);
 /// Time limit for a request from here.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Number of nodes that are checked at the same time.

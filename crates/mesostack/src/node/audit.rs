@@ -16,6 +16,11 @@ use crate::{
     protection::Protection,
 };
 
+/// Functions of the script that handle passwords.
+const PASSWORD_FUNCTIONS: &str = include_str!("audit/passwords.sh");
+/// Time limit for the search of a node's journal.
+const JOURNAL_SECONDS: u32 = 60;
+
 /// Files that nobody but root may read.
 const ROOT_FILES: [&str; 6] = [
     SECRETS_FILE,
@@ -67,12 +72,19 @@ pub fn audit_script(node: &Node, masters: &[Node]) -> String {
     // Only masters may use this port of another master.
     let others = masters.iter().find(|master| master.address != own).filter(|_| node.role == Role::Agent);
     let reach = others.map(|master| format!("reach marathon-port {} {MARATHON_PORT}\n", master.address));
+    let agent_login = others.map(|master| {
+        format!(
+            "log_in_as_agent {} {} {MASTER_PORT}\n",
+            authentication::AGENT_CREDENTIAL_FILE,
+            master.address
+        )
+    });
     let (mesos_port, zookeeper) = match node.role {
         Role::Master => (MASTER_PORT, zookeeper_script(own)),
         Role::Agent => (AGENT_PORT, String::new()),
     };
     format!(
-        r#"ask() {{
+        r#"{PASSWORD_FUNCTIONS}ask() {{
   echo "$1 $(timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1" && printf "GET %s HTTP/1.0\r\nHost: audit\r\n\r\n" "$2" >&3 && head -n 1 <&3' \
     "$2" "$3" "$4" 2>/dev/null | cut -d ' ' -f 2)"
 }}
@@ -84,21 +96,14 @@ else
 fi
 echo "readable $(find {files} -maxdepth 0 -perm /o+rwx 2>/dev/null | tr '\n' ' ')"
 secrets=$(cat {files} 2>/dev/null | grep -oE '[A-Za-z0-9]{{32}}' | sort -u)
-if [ -n "$secrets" ] && grep -qaFf <(printf '%s\n' "$secrets") /proc/[0-9]*/cmdline 2>/dev/null; then
-  echo "arguments exposed"
-else
-  echo "arguments clean"
-fi
-page() {{
-  printf 'GET %s HTTP/1.0\r\nHost: audit\r\nConnection: close\r\nAuthorization: Basic %s\r\n\r\n' "$1" \
-    "$(tr -d '\n' < {OPERATOR_FILE} | base64 -w 0)" |
-    timeout 5 bash -c 'exec 3<>/dev/tcp/{own}/{mesos_port} && cat >&3 && cat <&3'
-}} 2>/dev/null
+if has_secret /proc/[0-9]*/cmdline; then echo "arguments exposed"; else echo "arguments clean"; fi
 [ -z "$secrets" ] || echo pages $(for path in /flags /state; do
-  if grep -qaFf <(printf '%s\n' "$secrets") <(page $path); then echo $path; fi
+  if has_secret <(page {own} {mesos_port} $path < {OPERATOR_FILE}); then echo $path; fi
 done)
+{agent_login}[ -z "$secrets" ] || search_journal {JOURNAL_SECONDS}
 "#,
         reach = reach.unwrap_or_default(),
+        agent_login = agent_login.unwrap_or_default(),
         files = ROOT_FILES.join(" "),
     )
 }
@@ -176,6 +181,31 @@ pub fn judge(
             _ => {}
         }
     }
+    if required.authentication && !matches!(facts.get("agent-login"), "" | "401") {
+        add(
+            "the agent's password opens the masters' HTTP API".to_owned(),
+            "`mesostack rotate` makes one that only registers agents",
+        );
+    }
+    problems.extend(visible_passwords(facts));
+    problems
+}
+
+/// Returns the places where others can read a node's passwords.
+fn visible_passwords(facts: &AuditFacts) -> Vec<AuditProblem> {
+    let mut problems = Vec::new();
+    let mut add = |message: String, cure| problems.push(AuditProblem { message, cure });
+    match facts.get("journal") {
+        "exposed" => add(
+            "the journal has a password of the cluster, and so has any syslog server".to_owned(),
+            "`mesostack rotate --all` replaces the passwords, so that the logged ones open nothing",
+        ),
+        "unfinished" => add(
+            format!("the journal could not be searched for passwords within {JOURNAL_SECONDS} s"),
+            "run the audit again when the node is less busy, or shorten the journal with `journalctl --vacuum-size=100M`",
+        ),
+        _ => {}
+    }
     if !facts.get("readable").is_empty() {
         let cure = "run `chmod go= FILE` on the node, and `mesostack rotate` for new passwords";
         add(format!("every user can read {}", facts.get("readable")), cure);
@@ -231,6 +261,46 @@ mod tests {
     fn pages_with_a_password_are_named() {
         let found = problems(Role::Agent, "pages /flags /state\n", Protection::of_new_cluster(Measures::ALL));
         assert!(found[0].contains("at /flags and /state"), "{found:?}");
+    }
+
+    /// Runs a script after the functions for passwords, and judges its facts as those of a protected agent.
+    fn problems_of_script(script: &str) -> Vec<String> {
+        let folder = tempfile::tempdir().unwrap();
+        let mut bash = std::process::Command::new("bash");
+        let output = bash
+            .args(["-c", &format!("{PASSWORD_FUNCTIONS}{script}")])
+            .current_dir(folder.path())
+            .output()
+            .unwrap();
+        let facts = String::from_utf8(output.stdout).unwrap();
+        assert!(!facts.is_empty() && output.stderr.is_empty(), "{:?}", String::from_utf8(output.stderr));
+        problems(Role::Agent, &facts, Protection::of_new_cluster(Measures::ALL))
+    }
+
+    #[test]
+    fn only_present_passwords_in_the_journal_are_a_problem() {
+        let search = |journal: &str| {
+            problems_of_script(&format!(
+                "secrets=$'new\\nother'; timeout() {{ {journal}; }}; search_journal 1"
+            ))
+        };
+        assert!(search("echo '--secret=other'")[0].contains("rotate --all"));
+        assert_eq!(search("echo '--secret=old'"), Vec::<String>::new());
+        assert!(search("return 124")[0].contains("could not be searched"));
+    }
+
+    #[test]
+    fn an_agent_whose_password_works_over_http_needs_a_new_one() {
+        // This master answers as Mesos does: it refuses a password with a colon.
+        let master = "page() { case $(cat) in agent-1:secret) echo HTTP/1.1 403;; agent-1:secret:) echo HTTP/1.1 401;; esac; }";
+        let log_in = |secret: &str| {
+            let file = serde_json::json!({ "principal": "agent-1", "secret": secret });
+            problems_of_script(&format!(
+                "{master}; echo '{file}' > agent.json; log_in_as_agent agent.json master 5050"
+            ))
+        };
+        assert!(log_in("secret")[0].contains("`mesostack rotate`"));
+        assert_eq!(log_in("secret:"), Vec::<String>::new());
     }
 
     #[test]

@@ -80,7 +80,9 @@ pub(super) fn of_marathon(protection: Protection) -> Variables {
 }
 
 /// Rules of the masters. Only agents may register as agents, and an agent may do nothing else: whoever controls an agent's
-/// machine knows its password.
+/// machine knows its password. Marathon and operators may do everything else, with any role and any user.
+///
+/// Rules cannot hide the list of agents or the registry. The form of the agents' password keeps them from all HTTP requests.
 pub(super) fn rules(protection: Protection) -> String {
     let agents = protection.generations().into_iter().map(agent).collect::<Vec<_>>();
     let by_agents = json!({ "values": agents });
@@ -96,7 +98,10 @@ pub(super) fn rules(protection: Protection) -> String {
         ("register_frameworks", "roles"),
         ("teardown_frameworks", "framework_principals"),
         ("reserve_resources", "roles"),
+        ("unreserve_resources", "reserver_principals"),
         ("create_volumes", "roles"),
+        ("resize_volumes", "roles"),
+        ("destroy_volumes", "creator_principals"),
         ("update_quotas", "roles"),
         ("update_weights", "roles"),
         ("update_maintenance_schedules", "machines"),
@@ -108,6 +113,15 @@ pub(super) fn rules(protection: Protection) -> String {
         ("mark_agents_gone", "agents"),
         ("set_log_level", "level"),
         ("get_endpoints", "paths"),
+        ("view_flags", "flags"),
+        ("view_frameworks", "users"),
+        ("view_tasks", "users"),
+        ("view_executors", "users"),
+        ("view_roles", "roles"),
+        ("get_quotas", "roles"),
+        ("get_maintenance_schedules", "machines"),
+        ("get_maintenance_statuses", "machines"),
+        ("access_mesos_logs", "logs"),
     ];
     for (action, objects) in refused {
         let mut rule = Map::new();

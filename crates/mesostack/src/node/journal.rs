@@ -16,6 +16,8 @@ pub(super) fn journald_config() -> File {
 
 /// Marathon's default log without a line per request. Every gateway polls every instance once per second, and
 /// an instance that does not lead would write two more lines each time.
+///
+/// `MarathonApp` would log all flags at each start, with Marathon's password for Mesos.
 pub(super) fn marathon_logback() -> File {
     let text = "<!-- Written by mesostack -->\n\
                 <configuration>\n\
@@ -24,6 +26,7 @@ pub(super) fn marathon_logback() -> File {
                 \x20 </appender>\n\
                 \x20 <logger name=\"mesosphere.marathon.api.JettyRequestLog\" level=\"WARN\"/>\n\
                 \x20 <logger name=\"mesosphere.marathon.api.forwarder.AsyncUrlConnectionRequestForwarder\" level=\"OFF\"/>\n\
+                \x20 <logger name=\"mesosphere.marathon.MarathonApp\" level=\"WARN\"/>\n\
                 \x20 <root level=\"INFO\"><appender-ref ref=\"console\"/></root>\n\
                 </configuration>\n";
     File::public(LOGBACK_CONFIG_PATH, text.to_owned(), &[Unit::Marathon])

@@ -36,7 +36,9 @@ pub struct Passwords {
     /// Password of mesostack and the gateways for the agents.
     #[serde(with = "super::secret_text")]
     pub agent_operator: SecretString,
-    /// Password of the agents for the masters.
+    /// Password of the agents for the masters. It ends with a colon, except those of earlier releases.
+    ///
+    /// Masters have one list of principals for registrations and for HTTP. Over HTTP, they refuse every password with a colon.
     #[serde(with = "super::secret_text")]
     pub agent: SecretString,
     /// Password of Marathon for the masters.
@@ -68,6 +70,7 @@ impl Passwords {
     fn new() -> Self {
         let [gateway, operator, agent_operator, agent, marathon, zookeeper] =
             std::array::from_fn(|_| password());
+        let agent = format!("{}:", agent.expose_secret()).into();
         Self { gateway, operator, agent_operator, agent, marathon, zookeeper }
     }
 }
@@ -172,6 +175,16 @@ mod tests {
         assert_eq!(password(&secrets), password(&read));
         let printed = format!("{secrets:?}");
         assert!(!printed.contains(&password(&secrets)) && !printed.contains("PRIVATE"), "{printed}");
+    }
+
+    #[test]
+    fn only_the_password_of_agents_has_the_colon_that_mesos_refuses_over_http() {
+        let secrets = secrets();
+        let Passwords { gateway, operator, agent_operator, agent, marathon, zookeeper } =
+            secrets.passwords(1).expect("passwords");
+        let has_colon = |password: &SecretString| password.expose_secret().contains(':');
+        assert!(has_colon(agent));
+        assert!(![gateway, operator, agent_operator, marathon, zookeeper].into_iter().any(has_colon));
     }
 
     #[test]

@@ -103,6 +103,24 @@ fn an_agent_whose_api_needs_a_password_gives_executors_limited_tokens() {
 }
 
 #[test]
+fn access_rules_restrict_agents_and_leave_roles_and_users_to_marathon() {
+    let spec = spec(1, 0);
+    let master = render(&spec, &spec.masters()[0], &protected(all()));
+    let rules = text(&master, "/etc/mesostack/principals.rules.json");
+    let mut rules: serde_json::Map<String, serde_json::Value> = serde_json::from_str(rules).unwrap();
+    assert_eq!(rules.remove("permissive"), Some(true.into()));
+    rules.remove("register_agents");
+    for action in ["view_flags", "view_tasks", "destroy_volumes", "unreserve_resources"] {
+        assert!(rules.contains_key(action), "agents may {action}");
+    }
+    for (action, rules) in &rules {
+        for rule in rules.as_array().unwrap() {
+            assert_eq!(rule["principals"], serde_json::json!({ "values": ["agent-1"] }), "{action}");
+        }
+    }
+}
+
+#[test]
 fn marathon_keeps_its_name_for_ever() {
     let spec = spec(1, 0);
     let name = |state| {
