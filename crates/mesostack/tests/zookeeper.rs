@@ -22,7 +22,8 @@ use mesos::{
 };
 use mesostack::{
     config::{Node, Spec},
-    node::{Unit, protect_election_script, render, restart_script, units},
+    node::{Unit, access_script, protect_election_script, render, restart_script, units},
+    protection::DataAccess,
 };
 use rendered::{facts, file, spec_for_network};
 use tokio::time::Instant;
@@ -253,4 +254,21 @@ async fn an_election_that_an_agent_has_opened_is_closed_to_all_but_masters() {
     assert!(protected.0, "{protected:?}");
     election.run("password=guess client 'delete /mesos/json.info_0000000000'; password=guess join 192.0.2.1; join $own");
     assert_eq!(election.candidates(), "0 1 2 3\n");
+}
+
+#[tokio::test]
+async fn access_rights_change_at_every_depth() {
+    let Some(election) = Election::start(Ipv4Addr::new(127, 91, 5, 0)).await else { return };
+    let paths = ["/marathon", "/marathon/a", "/marathon/a/2026-12-25T18:00:00.000Z", "/marathon/b c"];
+    let for_all = |request: &str| {
+        let requests = paths.map(|path| request.replace("PATH", &format!("\"{path}\"")));
+        election.run(&format!("client '{}'", requests.join("\n"))).1
+    };
+    for_all("create PATH x");
+    assert_eq!(for_all("getAcl PATH").matches("'world,'anyone").count(), paths.len());
+    let changed = election.run(&access_script(&election.ensemble.spec.masters()[0], DataAccess::Owner));
+    assert!(changed.0, "{changed:?}");
+    let rights = for_all("getAcl PATH");
+    assert_eq!(rights.matches("'digest,'mesostack").count(), paths.len(), "{rights}");
+    assert!(!rights.contains("'world"), "{rights}");
 }

@@ -23,7 +23,7 @@ use super::{
 };
 
 /// Time limit for a master to change the access rights of the data in ZooKeeper.
-const ACCESS_TIMEOUT: Duration = Duration::from_secs(45);
+const ACCESS_TIMEOUT: Duration = Duration::from_secs(120);
 /// Number of rounds after which the cluster counts as one that cannot be repaired.
 const MAX_REPAIRS: u32 = 3;
 

@@ -72,53 +72,42 @@ login="addauth digest {ZOOKEEPER_USER}:${{password:-none}}""#
     )
 }
 
-/// Script that changes the access rights of all data of Mesos and Marathon in ZooKeeper.
-///
-/// Needs root, and ZooKeeper 3.5 or later.
+/// Script that changes the access rights of all data of Mesos and Marathon in ZooKeeper. Needs root.
 pub fn access_script(master: &Node, access: DataAccess) -> String {
     let (mesos, marathon) = match access {
         DataAccess::Owner => (OWNER_AND_READERS, "auth::cdrwa"),
         DataAccess::Everyone => ("world:anyone:cdrwa", "world:anyone:cdrwa"),
     };
-    set_access_script(master, access, "setAcl -R", &[("/mesos", mesos), ("/marathon", marathon)])
+    set_access_script(master, access, "tree", &[("/mesos", mesos), ("/marathon", marathon)])
 }
 
 /// Script that lets only masters take part in their election. Needs root.
 ///
 /// The first client creates `/mesos`. That can be an agent, which has no password and gives everyone all rights.
 pub fn protect_election_script(master: &Node) -> String {
-    set_access_script(master, DataAccess::Owner, "setAcl", &[("/mesos", OWNER_AND_READERS)])
+    set_access_script(master, DataAccess::Owner, "echo", &[("/mesos", OWNER_AND_READERS)])
 }
 
-/// Script that sets the rights of each path with `command`, and reads them back.
+/// Script that sets the rights of each path, and reads them back. The command `list` prints the paths to change for one of them.
 ///
 /// The password is neither in the script nor in a process's arguments. The server's settings have the owner's digest.
-fn set_access_script(master: &Node, access: DataAccess, command: &str, paths: &[(&str, &str)]) -> String {
+fn set_access_script(master: &Node, access: DataAccess, list: &str, paths: &[(&str, &str)]) -> String {
     let expected = match access {
         DataAccess::Owner => "'digest,'$owner",
         DataAccess::Everyone => "'world,'anyone",
     };
-    let requests = paths.iter().map(|(path, rights)| format!("'{command} {path} {rights}' 'getAcl {path}' "));
+    let changes = paths
+        .iter()
+        .map(|(path, rights)| format!("set_access {list} {path} {rights} \"{expected}\" || exit 1\n"));
     format!(
         r#"set -u
 owner=$(sed -n 's/^DigestAuthenticationProvider.superDigest=//p' {config}/zookeeper/zoo.cfg)
 {login}
-change() {{
-  printf '%s\n' "$login" {requests}quit |
-    {client} -server {address}:{ZOOKEEPER_PORT} 2>&1 | grep -v addauth
-}}
-# The server may have just restarted.
-for attempt in 1 2 3 4; do
-  said=$(change)
-  [ "$(printf '%s\n' "$said" | grep -cF "{expected}")" -ge {count} ] && exit 0
-  sleep 3
-done
-printf '%s\n' "$said" | grep -E 'KeeperErrorCode|Exception|not' | tail -n 1 >&2
-exit 1
-"#,
+client() {{ {client} -server {address}:{ZOOKEEPER_PORT} 2>&1; }}
+{functions}{changes}"#,
         address = master.address,
-        requests = requests.collect::<String>(),
-        count = paths.len(),
+        functions = include_str!("zookeeper/set_access.sh"),
+        changes = changes.collect::<String>(),
         client = client_command(),
         login = login_script(),
         config = ports::CONFIG_DIRECTORY,
