@@ -8,6 +8,10 @@ use crate::config::{Spec, SyslogServer};
 
 /// Name of the service.
 const SERVICE: &str = "mesostack-logs.service";
+/// Folder in which rsyslog keeps its place in the journal, and its queue.
+const STATE_DIRECTORY: &str = "/var/lib/mesostack-logs";
+/// File that Ubuntu 24.04 includes in rsyslog's AppArmor profile. Other distributions ignore it.
+const APPARMOR_RULES_PATH: &str = "/etc/apparmor.d/rsyslog.d/mesostack-logs";
 
 fn service_path() -> String {
     format!("/etc/systemd/system/{SERVICE}")
@@ -23,15 +27,27 @@ pub(super) fn files(spec: &Spec) -> Vec<File> {
     vec![
         File::public(configuration_path(), configuration(server), &[]),
         File::public(service_path(), service(), &[]),
+        File::public(APPARMOR_RULES_PATH, apparmor_rules(), &[]),
     ]
 }
 
-/// Service. Images of earlier releases have no rsyslog, and their nodes send nothing.
+/// Rules that let a confined rsyslog read its configuration and the journal, and keep its state.
+fn apparmor_rules() -> String {
+    format!(
+        "# Written by mesostack\n{} r,\n{STATE_DIRECTORY}/{{,**}} rwk,\n/{{run,var}}/log/journal/{{,**}} r,\n\
+         /etc/machine-id r,\n/proc/sys/kernel/random/boot_id r,\n",
+        configuration_path()
+    )
+}
+
+/// Service. Images of earlier releases have no rsyslog, and their nodes send nothing. Only Ubuntu has the program that loads the
+/// AppArmor profile again.
 fn service() -> String {
     format!(
         "# Written by mesostack\n[Unit]\nDescription=Sends the journal to a syslog server\n\
          ConditionPathExists=/usr/sbin/rsyslogd\nWants=network-online.target\nAfter=network-online.target\n\
          StartLimitIntervalSec=0\n\n[Service]\nStateDirectory=mesostack-logs\n\
+         ExecStartPre=-/usr/lib/rsyslog/reload-apparmor-profile\n\
          ExecStart=/usr/sbin/rsyslogd -n -i NONE -f {}\nRestart=always\nRestartSec=10\n\n\
          [Install]\nWantedBy=multi-user.target\n",
         configuration_path()
@@ -43,7 +59,7 @@ fn service() -> String {
 fn configuration(SyslogServer { protocol, host, port }: &SyslogServer) -> String {
     format!(
         "# Written by mesostack\n\
-         global(workDirectory=\"/var/lib/mesostack-logs\")\n\
+         global(workDirectory=\"{STATE_DIRECTORY}\")\n\
          module(load=\"imjournal\" StateFile=\"journal\" IgnorePreviousMessages=\"on\" Ratelimit.Interval=\"0\")\n\
          action(type=\"omfwd\" protocol=\"{protocol}\" target=\"{host}\" port=\"{port}\" template=\"RSYSLOG_SyslogProtocol23Format\"\n\
          \x20      action.resumeRetryCount=\"-1\" queue.type=\"LinkedList\" queue.filename=\"queue\" queue.maxDiskSpace=\"100m\"\n\
@@ -58,18 +74,18 @@ pub(super) fn script(files: &[File]) -> String {
     let applied = "\"$applied/logs\"";
     if files.iter().any(|file| file.path == service) {
         return format!(
-            "if ! cat {configuration} {service} | cmp -s - {applied}; then\n\
+            "if ! cat {configuration} {service} {APPARMOR_RULES_PATH} | cmp -s - {applied}; then\n\
              \x20 systemctl daemon-reload\n\
              \x20 systemctl enable --quiet {SERVICE}\n\
              \x20 systemctl restart {SERVICE}\n\
-             \x20 cat {configuration} {service} > {applied}\n\
+             \x20 cat {configuration} {service} {APPARMOR_RULES_PATH} > {applied}\n\
              fi\n"
         );
     }
     format!(
         "if [ -e {service} ]; then\n\
          \x20 systemctl disable --now --quiet {SERVICE}\n\
-         \x20 rm -f {configuration} {service} {applied}\n\
+         \x20 rm -f {configuration} {service} {APPARMOR_RULES_PATH} {applied}\n\
          \x20 systemctl daemon-reload\n\
          fi\n"
     )

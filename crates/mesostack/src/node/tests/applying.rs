@@ -69,6 +69,7 @@ impl Machine {
     fn run(&self, script: &str) -> Result<String, String> {
         let script = script
             .replace("/etc/mesostack", &self.at("etc").display().to_string())
+            .replace("/etc/apparmor.d", &self.at("apparmor").display().to_string())
             .replace("/etc/systemd", &self.at("systemd").display().to_string());
         let path = format!("{}:/usr/bin:/bin", self.at("bin").display());
         let output = Command::new("bash")
@@ -323,6 +324,7 @@ fn the_journal_is_sent_while_the_file_names_a_server() {
         let configuration = render(spec, &spec.masters()[0], &facts());
         for file in configuration.files.iter().filter(|file| file.path.contains("logs")) {
             let path = file.path.replace("/etc/systemd", "systemd").replace("/etc/mesostack", "etc");
+            let path = path.replace("/etc/apparmor.d", "apparmor");
             fs::create_dir_all(machine.at(&path).parent().unwrap()).unwrap();
             fs::write(machine.at(path), &file.contents).unwrap();
         }
@@ -336,8 +338,10 @@ fn the_journal_is_sent_while_the_file_names_a_server() {
         assert_eq!(apply(&spec), started, "{host}");
         assert_eq!(apply(&spec), Vec::<String>::new(), "{host} again");
     }
+    let rules = machine.at("apparmor/rsyslog.d/mesostack-logs");
+    assert!(fs::read_to_string(&rules).unwrap().contains("/etc/mesostack/logs.conf r,"));
     spec.logs.syslog = None;
     assert_eq!(apply(&spec), ["disable mesostack-logs.service", "daemon-reload"]);
-    assert!(!machine.at("systemd/system/mesostack-logs.service").exists());
+    assert!(!machine.at("systemd/system/mesostack-logs.service").exists() && !rules.exists());
     assert_eq!(apply(&spec), Vec::<String>::new());
 }
