@@ -13,15 +13,15 @@ use super::process::Detached;
 use super::program::Program;
 use crate::driver::{Algorithm, LoadBalancerRule, Stickiness};
 
-/// Returns HAProxy's configuration. Members are checked once a second: two failures mark them as down, one
-/// success as up.
+/// Returns HAProxy's configuration. Time limits and retries are those of a CloudStack router.
+///
+/// Like it, this leaves the checks at HAProxy's defaults: a connection every 2 s, down after three failures, up after two successes.
 fn configuration(balancers: &[LoadBalancerRule], directory: &Path) -> String {
     let mut text = format!(
         "global\n    maxconn 4096\n    stats socket {}/haproxy.sock mode 600 level admin expose-fd listeners\n\
          \x20   hard-stop-after 10m\n\
-         defaults\n    mode tcp\n    retries 4\n    option redispatch 1\n    timeout connect 1s\n\
-         \x20   timeout check 1s\n    timeout client 5m\n    timeout server 5m\n\
-         \x20   default-server inter 1s fall 2 rise 1\n",
+         defaults\n    mode tcp\n    retries 3\n    option redispatch\n    timeout connect 5s\n\
+         \x20   timeout client 50s\n    timeout server 50s\n",
         directory.display()
     );
     for balancer in balancers {
@@ -148,6 +148,14 @@ mod tests {
             "{text}"
         );
         assert!(text.ends_with(" 172.16.0.20:15050 check send-proxy\n"), "{text}");
+    }
+
+    #[test]
+    fn time_limits_and_checks_are_those_of_a_cloudstack_router() {
+        let text = configuration(&[balancer()], Path::new("/run/x"));
+        let limits = text.lines().filter_map(|line| line.trim().strip_prefix("timeout "));
+        assert_eq!(limits.collect::<Vec<_>>(), ["connect 5s", "client 50s", "server 50s"]);
+        assert!(!text.contains("default-server"), "{text}");
     }
 
     #[test]

@@ -141,9 +141,10 @@ async fn load_balancer_filters_sources_keeps_sessions_and_sends_the_client_addre
     wait_for("both members answer", || names(5050) == both);
 
     // Source ranges of a rule.
+    wait_for("the rule serves its source", || {
+        outside.ask(public, 5051, "GET / HTTP/1.0\r\n\r\n").is_some_and(|said| said.contains("200 OK"))
+    });
     assert_eq!(page(public, 5051), None, "the rule excludes the host");
-    let said = outside.ask(public, 5051, "GET / HTTP/1.0\r\n\r\n");
-    assert!(said.as_ref().is_some_and(|said| said.contains("200 OK")), "{said:?}");
 
     // The proxy protocol passes on the client's address.
     let host = zone.public(1);

@@ -216,6 +216,12 @@ fn machines(cloud: &Cloud) -> Vec<(String, String)> {
 /// Checks that both ports lead to the leading master and the leading Marathon, without a proxy between.
 fn assert_both_ports_answer(rehearsal: &mut Rehearsal, address: IpAddr) {
     http::write_configuration(rehearsal);
+    // The router uses a gateway after two checks, which are 2 s apart.
+    let started = Instant::now();
+    while [5050, 8080].iter().any(|port| http::get(rehearsal, address, *port, "/").is_none()) {
+        assert!(started.elapsed() < LEADER_TIMEOUT, "the router uses no gateway");
+        sleep(Duration::from_millis(100));
+    }
     let mesos = http::get(rehearsal, address, 5050, "/metrics/snapshot").expect("port 5050 answers");
     let metrics: Value = serde_json::from_str(&mesos.body).unwrap();
     assert_eq!((mesos.status, metrics["master/elected"].as_f64()), (200, Some(1.0)), "{}", mesos.body);
