@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Functions of the script that handle passwords.
-const PASSWORD_FUNCTIONS: &str = include_str!("audit/passwords.sh");
+const PASSWORD_FUNCTIONS: &str = include_str!("scripts/audit-passwords.sh");
 /// Time limit for the search of a node's journal.
 const JOURNAL_SECONDS: u32 = 60;
 

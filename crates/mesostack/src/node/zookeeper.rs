@@ -106,7 +106,7 @@ owner=$(sed -n 's/^DigestAuthenticationProvider.superDigest=//p' {config}/zookee
 client() {{ {client} -server {address}:{ZOOKEEPER_PORT} 2>&1; }}
 {functions}{changes}"#,
         address = master.address,
-        functions = include_str!("zookeeper/set_access.sh"),
+        functions = include_str!("scripts/set-zookeeper-access.sh"),
         changes = changes.collect::<String>(),
         client = client_command(),
         login = login_script(),

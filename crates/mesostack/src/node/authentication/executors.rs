@@ -29,7 +29,7 @@ pub(in crate::node) fn files() -> [File; 3] {
         mode: 0o755,
         ..File::public(format!("{LAUNCHER_DIRECTORY}/{name}"), text.to_owned(), agent)
     };
-    let prepare = program("prepare-executors", include_str!("prepare-executors.sh"));
+    let prepare = program("prepare-executors", include_str!("../scripts/prepare-executors.sh"));
     let drop_in = format!("/etc/systemd/system/{}.d/mesostack-executors.conf", Unit::MesosAgent.name());
     let service = format!(
         "# Written by mesostack\n[Service]\nExecStartPre={} {KEY_FILE} {LAUNCHER_DIRECTORY}\n",
@@ -37,7 +37,7 @@ pub(in crate::node) fn files() -> [File; 3] {
     );
     [
         prepare,
-        program("mesos-executor", include_str!("mesos-executor.sh")),
+        program("mesos-executor", include_str!("../scripts/mesos-executor.sh")),
         File::public(drop_in, service, agent),
     ]
 }
