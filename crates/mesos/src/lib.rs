@@ -40,9 +40,9 @@ pub use agent::Agent;
 pub use connect::{Connect, Stream, TcpConnect};
 pub use credentials::BasicCredentials;
 pub use error::{Error, Peer, Service};
-pub use marathon::{ChangeReply, DefinitionKind, Marathon, MarathonInfo, Ping};
+pub use marathon::{ChangeReply, DefinitionKind, LocalVolume, Marathon, MarathonInfo, Ping};
 pub use master::{
-    AgentList, AgentResources, Drain, Framework, KnownAgents, LeaderInfo, Master, MasterState,
+    AgentList, AgentResources, AgentVolumes, Drain, Framework, KnownAgents, LeaderInfo, Master, MasterState,
     RecoveredAgent, RegisteredAgent, Registry, Reply,
 };
 pub use metrics::Metrics;

@@ -2,6 +2,7 @@
 //! `X-Marathon-Via` shows that, so every result here says who answered.
 
 mod definitions;
+mod volumes;
 
 use std::sync::Arc;
 
@@ -13,6 +14,7 @@ use crate::http::{Answer, Daemon};
 use crate::{Address, BasicCredentials, Connect, Error, Service};
 
 pub use self::definitions::{ChangeReply, DefinitionKind};
+pub use self::volumes::LocalVolume;
 
 /// A client for one Marathon instance.
 #[derive(Debug, Clone)]

@@ -119,7 +119,7 @@ struct RefusalReply {
 }
 
 /// Returns true if this release does not have the path. Marathon answers 500 for most of them.
-fn is_unknown_path(answer: &Answer) -> bool {
+pub(super) fn is_unknown_path(answer: &Answer) -> bool {
     let text = || String::from_utf8_lossy(&answer.body);
     answer.status == StatusCode::NOT_FOUND
         || answer.status == StatusCode::INTERNAL_SERVER_ERROR && text().contains("URI not found")

@@ -4,6 +4,7 @@
 mod registration;
 mod replies;
 mod resources;
+mod volumes;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +15,7 @@ use tokio::time::Instant;
 pub use self::registration::{AgentList, Drain, Registry};
 pub use self::replies::{Framework, KnownAgents, LeaderInfo, MasterState, RecoveredAgent, RegisteredAgent};
 pub use self::resources::AgentResources;
+pub use self::volumes::AgentVolumes;
 
 use crate::http::{Answer, Daemon};
 use crate::{Address, BasicCredentials, Connect, Error, Metrics, Service};
@@ -186,6 +188,28 @@ impl Master {
     pub async fn agent_resources(&self, deadline: Instant) -> Result<Reply<Vec<AgentResources>>, Error> {
         self.ask_leader("/slaves", deadline, |answer| {
             resources::parse(&answer.body).map_err(|reason| answer.unreadable(reason))
+        })
+        .await
+    }
+
+    /// Returns the registered agents with their persistent volumes.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`].
+    pub async fn agent_volumes(&self, deadline: Instant) -> Result<Reply<Vec<AgentVolumes>>, Error> {
+        self.ask_leader("/slaves", deadline, |answer| {
+            volumes::parse(&answer.body).map_err(|reason| answer.unreadable(reason))
+        })
+        .await
+    }
+
+    /// Returns the frameworks with another role than `*`. Only they can create persistent volumes.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`].
+    pub async fn frameworks_with_roles(&self, deadline: Instant) -> Result<Reply<Vec<Framework>>, Error> {
+        self.ask_leader("/frameworks", deadline, |answer| {
+            volumes::frameworks_with_roles(&answer.body).map_err(|reason| answer.unreadable(reason))
         })
         .await
     }

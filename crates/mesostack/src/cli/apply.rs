@@ -24,7 +24,7 @@ use super::{
     journal::Journal,
     lease::with_lease,
     protection,
-    report::{ErrorContext, Interrupted},
+    report::{ErrorContext, Interrupted, UserError},
     run::{Run, TimeBudget},
     saved_plan,
     simulated::check_machines_are_real,
@@ -97,15 +97,22 @@ pub(super) async fn apply(run: &Run, arguments: Apply) -> miette::Result<Exit> {
         if observed.network.is_some() {
             lease.expect_leftover_groups();
         }
-        let mut confirmation = arguments.confirmation;
-        if let Some(saved) = &saved {
-            cluster.check_obstacles(&plan)?;
-            saved.check_current(&cluster.saved_plan(&plan, &observed)?)?;
-            confirmation.yes = true;
-        }
-        let plan = match arguments.only {
+        let destroy_volumes = arguments.removals.destroy_volumes;
+        let confirmation = Confirmation { yes: arguments.confirmation.yes || saved.is_some() };
+        let inspect =
+            async |plan| inspected(run, cluster, (&observed, plan), destroy_volumes, time_budget).await;
+        let part = |plan: Plan| match arguments.only {
             Some(Part::Infrastructure) => plan.infrastructure_only(),
             None => plan,
+        };
+        let plan = match &saved {
+            Some(saved) => {
+                let plan = inspect(plan).await?;
+                cluster.check_obstacles(&plan)?;
+                saved.check_current(&cluster.saved_plan(&plan, &observed)?)?;
+                part(plan)
+            }
+            None => inspect(part(plan)).await?,
         };
         let command = PlanCommand {
             name: "apply",
@@ -131,6 +138,7 @@ pub(super) async fn replace(run: &Run, arguments: Replace) -> miette::Result<Exi
         let (observed, plan) =
             run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), cluster.plan()).await?;
         lease.expect_leftover_groups();
+        let plan = inspected(run, cluster, (&observed, plan), arguments.destroy_volumes, time_budget).await?;
         let command = PlanCommand {
             name: "replace",
             question: "Apply this plan?",
@@ -153,6 +161,7 @@ pub(super) async fn destroy(run: &Run, arguments: Destroy) -> miette::Result<Exi
             .await?;
         lease.expect_leftover_groups();
         let plan = plan_destruction(&cluster.desired, &observed);
+        let plan = inspected(run, cluster, (&observed, plan), arguments.destroy_volumes, time_budget).await?;
         let command = PlanCommand {
             name: "destroy",
             question: "Destroy all of this?",
@@ -174,6 +183,32 @@ async fn open(run: &Run) -> miette::Result<Cluster> {
     Ok(cluster)
 }
 
+/// Returns the plan with what only the nodes know. See [`Cluster::inspect`].
+pub(super) async fn inspected(
+    run: &Run,
+    cluster: &Cluster,
+    (observed, plan): (&Observed, Plan),
+    destroy_volumes: bool,
+    time_budget: TimeBudget,
+) -> miette::Result<Plan> {
+    let inspecting = async { Ok(cluster.inspect(observed, plan, destroy_volumes).await) };
+    run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), inspecting).await
+}
+
+/// Checks a plan of a command that does not have `--destroy-volumes`. `help` says what to do about volumes.
+pub(super) async fn check_effects(
+    run: &Run,
+    cluster: &Cluster,
+    (observed, plan): (&Observed, Plan),
+    help: &str,
+    time_budget: TimeBudget,
+) -> miette::Result<Plan> {
+    let plan = inspected(run, cluster, (observed, plan), false, time_budget).await?;
+    cluster.check_obstacles(&plan)?;
+    plan.volume_loss.check().map_err(|at_risk| UserError::new(at_risk.to_string(), help))?;
+    Ok(plan)
+}
+
 /// Shows the plan, asks for confirmation and applies it.
 pub(super) async fn confirm_and_apply(
     run: &Run,
@@ -188,6 +223,7 @@ pub(super) async fn confirm_and_apply(
         run.print_event("plan", &estimated, || estimated.to_string())?;
     }
     cluster.check_obstacles(plan)?;
+    plan.volume_loss.check()?;
     let remains = plan.unresolved_drift().collect::<Vec<_>>();
     // An apply succeeds only if the whole cluster matches the file. Other commands have a smaller task.
     let exit = if command.name == "apply" && !remains.is_empty() { Exit::Failed } else { Exit::Done };
@@ -231,6 +267,12 @@ pub(super) async fn confirm_and_apply(
     {
         run.print_note("nothing was changed");
         return Ok(Exit::Failed);
+    }
+    if !command.confirmation.yes {
+        // The cluster has gone on while the question was open.
+        let now = inspected(run, cluster, (&observed, plan.clone()), false, command.time_budget).await?;
+        cluster.check_obstacles(&now)?;
+        plan.volume_loss.check_covers(now.volume_loss)?;
     }
     let protection = cluster.desired.protection(&observed);
     let applied = apply_plan(run, cluster, command, observed, (plan, estimate)).await?;
@@ -304,8 +346,8 @@ pub(super) async fn apply_plan(
     let mut context = Context {
         client: cluster.client.clone(),
         desired: cluster.desired.clone(),
+        nodes: cluster.any_nodes(&observed),
         observed,
-        nodes: None,
         listener: run.progress.listener(),
         stop: run.stop.clone(),
         deadline: command.time_budget.run_deadline(),

@@ -4,6 +4,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
     net::Ipv4Addr,
+    sync::Arc,
     time::Duration,
 };
 
@@ -11,10 +12,10 @@ use futures::{FutureExt, future::select_ok};
 use mesostack::{
     cluster::{
         self, Desired, Limits, MachineState, Observed, OperatorKey, Plan, RequestedChanges, SavedPlan,
-        has_lost_masters, host_key_tag, obstacles_error,
+        has_lost_masters, host_key_tag, inspect, obstacles_error,
     },
     config::{Access, Document, InvalidNodeName, Node, NodeName, Spec},
-    node::{self, Absence, FailingService, Members, NodeEndpoint, SshNodes, Status},
+    node::{self, Absence, FailingService, Members, NodeEndpoint, Nodes, SimulatedNodes, SshNodes, Status},
     protection::Protection,
     timeline::Estimate,
     transfer::NodeSelection,
@@ -153,6 +154,22 @@ impl Cluster {
         let observed = Observed::read(&self.client, &self.desired).await?;
         let plan = cluster::plan(&self.desired, &observed);
         Ok((observed, plan))
+    }
+
+    /// Adds to a plan what only the nodes know, such as the persistent volumes that it destroys.
+    pub(crate) async fn inspect(&self, observed: &Observed, mut plan: Plan, destroy_volumes: bool) -> Plan {
+        let nodes = self.any_nodes(observed);
+        Box::pin(inspect(&mut plan, (&self.desired, observed), nodes.as_deref(), &[])).await;
+        plan.volume_loss.is_allowed = destroy_volumes;
+        plan
+    }
+
+    /// Returns the connections to the nodes, real or simulated. Returns `None` without the operator's key.
+    pub(crate) fn any_nodes(&self, observed: &Observed) -> Option<Arc<dyn Nodes>> {
+        match observed.is_simulated {
+            true => Some(Arc::new(SimulatedNodes)),
+            false => Some(Arc::new(self.nodes().ok()?)),
+        }
     }
 
     /// Returns an error with the lines of the file if the plan has obstacles.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use mesostack::cluster::lease;
 
 use super::{
-    arguments::{GraphFormat, Plan},
+    arguments::{GraphFormat, Plan, RemovalOptions},
     cluster::Cluster,
     exit::Exit,
     run::Run,
@@ -21,7 +21,8 @@ pub(super) async fn plan(run: &Run, arguments: Plan) -> miette::Result<Exit> {
             let cluster = Cluster::open(run).await?.with_removals(&arguments.removals)?;
             let lease = lease::current(&cluster.client, &cluster.spec().cluster.name);
             let (planned, other_run) = tokio::join!(cluster.plan(), lease);
-            let (observed, mut plan) = planned?;
+            let (observed, plan) = planned?;
+            let mut plan = cluster.inspect(&observed, plan, arguments.removals.destroy_volumes).await;
             // Without the permission to see it, the plan is right all the same.
             plan.remarks.extend(other_run.ok().flatten().map(|held| {
                 let (name, process, since) = (held.holder.name, held.holder.process, lease::format_time(held.since));
@@ -46,7 +47,8 @@ pub(super) async fn plan(run: &Run, arguments: Plan) -> miette::Result<Exit> {
     }
     if let Some(file) = arguments.out {
         saved_plan::write(&file, &cluster.saved_plan(&plan, &observed)?)?;
-        let options = arguments.removals.to_arguments();
+        let destroy_volumes = !plan.volume_loss.is_empty();
+        let options = RemovalOptions { destroy_volumes, ..arguments.removals }.to_arguments();
         run.print_note(&format!("saved: `mesostack apply {}{options}` applies it", file.display()));
     }
     // Differences that an apply does not resolve count as changes too.

@@ -12,7 +12,7 @@ use remote::Command;
 use serde_json::json;
 
 use super::{
-    apply::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, PlanCommand, apply_plan},
+    apply::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, PlanCommand, apply_plan, check_effects},
     arguments::{Confirmation, Rotate},
     cluster::Cluster,
     exit::Exit,
@@ -102,6 +102,8 @@ pub(super) async fn change(
         let is_first = goal.is_none();
         let goal = *goal.get_or_insert_with(|| change.goal(current, cluster));
         if is_first {
+            let help = "nothing was changed. Run `mesostack apply` first: its plan says what it needs";
+            let plan = check_effects(run, cluster, (&observed, plan.clone()), help, time_budget).await?;
             let question = match plan.is_empty() {
                 true => overview(current, goal),
                 false => Some(format!("First, as `mesostack apply` would do:\n{plan}\n\nContinue?")),

@@ -7,7 +7,8 @@ use jiff::Timestamp;
 use mesostack::{
     backup::{self, Taking},
     cluster::{
-        MachineState, Observed, has_lost_masters, lease::Lease, plan_masters_removal, plan_recovery_end,
+        self, MachineState, Observed, Plan, after_masters_removal, has_lost_masters, lease::Lease,
+        plan_masters_removal, plan_recovery_end,
     },
     transfer::NodeSelection,
 };
@@ -15,7 +16,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::{
-    apply::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, PlanCommand, apply_plan},
+    apply::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, PlanCommand, apply_plan, check_effects},
     arguments::Recover,
     cluster::Cluster,
     exit::Exit,
@@ -108,6 +109,11 @@ async fn recover_with(
         let help = "start it in CloudStack, and run the command again when it is `Running`; --without-data gives its data up";
         return Err(UserError::new(message, help).into());
     }
+    let after = if is_lost { after_masters_removal(&cluster.desired, &observed) } else { observed.clone() };
+    // Obstacles are reported by the plan that is carried out.
+    let creation = Plan { obstacles: Vec::new(), ..cluster::plan(&cluster.desired, &after) };
+    let help = "nothing was changed. Give the agents their earlier number and flags in the file; `mesostack apply` changes them later";
+    check_effects(run, cluster, (&after, creation), help, time_budget).await?;
     let remaining = masters_in(cluster, &observed, MachineState::Running);
     let backup = match interrupted {
         _ if arguments.without_data => None,

@@ -10,7 +10,7 @@ use futures::{FutureExt, future::LocalBoxFuture};
 use jiff::Timestamp;
 use mesostack::{
     backup::{self, Comparison, Definitions, Merge, Restore, Taken, Taking, check_masters, compare, merge},
-    cluster::{MachineState, Observed, lease::Lease},
+    cluster::{MachineState, Observed, PersistentVolume, VolumeLoss, VolumeSearch, lease::Lease},
     config::{Node, NodeName},
     events::{Event, Work},
     node::{NodeEndpoint, SshNodes},
@@ -48,6 +48,12 @@ struct Overview<'a> {
     applications: Option<Comparison>,
     /// True if an earlier restore was interrupted.
     continues: bool,
+    /// Persistent volumes that the backup does not know. Marathon destroys them.
+    #[serde(flatten)]
+    volume_loss: VolumeLoss,
+    /// Agents that could not be checked for persistent volumes, with the reason.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    remark: Option<String>,
     #[serde(skip)]
     cluster: &'a str,
 }
@@ -76,6 +82,8 @@ impl Overview<'_> {
              \x20 stopped meanwhile: ZooKeeper, the Mesos masters, Marathon; tasks go on\n\
              \x20 ended after it: tasks that Marathon started since then, and those of lost applications\n",
         );
+        let _ = write!(text, "{}", self.volume_loss);
+        text.extend(self.remark.iter().map(|remark| format!("  {remark}\n")));
         if self.continues {
             text.push_str("  an interrupted restore is continued: ZooKeeper is stopped, so there is no present state to save\n");
         }
@@ -120,6 +128,7 @@ pub(super) async fn restore_data(
         backup: file.to_owned(),
         apps_only: false,
         replace: false,
+        destroy_volumes: false,
         lease_options: arguments::LeaseOptions::default(),
         confirmation: arguments::Confirmation { yes: true },
     };
@@ -162,7 +171,13 @@ impl Restoring<'_> {
         let present =
             self.cancellable(async { Ok(present_definitions(&nodes, &masters).await) }.boxed_local()).await?;
         let name = self.cluster.spec().cluster.name.as_str();
+        let search = VolumeSearch::new(&self.cluster.desired, observed, Some(&nodes));
+        let found = self.cancellable(async { Ok(search.on_all_agents().await) }.boxed_local()).await?;
+        let volumes = found.loss.volumes.into_iter().filter(|volume| is_unknown_to(self.backup, volume));
+        let is_allowed = self.arguments.destroy_volumes;
         let overview = Overview {
+            volume_loss: VolumeLoss { volumes: volumes.collect(), unchecked_agents: Vec::new(), is_allowed },
+            remark: found.remark,
             backup: Summary::of(&self.backup.manifest),
             masters: masters.iter().map(|at| at.node.name()).collect(),
             applications: present.map(|present| compare(&present, &self.backup.definitions)),
@@ -170,6 +185,7 @@ impl Restoring<'_> {
             cluster: name,
         };
         self.run.print_event("restore", &overview, || overview.text())?;
+        overview.volume_loss.check()?;
         if !self.confirm("Replace ZooKeeper's data?").await? {
             return Ok(Exit::Failed);
         }
@@ -313,6 +329,15 @@ impl Restoring<'_> {
             .print_result(&result, || format!("{count} definitions sent; Marathon starts their tasks"))?;
         Ok(Exit::Done)
     }
+}
+
+/// Returns true for a volume of Marathon that is newer than the backup, or whose application the backup lacks.
+fn is_unknown_to(backup: &backup::Backup, volume: &PersistentVolume) -> bool {
+    let Some(application) = &volume.application else { return false };
+    let Definitions { apps, pods, .. } = &backup.definitions;
+    let is_listed = apps.iter().chain(pods).any(|definition| definition["id"] == **application);
+    backup.manifest.marathon.is_some() && !is_listed
+        || volume.created().is_none_or(|created| created > backup.manifest.created)
 }
 
 /// Returns what Marathon has now, if it answers.

@@ -1,11 +1,11 @@
 //! `mesostack upgrade`: replaces the nodes that were created from another image, and keeps the cluster in service.
 
-use std::{sync::Arc, time::Duration};
+use std::{cell::Cell, sync::Arc, time::Duration};
 
 use mesostack::{
     cluster::{Desired, Observed, Plan, lease::Lease},
     config::Role,
-    node::Nodes,
+    node::{Nodes, SimulatedNodes},
     upgrade::{Command, Options, Overview, Rounds, Upgraded, previous_image},
 };
 use tokio::time::Instant;
@@ -44,10 +44,18 @@ pub(super) async fn upgrade(run: &Run, arguments: arguments::Upgrade) -> miette:
             })
         })
         .await?;
-    let confirmation = arguments.confirmation;
+    let (confirmation, destroy_volumes) = (arguments.confirmation, arguments.destroy_volumes);
     if arguments.plan {
-        let command =
-            UpgradeCommand { run, cluster: &cluster, lease: None, options, confirmation, time_budget };
+        let command = UpgradeCommand {
+            run,
+            cluster: &cluster,
+            lease: None,
+            is_simulated: Cell::default(),
+            options,
+            confirmation,
+            destroy_volumes,
+            time_budget,
+        };
         let (_, plan, upgrade) = command.rounds().observe(command.deadline(OBSERVE_TIMEOUT)).await?;
         let overview = Overview { upgrade: &upgrade, plan: &plan };
         run.print_answer(&overview, || overview.text(&options))?;
@@ -55,7 +63,16 @@ pub(super) async fn upgrade(run: &Run, arguments: arguments::Upgrade) -> miette:
     }
     with_lease(run, cluster, (arguments.lease_options, time_budget), async |run, cluster, lease| {
         lease.expect_leftover_groups();
-        let command = UpgradeCommand { run, cluster, lease: Some(lease), options, confirmation, time_budget };
+        let command = UpgradeCommand {
+            run,
+            cluster,
+            lease: Some(lease),
+            is_simulated: Cell::default(),
+            options,
+            confirmation,
+            destroy_volumes,
+            time_budget,
+        };
         let Some(upgraded) = command.rounds().run(OBSERVE_TIMEOUT).await? else { return Ok(Exit::Failed) };
         run.print_result(&upgraded, || text(&upgraded))?;
         Ok(Exit::Done)
@@ -80,6 +97,9 @@ struct UpgradeCommand<'a> {
     lease: Option<&'a Lease>,
     options: Options,
     confirmation: Confirmation,
+    destroy_volumes: bool,
+    /// True after a check has found simulated machines. Whatever answers at their addresses is something else.
+    is_simulated: Cell<bool>,
     time_budget: TimeBudget,
 }
 
@@ -110,11 +130,19 @@ impl Command for UpgradeCommand<'_> {
     }
 
     fn nodes(&self) -> miette::Result<Arc<dyn Nodes>> {
+        if self.is_simulated.get() {
+            return Ok(Arc::new(SimulatedNodes));
+        }
         Ok(Arc::new(self.cluster.nodes()?))
+    }
+
+    fn may_destroy_volumes(&self) -> bool {
+        self.destroy_volumes
     }
 
     async fn confirm(&self, overview: &Overview<'_>) -> miette::Result<bool> {
         self.run.print_event("upgrade", overview, || overview.text(&self.options))?;
+        overview.plan.volume_loss.check()?;
         let question = self.confirmation.confirm(self.run, "Upgrade the cluster?");
         let confirmed = self.run.run_cancellable(self.deadline(CONFIRMATION_TIMEOUT), question).await?;
         if !confirmed {
@@ -128,6 +156,7 @@ impl Command for UpgradeCommand<'_> {
     }
 
     fn check(&self, observed: &Observed, plan: &Plan) -> miette::Result<()> {
+        self.is_simulated.set(observed.is_simulated);
         // Without a lease, the upgrade is only shown.
         if self.lease.is_some() {
             check_machines_are_real(observed)?;

@@ -157,7 +157,7 @@ impl<'a> Run<'a> {
         Self {
             plan,
             context,
-            steps: RunContext::new(engine, cluster, context.nodes.as_deref(), actions()),
+            steps: RunContext::new(engine, cluster, context.nodes.as_deref(), actions(), &plan.volume_loss),
             phases: Mutex::default(),
             running_work: Arc::default(),
             deadline_passed: AtomicBool::new(false),

@@ -9,7 +9,7 @@ use serde::{Serialize, Serializer};
 
 use super::{
     plan::{Drift, Plan, Resources, Totals},
-    state::Obstacle,
+    state::{Obstacle, VolumeLoss},
     steps::{Action, Sign},
 };
 
@@ -27,6 +27,8 @@ struct Document<'a> {
     obstacles: &'a [Obstacle],
     remarks: &'a [String],
     resources: Option<Resources>,
+    #[serde(flatten)]
+    volume_loss: &'a VolumeLoss,
 }
 
 #[derive(Serialize)]
@@ -66,6 +68,7 @@ impl Serialize for Plan {
             obstacles: &self.obstacles,
             remarks: &self.remarks,
             resources: self.resources,
+            volume_loss: &self.volume_loss,
         };
         document.serialize(serializer)
     }

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! The cloud is the state: nothing is kept on disk. The network's tags contain what a later run needs, such as host keys and
-//! the configuration that each node has. `docs/formats.md` lists them. So a plan needs no SSH: a node without a tag, or with the
+//! the configuration that each node has. `docs/formats.md` lists them. So a plan's steps need no SSH: a node without a tag, or with the
 //! tag of another virtual machine or configuration, is set up, which changes only what differs. These tags are written once
 //! for all nodes of a run, after the cluster was healthy.
 
@@ -18,6 +18,7 @@ mod document;
 mod engine;
 mod error;
 mod graph;
+mod inspection;
 pub mod lease;
 mod operator_key;
 mod output;
@@ -28,6 +29,7 @@ mod state;
 mod steps;
 #[cfg(test)]
 mod test_model;
+mod volumes;
 
 pub(crate) use self::discovery::{
     find_newest, find_only, resource_ref,
@@ -43,19 +45,21 @@ pub use self::{
     document::VERSION as PLAN_VERSION,
     engine::{DetachedJob, Limits, StepError},
     error::Error,
+    inspection::inspect,
     operator_key::{find_key, find_or_make_key},
     output::{Endpoint, Output, interface_url, output},
     plan::{Drift, Plan, Resources, Step, Totals},
     planner::{
-        AdoptedNode, after_adoption, has_lost_masters, plan, plan_adoption, plan_agent_replacements,
-        plan_destruction, plan_marathon, plan_masters_removal, plan_recovery_end,
+        AdoptedNode, after_adoption, after_masters_removal, has_lost_masters, plan, plan_adoption,
+        plan_agent_replacements, plan_destruction, plan_marathon, plan_masters_removal, plan_recovery_end,
     },
     saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
     state::{
         AffinityGroup, Allowance, Catalogue, EgressRule, FirewallRule, HasName, LimitedResource,
         LoadBalancerRule, MachineState, NameIndex, Network, NetworkState, Observed, Obstacle, OpenPortRange,
-        PortForwardingRule, PublicAddress, Quota, ResourceRef, RulesBeingRemoved, Size, VirtualMachine,
-        identity::host_key_tag, obstacles_error,
+        PersistentVolume, PortForwardingRule, PublicAddress, Quota, ResourceRef, RulesBeingRemoved, Size,
+        VirtualMachine, VolumeLoss, VolumesAtRisk, identity::host_key_tag, obstacles_error,
     },
     steps::{Action, Phase, RuleKind, Sign, Stage, typical_duration},
+    volumes::{FoundVolumes, VolumeSearch},
 };

@@ -5,7 +5,7 @@ use std::{fmt, net::Ipv4Addr};
 use serde::Serialize;
 
 use super::{
-    state::Obstacle,
+    state::{Obstacle, VolumeLoss},
     steps::{Action, Phase, Sign},
 };
 
@@ -28,6 +28,8 @@ pub struct Plan {
     pub resources: Option<Resources>,
     /// The most agents that the steps replace at the same time. Only an upgrade has such steps.
     pub replacements: usize,
+    /// The persistent volumes that the steps destroy. [`inspect`](super::inspect) finds them.
+    pub volume_loss: VolumeLoss,
 }
 
 /// Virtual machines, and what they take together.
@@ -221,6 +223,7 @@ impl fmt::Display for Plan {
         for (sign, line) in self.lines() {
             writeln!(f, "  {} {line}", sign.as_char())?;
         }
+        write!(f, "{}", self.volume_loss)?;
         for alike in self.drift.chunk_by(Drift::is_like) {
             match alike {
                 [first, others @ ..] if others.len() > MANY_RULES => {

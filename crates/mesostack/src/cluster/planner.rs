@@ -38,12 +38,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use cloudstack::{Id, is_same_name};
 
 use self::ensemble::EnsembleState;
+pub(super) use self::reasons::new_id_reason;
 pub use self::{
     adoption::{AdoptedNode, after_adoption, plan_adoption},
     agent_replacements::plan_agent_replacements,
     destruction::plan_destruction,
     marathon::plan_marathon,
-    recovery::{has_lost_masters, plan_masters_removal, plan_recovery_end},
+    recovery::{after_masters_removal, has_lost_masters, plan_masters_removal, plan_recovery_end},
 };
 use super::{
     desired::Desired,

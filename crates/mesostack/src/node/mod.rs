@@ -35,6 +35,7 @@ mod quorum;
 mod reach;
 mod render;
 mod replaced_flags;
+mod roles;
 mod script;
 mod secret_part;
 mod set_up;
@@ -45,6 +46,7 @@ mod tasks;
 mod tunnel;
 mod unit;
 mod user_data;
+mod volumes;
 mod zookeeper;
 
 pub(crate) use agent_info::{AgentInfo, RestartEffect, keeps_id, restart_effect};
@@ -68,6 +70,8 @@ pub(crate) use quorum::RestartedServices;
 pub use reach::{NodeEndpoint, SshNodes};
 pub use render::{Ensemble, Facts, render, render_with_ensemble};
 pub use replaced_flags::replaced_flags;
+pub(crate) use roles::DEFAULT_ROLE;
+pub use roles::marathon_role;
 pub use secret_part::{GATEWAY_USER, SecretPart};
 pub use set_up::{SetUp, set_up};
 pub use simulated::SimulatedNodes;
@@ -81,6 +85,7 @@ pub use tunnel::Tunnel;
 pub use unit::{Unit, units};
 pub(crate) use unit::{ZOOKEEPER_CLASSES, image_files};
 pub use user_data::user_data;
+pub use volumes::FrameworkVolumes;
 pub use zookeeper::{access_script, protect_election_script};
 
 #[cfg(test)]

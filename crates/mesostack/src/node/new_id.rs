@@ -3,8 +3,6 @@
 //! The node itself records that the new id is pending: the master forgets an agent that was drained, and the
 //! agent exits at each start until its old id is removed.
 
-use std::sync::Arc;
-
 use futures::{StreamExt, stream::FuturesUnordered};
 use mesos::{Address, AgentResources, Master, Reply};
 use remote::Command;
@@ -90,18 +88,29 @@ impl SshNodes {
             .map_err(|error| remote_error(at, error))
     }
 
-    /// Returns the agents that the leading master knows. All masters are asked concurrently. Returns `None`
-    /// if none is leading.
+    /// Returns the agents that the leading master knows. Returns `None` if none is leading.
     pub(super) async fn fetch_agent_resources(
         &self,
         masters: &[NodeEndpoint],
     ) -> Option<Vec<AgentResources>> {
+        self.ask_leading_master(
+            masters,
+            |master, deadline| async move { master.agent_resources(deadline).await },
+        )
+        .await
+    }
+
+    /// Returns the leading master's answer. All masters are asked concurrently. Returns `None` if none is leading.
+    pub(super) async fn ask_leading_master<T, F: Future<Output = Result<Reply<T>, mesos::Error>>>(
+        &self,
+        masters: &[NodeEndpoint],
+        ask: impl Fn(Master, Instant) -> F,
+    ) -> Option<T> {
         let asked = masters.iter().map(async |at| {
             let deadline = Instant::now() + ANSWER_TIMEOUT;
             let connect = timeout_at(deadline, self.connect(at, deadline)).await.ok()??;
-            let address = Address::new(at.node.address.to_string(), MASTER_PORT);
-            let master = Master::new(Arc::clone(&connect), address);
-            master.agent_resources(Instant::now() + ANSWER_TIMEOUT).await.ok().and_then(Reply::leading)
+            let master = Master::new(connect, Address::new(at.node.address.to_string(), MASTER_PORT));
+            ask(master, Instant::now() + ANSWER_TIMEOUT).await.ok().and_then(Reply::leading)
         });
         let asked = asked.collect::<FuturesUnordered<_>>();
         std::pin::pin!(asked.filter_map(std::future::ready)).next().await

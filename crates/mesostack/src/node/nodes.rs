@@ -6,14 +6,14 @@ use std::{
 };
 
 use async_trait::async_trait;
-use mesos::AgentResources;
+use mesos::{AgentResources, AgentVolumes};
 use remote::{Command, RemoteFile, Wait};
 use secrecy::{ExposeSecret, SecretString};
 use tokio::time::Instant;
 
 use super::{
-    Configuration, DrainOutcome, DrainedAgent, Health, Members, NodeEndpoint, SetUp, SshNodes, Status, Unit,
-    health, ports::SECRETS_FILE,
+    Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, Members, NodeEndpoint, SetUp,
+    SshNodes, Status, Unit, health, ports::SECRETS_FILE,
 };
 use crate::config::Node;
 
@@ -196,6 +196,22 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
         None
     }
 
+    /// Returns the agents that the leading master knows, with their persistent volumes. Returns `None` if no master is
+    /// leading.
+    async fn registered_volumes(&self, _masters: &[NodeEndpoint]) -> Option<Vec<AgentVolumes>> {
+        None
+    }
+
+    /// Returns the ids of the persistent volumes on an agent's disk. Returns `None` if the disk cannot be read.
+    async fn volumes_on_disk(&self, _at: &NodeEndpoint) -> Option<Vec<String>> {
+        None
+    }
+
+    /// Returns what the frameworks know of their persistent volumes.
+    async fn framework_volumes(&self, _masters: &[NodeEndpoint]) -> FrameworkVolumes {
+        FrameworkVolumes { marathon: Some(Vec::new()), unknown: Vec::new() }
+    }
+
     /// Starts or stops Marathon on a master, until the next call or the next change of its configuration.
     ///
     /// # Errors
@@ -360,6 +376,18 @@ impl Nodes for SshNodes {
 
     async fn agent_resources(&self, masters: &[NodeEndpoint]) -> Option<Vec<AgentResources>> {
         self.fetch_agent_resources(masters).await
+    }
+
+    async fn registered_volumes(&self, masters: &[NodeEndpoint]) -> Option<Vec<AgentVolumes>> {
+        self.fetch_registered_volumes(masters).await
+    }
+
+    async fn volumes_on_disk(&self, at: &NodeEndpoint) -> Option<Vec<String>> {
+        self.fetch_volumes_on_disk(at).await
+    }
+
+    async fn framework_volumes(&self, masters: &[NodeEndpoint]) -> FrameworkVolumes {
+        self.fetch_framework_volumes(masters).await
     }
 
     async fn switch_marathon(&self, at: &NodeEndpoint, runs: bool, deadline: Instant) -> Result<(), Error> {

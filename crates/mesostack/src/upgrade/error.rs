@@ -3,7 +3,7 @@
 use miette::Diagnostic;
 
 use super::NoCapacity;
-use crate::{image, node::Status};
+use crate::{cluster::VolumesAtRisk, image, node::Status};
 
 /// Next steps of an upgrade that has stopped.
 const CONTINUE: &str = "`mesostack status` shows the last log lines of failing services; `mesostack upgrade` continues, and \
@@ -43,6 +43,10 @@ pub enum Error {
          replace NODE` replaces an agent all the same"
     ))]
     NoCapacity(#[from] NoCapacity),
+    /// Agents to replace have persistent volumes.
+    #[error(transparent)]
+    #[diagnostic(transparent)]
+    Volumes(#[from] VolumesAtRisk),
     /// The cluster is not healthy.
     #[error("{what}:{problems}")]
     #[diagnostic(help("{CONTINUE}"))]

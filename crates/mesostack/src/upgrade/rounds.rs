@@ -12,8 +12,8 @@ use tokio::time::Instant;
 use super::{Batch, Error, MarathonChange, Options, Upgrade};
 use crate::{
     cluster::{
-        self, Desired, Observed, Plan, RequestedChanges, ResourceRef, host_key_tag, plan_agent_replacements,
-        plan_marathon,
+        self, Desired, Observed, Plan, RequestedChanges, ResourceRef, VolumeLoss, host_key_tag, inspect,
+        plan_agent_replacements, plan_marathon,
     },
     config::{Node, NodeName, Role, Spec},
     image::{catalogue, manifest::Label},
@@ -55,6 +55,11 @@ pub trait Command {
     /// There is no private key.
     fn nodes(&self) -> Result<Arc<dyn Nodes>, Self::Error>;
 
+    /// Returns true if the user allows the upgrade to destroy the persistent volumes that its overview names.
+    fn may_destroy_volumes(&self) -> bool {
+        false
+    }
+
     /// Shows the upgrade and asks whether to begin. It is called once, and only if there is something to do.
     fn confirm(&self, overview: &Overview<'_>) -> impl Future<Output = Result<bool, Self::Error>>;
 
@@ -90,7 +95,12 @@ impl Overview<'_> {
     pub fn text(&self, options: &Options) -> String {
         let upgrade = self.upgrade.describe(options);
         match self.plan.is_empty() {
-            true => upgrade,
+            true => {
+                let remarks =
+                    self.plan.remarks.iter().filter(|_| !self.plan.volume_loss.unchecked_agents.is_empty());
+                let remarks = remarks.map(|remark| format!("  {remark}\n")).collect::<String>();
+                format!("{}{remarks}{upgrade}", self.plan.volume_loss)
+            }
             false => format!("first, as `mesostack apply` would do:\n{}\n\n{upgrade}", self.plan),
         }
     }
@@ -142,10 +152,32 @@ impl<C: Command> Rounds<'_, C> {
     /// # Errors
     /// The state could not be read, or there is nothing to upgrade or no image.
     pub async fn observe(&self, deadline: Instant) -> Result<(Observed, Plan, Upgrade), C::Error> {
-        self.observe_with(deadline, &mut None).await
+        let (observed, mut plan, upgrade) = self.observe_with(deadline, &mut None).await?;
+        self.inspect(&observed, &mut plan, &upgrade, deadline).await?;
+        Ok((observed, plan, upgrade))
     }
 
-    /// Like [`Self::observe`]. Lists the images' manifests once, when masters are left.
+    /// Adds the persistent volumes that the whole upgrade destroys to its first plan.
+    async fn inspect(
+        &self,
+        observed: &Observed,
+        plan: &mut Plan,
+        upgrade: &Upgrade,
+        deadline: Instant,
+    ) -> Result<(), C::Error> {
+        let nodes = self.command.nodes().ok();
+        let agents = upgrade.agents.iter().map(|agent| node::host_name_of(&self.desired.spec, *agent));
+        let agents = agents.collect::<Vec<_>>();
+        let work = async {
+            inspect(plan, (self.desired, observed), nodes.as_deref(), &agents).await;
+            Ok(())
+        };
+        self.command.read(deadline, work).await?;
+        plan.volume_loss.is_allowed = self.command.may_destroy_volumes();
+        self.command.check(observed, plan)
+    }
+
+    /// Reads the state of the cloud, without asking the nodes. Lists the images' manifests once, when masters are left.
     async fn observe_with(
         &self,
         deadline: Instant,
@@ -178,23 +210,29 @@ impl<C: Command> Rounds<'_, C> {
     /// # Errors
     /// A node could not be replaced, or the cluster did not stay healthy. Another upgrade continues from there.
     pub async fn run(&self, observe_timeout: Duration) -> Result<Option<Upgraded>, C::Error> {
-        let (mut replaced, mut repairs, mut is_confirmed) = (Vec::new(), 0, false);
+        let (mut replaced, mut repairs, mut confirmed) = (Vec::new(), 0, None);
         let (mut labels, mut switched, mut broken) = (None, Vec::new(), None);
         loop {
             let deadline = self.command.deadline(observe_timeout);
-            let (observed, plan, upgrade) = self.observe_with(deadline, &mut labels).await?;
-            let overview = Overview { upgrade: &upgrade, plan: &plan };
-            if !std::mem::replace(&mut is_confirmed, true)
-                && !overview.is_empty()
-                && !self.command.confirm(&overview).await?
-            {
-                return Ok(None);
-            }
+            let (observed, mut plan, upgrade) = self.observe_with(deadline, &mut labels).await?;
+            let volume_loss: &VolumeLoss = match &mut confirmed {
+                Some(volume_loss) => volume_loss,
+                None => {
+                    self.inspect(&observed, &mut plan, &upgrade, deadline).await?;
+                    let overview = Overview { upgrade: &upgrade, plan: &plan };
+                    if !overview.is_empty() && !self.command.confirm(&overview).await? {
+                        return Ok(None);
+                    }
+                    plan.volume_loss.check().map_err(Error::from)?;
+                    confirmed.insert(plan.volume_loss.clone())
+                }
+            };
+            plan.volume_loss = volume_loss.clone();
             let broken = match &mut broken {
                 Some(broken) => broken,
                 None => broken.insert(self.find_broken_nodes(&observed, &upgrade).await?),
             };
-            if let Some(batch) = self.replace_broken_nodes(&observed, &upgrade, broken).await? {
+            if let Some(batch) = self.replace_broken_nodes(&observed, &upgrade, broken, volume_loss).await? {
                 replaced.extend(batch.nodes.iter().copied());
                 self.watch_canary(&batch, observe_timeout).await?;
                 continue;
@@ -220,14 +258,20 @@ impl<C: Command> Rounds<'_, C> {
                 let cluster = self.desired.cluster().to_owned();
                 return Ok(Some(Upgraded { cluster, image: upgrade.image, replaced }));
             };
-            self.replace(observed, &upgrade, &batch).await?;
+            self.replace(observed, &upgrade, &batch, volume_loss).await?;
             replaced.extend(batch.nodes.iter().copied());
             self.watch_canary(&batch, observe_timeout).await?;
         }
     }
 
     /// Gives the nodes new virtual machines.
-    async fn replace(&self, observed: Observed, upgrade: &Upgrade, batch: &Batch) -> Result<(), C::Error> {
+    async fn replace(
+        &self,
+        observed: Observed,
+        upgrade: &Upgrade,
+        batch: &Batch,
+        volume_loss: &VolumeLoss,
+    ) -> Result<(), C::Error> {
         let left = upgrade.masters.len() + upgrade.agents.len();
         self.command.note(&format!("replacing {batch} ({left} nodes left)"));
         let replace = batch.nodes.iter().copied().collect();
@@ -237,6 +281,7 @@ impl<C: Command> Rounds<'_, C> {
             true => plan_agent_replacements(self.desired, &observed, &batch.nodes, batch.at_a_time),
             false => cluster::plan(&desired, &observed),
         };
+        let plan = Plan { volume_loss: volume_loss.clone(), ..plan };
         self.command.check(&observed, &plan)?;
         let replaced = self.command.apply(&desired, observed, &plan).await;
         if replaced.is_err() {
@@ -338,7 +383,8 @@ impl<C: Command> Rounds<'_, C> {
     async fn watch_canary(&self, batch: &Batch, observe_timeout: Duration) -> Result<(), C::Error> {
         let Some(soak) = self.options.soak.filter(|_| batch.is_canary) else { return Ok(()) };
         self.command.note(&format!("watching {batch} for {} s", soak.as_secs()));
-        let (observed, _, upgrade) = self.observe(self.command.deadline(observe_timeout)).await?;
+        let (observed, _, upgrade) =
+            self.observe_with(self.command.deadline(observe_timeout), &mut None).await?;
         let until = Instant::now() + soak;
         let mut failed_checks = 0;
         while Instant::now() < until {

@@ -38,4 +38,5 @@ mod upgrade;
 mod upgrade_model;
 mod upgrades_at_random;
 mod versions;
+mod volumes;
 mod voters;

@@ -10,12 +10,12 @@ use std::{
 };
 
 use async_trait::async_trait;
-use mesos::AgentResources;
+use mesos::{AgentResources, AgentVolumes};
 use mesostack::{
     config::{Node, Role},
     node::{
-        self, Cause, Configuration, DrainOutcome, DrainedAgent, Health, NodeEndpoint, Nodes, Problem,
-        ReportWait, SetUp, Status, Unit,
+        self, Cause, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, NodeEndpoint,
+        Nodes, Problem, ReportWait, SetUp, Status, Unit,
     },
 };
 use secrecy::SecretString;
@@ -23,7 +23,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::{
     agent_ids::AgentIds, firewalls::Firewalls, passwords::Passwords, upgrade_model::UpgradeModel,
-    voters::Voters,
+    volumes::Volumes, voters::Voters,
 };
 
 /// Nodes that record their configurations.
@@ -59,6 +59,8 @@ pub(crate) struct FakeNodes {
     pub(crate) firewalls: Mutex<Firewalls>,
     /// The nodes whose services were restarted without another configuration, in their order.
     pub(crate) restarted: Mutex<Vec<(String, BTreeSet<Unit>)>>,
+    /// The persistent volumes of the agents.
+    pub(crate) volumes: Mutex<Volumes>,
     /// Masters that are restarting.
     restarting: Mutex<BTreeSet<String>>,
 }
@@ -256,6 +258,19 @@ impl Nodes for FakeNodes {
         self.upgrade.lock().expect("no panic").as_ref().map(UpgradeModel::agent_resources)
     }
 
+    async fn registered_volumes(&self, _: &[NodeEndpoint]) -> Option<Vec<AgentVolumes>> {
+        Some(self.volumes.lock().expect("no panic").registered())
+    }
+
+    async fn volumes_on_disk(&self, at: &NodeEndpoint) -> Option<Vec<String>> {
+        let answers = !self.unreachable.lock().expect("no panic").contains(&at.node.name());
+        answers.then(|| self.volumes.lock().expect("no panic").on_disk(&at.node.name()))
+    }
+
+    async fn framework_volumes(&self, _: &[NodeEndpoint]) -> FrameworkVolumes {
+        self.volumes.lock().expect("no panic").of_frameworks()
+    }
+
     async fn switch_marathon(&self, at: &NodeEndpoint, runs: bool, _: Instant) -> Result<(), node::Error> {
         sleep(Duration::from_secs(1)).await;
         if let Some(model) = &mut *self.upgrade.lock().expect("no panic") {
@@ -281,6 +296,7 @@ impl Nodes for FakeNodes {
             return DrainOutcome::TimedOut;
         }
         self.drained.lock().expect("no panic").push(agent.name());
+        self.volumes.lock().expect("no panic").drain(&agent.name());
         self.agents.lock().expect("no panic").drain(&agent.name());
         if let Some(model) = &mut *self.upgrade.lock().expect("no panic") {
             model.drain(&agent.name());

@@ -82,6 +82,10 @@ impl Command for TestCommand<'_> {
         Ok(self.cluster.nodes.clone())
     }
 
+    fn may_destroy_volumes(&self) -> bool {
+        self.cluster.nodes.volumes.lock().expect("no panic").upgrade_may_destroy
+    }
+
     async fn confirm(&self, _: &Overview<'_>) -> Result<bool, Stopped> {
         Ok(true)
     }

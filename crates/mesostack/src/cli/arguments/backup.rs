@@ -29,6 +29,9 @@ pub(crate) struct Restore {
     /// With --apps-only: change applications that exist with another definition
     #[arg(long, requires = "apps_only")]
     pub(crate) replace: bool,
+    /// Give up the persistent volumes that the backup does not know, with their data; --yes does not imply it
+    #[arg(long, conflicts_with = "apps_only")]
+    pub(crate) destroy_volumes: bool,
     #[command(flatten)]
     pub(crate) lease_options: LeaseOptions,
     #[command(flatten)]

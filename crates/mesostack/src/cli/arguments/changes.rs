@@ -12,7 +12,8 @@ impl RemovalOptions {
         let remove = self.remove.iter().map(|node| format!(" --remove {node}"));
         let prune = self.prune.then(|| " --prune".to_owned());
         let replace_rules = self.replace_rules.then(|| " --replace-rules".to_owned());
-        remove.chain(prune).chain(replace_rules).collect()
+        let destroy_volumes = self.destroy_volumes.then(|| " --destroy-volumes".to_owned());
+        remove.chain(prune).chain(replace_rules).chain(destroy_volumes).collect()
     }
 }
 
@@ -34,6 +35,9 @@ pub(crate) struct RemovalOptions {
     /// New rules exist before the old ones are removed. The old address answers until `--prune` releases it.
     #[arg(long, conflicts_with = "prune")]
     pub(crate) replace_rules: bool,
+    /// Destroy the persistent volumes that the plan names, with their data; --yes does not imply it
+    #[arg(long)]
+    pub(crate) destroy_volumes: bool,
 }
 
 /// `mesostack plan`
@@ -73,7 +77,7 @@ pub(crate) struct Apply {
     ///
     /// New clusters are protected from the beginning. An existing one changes in steps, and serves all the time. Its interfaces
     /// then need https and a password: see `mesostack credentials`.
-    #[arg(long, conflicts_with_all = ["plan", "only", "remove", "prune"])]
+    #[arg(long, conflicts_with_all = ["plan", "only", "remove", "prune", "destroy_volumes"])]
     pub(crate) secure: bool,
     #[command(flatten)]
     pub(crate) lease_options: LeaseOptions,
@@ -108,6 +112,9 @@ pub(crate) struct Timeline {
 /// `mesostack destroy`
 #[derive(Args, Debug)]
 pub(crate) struct Destroy {
+    /// Destroy the persistent volumes that the plan names, with their data; --yes does not imply it
+    #[arg(long)]
+    pub(crate) destroy_volumes: bool,
     #[command(flatten)]
     pub(crate) lease_options: LeaseOptions,
     #[command(flatten)]

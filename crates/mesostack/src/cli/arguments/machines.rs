@@ -17,6 +17,9 @@ pub(crate) struct Replace {
     /// The node, such as agent-2 or master-3
     #[arg(add = names::nodes())]
     pub(crate) node: String,
+    /// Destroy the persistent volumes that the plan names, with their data; --yes does not imply it
+    #[arg(long)]
+    pub(crate) destroy_volumes: bool,
     #[command(flatten)]
     pub(crate) lease_options: LeaseOptions,
     #[command(flatten)]
@@ -47,6 +50,9 @@ pub(crate) struct Upgrade {
     /// Watch the cluster this long after the first agents, before others follow
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     pub(crate) soak: Option<Duration>,
+    /// Destroy the persistent volumes that the plan names, with their data; --yes does not imply it
+    #[arg(long)]
+    pub(crate) destroy_volumes: bool,
     #[command(flatten)]
     pub(crate) lease_options: LeaseOptions,
     #[command(flatten)]

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::{Healer, events::HealEvent};
 use crate::cli::{
-    apply::{OBSERVE_TIMEOUT, PlanCommand, apply_plan},
+    apply::{OBSERVE_TIMEOUT, PlanCommand, apply_plan, inspected},
     cluster::Cluster,
     exit::Exit,
     health::HealthReader,
@@ -113,6 +113,12 @@ async fn carry_out(
     let target = cluster.existing(&observed).limited_to(repair.nodes(), replaced);
     keep_running_image(&mut observed, &target.desired, repair, status);
     let plan = cluster::plan(&target.desired, &observed);
+    let plan = inspected(run, &target, (&observed, plan), false, time_budget).await?;
+    if let Err(at_risk) = plan.volume_loss.check() {
+        let command = replaced.map_or_else(|| "apply".to_owned(), |node| format!("replace {node}"));
+        let next = format!("save the data that you need, then run `mesostack {command} --destroy-volumes`");
+        return Ok(Ended::Refused(format!("{at_risk}. Next: {next}")));
+    }
     if !plan.obstacles.is_empty() {
         let reasons = plan.obstacles.iter().map(|obstacle| match &obstacle.help {
             Some(help) => format!("{}. Next: {help}", obstacle.message),

@@ -5,7 +5,10 @@ use std::fmt;
 use miette::Diagnostic;
 use serde::{Serialize, Serializer};
 
-use crate::cluster::engine::{DetachedJob, StepError, join_first_few};
+use crate::cluster::{
+    engine::{DetachedJob, StepError},
+    state::join_first_few,
+};
 
 /// A failed step.
 #[derive(Debug, Diagnostic, Serialize)]

@@ -2,6 +2,7 @@
 
 pub(super) mod adopted;
 mod agents;
+mod endpoints;
 mod existing;
 mod numbers;
 

@@ -4,7 +4,10 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::node;
+use crate::{
+    cluster::state::{VolumesAtRisk, join_first_few},
+    node,
+};
 
 /// The reason why a step failed.
 #[derive(Debug, thiserror::Error)]
@@ -141,6 +144,11 @@ pub enum StepError {
         /// The machine.
         host_name: String,
     },
+    /// The step would destroy persistent volumes that the user has not given up.
+    #[error(
+        "{0}, so the agent is left as it is; run the command again to see its plan, and add --destroy-volumes"
+    )]
+    Volumes(VolumesAtRisk),
     /// The cluster's secrets cannot be read or made.
     #[error("the cluster's passwords cannot be used: {0}")]
     Secrets(String),
@@ -172,16 +180,5 @@ pub struct DetachedJob {
 impl fmt::Display for DetachedJob {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({}, job {})", self.step, self.command, self.job)
-    }
-}
-
-/// Joins the first few texts, and says how many more there are.
-pub(in crate::cluster) fn join_first_few<T: fmt::Display>(all: impl IntoIterator<Item = T>) -> String {
-    const FEW: usize = 5;
-    let all = all.into_iter().map(|one| one.to_string()).collect::<Vec<_>>();
-    let few = all.iter().take(FEW).cloned().collect::<Vec<_>>().join(", ");
-    match all.len().saturating_sub(FEW) {
-        0 => few,
-        more => format!("{few} and {more} more"),
     }
 }

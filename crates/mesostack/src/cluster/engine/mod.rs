@@ -33,7 +33,6 @@ use self::{
 };
 pub(super) use self::{
     create_once::{OnDuplicate, absent_as_found, accept_not_found},
-    error::join_first_few,
     limits::ConcurrencyGroup,
 };
 pub use self::{

@@ -9,6 +9,7 @@ use crate::{
         desired::{Desired, WantedMachine},
         state::{MachineState, Observed, identity},
     },
+    config::{Node, Role},
     node::{self, AgentInfo, Ensemble, RestartEffect, Unit},
 };
 
@@ -67,7 +68,12 @@ pub(super) fn for_configuring(
         Some(mark) if wanted.is_master() && identity::marked_masters(mark) != Some(masters) => {
             return format!("it is configured for another number of masters than {masters}");
         }
-        Some(mark) if !wanted.is_master() => return for_configuring_agent(desired, wanted, mark),
+        Some(_) if !wanted.is_master() => match new_id_reason(desired, observed, &wanted.node) {
+            Some(why) => {
+                return format!("{why}; its tasks move to other agents, and it registers with a new id");
+            }
+            None => "its configuration changed; mesos-agent can restart, and keeps its tasks",
+        },
         Some(mark) => {
             let wanted = wanted_mark(desired, wanted, observed, Ensemble::of(masters)).unwrap_or_default();
             return format!("its configuration changed; {}", restarts(mark, &wanted));
@@ -97,22 +103,23 @@ fn restarts(before: &str, after: &str) -> String {
     }
 }
 
-/// Returns why an agent is reconfigured, and whether it keeps its tasks.
-fn for_configuring_agent(desired: &Desired, wanted: &WantedMachine, mark: &str) -> String {
-    let info = AgentInfo::from_flags(&desired.spec.agent_flags(&wanted.node));
-    let before = identity::marked_agent_info(mark);
+/// Returns why an agent needs a new id with the flags of the file. Returns `None` if it keeps its id, and for a master.
+pub(in crate::cluster) fn new_id_reason(
+    desired: &Desired,
+    observed: &Observed,
+    node: &Node,
+) -> Option<String> {
+    let mark = observed.tag(&identity::set_up_tag(&node::host_name(&desired.spec, node)));
+    let before = identity::marked_agent_info(mark.filter(|_| node.role == Role::Agent)?);
+    let info = AgentInfo::from_flags(&desired.spec.agent_flags(node));
     let restart = match AgentInfo::decode(before) {
         _ if info.encode().unwrap_or_default() == before => RestartEffect::Continues,
         Some(before) => node::restart_effect(&before, &info),
         None => RestartEffect::NeedsNewId("its attributes or resources change".to_owned()),
     };
     match restart {
-        RestartEffect::Continues => {
-            "its configuration changed; mesos-agent can restart, and keeps its tasks".to_owned()
-        }
-        RestartEffect::NeedsNewId(why) | RestartEffect::MayNeedNewId(why) => {
-            format!("{why}; its tasks move to other agents, and it registers with a new id")
-        }
+        RestartEffect::Continues => None,
+        RestartEffect::NeedsNewId(why) | RestartEffect::MayNeedNewId(why) => Some(why),
     }
 }
 

@@ -61,6 +61,17 @@ pub fn plan_masters_removal(desired: &Desired, observed: &Observed, saved: Optio
     plan
 }
 
+/// Returns the cluster as it is after the steps of [`plan_masters_removal`].
+pub fn after_masters_removal(desired: &Desired, observed: &Observed) -> Observed {
+    let mut after = observed.clone();
+    let others = observed.machines.iter().filter(|machine| desired.role_of(machine) != Some(Role::Master));
+    after.machines = others.cloned().collect();
+    if let Some(network) = &mut after.network {
+        network.tags.retain(|key, _| !identity::is_tag_of_masters(desired.cluster(), key));
+    }
+    after
+}
+
 /// Plans the end of a recovery: the data is back, or given up. The plan is empty if there is no recovery.
 pub fn plan_recovery_end(desired: &Desired, observed: &Observed) -> Plan {
     let mut plan = empty_plan(desired, observed);

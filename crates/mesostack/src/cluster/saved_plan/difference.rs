@@ -63,6 +63,7 @@ impl Difference {
             changed_steps: changed.map(|(name, _)| (*name).to_owned()).collect(),
             versions: None,
         };
+        difference.cloud.extend(new_volumes(&then.plan, &now.plan));
         if order(&then.plan) != order(&now.plan) && difference.is_empty() {
             difference.changed_steps.push("the order of the steps".to_owned());
         }
@@ -87,6 +88,19 @@ impl Difference {
 fn steps(plan: &Value) -> BTreeMap<&str, Value> {
     let steps = plan["steps"].as_array().into_iter().flatten();
     steps.map(|step| (step["name"].as_str().unwrap_or_default(), action(step))).collect()
+}
+
+/// Lists the persistent volumes that only the current plan destroys, and the agents that only it could not check.
+fn new_volumes(then: &Value, now: &Value) -> Vec<ChangedFact> {
+    let added = |field: &'static str| {
+        let is_new = move |one: &&Value| !then[field].as_array().is_some_and(|known| known.contains(one));
+        now[field].as_array().into_iter().flatten().filter(is_new)
+    };
+    let volumes =
+        added("volumes").map(|one| format!("persistent volume {} on {} is new", one["id"], one["agent"]));
+    let agents =
+        added("unchecked_agents").map(|agent| format!("{agent} cannot be checked for persistent volumes"));
+    volumes.chain(agents).map(|what| ChangedFact { what, then: None, now: None }).collect()
 }
 
 /// Returns the fields that define the order of the steps.

@@ -1,12 +1,15 @@
 //! Plain data about a cluster and its cloud. These modules import nothing else of `cluster`.
 
 mod allowance;
+mod first_few;
 pub(in crate::cluster) mod identity;
 pub(in crate::cluster) mod name_index;
 pub(in crate::cluster) mod observed;
 mod obstacle;
 pub(in crate::cluster) mod open_ports;
+mod volumes;
 
+pub(in crate::cluster) use self::first_few::join_first_few;
 pub(crate) use self::observed::PendingRemoval;
 pub use self::{
     allowance::{Allowance, LimitedResource, Quota, Size},
@@ -18,4 +21,5 @@ pub use self::{
     },
     obstacle::{Obstacle, obstacles_error},
     open_ports::OpenPortRange,
+    volumes::{PersistentVolume, VolumeLoss, VolumesAtRisk},
 };

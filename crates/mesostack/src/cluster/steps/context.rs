@@ -15,7 +15,8 @@ use crate::{
     cluster::{
         desired::{Desired, WantedMachine},
         engine::{Engine, StepError},
-        state::{MachineState, Observed, identity},
+        state::{MachineState, Observed, VolumeLoss, identity},
+        volumes::VolumeSearch,
     },
     config::Node,
     node::{self, Ensemble, NodeEndpoint, Nodes},
@@ -45,14 +46,18 @@ pub(in crate::cluster) struct RunContext<'a> {
     pub(super) protection: Option<Protection>,
     /// The secrets of the cluster, after the first node needed them.
     pub(super) secrets: OnceCell<Secrets>,
+    /// The persistent volumes that the plan names.
+    pub(super) volume_loss: &'a VolumeLoss,
+    pub(super) volume_search: VolumeSearch<'a>,
 }
 
 impl<'a> RunContext<'a> {
     pub(in crate::cluster) fn new(
         engine: Engine,
-        (desired, observed): (&Desired, &'a Observed),
+        (desired, observed): (&'a Desired, &'a Observed),
         nodes: Option<&'a dyn Nodes>,
         actions: impl Iterator<Item = &'a Action>,
+        volume_loss: &'a VolumeLoss,
     ) -> Self {
         let joining_masters = actions.filter_map(|action| match action {
             Action::RollOut(step) => Some(&step.stages),
@@ -70,6 +75,8 @@ impl<'a> RunContext<'a> {
             agents_away: AgentsAway::default(),
             tag_queue: TagQueue::default(),
             joining_masters: joining_masters.flatten().flat_map(|stage| stage.nodes.clone()).collect(),
+            volume_loss,
+            volume_search: VolumeSearch::new(desired, observed, nodes),
             engine,
         }
     }

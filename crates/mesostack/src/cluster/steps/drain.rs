@@ -37,6 +37,7 @@ impl StepKind for MarkPendingRemoval {
         if let Some((host_name, _)) = marks.find(|(_, (_, mark))| identity::marks_replacement(mark)) {
             run.check_expunge_allowed(host_name).await?;
         }
+        run.check_volumes(self.host_names.iter().map(String::as_str).collect()).await?;
         run.update_tags(work, &self.tags.iter().cloned().collect(), &[]).await.map(|()| None)
     }
 
@@ -78,6 +79,7 @@ impl StepKind for Drain {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        run.check_volumes(vec![&self.host_name]).await?;
         run.drain(work, &self.node).await.map(|outcome| Some(outcome.to_string()))
     }
 

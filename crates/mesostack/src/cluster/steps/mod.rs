@@ -37,6 +37,7 @@ mod tag_queue;
 #[cfg(test)]
 mod tests;
 mod unmanaged_rule;
+mod volumes;
 
 use std::time::Duration;
 

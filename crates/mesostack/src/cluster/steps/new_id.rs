@@ -114,6 +114,7 @@ impl RunContext<'_> {
             }
         };
         let guard = self.wait_for_capacity(work, at).await?;
+        self.check_volumes(vec![&node::host_name(&self.desired.spec, node)]).await?;
         self.engine.emit_waiting_for_node(
             work,
             node,

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::{Batch, Command, HEALTH_INTERVAL, Rounds, Upgrade};
 use crate::{
-    cluster::{self, MachineState, Observed, RequestedChanges},
+    cluster::{self, MachineState, Observed, Plan, RequestedChanges, VolumeLoss},
     config::{NodeName, Role},
     node::host_name_of,
 };
@@ -59,6 +59,7 @@ impl<C: Command> Rounds<'_, C> {
         observed: &Observed,
         upgrade: &Upgrade,
         broken: &mut Vec<NodeName>,
+        volume_loss: &VolumeLoss,
     ) -> Result<Option<Batch>, C::Error> {
         let Some(first) = broken.first() else { return Ok(None) };
         let (most, canary) = (upgrade.batch_size(&self.options), upgrade.canary_size(&self.options));
@@ -73,7 +74,7 @@ impl<C: Command> Rounds<'_, C> {
         let changes =
             RequestedChanges { replace: nodes(), only: Some(nodes()), ..RequestedChanges::default() };
         let desired = self.desired.existing(observed).with_changes(changes);
-        let plan = cluster::plan(&desired, observed);
+        let plan = Plan { volume_loss: volume_loss.clone(), ..cluster::plan(&desired, observed) };
         if !plan.obstacles.is_empty() {
             broken.clear();
             return Ok(None);

@@ -1,0 +1,12 @@
+//! The check for persistent volumes right before an agent is drained or destroyed. A volume can appear after the plan.
+
+use super::RunContext;
+use crate::cluster::engine::StepError;
+
+impl RunContext<'_> {
+    /// Checks that these machines have no persistent volumes but those that the user has given up.
+    pub(super) async fn check_volumes(&self, host_names: Vec<&str>) -> Result<(), StepError> {
+        let found = self.volume_search.on(host_names).await;
+        self.volume_loss.check_covers(found.loss).map_err(StepError::Volumes)
+    }
+}

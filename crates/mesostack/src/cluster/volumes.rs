@@ -1,0 +1,166 @@
+//! Search for the persistent volumes of agents.
+//!
+//! The leading master lists those of registered agents. The disk of any other agent is read. Marathon is asked about agents
+//! that do not answer.
+
+use std::{net::Ipv4Addr, sync::Arc, time::Duration};
+
+use futures::{StreamExt, stream};
+use mesos::AgentVolumes;
+use tokio::{sync::Mutex, time::Instant};
+
+use super::{
+    desired::Desired,
+    state::{Observed, PersistentVolume, VirtualMachine, VolumeLoss, join_first_few},
+};
+use crate::{
+    config::Role,
+    node::{self, FrameworkVolumes, NodeEndpoint, Nodes},
+};
+
+/// The time for which the leading master's list counts. Steps that run at the same time share it.
+const MAX_AGE: Duration = Duration::from_secs(1);
+/// Largest number of disks that are read at the same time.
+const MAX_CONCURRENT_DISKS: usize = 50;
+
+/// The result of a search.
+#[derive(Clone, Debug, Default)]
+pub struct FoundVolumes {
+    pub loss: VolumeLoss,
+    /// The agents that could not be checked, with the reason.
+    pub remark: Option<String>,
+}
+
+/// A search for persistent volumes in an existing cluster.
+#[derive(Debug)]
+pub struct VolumeSearch<'a> {
+    desired: &'a Desired,
+    observed: &'a Observed,
+    /// `None` without the operator's key.
+    nodes: Option<&'a dyn Nodes>,
+    last: Mutex<Option<(Instant, Arc<[AgentVolumes]>)>>,
+}
+
+impl<'a> VolumeSearch<'a> {
+    /// Prepares a search. Nothing can be checked without `nodes`.
+    pub fn new(desired: &'a Desired, observed: &'a Observed, nodes: Option<&'a dyn Nodes>) -> Self {
+        Self { desired, observed, nodes, last: Mutex::default() }
+    }
+
+    /// Finds the volumes of all agents.
+    pub async fn on_all_agents(&self) -> FoundVolumes {
+        self.on(self.observed.machines.iter().map(|machine| machine.reference.name.as_str()).collect()).await
+    }
+
+    /// Finds the volumes on the machines with these names. Masters have none.
+    pub(crate) async fn on(&self, host_names: Vec<&str>) -> FoundVolumes {
+        let mut machines =
+            Vec::from_iter(host_names.into_iter().filter_map(|name| self.observed.machine(name)));
+        machines.retain(|machine| {
+            machine.state.is_usable() && self.desired.role_of(machine) != Some(Role::Master)
+        });
+        if machines.is_empty() {
+            return FoundVolumes::default();
+        }
+        let masters = self.desired.running_masters(self.observed);
+        let registered = self.registered(&masters).await;
+        let reads = machines.into_iter().map(|machine| self.read(machine, &registered, &masters));
+        let read =
+            stream::iter(reads.collect::<Vec<_>>()).buffered(MAX_CONCURRENT_DISKS).collect::<Vec<_>>().await;
+        let (mut found, mut silent) = (FoundVolumes::default(), Vec::new());
+        for (machine, ids) in read {
+            let volume = |id: &String| PersistentVolume::new(&machine.reference.name, id);
+            match ids {
+                Some(ids) => found.loss.volumes.extend(ids.iter().map(volume)),
+                None => silent.push(machine),
+            }
+        }
+        if !silent.is_empty() {
+            let frameworks = match self.nodes {
+                Some(nodes) => nodes.framework_volumes(&masters).await,
+                None => FrameworkVolumes::default(),
+            };
+            self.add_silent(&silent, &frameworks, &mut found);
+        }
+        found.loss.volumes.sort();
+        found.loss.volumes.dedup();
+        found
+    }
+
+    /// Returns the agents that the leading master lists. There are none without a leader.
+    async fn registered(&self, masters: &[NodeEndpoint]) -> Arc<[AgentVolumes]> {
+        let mut last = self.last.lock().await;
+        if let Some((_, agents)) = last.as_ref().filter(|(at, _)| at.elapsed() < MAX_AGE) {
+            return Arc::clone(agents);
+        }
+        let agents = match self.nodes {
+            Some(nodes) => nodes.registered_volumes(masters).await.unwrap_or_default().into(),
+            None => Arc::default(),
+        };
+        Arc::clone(&last.insert((Instant::now(), agents)).1)
+    }
+
+    /// Returns the machine with the ids of its volumes, from the master's list or else from its disk.
+    async fn read(
+        &self,
+        machine: &'a VirtualMachine,
+        registered: &[AgentVolumes],
+        masters: &Arc<[NodeEndpoint]>,
+    ) -> (&'a VirtualMachine, Option<Vec<String>>) {
+        let is_own = |known: &&AgentVolumes| {
+            known.agent.address.as_ref().is_some_and(|address| has_host(machine, &address.host))
+        };
+        let own = registered.iter().filter(is_own).collect::<Vec<_>>();
+        if !own.is_empty() {
+            return (machine, Some(own.into_iter().flat_map(|known| known.volumes.clone()).collect()));
+        }
+        match self.nodes.zip(self.desired.endpoint(self.observed, machine, masters)) {
+            Some((nodes, at)) => (machine, nodes.volumes_on_disk(&at).await),
+            None => (machine, None),
+        }
+    }
+
+    /// Adds what the frameworks know about machines that are not registered and do not answer.
+    fn add_silent(
+        &self,
+        silent: &[&VirtualMachine],
+        frameworks: &FrameworkVolumes,
+        found: &mut FoundVolumes,
+    ) {
+        for machine in silent {
+            let own = frameworks.marathon.iter().flatten().filter(|volume| has_host(machine, &volume.host));
+            found
+                .loss
+                .volumes
+                .extend(own.map(|volume| PersistentVolume::new(&machine.reference.name, &volume.id)));
+        }
+        let agents = silent.iter().map(|machine| machine.reference.name.clone());
+        let agents = agents.filter(|name| self.observed.was_set_up(name)).collect::<Vec<_>>();
+        let why = match (&frameworks.marathon, frameworks.unknown.as_slice()) {
+            _ if agents.is_empty() => return,
+            (Some(_), []) => return,
+            (None, _) => "Marathon does not answer either".to_owned(),
+            (Some(_), others) => {
+                let others = join_first_few(others.iter().map(|name| name.escape_debug()));
+                format!("other frameworks than Marathon can have some ({others})")
+            }
+        };
+        found.remark = Some(format!(
+            "persistent volumes could not be checked on {}: no master lists them, their disks cannot be read, and {why}",
+            join_first_few(&agents)
+        ));
+        // Only a framework with a role can create volumes.
+        if !frameworks.unknown.is_empty() || node::marathon_role(&self.desired.spec) != node::DEFAULT_ROLE {
+            found.loss.unchecked_agents = agents;
+        }
+    }
+}
+
+/// Returns true if `host` is the machine's address or one of its names, with or without a domain.
+fn has_host(machine: &VirtualMachine, host: &str) -> bool {
+    if let Ok(address) = host.parse::<Ipv4Addr>() {
+        return machine.address == Some(address);
+    }
+    let name = host.split('.').next().unwrap_or_default();
+    name == machine.reference.name || machine.name_in_cloud.as_deref() == Some(name)
+}
