@@ -103,6 +103,26 @@ impl Marathon {
         let path = format!("{}/{}{query}", kind.path(), id.trim_start_matches('/'));
         change_reply(self.daemon.put(&path, definition, deadline).await?)
     }
+
+    /// Changes fields of several applications in one deployment, which replaces their running deployments.
+    ///
+    /// Each update has an `id`, and the fields that change.
+    ///
+    /// # Errors
+    /// See [`Marathon::create`].
+    pub async fn update_apps(&self, updates: &[Value], deadline: Instant) -> Result<ChangeReply, Error> {
+        let path = "/v2/apps?partialUpdate=true&force=true";
+        change_reply(self.daemon.put(path, &updates.into(), deadline).await?)
+    }
+
+    /// Returns the leader's `--mesos_role`. Releases before 1.9 have none by default.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn role(&self, deadline: Instant) -> Result<Option<String>, Error> {
+        let info: Value = self.daemon.get("/v2/info", deadline).await?.json()?;
+        Ok(info["marathon_config"]["mesos_role"].as_str().map(str::to_owned))
+    }
 }
 
 #[derive(Deserialize)]

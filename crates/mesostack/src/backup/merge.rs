@@ -8,6 +8,7 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use super::{Definitions, Error, definitions::id};
+use crate::node::set_role;
 
 /// Time limit for one answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
@@ -85,6 +86,34 @@ pub fn merge(present: &Definitions, backup: &Definitions, replace: bool) -> Merg
     merge
 }
 
+impl Definitions {
+    /// Returns the definitions with roles that a Marathon accepts, which has this role and the `present` definitions.
+    #[must_use]
+    pub fn accepted_by(&self, role: &str, present: &Self) -> Self {
+        let (mut accepted, own) = (self.clone(), by_id(present));
+        let kinds = [(DefinitionKind::App, &mut accepted.apps), (DefinitionKind::Pod, &mut accepted.pods)];
+        for (kind, definition) in
+            kinds.into_iter().flat_map(|(kind, all)| all.iter_mut().map(move |one| (kind, one)))
+        {
+            let Some(stored) = definition["role"].as_str() else { continue };
+            let group =
+                id(definition).trim_start_matches('/').split_once('/').map(|(group, _)| group.to_owned());
+            let is_kept = own.get(&(kind, id(definition))).is_some_and(|own| own["role"] == stored);
+            if is_kept || group.as_deref() == Some(stored) {
+                continue;
+            }
+            let enforced = group.filter(|name| {
+                let mut groups = present.groups.iter().chain(&self.groups);
+                groups
+                    .find(|group| id(group) == format!("/{name}"))
+                    .is_some_and(|group| group["enforceRole"] == true)
+            });
+            set_role(definition, enforced.as_deref().unwrap_or(role));
+        }
+        accepted
+    }
+}
+
 /// Returns false for a group that Marathon creates by itself, with the first application in it.
 fn is_needed(group: &Value, backup: &Definitions) -> bool {
     let prefix = format!("{}/", id(group));
@@ -143,6 +172,28 @@ mod tests {
         let ids = |text: &str| vec![text.to_owned()];
         let compared = Comparison { missing: ids("/c"), different: ids("/b"), newer: ids("/new") };
         assert_eq!(compare(&present, &backup), compared);
+    }
+
+    #[test]
+    fn definitions_get_a_role_that_marathon_accepts() {
+        let apps = |roles: &[(&str, &str)]| {
+            roles.iter().map(|(id, role)| json!({ "id": id, "role": role })).collect()
+        };
+        let present = Definitions { apps: apps(&[("/shop/kept", "*")]), ..Definitions::default() };
+        let backup = Definitions {
+            groups: vec![json!({ "id": "/strict", "enforceRole": true })],
+            apps: apps(&[
+                ("/web", "*"),
+                ("/shop/a", "*"),
+                ("/shop/b", "shop"),
+                ("/shop/kept", "*"),
+                ("/strict/c", "*"),
+            ]),
+            pods: apps(&[("/pod", "*")]),
+        };
+        let accepted = backup.accepted_by("apps", &present);
+        let roles = accepted.apps.iter().chain(&accepted.pods).map(|one| &one["role"]).collect::<Vec<_>>();
+        assert_eq!(roles, ["apps", "apps", "shop", "*", "strict", "apps"]);
     }
 
     #[test]

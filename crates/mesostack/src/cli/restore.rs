@@ -13,7 +13,7 @@ use mesostack::{
     cluster::{MachineState, Observed, PersistentVolume, VolumeLoss, VolumeSearch, lease::Lease},
     config::{Node, NodeName},
     events::{Event, Work},
-    node::{NodeEndpoint, SshNodes},
+    node::{NodeEndpoint, Nodes, RoleChange, SshNodes, StoredRoles, marathon_role, move_applications},
     transfer::NodeSelection,
 };
 use miette::Report;
@@ -54,6 +54,9 @@ struct Overview<'a> {
     /// Agents that could not be checked for persistent volumes, with the reason.
     #[serde(skip_serializing_if = "Option::is_none")]
     remark: Option<String>,
+    /// Applications of the backup that move to Marathon's present role.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    role_change: Option<RoleChange>,
     #[serde(skip)]
     cluster: &'a str,
 }
@@ -82,6 +85,7 @@ impl Overview<'_> {
              \x20 stopped meanwhile: ZooKeeper, the Mesos masters, Marathon; tasks go on\n\
              \x20 ended after it: tasks that Marathon started since then, and those of lost applications\n",
         );
+        text.extend(self.role_change.iter().map(|change| format!("  ~ {change}\n")));
         let _ = write!(text, "{}", self.volume_loss);
         text.extend(self.remark.iter().map(|remark| format!("  {remark}\n")));
         if self.continues {
@@ -171,6 +175,9 @@ impl Restoring<'_> {
         let present =
             self.cancellable(async { Ok(present_definitions(&nodes, &masters).await) }.boxed_local()).await?;
         let name = self.cluster.spec().cluster.name.as_str();
+        let role =
+            self.cancellable(async { Ok(self.marathon_role(&nodes, &masters).await) }.boxed_local()).await?;
+        let role_change = self.role_change(&role)?;
         let search = VolumeSearch::new(&self.cluster.desired, observed, Some(&nodes));
         let found = self.cancellable(async { Ok(search.on_all_agents().await) }.boxed_local()).await?;
         let volumes = found.loss.volumes.into_iter().filter(|volume| is_unknown_to(self.backup, volume));
@@ -178,6 +185,7 @@ impl Restoring<'_> {
         let overview = Overview {
             volume_loss: VolumeLoss { volumes: volumes.collect(), unchecked_agents: Vec::new(), is_allowed },
             remark: found.remark,
+            role_change,
             backup: Summary::of(&self.backup.manifest),
             masters: masters.iter().map(|at| at.node.name()).collect(),
             applications: present.map(|present| compare(&present, &self.backup.definitions)),
@@ -196,6 +204,14 @@ impl Restoring<'_> {
         let replacing =
             async { restore.replace(&backup).await.map_err(|error| interrupted(error, saved.as_deref())) };
         let restored = self.cancellable(replacing.boxed_local()).await?;
+        let deadline = Instant::now() + self.cluster.spec().deadlines.health;
+        let moving = async {
+            let moved = move_applications(&nodes, &masters, &role, deadline).await;
+            moved.context(
+                "the data is restored, but its applications may still have another role than Marathon",
+            )
+        };
+        self.cancellable(moving.boxed_local()).await?;
         if !restored.differences.is_empty() {
             let message =
                 format!("the cluster runs with the restored data, but {}", restored.differences.join("; "));
@@ -218,6 +234,23 @@ impl Restoring<'_> {
             )
         })?;
         Ok(Exit::Done)
+    }
+
+    /// Returns the role that Marathon has. Returns that of the file if it does not answer.
+    async fn marathon_role(&self, nodes: &SshNodes, masters: &[NodeEndpoint]) -> String {
+        let role = nodes.stored_roles(masters).await.ok().and_then(|stored| stored.role);
+        role.unwrap_or_else(|| marathon_role(self.cluster.spec()).to_owned())
+    }
+
+    /// Returns the move of the backup's applications to Marathon's role. Fails if some cannot move.
+    fn role_change(&self, role: &str) -> miette::Result<Option<RoleChange>> {
+        let Definitions { apps, pods, .. } = self.backup.definitions.clone();
+        let change = RoleChange::of(&StoredRoles { role: Some(role.to_owned()), apps, pods }, role);
+        change.as_ref().map_or(Ok(()), RoleChange::check).map_err(|conflict| {
+            let help = "give Marathon that role in the file and apply it first, or use --apps-only, which changes the roles";
+            UserError::new(format!("the backup cannot be restored: {conflict}"), help)
+        })?;
+        Ok(change)
     }
 
     /// Saves the present state. Returns `None` if ZooKeeper has no quorum that could have one.
@@ -274,10 +307,12 @@ impl Restoring<'_> {
             let help = "`mesostack status` shows what is wrong";
             let marathon = marathon.ok_or_else(|| UserError::new("Marathon does not answer", help))?;
             let present = Definitions::read(&marathon, soon).await;
-            Ok((marathon, present.context("could not read Marathon's applications")?))
+            let role = marathon.role(soon).await.context("could not read Marathon's role")?;
+            Ok((marathon, role, present.context("could not read Marathon's applications")?))
         };
-        let (marathon, present) = self.cancellable(asking.boxed_local()).await?;
-        let wanted = &self.backup.definitions;
+        let (marathon, role, present) = self.cancellable(asking.boxed_local()).await?;
+        let accepted = role.map(|role| self.backup.definitions.accepted_by(&role, &present));
+        let wanted = accepted.as_ref().unwrap_or(&self.backup.definitions);
         let Merge { changes, kept } = merge(&present, wanted, self.arguments.replace);
         let ids = |replaces| {
             let changes = changes.iter().filter(|change| change.replaces == replaces);

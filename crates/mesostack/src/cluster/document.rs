@@ -12,6 +12,7 @@ use super::{
     state::{Obstacle, VolumeLoss},
     steps::{Action, Sign},
 };
+use crate::node::RoleChange;
 
 /// The version of the document.
 pub const VERSION: u32 = 1;
@@ -29,6 +30,8 @@ struct Document<'a> {
     resources: Option<Resources>,
     #[serde(flatten)]
     volume_loss: &'a VolumeLoss,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    role_change: Option<&'a RoleChange>,
 }
 
 #[derive(Serialize)]
@@ -69,6 +72,7 @@ impl Serialize for Plan {
             remarks: &self.remarks,
             resources: self.resources,
             volume_loss: &self.volume_loss,
+            role_change: self.role_change.as_ref(),
         };
         document.serialize(serializer)
     }

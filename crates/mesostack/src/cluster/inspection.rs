@@ -1,14 +1,21 @@
-//! The part of a plan that only the running cluster knows: the persistent volumes that its steps destroy.
+//! The part of a plan that only the running cluster knows: its effects on persistent volumes and applications.
 
 use super::{
-    desired::Desired, plan::Plan, planner::new_id_reason, state::Observed, steps::Action,
+    desired::{Desired, WantedMachine},
+    plan::Plan,
+    planner::new_id_reason,
+    state::{MachineState, Observed, Obstacle},
+    steps::Action,
     volumes::VolumeSearch,
 };
-use crate::node::Nodes;
+use crate::{
+    config::Role,
+    node::{DEFAULT_ROLE, Nodes, RoleChange, RoleConflict, marathon_role},
+};
 
 /// Asks the nodes about the effects of a plan, and adds them to it. Nothing can be checked without `nodes`.
 ///
-/// `later` has the machines that the command replaces after the plan. Nodes are not asked if no agent is removed.
+/// `later` has the machines that the command replaces after the plan. Nodes are asked only if the plan can have such effects.
 pub async fn inspect(
     plan: &mut Plan,
     (desired, observed): (&Desired, &Observed),
@@ -29,6 +36,53 @@ pub async fn inspect(
     }
     plan.volume_loss = found.loss;
     plan.remarks.extend(found.remark);
+    if let Some(nodes) = nodes.filter(|_| configures_marathon(plan, desired, observed, later)) {
+        add_role_change(plan, (desired, observed), nodes).await;
+    }
+}
+
+/// Returns true if the command configures masters of a cluster that serves.
+fn configures_marathon(plan: &Plan, desired: &Desired, observed: &Observed, later: &[String]) -> bool {
+    let configured = plan.steps.iter().filter_map(|step| match &step.action {
+        Action::MarkSetUp(step) => Some(&step.host_names),
+        _ => None,
+    });
+    let is_master = |name: &String| desired.masters().any(|master| master.host_name == *name);
+    let serves = |master: &WantedMachine| {
+        let runs = observed.machine(&master.host_name).is_some_and(|it| it.state == MachineState::Running);
+        runs && !observed.lacks_set_up(Role::Master, &master.host_name)
+    };
+    configured.flatten().chain(later).any(is_master) && desired.masters().any(serves)
+}
+
+/// Adds the change of Marathon's role to the plan, or the obstacle to it.
+async fn add_role_change(plan: &mut Plan, (desired, observed): (&Desired, &Observed), nodes: &dyn Nodes) {
+    let role = marathon_role(&desired.spec);
+    let Ok(stored) = nodes.stored_roles(&desired.running_masters(observed)).await else {
+        let remark = format!(
+            "Marathon does not answer: applications directly under / restart unless they have the role {role}"
+        );
+        plan.remarks.extend((role != DEFAULT_ROLE).then_some(remark));
+        return;
+    };
+    let Some(change) = RoleChange::of(&stored, role) else { return };
+    let (message, help) = match (&desired.changes.only, change.check()) {
+        (Some(_), _) if change.from == role => return,
+        // The masters would have different roles, and Marathon would refuse all changes after its next election.
+        (Some(_), _) => (
+            format!("Marathon has the role {}, but the file says {role}", change.from),
+            "`mesostack apply` changes the role, and repairs the master",
+        ),
+        (None, Err(conflict)) => (conflict.to_string(), RoleConflict::HELP),
+        (None, Ok(())) => {
+            plan.role_change = Some(change);
+            return;
+        }
+    };
+    let is_flag = desired.spec.program_flags.marathon.text("mesos_role").is_some();
+    let path = if is_flag { "marathon.mesos_role" } else { "tasks.role" };
+    plan.obstacles.push(Obstacle::new(path, message).with_help(help));
+    plan.steps.clear();
 }
 
 /// Lists the machines that the plan destroys, and the agents that get a new id. Marathon gives up the volumes of the old id.

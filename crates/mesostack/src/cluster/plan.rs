@@ -8,6 +8,7 @@ use super::{
     state::{Obstacle, VolumeLoss},
     steps::{Action, Phase, Sign},
 };
+use crate::node::RoleChange;
 
 /// A graph of steps from the observed cluster to the wanted one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,6 +31,8 @@ pub struct Plan {
     pub replacements: usize,
     /// The persistent volumes that the steps destroy. [`inspect`](super::inspect) finds them.
     pub volume_loss: VolumeLoss,
+    /// The change of Marathon's role. [`inspect`](super::inspect) finds it.
+    pub role_change: Option<RoleChange>,
 }
 
 /// Virtual machines, and what they take together.
@@ -140,6 +143,12 @@ impl Plan {
         self.steps.iter().filter_map(Step::line).collect()
     }
 
+    /// Returns the lines about Marathon's role and about persistent volumes.
+    pub(crate) fn effects(&self) -> String {
+        let role = self.role_change.iter().map(|change| format!("  ~ {change}\n"));
+        role.chain([self.volume_loss.to_string()]).collect()
+    }
+
     /// Counts the resources that are added, changed and removed.
     pub fn totals(&self) -> Totals {
         self.lines().into_iter().fold(Totals::default(), |mut totals, (sign, _)| {
@@ -174,7 +183,7 @@ impl Plan {
     pub fn infrastructure_only(self) -> Self {
         // No other step depends on a step on nodes, so these are the end of the graph.
         let kept = self.steps.into_iter().filter(|step| step.action.phase() != Phase::Nodes);
-        Self { steps: kept.collect(), ..self }
+        Self { steps: kept.collect(), role_change: None, ..self }
     }
 
     pub(crate) fn add(
@@ -223,7 +232,7 @@ impl fmt::Display for Plan {
         for (sign, line) in self.lines() {
             writeln!(f, "  {} {line}", sign.as_char())?;
         }
-        write!(f, "{}", self.volume_loss)?;
+        f.write_str(&self.effects())?;
         for alike in self.drift.chunk_by(Drift::is_like) {
             match alike {
                 [first, others @ ..] if others.len() > MANY_RULES => {

@@ -9,11 +9,12 @@ use async_trait::async_trait;
 use mesos::{AgentResources, AgentVolumes};
 use remote::{Command, RemoteFile, Wait};
 use secrecy::{ExposeSecret, SecretString};
+use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
-    Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, Members, NodeEndpoint, SetUp,
-    SshNodes, Status, Unit, health, ports::SECRETS_FILE,
+    Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, Members, NodeEndpoint, RoleConflict,
+    SetUp, SshNodes, Status, StoredRoles, Unit, health, ports::SECRETS_FILE,
 };
 use crate::config::Node;
 
@@ -58,6 +59,17 @@ pub enum Error {
         /// Missing condition.
         lacks: String,
     },
+    /// Marathon does not answer, or refuses a request.
+    #[error(
+        "the roles of Marathon's applications could not be checked or changed: {why}; run the command again when `mesostack status` is healthy"
+    )]
+    Marathon {
+        /// The reason.
+        why: String,
+    },
+    /// Marathon has definitions that its role does not allow.
+    #[error("{0}; {help}", help = RoleConflict::HELP)]
+    Role(RoleConflict),
 }
 
 /// Callback for the condition that an operation is waiting for.
@@ -210,6 +222,22 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
     /// Returns what the frameworks know of their persistent volumes.
     async fn framework_volumes(&self, _masters: &[NodeEndpoint]) -> FrameworkVolumes {
         FrameworkVolumes { marathon: Some(Vec::new()), unknown: Vec::new() }
+    }
+
+    /// Returns the role of the leading Marathon, with its applications and pods.
+    ///
+    /// # Errors
+    /// Fails if Marathon does not answer.
+    async fn stored_roles(&self, _masters: &[NodeEndpoint]) -> Result<StoredRoles, Error> {
+        Ok(StoredRoles::default())
+    }
+
+    /// Changes fields of Marathon's applications in one request.
+    ///
+    /// # Errors
+    /// Fails if Marathon does not answer, or refuses.
+    async fn update_applications(&self, _masters: &[NodeEndpoint], _updates: &[Value]) -> Result<(), Error> {
+        Ok(())
     }
 
     /// Starts or stops Marathon on a master, until the next call or the next change of its configuration.
@@ -388,6 +416,14 @@ impl Nodes for SshNodes {
 
     async fn framework_volumes(&self, masters: &[NodeEndpoint]) -> FrameworkVolumes {
         self.fetch_framework_volumes(masters).await
+    }
+
+    async fn stored_roles(&self, masters: &[NodeEndpoint]) -> Result<StoredRoles, Error> {
+        self.fetch_stored_roles(masters).await
+    }
+
+    async fn update_applications(&self, masters: &[NodeEndpoint], updates: &[Value]) -> Result<(), Error> {
+        self.send_updates(masters, updates).await
     }
 
     async fn switch_marathon(&self, at: &NodeEndpoint, runs: bool, deadline: Instant) -> Result<(), Error> {

@@ -99,7 +99,7 @@ impl Overview<'_> {
                 let remarks =
                     self.plan.remarks.iter().filter(|_| !self.plan.volume_loss.unchecked_agents.is_empty());
                 let remarks = remarks.map(|remark| format!("  {remark}\n")).collect::<String>();
-                format!("{}{remarks}{upgrade}", self.plan.volume_loss)
+                format!("{}{remarks}{upgrade}", self.plan.effects())
             }
             false => format!("first, as `mesostack apply` would do:\n{}\n\n{upgrade}", self.plan),
         }
@@ -157,7 +157,7 @@ impl<C: Command> Rounds<'_, C> {
         Ok((observed, plan, upgrade))
     }
 
-    /// Adds the persistent volumes that the whole upgrade destroys to its first plan.
+    /// Adds the effects of the whole upgrade on volumes and applications to its first plan.
     async fn inspect(
         &self,
         observed: &Observed,
@@ -166,10 +166,14 @@ impl<C: Command> Rounds<'_, C> {
         deadline: Instant,
     ) -> Result<(), C::Error> {
         let nodes = self.command.nodes().ok();
-        let agents = upgrade.agents.iter().map(|agent| node::host_name_of(&self.desired.spec, *agent));
-        let agents = agents.collect::<Vec<_>>();
+        let later = upgrade
+            .masters
+            .iter()
+            .chain(&upgrade.agents)
+            .map(|name| node::host_name_of(&self.desired.spec, *name));
+        let later = later.collect::<Vec<_>>();
         let work = async {
-            inspect(plan, (self.desired, observed), nodes.as_deref(), &agents).await;
+            inspect(plan, (self.desired, observed), nodes.as_deref(), &later).await;
             Ok(())
         };
         self.command.read(deadline, work).await?;

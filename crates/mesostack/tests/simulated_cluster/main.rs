@@ -29,6 +29,7 @@ mod removal_and_replacement;
 mod repair;
 mod repeated_calls;
 mod rewritten_replies;
+mod roles;
 mod terraform;
 mod test_cluster;
 mod timeouts;

@@ -15,15 +15,16 @@ use mesostack::{
     config::{Node, Role},
     node::{
         self, Cause, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, NodeEndpoint,
-        Nodes, Problem, ReportWait, SetUp, Status, Unit,
+        Nodes, Problem, ReportWait, SetUp, Status, StoredRoles, Unit,
     },
 };
 use secrecy::SecretString;
+use serde_json::Value;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::{
-    agent_ids::AgentIds, firewalls::Firewalls, passwords::Passwords, upgrade_model::UpgradeModel,
-    volumes::Volumes, voters::Voters,
+    agent_ids::AgentIds, firewalls::Firewalls, passwords::Passwords, roles::Roles,
+    upgrade_model::UpgradeModel, volumes::Volumes, voters::Voters,
 };
 
 /// Nodes that record their configurations.
@@ -61,6 +62,8 @@ pub(crate) struct FakeNodes {
     pub(crate) restarted: Mutex<Vec<(String, BTreeSet<Unit>)>>,
     /// The persistent volumes of the agents.
     pub(crate) volumes: Mutex<Volumes>,
+    /// The roles of Marathon and of its applications.
+    pub(crate) roles: Mutex<Roles>,
     /// Masters that are restarting.
     restarting: Mutex<BTreeSet<String>>,
 }
@@ -93,6 +96,7 @@ impl FakeNodes {
         let upgrade = self.upgrade.lock().expect("no panic").clone();
         let passwords = self.passwords.lock().expect("no panic").clone();
         Self {
+            roles: Mutex::new(self.roles.lock().expect("no panic").clone()),
             passwords: Mutex::new(passwords),
             upgrade: Mutex::new(upgrade),
             configured: Mutex::new(configured),
@@ -153,6 +157,7 @@ impl Nodes for FakeNodes {
         self.firewalls.lock().expect("no panic").set_up(at, configuration);
         if at.node.role == Role::Master {
             self.voters.lock().expect("no panic").configure(at, configuration);
+            self.roles.lock().expect("no panic").configure(at, configuration);
         } else {
             self.agents.lock().expect("no panic").start(at, configuration);
         }
@@ -269,6 +274,16 @@ impl Nodes for FakeNodes {
 
     async fn framework_volumes(&self, _: &[NodeEndpoint]) -> FrameworkVolumes {
         self.volumes.lock().expect("no panic").of_frameworks()
+    }
+
+    async fn stored_roles(&self, _: &[NodeEndpoint]) -> Result<StoredRoles, node::Error> {
+        Ok(self.roles.lock().expect("no panic").stored())
+    }
+
+    async fn update_applications(&self, _: &[NodeEndpoint], updates: &[Value]) -> Result<(), node::Error> {
+        sleep(Duration::from_secs(1)).await;
+        self.roles.lock().expect("no panic").update(updates);
+        Ok(())
     }
 
     async fn switch_marathon(&self, at: &NodeEndpoint, runs: bool, _: Instant) -> Result<(), node::Error> {

@@ -73,7 +73,7 @@ impl Volumes {
 }
 
 /// A plan with what it was made from.
-pub(crate) type Planned = (Plan, Desired, Observed);
+type Planned = (Plan, Desired, Observed);
 
 impl TestCluster {
     async fn of_two_agents(more: &str) -> (Self, String) {
@@ -102,7 +102,7 @@ impl TestCluster {
         self.volumes().unregistered.insert("agent-2".to_owned());
     }
 
-    pub(crate) async fn inspected(&self, request: impl Into<Request>) -> Planned {
+    pub(crate) async fn inspected(&self, request: impl Into<Request>) -> (Plan, Desired, Observed) {
         let (mut plan, desired, observed) = self.plan(&self.client(), request).await;
         inspect(&mut plan, (&desired, &observed), Some(&*self.nodes), &[]).await;
         (plan, desired, observed)

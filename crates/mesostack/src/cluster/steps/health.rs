@@ -78,6 +78,8 @@ impl StepKind for AwaitHealth {
 }
 
 /// Writes tags that say for which machines and configurations the set-up is finished.
+///
+/// The set-up of masters ends with the move of Marathon's applications to its role.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct MarkSetUp {
     pub host_names: Vec<String>,
@@ -99,6 +101,11 @@ impl StepKind for MarkSetUp {
         if healthy.is_empty() {
             return Err(StepError::NothingToDo { why: "none of its nodes is healthy" });
         }
+        // Until the masters have their marks, the next run configures them again, and so continues this.
+        let moved = match healthy.iter().any(|machine| machine.is_master()) {
+            true => run.move_applications().await?,
+            false => None,
+        };
         let ensemble = Ensemble::of(run.desired.spec.cluster.masters);
         // The tags about replaced machines are needed until the new ones are set up.
         let replaced = healthy.iter().map(|machine| identity::pending_removal_tag(&machine.host_name));
@@ -123,7 +130,7 @@ impl StepKind for MarkSetUp {
             let reconfiguring = [identity::RECONFIGURING_MASTERS.to_owned()];
             run.update_tags(work, &BTreeMap::new(), &reconfiguring).await?;
         }
-        Ok(None)
+        Ok(moved)
     }
 
     #[cfg(test)]

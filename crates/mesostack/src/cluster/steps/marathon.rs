@@ -1,4 +1,4 @@
-//! Marathon while its version changes: old and new ones must not lead in turn.
+//! Marathon while its version or its role changes. Old and new versions must not lead in turn.
 
 use std::time::Duration;
 
@@ -8,7 +8,12 @@ use tokio::time::{Instant, sleep};
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::cluster::test_model::TestCloud;
-use crate::{cluster::engine::StepError, config::Node, events::Work, node};
+use crate::{
+    cluster::{engine::StepError, state::join_first_few},
+    config::Node,
+    events::Work,
+    node,
+};
 
 /// The pause before the masters are asked again whether Marathon answers.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -64,6 +69,17 @@ impl StepKind for SwitchMarathon {
 }
 
 impl RunContext<'_> {
+    /// Moves Marathon's applications to the role of the file. A repair of single nodes leaves them as they are.
+    pub(super) async fn move_applications(&self) -> StepResult {
+        if self.desired.changes.only.is_some() {
+            return Ok(None);
+        }
+        let (role, deadline) =
+            (node::marathon_role(&self.desired.spec), Instant::now() + self.engine.limits.health);
+        let moved = node::move_applications(self.nodes()?, &self.reachable_masters(), role, deadline).await?;
+        Ok((!moved.is_empty()).then(|| format!("restarting with the role {role}: {}", join_first_few(moved))))
+    }
+
     async fn wait_for_marathon(&self, node: &Node) -> Result<(), StepError> {
         let (name, started_at) = (node.name(), Instant::now());
         loop {
