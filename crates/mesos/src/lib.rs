@@ -42,8 +42,8 @@ pub use credentials::BasicCredentials;
 pub use error::{Error, Peer, Service};
 pub use marathon::{ChangeReply, DefinitionKind, LocalVolume, Marathon, MarathonInfo, Ping};
 pub use master::{
-    AgentList, AgentResources, AgentVolumes, Drain, Framework, KnownAgents, LeaderInfo, Master, MasterState,
-    RecoveredAgent, RegisteredAgent, Registry, Reply,
+    AgentList, AgentResources, AgentVolumes, Drain, Framework, FrameworkInfo, KnownAgents, LeaderInfo,
+    Master, MasterState, RecoveredAgent, RegisteredAgent, Registry, Reply,
 };
 pub use metrics::Metrics;
 #[allow(deprecated, reason = "programs written for earlier releases use them")]

@@ -1,6 +1,7 @@
 //! Client for a Mesos master. Every master answers some requests itself (health, metrics, version, leader). Only the
 //! leading master answers the others, and the followers redirect to it; see [`Reply`].
 
+mod frameworks;
 mod registration;
 mod replies;
 mod resources;
@@ -12,6 +13,7 @@ use std::time::Duration;
 use hyper::StatusCode;
 use tokio::time::Instant;
 
+pub use self::frameworks::FrameworkInfo;
 pub use self::registration::{AgentList, Drain, Registry};
 pub use self::replies::{Framework, KnownAgents, LeaderInfo, MasterState, RecoveredAgent, RegisteredAgent};
 pub use self::resources::AgentResources;
@@ -203,13 +205,13 @@ impl Master {
         .await
     }
 
-    /// Returns the frameworks with another role than `*`. Only they can create persistent volumes.
+    /// Returns the frameworks with their settings, also those that are not connected.
     ///
     /// # Errors
     /// The same as [`Master::metrics`].
-    pub async fn frameworks_with_roles(&self, deadline: Instant) -> Result<Reply<Vec<Framework>>, Error> {
+    pub async fn frameworks(&self, deadline: Instant) -> Result<Reply<Vec<FrameworkInfo>>, Error> {
         self.ask_leader("/frameworks", deadline, |answer| {
-            volumes::frameworks_with_roles(&answer.body).map_err(|reason| answer.unreadable(reason))
+            frameworks::parse(&answer.body).map_err(|reason| answer.unreadable(reason))
         })
         .await
     }

@@ -239,7 +239,7 @@ impl AgentInfoReply {
 
 #[derive(Deserialize, Default)]
 #[serde(default)]
-pub(super) struct FrameworkReply {
+struct FrameworkReply {
     id: String,
     name: String,
     hostname: String,
@@ -260,7 +260,7 @@ impl AgentReply {
 }
 
 impl FrameworkReply {
-    pub(super) fn framework(self) -> Framework {
+    fn framework(self) -> Framework {
         Framework { id: self.id, name: self.name, hostname: self.hostname, active: self.active }
     }
 }

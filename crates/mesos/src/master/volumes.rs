@@ -1,10 +1,10 @@
-//! Persistent volumes of agents, and the frameworks that can have some.
+//! Persistent volumes of agents.
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use super::{Framework, RegisteredAgent, replies};
+use super::{RegisteredAgent, replies};
 use crate::http::from_json;
 
 /// An agent in the leading master's list, with its persistent volumes.
@@ -54,28 +54,6 @@ pub(super) fn parse(body: &[u8]) -> Result<Vec<AgentVolumes>, String> {
     Ok(agents.collect())
 }
 
-#[derive(Deserialize)]
-struct FrameworksReply {
-    frameworks: Vec<FrameworkRoles>,
-}
-
-#[derive(Deserialize)]
-struct FrameworkRoles {
-    #[serde(flatten)]
-    framework: replies::FrameworkReply,
-    /// A framework has either `role` or `roles`.
-    role: Option<String>,
-    #[serde(default)]
-    roles: Vec<String>,
-}
-
-/// Decodes the body of `/frameworks`. Returns the frameworks with another role than `*`.
-pub(super) fn frameworks_with_roles(body: &[u8]) -> Result<Vec<Framework>, String> {
-    let frameworks = from_json::<FrameworksReply>(body)?.frameworks.into_iter();
-    let with_roles = frameworks.filter(|one| one.role.iter().chain(&one.roles).any(|role| role != "*"));
-    Ok(with_roles.map(|one| one.framework.framework()).collect())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -91,14 +69,5 @@ mod tests {
         );
         let volumes = agents.unwrap().into_iter().map(|agent| agent.volumes).collect::<Vec<_>>();
         assert_eq!(volumes, [vec!["db#data#95fe", "log"], vec![]]);
-    }
-
-    #[test]
-    fn frameworks_of_the_default_role_are_left_out() {
-        let frameworks = frameworks_with_roles(
-            br#"{"frameworks":[{"name":"a","roles":["*"]},{"name":"b","roles":["*","apps"]},{"name":"c","role":"*"},
-                {"name":"d","role":"kafka"}]}"#,
-        );
-        assert_eq!(frameworks.unwrap().into_iter().map(|one| one.name).collect::<Vec<_>>(), ["b", "d"]);
     }
 }

@@ -1,5 +1,7 @@
 //! The part of a plan that only the running cluster knows: its effects on persistent volumes and applications.
 
+use mesos::FrameworkInfo;
+
 use super::{
     desired::{Desired, WantedMachine},
     plan::Plan,
@@ -9,8 +11,8 @@ use super::{
     volumes::VolumeSearch,
 };
 use crate::{
-    config::Role,
-    node::{DEFAULT_ROLE, Nodes, RoleChange, RoleConflict, marathon_role},
+    config::{Role, Spec},
+    node::{DEFAULT_ROLE, Nodes, RoleChange, RoleConflict, marathon_role, marathon_user},
 };
 
 /// Asks the nodes about the effects of a plan, and adds them to it. Nothing can be checked without `nodes`.
@@ -37,7 +39,12 @@ pub async fn inspect(
     plan.volume_loss = found.loss;
     plan.remarks.extend(found.remark);
     if let Some(nodes) = nodes.filter(|_| configures_marathon(plan, desired, observed, later)) {
+        let frameworks = nodes.frameworks(&desired.running_masters(observed)).await.unwrap_or_default();
+        plan.obstacles.extend(user_obstacle(&desired.spec, &frameworks));
         add_role_change(plan, (desired, observed), nodes).await;
+        if !plan.obstacles.is_empty() {
+            plan.steps.clear();
+        }
     }
 }
 
@@ -53,6 +60,28 @@ fn configures_marathon(plan: &Plan, desired: &Desired, observed: &Observed, late
         runs && !observed.lacks_set_up(Role::Master, &master.host_name)
     };
     configured.flatten().chain(later).any(is_master) && desired.masters().any(serves)
+}
+
+/// Refuses another user than Marathon has registered with. Mesos rejects it, and Marathon then exits at each start.
+fn user_obstacle(spec: &Spec, frameworks: &[FrameworkInfo]) -> Option<Obstacle> {
+    let (flags, wanted) = (&spec.program_flags.marathon, marathon_user(spec));
+    let name = flags.text("framework_name").unwrap_or("marathon");
+    // Mesos can still list the framework of a Marathon whose data was lost.
+    let users =
+        frameworks.iter().filter(|one| one.name == name).map(|one| one.user.as_str()).collect::<Vec<_>>();
+    let user = users.first().filter(|_| !users.contains(&wanted))?;
+    let (section, key) = match spec.tasks.is_some() && flags.text("mesos_user").is_none() {
+        true => ("tasks", "user"),
+        false => ("marathon", "mesos_user"),
+    };
+    let message = format!(
+        "Marathon's tasks run as {user}, and Mesos does not let a framework change its user to {wanted}"
+    );
+    let help = format!(
+        "write `{key} = {user:?}` in [{section}]. An application can name another `user`; another default needs a new cluster, \
+         to which `mesostack restore --apps-only` brings the applications"
+    );
+    Some(Obstacle::new(&format!("{section}.{key}"), message).with_help(help))
 }
 
 /// Adds the change of Marathon's role to the plan, or the obstacle to it.
@@ -82,7 +111,6 @@ async fn add_role_change(plan: &mut Plan, (desired, observed): (&Desired, &Obser
     let is_flag = desired.spec.program_flags.marathon.text("mesos_role").is_some();
     let path = if is_flag { "marathon.mesos_role" } else { "tasks.role" };
     plan.obstacles.push(Obstacle::new(path, message).with_help(help));
-    plan.steps.clear();
 }
 
 /// Lists the machines that the plan destroys, and the agents that get a new id. Marathon gives up the volumes of the old id.

@@ -70,7 +70,7 @@ pub(crate) use quorum::RestartedServices;
 pub use reach::{NodeEndpoint, SshNodes};
 pub use render::{Ensemble, Facts, render, render_with_ensemble};
 pub use replaced_flags::replaced_flags;
-pub(crate) use roles::{DEFAULT_ROLE, set_role};
+pub(crate) use roles::{DEFAULT_ROLE, marathon_user, set_role};
 pub use roles::{RoleChange, RoleConflict, StoredRoles, marathon_role, move_applications};
 pub use secret_part::{GATEWAY_USER, SecretPart};
 pub use set_up::{SetUp, set_up};

@@ -6,7 +6,7 @@ use std::{
 };
 
 use async_trait::async_trait;
-use mesos::{AgentResources, AgentVolumes};
+use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
 use remote::{Command, RemoteFile, Wait};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
@@ -224,6 +224,11 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
         FrameworkVolumes { marathon: Some(Vec::new()), unknown: Vec::new() }
     }
 
+    /// Returns the frameworks that the leading master knows. Returns `None` if no master is leading.
+    async fn frameworks(&self, _masters: &[NodeEndpoint]) -> Option<Vec<FrameworkInfo>> {
+        None
+    }
+
     /// Returns the role of the leading Marathon, with its applications and pods.
     ///
     /// # Errors
@@ -416,6 +421,10 @@ impl Nodes for SshNodes {
 
     async fn framework_volumes(&self, masters: &[NodeEndpoint]) -> FrameworkVolumes {
         self.fetch_framework_volumes(masters).await
+    }
+
+    async fn frameworks(&self, masters: &[NodeEndpoint]) -> Option<Vec<FrameworkInfo>> {
+        self.fetch_frameworks(masters).await
     }
 
     async fn stored_roles(&self, masters: &[NodeEndpoint]) -> Result<StoredRoles, Error> {

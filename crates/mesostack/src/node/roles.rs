@@ -23,7 +23,15 @@ pub(crate) const DEFAULT_ROLE: &str = "*";
 
 /// Returns the role that the file gives Marathon.
 pub fn marathon_role(spec: &Spec) -> &str {
-    spec.program_flags.marathon.text("mesos_role").unwrap_or(DEFAULT_ROLE)
+    let of_tasks = spec.tasks.as_ref().map(|tasks| tasks.role.as_str());
+    spec.program_flags.marathon.text("mesos_role").or(of_tasks).unwrap_or(DEFAULT_ROLE)
+}
+
+/// Returns the user that the file gives Marathon's tasks.
+pub(crate) fn marathon_user(spec: &Spec) -> &str {
+    let of_tasks = spec.tasks.as_ref().map(|tasks| tasks.user.as_str());
+    // Marathon's own user does not exist on agents.
+    spec.program_flags.marathon.text("mesos_user").or(of_tasks).unwrap_or("root")
 }
 
 /// The role of the leading Marathon, and the definitions that it has stored.

@@ -1,6 +1,6 @@
 //! Questions about persistent volumes: to the leading master, to an agent's disk, and to Marathon.
 
-use mesos::{AgentVolumes, LocalVolume};
+use mesos::{AgentVolumes, FrameworkInfo, LocalVolume};
 use remote::Command;
 use tokio::time::{Instant, timeout_at};
 
@@ -47,19 +47,24 @@ impl SshNodes {
         Some(output.ok()?.stdout_text().lines().map(str::to_owned).collect())
     }
 
+    pub(super) async fn fetch_frameworks(&self, masters: &[NodeEndpoint]) -> Option<Vec<FrameworkInfo>> {
+        self.ask_leading_master(masters, |master, deadline| async move { master.frameworks(deadline).await })
+            .await
+    }
+
     pub(super) async fn fetch_framework_volumes(&self, masters: &[NodeEndpoint]) -> FrameworkVolumes {
         let of_marathon = async {
             let marathon = self.leading_marathon(masters, Instant::now() + 3 * ANSWER_TIMEOUT).await?;
             let deadline = Instant::now() + 2 * ANSWER_TIMEOUT;
             Some((marathon.info(deadline).await.ok()?, marathon.local_volumes(deadline).await.ok()?))
         };
-        let frameworks = self.ask_leading_master(masters, |master, deadline| async move {
-            master.frameworks_with_roles(deadline).await
-        });
-        let (of_marathon, frameworks) = tokio::join!(of_marathon, frameworks);
+        let (of_marathon, frameworks) = tokio::join!(of_marathon, self.fetch_frameworks(masters));
         let (info, marathon) = of_marathon.unzip();
         let marathon_id = info.and_then(|info| info.framework_id);
-        let others = frameworks.into_iter().flatten().filter(|one| Some(&one.id) != marathon_id.as_ref());
+        let others = frameworks
+            .into_iter()
+            .flatten()
+            .filter(|one| one.has_role() && Some(&one.id) != marathon_id.as_ref());
         FrameworkVolumes { marathon, unknown: others.map(|one| one.name).collect() }
     }
 }

@@ -10,7 +10,7 @@ use std::{
 };
 
 use async_trait::async_trait;
-use mesos::{AgentResources, AgentVolumes};
+use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
 use mesostack::{
     config::{Node, Role},
     node::{
@@ -274,6 +274,11 @@ impl Nodes for FakeNodes {
 
     async fn framework_volumes(&self, _: &[NodeEndpoint]) -> FrameworkVolumes {
         self.volumes.lock().expect("no panic").of_frameworks()
+    }
+
+    async fn frameworks(&self, _: &[NodeEndpoint]) -> Option<Vec<FrameworkInfo>> {
+        let marathon = serde_json::json!({ "name": "marathon", "user": "root" });
+        Some(vec![serde_json::from_value(marathon).expect("a framework")])
     }
 
     async fn stored_roles(&self, _: &[NodeEndpoint]) -> Result<StoredRoles, node::Error> {

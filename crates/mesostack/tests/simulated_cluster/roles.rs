@@ -67,7 +67,7 @@ impl TestCluster {
 }
 
 fn file_with_role() -> String {
-    file(3, 1) + "[marathon]\nmesos_role = \"apps\"\n"
+    file(3, 1) + "[tasks]\nrole = \"apps\"\nuser = \"root\"\n"
 }
 
 #[tokio::test(start_paused = true)]
@@ -119,4 +119,12 @@ async fn a_repair_does_not_give_one_master_another_role() {
     let mut repair = plan(&desired, &observed);
     inspect(&mut repair, (&desired, &observed), Some(&*cluster.nodes), &[]).await;
     assert_eq!(repair.obstacles[0].message, "Marathon has the role *, but the file says apps");
+}
+
+#[tokio::test(start_paused = true)]
+async fn another_user_than_marathon_has_registered_with_is_an_obstacle() {
+    let cluster = TestCluster::with_two_applications().await;
+    let (plan, ..) = cluster.inspected(file(3, 1) + "[tasks]\n").await;
+    let help = plan.obstacles[0].help.as_deref().unwrap_or_default();
+    assert!(plan.is_empty() && help.starts_with("write `user = \"root\"` in [tasks]"), "{plan}{help}");
 }

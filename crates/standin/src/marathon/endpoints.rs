@@ -14,6 +14,7 @@ use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router, middleware};
 use futures::stream::{self, Stream, StreamExt as _};
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use super::apps::{Change, Embed, Refused};
@@ -35,7 +36,7 @@ pub(super) fn router(marathon: &Arc<Marathon>) -> Router {
         .route("/metrics", get(metrics))
         .route("/v2/info", get(info))
         .route("/v2/leader", get(leader).delete(abdicate))
-        .route("/v2/apps", post(create).get(list))
+        .route("/v2/apps", post(create).get(list).put(update_several))
         .route("/v2/apps/", get(list))
         .route("/v2/apps/{*id}", get(show).put(update).delete(delete))
         .route("/v2/groups", get(|State(marathon): Shared| async move { Json(marathon.apps().groups()) }))
@@ -193,6 +194,30 @@ async fn update(
     }
 }
 
+/// Changes all applications of a list, or none.
+async fn update_several(
+    State(marathon): Shared,
+    Query(parameters): Parameters,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Response {
+    let definitions: Vec<Map<String, Value>> = match definition(&headers, &body) {
+        Ok(definitions) => definitions,
+        Err(refused) => return refused.into_response(),
+    };
+    let change = change(&marathon, &parameters);
+    let mut apps = marathon.apps();
+    let mut changed = apps.clone();
+    for definition in definitions {
+        let id = absolute(definition.get("id").and_then(Value::as_str).unwrap_or_default());
+        if let Err(refused) = changed.update(&id, definition, &change) {
+            return refusal(&refused);
+        }
+    }
+    *apps = changed;
+    deployed(&marathon, StatusCode::OK, &change, receipt(&change))
+}
+
 async fn delete(State(marathon): Shared, Path(id): Path<String>, Query(parameters): Parameters) -> Response {
     let change = change(&marathon, &parameters);
     let deleted = marathon.apps().delete(&absolute(&id), &change);
@@ -215,7 +240,7 @@ async fn events() -> Sse<impl Stream<Item = Result<Event, Infallible>>> {
 }
 
 /// Parses an application's definition.
-fn definition(headers: &HeaderMap, body: &[u8]) -> Result<Map<String, Value>, Refusal> {
+fn definition<T: DeserializeOwned>(headers: &HeaderMap, body: &[u8]) -> Result<T, Refusal> {
     let kind = headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
     if kind.is_some_and(|kind| !kind.starts_with("application/json")) {
         return Err(refused(StatusCode::UNSUPPORTED_MEDIA_TYPE, "Unsupported Media Type"));
