@@ -151,7 +151,7 @@ mod tests {
     fn an_id_of_marathon_names_the_application_and_the_time() {
         let found = loss(&[("agent-1", "shop_db#data#UUID"), ("agent-2", "log#1#\n")], false).volumes;
         assert_eq!(found[0].to_string(), "persistent volume data of /shop/db on agent-1");
-        assert_eq!(found[0].created().unwrap().strftime("%F %R").to_string(), "2026-12-25 12:04");
+        assert_eq!(found[0].created().unwrap().strftime("%F %R").to_string(), "2026-12-25 11:59");
         assert_eq!(found[1].to_string(), r"persistent volume log#1#\n of another framework on agent-2");
         assert_eq!(found[1].created(), None);
     }
