@@ -3,27 +3,48 @@
 
 use std::sync::Arc;
 
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::Deserialize;
 use tokio::time::Instant;
 
-use crate::http::Daemon;
+use crate::http::{Answer, Daemon};
 use crate::{Address, BasicCredentials, Connect, Error, Metrics, Service};
 
 /// A client for one Mesos agent.
 #[derive(Debug, Clone)]
 pub struct Agent {
     daemon: Daemon,
+    /// Start of every path; empty without a proxy.
+    base_path: String,
+}
+
+/// An executor on an agent. A task with a command has one of its own, with the task's id.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Executor {
+    /// Id from the framework.
+    pub id: String,
+    /// Path of the sandbox.
+    pub directory: String,
+    /// False after the executor has ended.
+    pub is_running: bool,
 }
 
 impl Agent {
     /// Creates a client for the agent at `address` (port 5051 by default).
     pub fn new(connect: Arc<dyn Connect>, address: Address) -> Self {
-        Self { daemon: Daemon::new(Service::Agent, connect, address) }
+        Self { daemon: Daemon::new(Service::Agent, connect, address), base_path: String::new() }
+    }
+
+    /// Puts `path` before every path, for an agent behind a proxy.
+    #[must_use]
+    pub fn with_base_path(self, path: String) -> Self {
+        Self { base_path: path, ..self }
     }
 
     /// Sends `credentials` with each request.
     #[must_use]
     pub fn with_credentials(self, credentials: BasicCredentials) -> Self {
-        Self { daemon: self.daemon.with_credentials(credentials) }
+        Self { daemon: self.daemon.with_credentials(credentials), ..self }
     }
 
     /// Checks that the agent runs and answers.
@@ -31,7 +52,7 @@ impl Agent {
     /// # Errors
     /// The same as [`Master::health`](crate::Master::health).
     pub async fn health(&self, deadline: Instant) -> Result<(), Error> {
-        self.daemon.get("/health", deadline).await?.ok().map(drop)
+        self.get("/health", deadline).await?.ok().map(drop)
     }
 
     /// Returns the agent's metrics; see [`Metrics::registered`].
@@ -39,7 +60,90 @@ impl Agent {
     /// # Errors
     /// The same as [`Master::metrics`](crate::Master::metrics).
     pub async fn metrics(&self, deadline: Instant) -> Result<Metrics, Error> {
-        let answer = self.daemon.get("/metrics/snapshot", deadline).await?.ok()?;
+        let answer = self.get("/metrics/snapshot", deadline).await?.ok()?;
         Metrics::parse(&answer.body).map_err(|reason| answer.unreadable(reason))
     }
+
+    /// Returns the executors of all frameworks. Those that have ended come first, the oldest first.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`](crate::Master::metrics).
+    pub async fn executors(&self, deadline: Instant) -> Result<Vec<Executor>, Error> {
+        let state: StateReply = self.get("/state", deadline).await?.json()?;
+        let (mut ended, mut running) = (Vec::new(), Vec::new());
+        for framework in state.completed_frameworks.into_iter().chain(state.frameworks) {
+            ended.extend(framework.completed_executors.into_iter().map(|one| one.executor(false)));
+            running.extend(framework.executors.into_iter().map(|one| one.executor(true)));
+        }
+        Ok([ended, running].concat())
+    }
+
+    /// Returns the start of a file in a sandbox, up to 64 kB.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`](crate::Master::metrics). The status is 404 if there is no such file.
+    pub async fn read_file(&self, path: &str, deadline: Instant) -> Result<String, Error> {
+        let path = utf8_percent_encode(path, NON_ALPHANUMERIC);
+        let answer = self.get(&format!("/files/read?path={path}&offset=0&length=65536"), deadline).await?;
+        Ok(answer.json::<FileReply>()?.data)
+    }
+
+    /// Returns the number of periods in which CFS has throttled an executor's container.
+    /// Returns `None` if the agent does not count them, or the executor does not run.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`](crate::Master::metrics).
+    pub async fn throttled_periods(&self, executor: &str, deadline: Instant) -> Result<Option<u64>, Error> {
+        let all: Vec<UsageReply> = self.get("/monitor/statistics", deadline).await?.json()?;
+        let usage = all.into_iter().find(|usage| usage.executor_id == executor);
+        Ok(usage.and_then(|usage| usage.statistics.cpus_nr_throttled))
+    }
+
+    async fn get(&self, path: &str, deadline: Instant) -> Result<Answer, Error> {
+        self.daemon.get(&format!("{}{path}", self.base_path), deadline).await
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct StateReply {
+    frameworks: Vec<FrameworkReply>,
+    completed_frameworks: Vec<FrameworkReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct FrameworkReply {
+    executors: Vec<ExecutorReply>,
+    completed_executors: Vec<ExecutorReply>,
+}
+
+#[derive(Deserialize)]
+struct ExecutorReply {
+    id: String,
+    directory: String,
+}
+
+impl ExecutorReply {
+    fn executor(self, is_running: bool) -> Executor {
+        Executor { id: self.id, directory: self.directory, is_running }
+    }
+}
+
+#[derive(Deserialize)]
+struct FileReply {
+    data: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct UsageReply {
+    executor_id: String,
+    statistics: StatisticsReply,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct StatisticsReply {
+    cpus_nr_throttled: Option<u64>,
 }

@@ -87,6 +87,11 @@ impl Daemon {
         self.ask(request, body.to_string().into(), format!("PUT {path}"), deadline).await
     }
 
+    /// Sends `DELETE path`; `path` may include a query.
+    pub(crate) async fn delete(&self, path: &str, deadline: Instant) -> Result<Answer, Error> {
+        self.ask(Request::delete(path), Bytes::new(), format!("DELETE {path}"), deadline).await
+    }
+
     async fn ask(
         &self,
         request: Builder,

@@ -36,14 +36,17 @@ mod released_names;
 pub mod zookeeper;
 
 pub use address::Address;
-pub use agent::Agent;
+pub use agent::{Agent, Executor};
 pub use connect::{Connect, Stream, TcpConnect};
 pub use credentials::BasicCredentials;
 pub use error::{Error, Peer, Service};
-pub use marathon::{ChangeReply, DefinitionKind, LocalVolume, Marathon, MarathonInfo, Ping};
+pub use marathon::{
+    ChangeReply, Constraint, DefinitionKind, Health, Instance, LocalVolume, Marathon, MarathonInfo, Ping,
+    Queue, QueueEntry, RunSpec, TaskFailure,
+};
 pub use master::{
     AgentList, AgentResources, AgentVolumes, Drain, Framework, FrameworkInfo, KnownAgents, LeaderInfo,
-    Master, MasterState, RecoveredAgent, RegisteredAgent, Registry, Reply,
+    Master, MasterState, RecoveredAgent, RegisteredAgent, Registry, Reply, Reservation,
 };
 pub use metrics::Metrics;
 #[allow(deprecated, reason = "programs written for earlier releases use them")]

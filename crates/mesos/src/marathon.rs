@@ -2,6 +2,8 @@
 //! `X-Marathon-Via` shows that, so every result here says who answered.
 
 mod definitions;
+mod queue;
+mod run_specs;
 mod volumes;
 
 use std::sync::Arc;
@@ -14,6 +16,8 @@ use crate::http::{Answer, Daemon};
 use crate::{Address, BasicCredentials, Connect, Error, Service};
 
 pub use self::definitions::{ChangeReply, DefinitionKind};
+pub use self::queue::{Constraint, Queue, QueueEntry};
+pub use self::run_specs::{Health, Instance, RunSpec, TaskFailure};
 pub use self::volumes::LocalVolume;
 
 /// A client for one Marathon instance.

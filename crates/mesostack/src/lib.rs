@@ -18,8 +18,11 @@ pub mod node;
 mod parent_folder;
 pub mod permissions;
 pub mod protection;
+#[cfg(test)]
+mod scripted_http;
 pub mod timeline;
 pub mod transfer;
 pub mod upgrade;
+pub mod verify;
 
 pub use self::parent_folder::parent_folder;

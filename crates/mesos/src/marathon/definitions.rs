@@ -28,6 +28,10 @@ impl DefinitionKind {
             Self::Pod => "/v2/pods",
         }
     }
+
+    pub(super) fn path_of(self, id: &str) -> String {
+        format!("{}/{}", self.path(), id.trim_start_matches('/'))
+    }
 }
 
 /// Reply to a change.
@@ -100,8 +104,17 @@ impl Marathon {
         deadline: Instant,
     ) -> Result<ChangeReply, Error> {
         let query = if kind == DefinitionKind::App { "?partialUpdate=false" } else { "" };
-        let path = format!("{}/{}{query}", kind.path(), id.trim_start_matches('/'));
-        change_reply(self.daemon.put(&path, definition, deadline).await?)
+        change_reply(self.daemon.put(&(kind.path_of(id) + query), definition, deadline).await?)
+    }
+
+    /// Removes a definition if it exists, and cancels its deployments. Its tasks end soon afterwards.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn remove(&self, kind: DefinitionKind, id: &str, deadline: Instant) -> Result<(), Error> {
+        let answer = self.daemon.delete(&(kind.path_of(id) + "?force=true"), deadline).await?;
+        let is_removed = answer.status.is_success() || answer.status == StatusCode::NOT_FOUND;
+        if is_removed { Ok(()) } else { Err(answer.refused()) }
     }
 
     /// Changes fields of several applications in one deployment, which replaces their running deployments.

@@ -4,6 +4,7 @@
 mod frameworks;
 mod registration;
 mod replies;
+mod reservations;
 mod resources;
 mod volumes;
 
@@ -16,6 +17,7 @@ use tokio::time::Instant;
 pub use self::frameworks::FrameworkInfo;
 pub use self::registration::{AgentList, Drain, Registry};
 pub use self::replies::{Framework, KnownAgents, LeaderInfo, MasterState, RecoveredAgent, RegisteredAgent};
+pub use self::reservations::Reservation;
 pub use self::resources::AgentResources;
 pub use self::volumes::AgentVolumes;
 

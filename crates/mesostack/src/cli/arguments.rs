@@ -9,6 +9,7 @@ mod lease;
 mod machines;
 mod nodes;
 mod protection;
+mod verify;
 mod zone;
 
 use std::{path::PathBuf, time::Duration};
@@ -25,6 +26,7 @@ pub(crate) use self::{
     machines::{Adopt, Replace, Upgrade, UpgradedNodes},
     nodes::{CopyFiles, ExportFormat, Logs, Open, Service, Ssh, Status},
     protection::{Credentials, Rotate},
+    verify::Verify,
     zone::{DEMO_ZONE, Demo, DemoPackages, Zone, ZoneClock, ZoneFaults, ZoneName, ZoneUp},
 };
 use super::{completion::names, environment};
@@ -153,6 +155,11 @@ pub(crate) enum Command {
     ///
     /// The state of ZooKeeper, the masters, the agents and Marathon is read over SSH. No other port has to be open.
     Status(Status),
+    /// Run small applications on the agents; exits with 3 if something does not work
+    ///
+    /// Checks a task, its health check and its log, a pod, and what [tasks] in the file promises. Everything that it makes is
+    /// removed, also after Ctrl-C. The checks have three minutes, unless --deadline gives them more.
+    Verify(Verify),
     /// Open a shell on a node, or run a command there
     Ssh(Ssh),
     /// Print log lines of a node's services
@@ -231,6 +238,7 @@ impl Command {
             | Self::Logs(_)
             | Self::Timeline(_)
             | Self::Status(_)
+            | Self::Verify(_)
             | Self::Ssh(_)
             | Self::Open(_)
             | Self::Version

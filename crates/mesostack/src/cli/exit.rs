@@ -11,7 +11,7 @@ pub(crate) enum Exit {
     Failed,
     /// `plan`: there are changes.
     Changes,
-    /// `status`: the cluster is not healthy. `backup`: Marathon did not answer.
+    /// `status`: the cluster is not healthy. `verify`: a check failed. `backup`: Marathon did not answer.
     Unhealthy,
     /// Another run has the lease of the cluster.
     Held,
@@ -50,7 +50,7 @@ pub(crate) const MEANINGS: &[(u8, &str)] = &[
     (0, "success; plan: no changes; status: healthy"),
     (1, "failed, completely or in part; the message gives the reason and the next step"),
     (2, "plan: there are changes; heal --plan: there are repairs"),
-    (3, "status, heal: not healthy; audit: not protected; backup: Marathon did not answer"),
+    (3, "status, heal, verify: not healthy; audit: not protected; backup: Marathon did not answer"),
     (4, "another run has the lease of the cluster; nothing was changed"),
     (64, "wrong command line"),
     (130, "interrupted"),

@@ -8,9 +8,10 @@ use std::{
 use mesostack::{
     cluster::Observed,
     node::{
-        self, Cause, Condition, FailingService, NodeEndpoint, Problem, SshNodes, Status, condition_problems,
-        image_problem,
+        self, ApplicationProblem, Cause, Condition, FailingService, NodeEndpoint, Problem, SshNodes, Status,
+        condition_problems, image_problem,
     },
+    transfer::NodeSelection,
 };
 use serde::Serialize;
 use tokio::time::Instant;
@@ -28,6 +29,9 @@ const FEW_AGENTS: usize = 20;
 const MAX_BROKEN_AGENTS: usize = 5;
 /// Interval for reading disks and clocks.
 const CONDITION_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Time limit for Marathon's lists of applications.
+const APPLICATIONS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Health of a cluster, with what is worth knowing besides.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -153,6 +157,19 @@ impl<'a> HealthReader<'a> {
         self.cloud.note_problems(problems);
         self.cloud.observed = Some(observed);
         read
+    }
+
+    /// Reads which applications do not start, after [`read`](Self::read) has found the leading Marathon.
+    /// The inner error says why they are not known.
+    pub(super) async fn read_applications(
+        &self,
+        cluster: &Cluster,
+        leader: &str,
+    ) -> miette::Result<Result<Vec<ApplicationProblem>, String>> {
+        let observed = self.cloud.observed.as_ref().ok_or_else(Interrupted::default)?;
+        let leader = cluster.select_endpoints(observed, &NodeSelection::One(leader.to_owned()))?.remove(0);
+        let read = node::application_problems(&self.nodes, &leader, self.run.deadline(APPLICATIONS_TIMEOUT));
+        Ok(self.run.stop.run_until_cancelled(read).await.ok_or_else(Interrupted::default)?)
     }
 
     /// Reads only the status, for the nodes that the cluster had, whatever the file says now. Returns the state of the cloud

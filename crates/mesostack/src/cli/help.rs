@@ -17,7 +17,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         ],
     ),
     ("Protection", &["credentials", "rotate", "audit"]),
-    ("Nodes and keys", &["status", "ssh", "logs", "copy", "open", "keypair"]),
+    ("Nodes and keys", &["status", "verify", "ssh", "logs", "copy", "open", "keypair"]),
     ("Local test zone", &["demo", "zone"]),
     ("Settings", &["config", "doctor"]),
     ("Program", &["help", "version", "completions"]),

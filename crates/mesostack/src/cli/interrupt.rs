@@ -57,6 +57,10 @@ impl SignalTexts {
                     "stopped at once; jobs continue in the cloud, and `mesostack heal` continues the repair",
                 ),
             },
+            Command::Verify(_) => Self {
+                first: Some("removing the tasks of the checks; press Ctrl-C again to stop at once"),
+                second: Some("stopped at once; the next `mesostack verify` removes what is left"),
+            },
             _ => Self { first, second: None },
         }
     }

@@ -58,6 +58,7 @@ mod timeline;
 mod upgrade;
 mod usage_error;
 mod validate;
+mod verify;
 mod zone;
 
 use std::{process::ExitCode, time::Duration};
@@ -170,6 +171,7 @@ async fn perform(run: &Run, command: Command) -> miette::Result<Exit> {
         Command::Logs(arguments) => logs::logs(run, arguments).await,
         Command::Timeline(arguments) => timeline::timeline(run, &arguments),
         Command::Status(arguments) => status::status(run, arguments).await,
+        Command::Verify(arguments) => verify::verify(run, arguments).await,
         Command::Ssh(arguments) => ssh::ssh(run, arguments).await,
         Command::Copy(arguments) => copy::copy(run, arguments).await,
         Command::Open(arguments) => open::open(run, arguments).await,

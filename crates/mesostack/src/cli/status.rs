@@ -1,10 +1,11 @@
 //! `mesostack status`: shows the health of the cluster.
 
-use std::fmt::Write;
+use std::{fmt::Write, time::Duration};
 
 use jiff::Zoned;
-use mesostack::node::{FailingService, ZooKeeperRole};
+use mesostack::node::{ApplicationProblem, FailingService, ZooKeeperRole};
 use miette::IntoDiagnostic;
+use serde::Serialize;
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -21,6 +22,33 @@ use super::{
 
 /// Free space in MiB below which a disk counts as full.
 const LOW_DISK_MB: u64 = 100;
+/// Largest number of applications in the text.
+const MAX_APPLICATIONS: usize = 10;
+/// Interval for reading the applications of a cluster that is watched. Their list can have megabytes.
+const APPLICATIONS_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Health of a cluster, and its applications that do not start.
+#[derive(Debug, Serialize)]
+struct Report {
+    #[serde(flatten)]
+    health: HealthReport,
+    /// `None` if no Marathon has named them.
+    applications: Option<Vec<ApplicationProblem>>,
+}
+
+/// Result of the question for applications that do not start; `None` if no Marathon leads.
+type Applications = Option<Result<Vec<ApplicationProblem>, String>>;
+
+impl Report {
+    fn new(mut health: HealthReport, applications: Applications) -> Self {
+        if let Some(Err(reason)) = &applications {
+            let note = format!("Marathon has not said which applications do not start: {reason}");
+            health.remarks.push(note.clone());
+            health.notes.push(note);
+        }
+        Self { health, applications: applications.and_then(Result::ok) }
+    }
+}
 
 pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::Result<Exit> {
     let cluster = run.run_cancellable(run.deadline(TIMEOUT), Cluster::open(run)).await?;
@@ -48,16 +76,35 @@ pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::R
             None => break report?,
         }
     };
+    let applications = read_applications(&cluster, &reader, &report).await?;
+    let report = Report::new(report, applications);
     run.print_answer(&report, || text(&report))?;
-    Ok(if report.status.healthy { Exit::Done } else { Exit::Unhealthy })
+    Ok(if report.health.status.healthy { Exit::Done } else { Exit::Unhealthy })
+}
+
+async fn read_applications(
+    cluster: &Cluster,
+    reader: &HealthReader<'_>,
+    health: &HealthReport,
+) -> miette::Result<Applications> {
+    let Some(leader) = &health.status.leading_marathon else { return Ok(None) };
+    reader.read_applications(cluster, leader).await.map(Some)
 }
 
 /// Prints the status whenever it changes, until the run is interrupted.
 async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> miette::Result<Exit> {
     let mut last = String::new();
+    let (mut applications, mut due) = (None, Instant::now());
     loop {
         let (shown, json) = match reader.read(cluster).await {
-            Ok(report) => (text(&report), serde_json::to_string(&report).into_diagnostic()?),
+            Ok(health) => {
+                if due <= Instant::now() || !matches!(applications, Some(Ok(_))) {
+                    applications = read_applications(cluster, &reader, &health).await?;
+                    due = Instant::now() + APPLICATIONS_INTERVAL;
+                }
+                let report = Report::new(health, applications.clone());
+                (text(&report), serde_json::to_string(&report).into_diagnostic()?)
+            }
             Err(error) if run.stop.is_cancelled() || error.is::<SimulatedMachines>() => return Err(error),
             Err(error) => (format!("! {error}\n"), json!({ "error": error.to_string() }).to_string()),
         };
@@ -73,14 +120,21 @@ async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> mi
 }
 
 /// Formats the status: a line for each service, then problems with their next steps, then log lines of failing services.
-fn text(HealthReport { status, failing, advice, notes, .. }: &HealthReport) -> String {
+fn text(report: &Report) -> String {
+    let HealthReport { status, failing, advice, notes, .. } = &report.health;
+    let applications = report.applications.as_deref().unwrap_or_default();
     let mut text = String::new();
     let zookeeper: Vec<_> =
         status.zookeeper.iter().map(|server| format!("{} {}", server.node, role(server.role))).collect();
     let masters = status.masters.iter().map(|master| (master.node.as_str(), master.answers, master.leading));
     let marathon = status.marathon.iter().map(|one| (one.node.as_str(), one.answers, one.leading));
     let registered = status.agents.iter().filter(|agent| agent.registered && agent.active).count();
-    let _ = writeln!(text, "cluster    {}", if status.healthy { "healthy" } else { "not healthy" });
+    let health = match (status.healthy, applications.iter().any(ApplicationProblem::is_marathon_stopped)) {
+        (true, false) => "healthy",
+        (true, true) => "healthy, but Marathon launches nothing",
+        (false, _) => "not healthy",
+    };
+    let _ = writeln!(text, "cluster    {health}");
     let _ = writeln!(text, "ZooKeeper  {}", zookeeper.join(", "));
     let _ = writeln!(text, "Mesos      {}", leadership(masters));
     let _ = writeln!(text, "Marathon   {}", leadership(marathon));
@@ -97,12 +151,27 @@ fn text(HealthReport { status, failing, advice, notes, .. }: &HealthReport) -> S
     for note in notes {
         let _ = writeln!(text, "! {note}");
     }
+    text.push_str(&applications_text(applications));
     for FailingService { node, service, disk_free_mb, last_lines } in failing {
         let lines = if last_lines.is_empty() { "nothing".to_owned() } else { last_lines.join("\n  ") };
         let _ = writeln!(text, "\nlast log lines of {service} on {node}:\n  {lines}");
         if let Some(free) = disk_free_mb.filter(|free| *free < LOW_DISK_MB) {
             let _ = writeln!(text, "  the disk of {node} is almost full: {free} MB free");
         }
+    }
+    text
+}
+
+/// Lists the first applications that do not start. Neighbours with the same next step share it.
+fn applications_text(problems: &[ApplicationProblem]) -> String {
+    let (shown, others) = problems.split_at(problems.len().min(MAX_APPLICATIONS));
+    let mut text = String::new();
+    for same in shown.chunk_by(|one, other| one.cause.next_step() == other.cause.next_step()) {
+        same.iter().for_each(|problem| text.push_str(&format!("! {problem}\n")));
+        let _ = writeln!(text, "  next: {}", same[0].cause.next_step());
+    }
+    if !others.is_empty() {
+        let _ = writeln!(text, "! {} more do not start; `mesostack status --json` lists all", others.len());
     }
     text
 }
@@ -140,7 +209,8 @@ fn leadership<'a>(instances: impl Iterator<Item = (&'a str, bool, bool)>) -> Str
 #[cfg(test)]
 mod tests {
     use mesostack::node::{
-        AgentState, AgentStatus, Cause, MarathonStatus, MasterStatus, Problem, Status, ZooKeeperStatus,
+        AgentState, AgentStatus, ApplicationCause, Cause, MarathonStatus, MasterStatus, Problem, Status,
+        ZooKeeperStatus,
     };
 
     use super::*;
@@ -182,8 +252,9 @@ mod tests {
             last_lines: vec!["Failed to start".into(), "ended".into()],
         }];
         let notes = vec!["a remark".to_owned()];
+        let health = HealthReport { status, failing, advice: problems, notes, ..HealthReport::default() };
         assert_eq!(
-            text(&HealthReport { status, failing, advice: problems, notes, ..HealthReport::default() }),
+            text(&Report::new(health, None)),
             "cluster    not healthy\n\
              ZooKeeper  master-1 leads, master-2 does not answer\n\
              Mesos      master-1 leading; master-3 ready; master-2 no answer\n\
@@ -197,6 +268,29 @@ mod tests {
              ! a remark\n\n\
              last log lines of mesos-agent.service on agent-2:\n  Failed to start\n  ended\n\
              \x20 the disk of agent-2 is almost full: 3 MB free\n"
+        );
+    }
+
+    #[test]
+    fn a_marathon_that_launches_nothing_is_in_the_first_line_and_many_applications_are_counted() {
+        let problem = |number| ApplicationProblem {
+            kind: mesos::DefinitionKind::App,
+            id: format!("/web-{number}"),
+            running: 0,
+            wanted: 1,
+            cause: ApplicationCause::MarathonStopped(None),
+        };
+        let health =
+            HealthReport { status: Status { healthy: true, ..Status::default() }, ..HealthReport::default() };
+        let report = Report::new(health, Some(Ok((0..1000).map(problem).collect())));
+        let text = text(&report);
+        assert!(text.starts_with("cluster    healthy, but Marathon launches nothing\n"), "{text}");
+        assert_eq!((text.matches("! application").count(), text.matches("next:").count()), (10, 1));
+        assert!(text.ends_with("! 990 more do not start; `mesostack status --json` lists all\n"), "{text}");
+        let json = serde_json::to_value(&report).unwrap();
+        assert_eq!(
+            (&json["healthy"], &json["applications"][999]["cause"]),
+            (&json!(true), &json!("marathon_stopped"))
         );
     }
 }

@@ -1,6 +1,8 @@
 //! Clients for daemons of the masters, through SSH.
 
-use mesos::{Address, Marathon, Ping, zookeeper};
+use std::sync::Arc;
+
+use mesos::{Address, Connect, Marathon, Ping, zookeeper};
 use tokio::time::Instant;
 
 use super::{
@@ -22,17 +24,27 @@ impl SshNodes {
     /// Returns a client for the leading Marathon, through the gateway of the first master that finds it.
     /// Returns `None` if no gateway does.
     pub async fn leading_marathon(&self, masters: &[NodeEndpoint], deadline: Instant) -> Option<Marathon> {
+        self.gateway(masters, deadline).await.map(marathon_behind_gateway)
+    }
+
+    /// Returns the connections from the first master whose gateway finds the leading Marathon.
+    /// Returns `None` if no gateway does.
+    pub async fn gateway(&self, masters: &[NodeEndpoint], deadline: Instant) -> Option<Arc<dyn Connect>> {
         for at in masters {
             let Ok(session) = self.reach(at, deadline.min(Instant::now() + 2 * ANSWER_TIMEOUT)).await else {
                 continue;
             };
-            let gateway = Address::new("127.0.0.1", GATEWAY_MARATHON_PORT);
-            let marathon = Marathon::new(self.through(session).await, gateway);
+            let connect: Arc<dyn Connect> = self.through(session).await;
+            let marathon = marathon_behind_gateway(Arc::clone(&connect));
             let answer = marathon.ping(deadline.min(Instant::now() + ANSWER_TIMEOUT)).await;
             if matches!(answer, Ok(Ping::Leading | Ping::Proxied { .. })) {
-                return Some(marathon);
+                return Some(connect);
             }
         }
         None
     }
+}
+
+fn marathon_behind_gateway(connect: Arc<dyn Connect>) -> Marathon {
+    Marathon::new(connect, Address::new("127.0.0.1", GATEWAY_MARATHON_PORT))
 }

@@ -75,12 +75,12 @@ pub use roles::{RoleChange, RoleConflict, StoredRoles, marathon_role, move_appli
 pub use secret_part::{GATEWAY_USER, SecretPart};
 pub use set_up::{SetUp, set_up};
 pub use simulated::SimulatedNodes;
-pub(crate) use status::LOST_MASTERS_HELP;
 pub use status::{
-    Absence, AgentState, AgentStatus, Cause, Condition, GatewayStatus, MarathonStatus, MasterStatus, Members,
-    Problem, Status, ZooKeeperRole, ZooKeeperStatus, condition_problems, conditions, image_problem, registry,
-    status,
+    Absence, AgentState, AgentStatus, ApplicationCause, ApplicationProblem, Cause, Condition, GatewayStatus,
+    MarathonStatus, MasterStatus, Members, Problem, Status, ZooKeeperRole, ZooKeeperStatus,
+    application_problems, condition_problems, conditions, image_problem, registry, status,
 };
+pub(crate) use status::{LOST_MASTERS_HELP, one_line, read_problems};
 pub use tunnel::Tunnel;
 pub use unit::{Unit, units};
 pub(crate) use unit::{ZOOKEEPER_CLASSES, image_files};

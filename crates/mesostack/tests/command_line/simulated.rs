@@ -24,6 +24,7 @@ const COMMANDS: &[&[&str]] = &[
     &["apply", "--secure", "--yes"],
     &["backup", "backup.tar.gz"],
     &["audit"],
+    &["verify"],
 ];
 
 #[test]

@@ -2,8 +2,10 @@
 //!
 //! `ask` asks the masters' daemons over SSH, and `condition` asks nodes about their disk, their clock and unfinished restores. Pure
 //! functions judge the answers (`evaluate`, `agents`). `problem` has the texts and the next steps.
+//! `applications` asks Marathon which applications do not start.
 
 mod agents;
+mod applications;
 mod ask;
 mod condition;
 mod evaluate;
@@ -14,12 +16,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-pub(crate) use self::problem::LOST_MASTERS_HELP;
 pub use self::{
+    applications::{ApplicationCause, ApplicationProblem, application_problems},
     ask::{registry, status},
     condition::{Condition, condition_problems, conditions},
     images::image_problem,
     problem::{Cause, Problem},
+};
+pub(crate) use self::{
+    applications::{one_line, read_problems},
+    problem::LOST_MASTERS_HELP,
 };
 use super::NodeEndpoint;
 use crate::config::Node;

@@ -1,0 +1,173 @@
+//! Marathon's launch queue: applications and pods that wait for an offer, or for the end of a delay.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use jiff::fmt::rfc2822::DateTimeParser;
+use serde::Deserialize;
+use tokio::time::Instant;
+
+use super::Marathon;
+use super::definitions::is_unknown_path;
+use crate::Error;
+
+/// The launch queue.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Queue {
+    /// Marathon's time of the reply, in whole seconds. Its other times can be compared with it.
+    pub read_at: Timestamp,
+    /// Applications and pods with instances to launch.
+    pub entries: Vec<QueueEntry>,
+}
+
+/// An application or a pod with instances to launch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct QueueEntry {
+    /// Absolute id.
+    pub id: String,
+    /// Constraints of the definition.
+    pub constraints: Vec<Constraint>,
+    /// Start of the wait, or the time of the last offer that was used.
+    pub waits_since: Timestamp,
+    /// Time until the next launch, after a task has ended.
+    pub delay: Duration,
+    /// Marathon's reasons against the last offer of each agent, such as `InsufficientMemory`, with the numbers of agents.
+    pub declined: Vec<(String, u32)>,
+}
+
+/// A constraint on the agents of an application or a pod.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+pub struct Constraint {
+    /// Attribute of the agents, or `hostname`.
+    #[serde(rename = "fieldName")]
+    pub field: String,
+    /// Operator, such as `GROUP_BY`.
+    pub operator: String,
+    /// Value; empty if there is none.
+    pub value: String,
+}
+
+impl Marathon {
+    /// Returns the launch queue, or `None` if this Marathon has none.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn queue(&self, deadline: Instant) -> Result<Option<Queue>, Error> {
+        let answer = self.daemon.get("/v2/queue", deadline).await?;
+        if is_unknown_path(&answer) {
+            return Ok(None);
+        }
+        let date = answer.header("date").and_then(|date| DateTimeParser::new().parse_timestamp(date).ok());
+        let read_at = date.unwrap_or_else(Timestamp::now);
+        let entries = answer.json::<QueueReply>()?.queue.into_iter().filter_map(|entry| entry.entry(read_at));
+        Ok(Some(Queue { read_at, entries: entries.collect() }))
+    }
+
+    /// Returns the ids of the applications and pods that a deployment scales in its current step.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn scaling(&self, deadline: Instant) -> Result<BTreeSet<String>, Error> {
+        let deployments: Vec<DeploymentReply> = self.daemon.get("/v2/deployments", deadline).await?.json()?;
+        let actions = deployments.into_iter().flat_map(|deployment| deployment.current_actions);
+        Ok(actions.filter(|one| one.action.starts_with("Scale")).map(|one| one.app).collect())
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct DeploymentReply {
+    current_actions: Vec<ActionReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ActionReply {
+    action: String,
+    #[serde(alias = "pod")]
+    app: String,
+}
+
+#[derive(Deserialize)]
+struct QueueReply {
+    queue: Vec<EntryReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct EntryReply {
+    since: Option<Timestamp>,
+    delay: DelayReply,
+    processed_offers_summary: OffersReply,
+    app: Option<AppReply>,
+    pod: Option<PodReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct DelayReply {
+    time_left_seconds: i64,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct OffersReply {
+    last_used_offer_at: Option<Timestamp>,
+    reject_summary_last_offers: Vec<DeclinedReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct DeclinedReply {
+    reason: String,
+    declined: u32,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct AppReply {
+    id: String,
+    /// Each is a list of field, operator and value, which serde reads in the order of the fields.
+    constraints: Vec<Constraint>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct PodReply {
+    id: String,
+    scheduling: SchedulingReply,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct SchedulingReply {
+    placement: PlacementReply,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct PlacementReply {
+    constraints: Vec<Constraint>,
+}
+
+impl EntryReply {
+    /// Entries of releases before 1.4 have no times, and wait since `now`.
+    fn entry(self, now: Timestamp) -> Option<QueueEntry> {
+        let (id, constraints) = match (self.app, self.pod) {
+            (Some(app), _) => (app.id, app.constraints),
+            (_, Some(pod)) => (pod.id, pod.scheduling.placement.constraints),
+            (None, None) => return None,
+        };
+        let offers = self.processed_offers_summary;
+        let declined = offers.reject_summary_last_offers.into_iter().filter(|step| step.declined > 0);
+        Some(QueueEntry {
+            id,
+            constraints,
+            waits_since: self.since.max(offers.last_used_offer_at).unwrap_or(now),
+            delay: Duration::from_secs(self.delay.time_left_seconds.try_into().unwrap_or(0)),
+            declined: declined.map(|step| (step.reason, step.declined)).collect(),
+        })
+    }
+}

@@ -1,0 +1,297 @@
+//! States of applications and pods. Marathon calls both run specs.
+
+use std::collections::BTreeMap;
+
+use hyper::StatusCode;
+use jiff::Timestamp;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use tokio::time::Instant;
+
+use super::definitions::is_unknown_path;
+use super::{DefinitionKind, Marathon};
+use crate::Error;
+
+/// State of an application or a pod.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RunSpec {
+    /// Application or pod.
+    pub kind: DefinitionKind,
+    /// Absolute id, such as `/shop/web`.
+    pub id: String,
+    /// Labels of the definition.
+    pub labels: BTreeMap<String, String>,
+    /// Number of instances that the definition asks for.
+    pub wanted: u32,
+    /// Instances that have an agent.
+    pub instances: Vec<Instance>,
+    /// True while a deployment changes an application. Marathon does not say this of pods.
+    pub is_deploying: bool,
+    /// Time of the last change, which may be one of the number of instances.
+    pub changed_at: Option<Timestamp>,
+    /// Last failure of a task. Failures of earlier definitions are left out.
+    pub last_failure: Option<TaskFailure>,
+}
+
+/// An application's task, or the tasks of a pod on one agent.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Instance {
+    /// Host name of the agent.
+    pub host: String,
+    /// Ports of an application's task on the agent.
+    pub ports: Vec<u16>,
+    /// True if all its tasks run.
+    pub is_running: bool,
+    /// Result of its health checks; `None` without a result.
+    pub health: Option<Health>,
+    /// Number of times that Marathon has launched it. Releases before 1.8 do not count.
+    pub launches: u32,
+}
+
+/// Result of health checks, from the best to the worst.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Health {
+    /// All pass.
+    Passing,
+    /// One has failed, and Marathon ignores that in its grace period. Mesos counts by itself, and may end the task.
+    FailingInGracePeriod,
+    /// One fails.
+    Failing,
+}
+
+/// Failure of a task.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TaskFailure {
+    /// Time of the failure.
+    pub at: Timestamp,
+    /// Host name of the agent, if Marathon knows it.
+    pub host: Option<String>,
+    /// Message of Mesos, or else the task's state.
+    pub message: String,
+}
+
+impl Marathon {
+    /// Returns the states of all applications and pods, with two requests.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn run_specs(&self, deadline: Instant) -> Result<Vec<RunSpec>, Error> {
+        let (apps, pods) = tokio::try_join!(
+            self.daemon.get("/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure", deadline),
+            self.daemon.get("/v2/pods/::status", deadline),
+        )?;
+        let apps = apps.json::<AppsReply>()?.apps;
+        let pods: Vec<PodReply> = if is_unknown_path(&pods) { Vec::new() } else { pods.json()? };
+        Ok(apps.into_iter().map(RunSpec::from).chain(pods.into_iter().map(RunSpec::from)).collect())
+    }
+
+    /// Returns the state of an application or a pod, or `None` if it does not exist.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn run_spec(
+        &self,
+        kind: DefinitionKind,
+        id: &str,
+        deadline: Instant,
+    ) -> Result<Option<RunSpec>, Error> {
+        let is_pod = kind == DefinitionKind::Pod;
+        let path = kind.path_of(id) + if is_pod { "::status" } else { "" };
+        let answer = self.daemon.get(&path, deadline).await?;
+        Ok(match answer.status {
+            StatusCode::NOT_FOUND => None,
+            _ if is_pod => Some(answer.json::<PodReply>()?.into()),
+            _ => Some(answer.json::<OneAppReply>()?.app.into()),
+        })
+    }
+}
+
+#[derive(Deserialize)]
+struct AppsReply {
+    apps: Vec<AppReply>,
+}
+
+#[derive(Deserialize)]
+struct OneAppReply {
+    app: AppReply,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct AppReply {
+    id: String,
+    labels: BTreeMap<String, String>,
+    instances: u32,
+    tasks: Vec<TaskReply>,
+    deployments: Vec<IgnoredAny>,
+    version: Option<Timestamp>,
+    version_info: VersionInfoReply,
+    last_task_failure: Option<FailureReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct VersionInfoReply {
+    last_config_change_at: Option<Timestamp>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct TaskReply {
+    id: String,
+    host: String,
+    ports: Vec<u16>,
+    state: String,
+    health_check_results: Vec<HealthReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct HealthReply {
+    alive: bool,
+    consecutive_failures: u32,
+}
+
+impl HealthReply {
+    fn health(&self) -> Health {
+        match (self.alive, self.consecutive_failures) {
+            (true, _) => Health::Passing,
+            (false, 0) => Health::FailingInGracePeriod,
+            (false, _) => Health::Failing,
+        }
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct FailureReply {
+    host: Option<String>,
+    message: String,
+    state: String,
+    timestamp: Timestamp,
+    version: Option<Timestamp>,
+}
+
+impl From<AppReply> for RunSpec {
+    fn from(app: AppReply) -> Self {
+        let configured_at = app.version_info.last_config_change_at;
+        let failure = app.last_task_failure.filter(|failure| failure.version >= configured_at);
+        let instances = app.tasks.into_iter().map(|task| Instance {
+            is_running: task.state == "TASK_RUNNING",
+            health: task.health_check_results.iter().map(HealthReply::health).max(),
+            launches: launches(&task.id),
+            host: task.host,
+            ports: task.ports,
+        });
+        Self {
+            kind: DefinitionKind::App,
+            id: app.id,
+            labels: app.labels,
+            wanted: app.instances,
+            instances: instances.collect(),
+            is_deploying: !app.deployments.is_empty(),
+            changed_at: app.version,
+            last_failure: failure.map(|failure| TaskFailure {
+                at: failure.timestamp,
+                host: failure.host,
+                message: if failure.message.is_empty() { failure.state } else { failure.message },
+            }),
+        }
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct PodReply {
+    id: String,
+    spec: PodSpecReply,
+    instances: Vec<PodInstanceReply>,
+    termination_history: Vec<TerminationReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct PodSpecReply {
+    labels: BTreeMap<String, String>,
+    scaling: Option<ScalingReply>,
+    version: Option<Timestamp>,
+}
+
+#[derive(Deserialize)]
+struct ScalingReply {
+    instances: u32,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct PodInstanceReply {
+    id: String,
+    agent_hostname: String,
+    containers: Vec<ContainerReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct ContainerReply {
+    status: String,
+    container_id: String,
+    conditions: Vec<ConditionReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ConditionReply {
+    reason: String,
+    value: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct TerminationReply {
+    #[serde(rename = "instanceID")]
+    instance_id: String,
+    terminated_at: Timestamp,
+    message: String,
+}
+
+impl From<PodReply> for RunSpec {
+    fn from(pod: PodReply) -> Self {
+        let last = pod.termination_history.into_iter().max_by_key(|ended| ended.terminated_at);
+        let last_failure = last.map(|ended| {
+            let instance = pod.instances.iter().find(|instance| instance.id == ended.instance_id);
+            let host = instance.map(|instance| instance.agent_hostname.clone());
+            TaskFailure { at: ended.terminated_at, host, message: ended.message }
+        });
+        let instances =
+            pod.instances.into_iter().map(|PodInstanceReply { agent_hostname, containers, .. }| {
+                let conditions = containers.iter().flat_map(|container| &container.conditions);
+                // Without a report the value is "false" too.
+                let reported = conditions.filter(|one| one.reason == "health-reported-by-mesos");
+                Instance {
+                    host: agent_hostname,
+                    ports: Vec::new(),
+                    is_running: !containers.is_empty()
+                        && containers.iter().all(|one| one.status == "TASK_RUNNING"),
+                    health: reported
+                        .map(|one| if one.value == "true" { Health::Passing } else { Health::Failing })
+                        .max(),
+                    launches: containers.iter().map(|one| launches(&one.container_id)).max().unwrap_or(1),
+                }
+            });
+        Self {
+            kind: DefinitionKind::Pod,
+            id: pod.id,
+            labels: pod.spec.labels,
+            wanted: pod.spec.scaling.map_or(1, |scaling| scaling.instances),
+            instances: instances.collect(),
+            is_deploying: false,
+            changed_at: pod.spec.version,
+            last_failure,
+        }
+    }
+}
+
+/// Returns the number at the end of a task's id, such as `web.instance-9b25827b._app.3`.
+fn launches(task: &str) -> u32 {
+    task.rsplit('.').next().and_then(|number| number.parse().ok()).unwrap_or(1)
+}

@@ -1,0 +1,277 @@
+//! Applications and pods that do not start, with the reasons. They never make a cluster unhealthy.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
+
+use jiff::{SignedDuration, Timestamp};
+use mesos::{Address, DefinitionKind, Health, Instance, Marathon, Queue, QueueEntry, RunSpec, TaskFailure};
+use serde::{Serialize, Serializer, ser::SerializeStruct};
+use tokio::time::Instant;
+
+use crate::node::{NodeEndpoint, SshNodes, ports::MARATHON_PORT};
+
+/// Longest wait for an offer in an ordinary deployment. Marathon asks for new offers every five seconds.
+const OFFER_TIME: SignedDuration = SignedDuration::from_secs(20);
+/// Time for which a failure explains missing instances.
+const FAILURE_TIME: SignedDuration = SignedDuration::from_mins(10);
+/// Time for which a failure counts although the instance runs again, if it has failed before.
+const REPEATED_FAILURE_TIME: SignedDuration = SignedDuration::from_mins(1);
+/// Number of launches of an instance that has failed more than once.
+const REPEATED_LAUNCHES: u32 = 3;
+/// Largest number of characters of a message from Mesos.
+const MAX_MESSAGE: usize = 400;
+/// Request that ends the leading Marathon, so that another one takes over.
+const NEW_LEADER: &str = "`DELETE /v2/leader` at Marathon's API makes another Marathon lead";
+
+/// An application or a pod that does not start.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ApplicationProblem {
+    pub kind: DefinitionKind,
+    pub id: String,
+    /// Number of instances that run.
+    pub running: usize,
+    /// Number of instances that its definition asks for.
+    pub wanted: u32,
+    pub cause: ApplicationCause,
+}
+
+/// Reason why an application or a pod does not start.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ApplicationCause {
+    /// Its constraint `GROUP_BY` on this field has no number. Marathon divides by zero, and launches nothing.
+    StopsMarathon(String),
+    /// Marathon launches nothing because of this other application. That lasts after its removal.
+    MarathonStopped(Option<String>),
+    Failed(TaskFailure),
+    /// An instance on this host fails its health check.
+    Unhealthy(String),
+    /// Its tasks end without a failure.
+    Ends,
+    /// Marathon's reasons against the agents' offers, with the numbers of agents.
+    NoFittingOffer(Vec<(String, u32)>),
+    NoOffer,
+}
+
+/// Asks the leading Marathon which applications and pods do not start. Makes four requests.
+///
+/// # Errors
+/// Returns the reason if the master or its Marathon does not answer by `deadline`.
+pub async fn application_problems(
+    nodes: &SshNodes,
+    leader: &NodeEndpoint,
+    deadline: Instant,
+) -> Result<Vec<ApplicationProblem>, String> {
+    let session = nodes.reach(leader, deadline).await.map_err(|error| error.to_string())?;
+    let address = Address::new(leader.node.address.to_string(), MARATHON_PORT);
+    let marathon = Marathon::new(nodes.through(session).await, address);
+    read_problems(&marathon, deadline).await.map_err(|error| error.to_string())
+}
+
+/// Asks in the order in which an instance passes the lists, so that it is in one of them.
+pub(crate) async fn read_problems(
+    marathon: &Marathon,
+    deadline: Instant,
+) -> Result<Vec<ApplicationProblem>, mesos::Error> {
+    let mut scaling = marathon.scaling(deadline).await?;
+    let queue = marathon.queue(deadline).await?.unwrap_or_else(|| {
+        scaling.clear();
+        Queue { read_at: Timestamp::now(), entries: Vec::new() }
+    });
+    Ok(evaluate(&marathon.run_specs(deadline).await?, &queue, &scaling))
+}
+
+/// Lists the problems by id, after those that stop Marathon. `scaling` has the ids that deployments scale now.
+fn evaluate(run_specs: &[RunSpec], queue: &Queue, scaling: &BTreeSet<String>) -> Vec<ApplicationProblem> {
+    use ApplicationCause::{MarathonStopped, NoFittingOffer, NoOffer, StopsMarathon};
+    let is_long_ago = |time: Timestamp| queue.read_at.duration_since(time) >= OFFER_TIME;
+    let is_overdue = |entry: &&QueueEntry| is_long_ago(entry.waits_since) && entry.delay.is_zero();
+    let entries = queue.entries.iter().map(|entry| (entry.id.as_str(), entry)).collect::<BTreeMap<_, _>>();
+    let stopping =
+        queue.entries.iter().filter(is_overdue).find(|entry| group_by_without_number(entry).is_some());
+    let stopped = || MarathonStopped(stopping.map(|entry| entry.id.clone()));
+    let problems = run_specs.iter().filter_map(|spec| {
+        let entry = entries.get(spec.id.as_str()).copied();
+        let of_tasks = task_cause(spec, entry, queue.read_at);
+        // A Marathon that launches nothing does not put new instances into its queue.
+        let is_forgotten = entry.is_none()
+            && scaling.contains(&spec.id)
+            && spec.instances.len() < spec.wanted as usize
+            && spec.changed_at.is_some_and(is_long_ago);
+        let cause = match entry.filter(is_overdue).map(|entry| (entry, group_by_without_number(entry))) {
+            Some((_, Some(field))) => StopsMarathon(field.to_owned()),
+            Some(_) if stopping.is_some() => stopped(),
+            Some((entry, _)) if !entry.declined.is_empty() => NoFittingOffer(entry.declined.clone()),
+            Some(_) => of_tasks.unwrap_or(NoOffer),
+            None if is_forgotten => stopped(),
+            None => of_tasks?,
+        };
+        let running = spec.instances.iter().filter(|instance| instance.is_running).count();
+        Some(ApplicationProblem { kind: spec.kind, id: spec.id.clone(), running, wanted: spec.wanted, cause })
+    });
+    let mut problems = problems.collect::<Vec<_>>();
+    problems.sort_by_cached_key(|problem| (!matches!(problem.cause, StopsMarathon(_)), problem.id.clone()));
+    problems
+}
+
+/// Returns the field of a constraint by which Marathon has divided by zero. Releases that need no number decline offers as usual.
+fn group_by_without_number(entry: &QueueEntry) -> Option<&str> {
+    let is_number = |value: &str| value == "inf" || value.parse::<i32>().is_ok_and(|number| number > 0);
+    let found = entry.constraints.iter().find(|one| one.operator == "GROUP_BY" && !is_number(&one.value));
+    found.filter(|_| entry.declined.is_empty()).map(|one| one.field.as_str())
+}
+
+/// Returns what is wrong with the tasks that Marathon has launched.
+fn task_cause(spec: &RunSpec, entry: Option<&QueueEntry>, now: Timestamp) -> Option<ApplicationCause> {
+    let is_delayed = entry.is_some_and(|entry| !entry.delay.is_zero());
+    let running = spec.instances.iter().filter(|instance| instance.is_running).count();
+    let is_incomplete = spec.is_deploying || entry.is_some() || running < spec.wanted as usize;
+    let is_repeated = spec.instances.iter().any(|instance| instance.launches >= REPEATED_LAUNCHES);
+    let failure = spec.last_failure.as_ref().filter(|failure| {
+        let age = now.duration_since(failure.at);
+        let is_current = Some(failure.at) >= spec.changed_at && age < FAILURE_TIME;
+        is_delayed || is_incomplete && is_current || is_repeated && age < REPEATED_FAILURE_TIME
+    });
+    // Marathon records no failure when Mesos ends a task for its health check, and only launches the next one.
+    let is_unhealthy = |instance: &&Instance| match instance.health {
+        Some(Health::Failing) => true,
+        Some(Health::FailingInGracePeriod) => spec.is_deploying && instance.launches > 1,
+        Some(Health::Passing) | None => false,
+    };
+    match (failure, spec.instances.iter().find(is_unhealthy)) {
+        (Some(failure), _) => Some(ApplicationCause::Failed(failure.clone())),
+        (None, Some(instance)) => Some(ApplicationCause::Unhealthy(instance.host.clone())),
+        (None, None) => is_delayed.then_some(ApplicationCause::Ends),
+    }
+}
+
+/// Returns a message from Mesos or a task as one short line, without characters that steer a terminal.
+pub(crate) fn one_line(message: &str) -> String {
+    let words = message.split(|c: char| c.is_whitespace() || c.is_control()).filter(|word| !word.is_empty());
+    let line = words.collect::<Vec<_>>().join(" ");
+    match line.char_indices().nth(MAX_MESSAGE) {
+        Some((end, _)) => format!("{}…", &line[..end]),
+        None => line,
+    }
+}
+
+impl ApplicationProblem {
+    /// Returns true if it shows that Marathon launches nothing.
+    pub fn is_marathon_stopped(&self) -> bool {
+        matches!(self.cause, ApplicationCause::StopsMarathon(_) | ApplicationCause::MarathonStopped(_))
+    }
+}
+
+impl ApplicationCause {
+    /// Name for programs.
+    fn name(&self) -> &'static str {
+        match self {
+            Self::StopsMarathon(_) => "stops_marathon",
+            Self::MarathonStopped(_) => "marathon_stopped",
+            Self::Failed(_) => "failed",
+            Self::Unhealthy(_) => "unhealthy",
+            Self::Ends => "ends",
+            Self::NoFittingOffer(_) => "no_fitting_offer",
+            Self::NoOffer => "no_offer",
+        }
+    }
+
+    /// Returns what to do about it.
+    pub fn next_step(&self) -> String {
+        match self {
+            Self::StopsMarathon(_) | Self::MarathonStopped(Some(_)) => format!(
+                "write the number of groups, as in [\"hostname\", \"GROUP_BY\", \"3\"], or remove that application, \
+                 with `?force=true`; then {NEW_LEADER}"
+            ),
+            Self::MarathonStopped(None) => NEW_LEADER.to_owned(),
+            Self::Failed(_) | Self::Unhealthy(_) => {
+                "`mesostack open` shows the task's stderr in its sandbox; `mesostack verify` checks the cluster itself"
+                    .to_owned()
+            }
+            Self::Ends => "Marathon starts a task again whenever it ends: keep its command in the foreground".to_owned(),
+            Self::NoFittingOffer(_) => {
+                "ask for less or change the constraints, or add agents in mesostack.toml and run `mesostack apply`"
+                    .to_owned()
+            }
+            Self::NoOffer => format!(
+                "`mesostack open` shows whether the agents have room, and whether another framework holds their offers; \
+                 otherwise {NEW_LEADER}"
+            ),
+        }
+    }
+}
+
+impl fmt::Display for ApplicationCause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::StopsMarathon(field) => write!(
+                f,
+                "its constraint [{field:?}, \"GROUP_BY\"] has no number, so Marathon launches nothing, for any application"
+            ),
+            Self::MarathonStopped(Some(id)) => write!(f, "Marathon launches nothing because of {id}"),
+            Self::MarathonStopped(None) => {
+                f.write_str("Marathon launches nothing, and has not put it into its queue")
+            }
+            Self::Failed(TaskFailure { host, message, .. }) => {
+                let place = host.as_ref().map(|host| format!(" on {host}")).unwrap_or_default();
+                write!(f, "a task failed{place}: {}", one_line(message))
+            }
+            Self::Unhealthy(host) => write!(f, "a task on {host} fails its health check"),
+            Self::Ends => f.write_str("its tasks end, and Marathon delays the next launch"),
+            Self::NoFittingOffer(declined) => {
+                let reasons = declined.iter().map(|(reason, agents)| {
+                    format!(
+                        "{} on {agents} {}",
+                        reason_text(reason),
+                        if *agents == 1 { "agent" } else { "agents" }
+                    )
+                });
+                write!(f, "no offer fits: {}", reasons.collect::<Vec<_>>().join(", "))
+            }
+            Self::NoOffer => f.write_str("Marathon has no offer for it"),
+        }
+    }
+}
+
+fn reason_text(reason: &str) -> &str {
+    match reason {
+        "InsufficientCpus" => "too few cpus",
+        "InsufficientMemory" => "too little memory",
+        "InsufficientDisk" => "too little disk",
+        "InsufficientGpus" => "too few GPUs",
+        "InsufficientPorts" => "its ports are not free",
+        "UnfulfilledRole" => "no resources for its role",
+        "UnfulfilledConstraint" => "a constraint is not met",
+        "NoCorrespondingReservationFound" => "its volume is not",
+        "AgentMaintenance" => "maintenance is scheduled",
+        "DeclinedScarceResources" => "GPUs are kept for other tasks",
+        other => other,
+    }
+}
+
+impl fmt::Display for ApplicationProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { kind, id, running, wanted, cause } = self;
+        let kind = if *kind == DefinitionKind::Pod { "pod" } else { "application" };
+        write!(f, "{kind} {id} ({running} of {wanted} running): {cause}")
+    }
+}
+
+impl Serialize for ApplicationProblem {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut fields = serializer.serialize_struct("ApplicationProblem", 7)?;
+        fields.serialize_field("id", &self.id)?;
+        fields.serialize_field("kind", if self.kind == DefinitionKind::Pod { "pod" } else { "app" })?;
+        fields.serialize_field("running", &self.running)?;
+        fields.serialize_field("wanted", &self.wanted)?;
+        fields.serialize_field("cause", self.cause.name())?;
+        fields.serialize_field("message", &self.to_string())?;
+        fields.serialize_field("next_step", &self.cause.next_step())?;
+        fields.end()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,119 @@
+//! Tests with shortened replies of Marathon 1.11.24.
+
+use std::time::Duration;
+
+use hyper::Response;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::scripted_http::scripted;
+
+/// Returns the problems of a Marathon that has these replies.
+async fn problems(replies: &Value) -> Vec<ApplicationProblem> {
+    let replies = replies.clone();
+    let connect = scripted(move |_, request| {
+        let body = match request.uri().path() {
+            "/v2/deployments" => replies["deployments"].clone(),
+            "/v2/queue" => json!({ "queue": replies["queue"] }),
+            "/v2/apps" => json!({ "apps": replies["apps"] }),
+            "/v2/pods/::status" => replies["pods"].clone(),
+            other => panic!("{other}"),
+        };
+        Response::builder().header("date", replies["date"].as_str().unwrap()).body(body.to_string()).unwrap()
+    });
+    let marathon = Marathon::new(connect, Address::new("10.0.0.11", 8080));
+    read_problems(&marathon, Instant::now() + Duration::from_secs(5)).await.unwrap()
+}
+
+async fn messages(replies: &Value) -> Vec<String> {
+    problems(replies).await.iter().map(ToString::to_string).collect()
+}
+
+fn replies(text: &str) -> Value {
+    serde_json::from_str(text).unwrap()
+}
+
+/// `/good` runs, `/new` is one second old, and `/warming` and `/pod-warming` are in the grace period of their health checks.
+#[tokio::test(start_paused = true)]
+async fn each_cause_is_named_and_ordinary_deployments_are_not() {
+    let mixed = replies(include_str!("mixed.json"));
+    assert_eq!(
+        messages(&mixed).await,
+        [
+            "application /crash (0 of 1 running): a task failed on 127.0.0.1: Command exited with status 7",
+            "application /ends (0 of 1 running): its tasks end, and Marathon delays the next launch",
+            "application /ill (1 of 1 running): a task on 127.0.0.1 fails its health check",
+            "pod /pod-crash (0 of 1 running): a task failed on 127.0.0.1: Command exited with status 5",
+            "pod /pod-nowhere (0 of 1 running): no offer fits: a constraint is not met on 1 agent",
+            "application /shop/big (0 of 1 running): no offer fits: too little memory on 1 agent",
+        ]
+    );
+    assert!(!problems(&mixed).await.iter().any(ApplicationProblem::is_marathon_stopped));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_application_that_stops_marathon_is_named_first_with_the_way_out() {
+    let problems = problems(&replies(include_str!("group-by.json"))).await;
+    let causes =
+        problems.iter().map(|problem| (problem.id.as_str(), problem.cause.clone())).collect::<Vec<_>>();
+    assert_eq!(
+        causes,
+        [
+            ("/spread", ApplicationCause::StopsMarathon("hostname".into())),
+            ("/after", ApplicationCause::MarathonStopped(Some("/spread".into()))),
+        ]
+    );
+    assert!(problems[0].cause.next_step().contains("DELETE /v2/leader"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_marathon_that_launches_nothing_is_found_after_the_removal_of_the_cause() {
+    let mut replies = replies(include_str!("group-by-removed.json"));
+    let found = problems(&replies).await;
+    assert_eq!(
+        found.iter().map(|problem| &problem.cause).collect::<Vec<_>>(),
+        [&ApplicationCause::MarathonStopped(None); 2]
+    );
+    // Applications look the same while their deployment waits for those that they depend on.
+    replies["deployments"] =
+        json!([{ "currentActions": [{ "action": "ScaleApplication", "app": "/database" }] }]);
+    assert_eq!(problems(&replies).await, []);
+}
+
+/// Returns the replies for `/crash` alone after a change, with an empty queue.
+fn crash(change: impl FnOnce(&mut Value)) -> Value {
+    let mixed = replies(include_str!("mixed.json"));
+    let mut app = mixed["apps"].as_array().unwrap().iter().find(|app| app["id"] == "/crash").unwrap().clone();
+    change(&mut app);
+    json!({ "date": mixed["date"], "deployments": [], "queue": [], "apps": [app], "pods": [] })
+}
+
+#[tokio::test(start_paused = true)]
+async fn failures_before_a_change_do_not_count() {
+    assert_eq!(problems(&crash(|_| ())).await.len(), 1);
+    let scaled = |app: &mut Value| app["version"] = json!("2026-12-25T18:32:07Z");
+    assert_eq!(problems(&crash(scaled)).await, []);
+    let mended = |app: &mut Value| {
+        app["lastTaskFailure"]["timestamp"] = json!("2026-12-25T18:32:07Z");
+        app["versionInfo"]["lastConfigChangeAt"] = json!("2026-12-25T18:32:06Z");
+    };
+    assert_eq!(problems(&crash(mended)).await, []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_task_that_runs_again_is_named_only_soon_after_repeated_failures() {
+    for (launches, failed_at, count) in [(7, "18:32:00", 1), (7, "18:31:00", 0), (2, "18:32:00", 0)] {
+        let replies = crash(|app| {
+            app["tasks"][0]["state"] = json!("TASK_RUNNING");
+            app["tasks"][0]["id"] = json!(format!("crash.instance-1._app.{launches}"));
+            app["lastTaskFailure"]["timestamp"] = json!(format!("2026-12-25T{failed_at}Z"));
+        });
+        assert_eq!(problems(&replies).await.len(), count, "{launches} launches, failed at {failed_at}");
+    }
+}
+
+#[test]
+fn a_message_becomes_one_short_line_without_control_characters() {
+    assert_eq!(one_line("pull failed:\n\t\u{1b}[2Jdenied\n"), "pull failed: [2Jdenied");
+    assert_eq!(one_line(&"ä".repeat(5000)).chars().count(), MAX_MESSAGE + 1);
+}

@@ -1,0 +1,263 @@
+//! Verification of a running cluster with small applications, the probes.
+//!
+//! `placement` chooses agents, `probe` has the definitions, and `judge` decides each check. These are pure.
+//! `watch` starts and observes a probe, and `removal` removes it. All requests go through a master's gateway.
+
+mod judge;
+mod placement;
+mod probe;
+mod removal;
+mod watch;
+
+use std::{fmt, sync::Arc, time::Duration};
+
+use futures::future::join_all;
+use mesos::{Address, Agent, Connect, Marathon, Master};
+use miette::Diagnostic;
+use serde::Serialize;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use self::{
+    placement::{Place, Placement},
+    probe::{Kind, Probe},
+    watch::request_deadline,
+};
+use crate::{
+    config::{Node, Packages, Spec},
+    node::{GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, read_problems},
+};
+
+/// Image of the Docker checks, unless the user names another. Newer tags have OCI manifests, which Mesos' own containerizer cannot read.
+pub const DEFAULT_IMAGE: &str = "busybox:1.31.1";
+/// Shortest time limit for the removal, which starts after the checks.
+const REMOVAL_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// What to verify.
+#[derive(Clone, Copy, Debug)]
+pub struct Request<'a> {
+    pub spec: &'a Spec,
+    /// Agents among which the probes are placed.
+    pub agents: &'a [Node],
+    /// True to make all checks on each of them.
+    pub every_agent: bool,
+    /// Image of BusyBox for the Docker checks.
+    pub image: &'a str,
+    /// End of the checks. The removal gets a third of their time in addition, and at least a minute.
+    pub deadline: Instant,
+}
+
+/// Result of a verification.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Report {
+    /// True if no check has failed, and nothing is left.
+    pub passed: bool,
+    pub checks: Vec<Check>,
+    /// Ids of the probes that earlier runs had left.
+    pub removed: Vec<String>,
+    /// What could not be removed.
+    pub left: Vec<String>,
+}
+
+/// A check on an agent, with its result.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Check {
+    pub name: CheckName,
+    pub node: String,
+    pub group: Option<String>,
+    pub outcome: Outcome,
+    /// What was seen, or why nothing was.
+    pub message: String,
+    /// What to do about a failure.
+    pub next_step: Option<String>,
+}
+
+/// What a check proves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum CheckName {
+    Task,
+    HealthCheck,
+    Log,
+    User,
+    ProcessorLimit,
+    Pod,
+    MemoryLimit,
+    Volume,
+    DockerHost,
+    DockerBridge,
+    MesosImage,
+    MesosBridge,
+}
+
+/// Result of a check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Outcome {
+    Passed,
+    Failed,
+    NotChecked,
+}
+
+/// Error before the first probe was made.
+#[derive(Debug, thiserror::Error, Diagnostic)]
+pub enum Error {
+    #[error("could not start the checks")]
+    #[diagnostic(help("`mesostack status` shows the health of the cluster"))]
+    Request(#[from] mesos::Error),
+    #[error("could not start the checks: no Mesos master leads")]
+    #[diagnostic(help("`mesostack status` shows the health of the cluster"))]
+    NoLeader,
+    #[error("the cluster has no agents")]
+    #[diagnostic(help("set `cluster.agents` in mesostack.toml, and run `mesostack apply`"))]
+    NoAgents,
+}
+
+/// Clients that use the gateway of one master.
+struct Gateway {
+    connect: Arc<dyn Connect>,
+    marathon: Marathon,
+    master: Master,
+}
+
+impl Gateway {
+    fn new(connect: Arc<dyn Connect>) -> Self {
+        Self {
+            marathon: Marathon::new(Arc::clone(&connect), Address::new("127.0.0.1", GATEWAY_MARATHON_PORT)),
+            master: Master::new(Arc::clone(&connect), Address::new("127.0.0.1", GATEWAY_MESOS_PORT)),
+            connect,
+        }
+    }
+
+    /// Returns a client that reads an agent's pages as the web interface does.
+    fn agent(&self, node: &Node) -> Agent {
+        let agent = Agent::new(Arc::clone(&self.connect), self.master.address().clone());
+        agent.with_base_path(format!("/agent/{}", node.address))
+    }
+}
+
+/// Runs all probes at the same time, and removes them. `connect` makes connections from a master.
+///
+/// After `stop`, the probes are removed at once, and the results of the checks mean nothing.
+///
+/// # Errors
+/// Fails if the cluster has no agents, or if Mesos or Marathon does not answer at the start.
+pub async fn verify(
+    connect: Arc<dyn Connect>,
+    request: Request<'_>,
+    stop: &CancellationToken,
+) -> Result<Report, Error> {
+    if request.agents.is_empty() {
+        return Err(Error::NoAgents);
+    }
+    let removal_timeout = REMOVAL_TIMEOUT.max(request.deadline.saturating_duration_since(Instant::now()) / 3);
+    let gateway = Gateway::new(connect);
+    let removed = removal::remove_earlier(&gateway).await?;
+    let (registered, problems) = tokio::try_join!(
+        gateway.master.agent_resources(request_deadline()),
+        read_problems(&gateway.marathon, request_deadline())
+    )?;
+    let placement =
+        placement::choose(request.agents, request.every_agent, &registered.leading().ok_or(Error::NoLeader)?);
+    let (mut probes, mut checks) = plan(&request, &placement);
+    if let Some(problem) = problems.iter().find(|problem| problem.is_marathon_stopped()) {
+        probes.clear();
+        checks.extend(placement.places.iter().filter(|place| place.gets_all).map(|place| {
+            Check::of(
+                CheckName::Task,
+                &place.node,
+                Outcome::Failed,
+                problem.to_string(),
+                Some(problem.cause.next_step()),
+            )
+        }));
+    }
+    probes.retain(|_| !stop.is_cancelled());
+    let late = watch::Problems::new();
+    let running = probes.iter().map(|probe| async {
+        let checks = watch::check(&gateway, probe, request.deadline, stop, &late).await;
+        // Other probes may wait for its room. A failure is reported by the removal below.
+        let _ = gateway.marathon.remove(probe.kind.definition_kind(), &probe.id(), request_deadline()).await;
+        checks
+    });
+    checks.extend(join_all(running).await.concat());
+    let left = removal::remove(&gateway, &probes, Instant::now() + removal_timeout).await;
+    checks.sort_by_key(|check| (check.node.len(), check.node.clone(), check.name as u8));
+    let passed = left.is_empty() && checks.iter().all(|check| check.outcome != Outcome::Failed);
+    Ok(Report { passed, checks, removed, left })
+}
+
+/// Returns the probes to run, and the results that are known without one.
+fn plan(request: &Request<'_>, placement: &Placement) -> (Vec<Probe>, Vec<Check>) {
+    let packages = &request.spec.image.packages;
+    let promised = request.spec.tasks.as_ref();
+    let effective = promised.map(|tasks| tasks.effective(packages));
+    let run = format!("{:06x}", rand::random_range(0..1_u32 << 24));
+    let (mut probes, mut checks) = (Vec::new(), Vec::new());
+    for place @ Place { node, gets_all, .. } in &placement.places {
+        for kind in Kind::all(promised).into_iter().filter(|kind| *gets_all || *kind == Kind::Web) {
+            let runs = kind == Kind::Web || *packages != Packages::StandIn;
+            let probe = runs.then(|| Probe::new(&run, kind, place, effective.as_ref(), request.image));
+            let is_made = |name: &CheckName| probe.as_ref().is_some_and(|probe| probe.checks.contains(name));
+            checks.extend(kind.checks(promised).into_iter().filter(|name| *gets_all && !is_made(name)).map(
+                |name| {
+                    Check::of(
+                        name,
+                        node,
+                        Outcome::NotChecked,
+                        "the stand-ins cannot do this".to_owned(),
+                        None,
+                    )
+                },
+            ));
+            probes.extend(probe);
+        }
+    }
+    checks.extend(placement.inactive.iter().map(|node| {
+        let others = if request.every_agent { "" } else { ", and no other agent of its group is" };
+        let next_step = "`mesostack status` shows why".to_owned();
+        Check::of(
+            CheckName::Task,
+            node,
+            Outcome::Failed,
+            format!("the agent is not active{others}"),
+            Some(next_step),
+        )
+    }));
+    (probes, checks)
+}
+
+impl Check {
+    fn of(
+        name: CheckName,
+        node: &Node,
+        outcome: Outcome,
+        message: String,
+        next_step: Option<String>,
+    ) -> Self {
+        Self { name, node: node.name(), group: node.group.clone(), outcome, message, next_step }
+    }
+}
+
+impl fmt::Display for CheckName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Task => "task",
+            Self::HealthCheck => "health check",
+            Self::Log => "log",
+            Self::User => "user",
+            Self::ProcessorLimit => "processor limit",
+            Self::Pod => "pod",
+            Self::MemoryLimit => "memory limit",
+            Self::Volume => "volume",
+            Self::DockerHost => "Docker host",
+            Self::DockerBridge => "Docker bridge",
+            Self::MesosImage => "Mesos image",
+            Self::MesosBridge => "Mesos bridge",
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

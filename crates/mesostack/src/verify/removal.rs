@@ -1,0 +1,71 @@
+//! Removal of probes, with their tasks, volumes and reservations.
+
+use std::collections::BTreeMap;
+
+use futures::future::join_all;
+use mesos::{DefinitionKind, Error, Reply};
+use tokio::time::{Instant, sleep};
+
+use super::{
+    Gateway,
+    probe::{PREFIX, Probe, is_probe},
+    watch::{INTERVAL, request_deadline},
+};
+
+/// Removes the probes that earlier runs have left. Returns their ids.
+pub(super) async fn remove_earlier(gateway: &Gateway) -> Result<Vec<String>, Error> {
+    let mut removed = Vec::new();
+    for spec in gateway.marathon.run_specs(request_deadline()).await?.into_iter().filter(is_probe) {
+        gateway.marathon.remove(spec.kind, &spec.id, request_deadline()).await?;
+        removed.push(spec.id);
+    }
+    Ok(removed)
+}
+
+/// Removes the probes, and waits until their tasks have ended and no probe has a reservation.
+/// Returns what is left at the deadline.
+pub(super) async fn remove(gateway: &Gateway, probes: &[Probe], deadline: Instant) -> Vec<String> {
+    loop {
+        let definitions =
+            probes.iter().map(|probe| definition(gateway, probe.kind.definition_kind(), probe.id()));
+        let mut left = join_all(definitions).await.into_iter().flatten().collect::<Vec<_>>();
+        let (tasks, reservations) = tokio::join!(tasks(gateway, probes), reservations(gateway));
+        left.extend(tasks.into_iter().chain(reservations));
+        if left.is_empty() || Instant::now() + INTERVAL >= deadline {
+            return left;
+        }
+        sleep(INTERVAL).await;
+    }
+}
+
+async fn definition(gateway: &Gateway, kind: DefinitionKind, id: String) -> Option<String> {
+    let error = gateway.marathon.remove(kind, &id, request_deadline()).await.err()?;
+    Some(format!("{id} ({error})"))
+}
+
+/// Lists the probes' executors that still run. An agent that does not answer is skipped: Marathon ends its tasks when it returns.
+async fn tasks(gateway: &Gateway, probes: &[Probe]) -> Vec<String> {
+    let nodes =
+        probes.iter().map(|probe| (probe.place.node.number, &probe.place.node)).collect::<BTreeMap<_, _>>();
+    let found = nodes.into_values().map(|node| async move {
+        let executors =
+            gateway.agent(node).executors(request_deadline()).await.unwrap_or_default().into_iter();
+        let running =
+            executors.filter(|one| one.is_running && probes.iter().any(|probe| one.id.contains(&probe.name)));
+        running.map(|one| format!("the task {} on {}", one.id, node.name())).collect::<Vec<_>>()
+    });
+    join_all(found).await.concat()
+}
+
+/// Lists the reservations of all runs. Marathon destroys the volume and unreserves its resources with the agent's next offer.
+async fn reservations(gateway: &Gateway) -> Vec<String> {
+    let unknown = |reason: String| vec![format!("perhaps a volume ({reason})")];
+    match gateway.master.reservations(request_deadline()).await {
+        Ok(Reply::Leading(all)) => {
+            let own = all.into_iter().filter(|one| one.instance.starts_with(PREFIX));
+            own.map(|one| format!("the volume of {} on {}", one.instance, one.host)).collect()
+        }
+        Ok(Reply::NotLeading(_)) => unknown("no Mesos master leads".to_owned()),
+        Err(error) => unknown(error.to_string()),
+    }
+}

@@ -1,0 +1,194 @@
+//! Starts a probe, and observes it until its checks are decided.
+
+use std::{io, time::Duration};
+
+use mesos::{ChangeReply, Error, Executor};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    sync::OnceCell,
+    time::{Instant, sleep, timeout_at},
+};
+use tokio_util::sync::CancellationToken;
+
+use super::{
+    Check, CheckName, Gateway, Outcome,
+    judge::{Failure, Observation, Verdict, judge},
+    probe::Probe,
+};
+use crate::node::{ApplicationCause, ApplicationProblem, read_problems};
+
+/// Pause between two observations.
+pub(super) const INTERVAL: Duration = Duration::from_secs(1);
+/// Time limit for one request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
+/// Time limit for a request to a task. A firewall may drop it.
+const TASK_TIMEOUT: Duration = Duration::from_secs(5);
+const STATUS: &str = "`mesostack status` shows the health of the cluster";
+
+/// Applications that do not start. They are read once, for all probes that are not launched at the deadline.
+pub(super) type Problems = OnceCell<Vec<ApplicationProblem>>;
+
+/// Returns the deadline of a request that starts now.
+pub(super) fn request_deadline() -> Instant {
+    Instant::now() + REQUEST_TIMEOUT
+}
+
+/// Runs a probe until its checks are decided. The probe may exist afterwards.
+pub(super) async fn check(
+    gateway: &Gateway,
+    probe: &Probe,
+    deadline: Instant,
+    stop: &CancellationToken,
+    problems: &Problems,
+) -> Vec<Check> {
+    let mut seen = Observation::default();
+    let mut verdicts = probe.checks.iter().map(|check| judge(*check, probe, &seen)).collect::<Vec<_>>();
+    match create(gateway, probe, deadline, stop).await {
+        Err(failure) => verdicts[0] = Verdict::Failed(failure),
+        Ok(()) => {
+            let watched = timeout_at(deadline, watch(gateway, probe, &mut seen, &mut verdicts));
+            let is_late = matches!(stop.run_until_cancelled(watched).await, Some(Err(_)));
+            if is_late
+                && !seen.is_running()
+                && let Some(failure) = launch_failure(gateway, probe, problems).await
+            {
+                verdicts[0] = Verdict::Failed(failure);
+            }
+        }
+    }
+    results(probe, verdicts)
+}
+
+/// Sends the definition until Marathon takes or refuses it. A request is never dropped, so that none arrives after the removal.
+async fn create(
+    gateway: &Gateway,
+    probe: &Probe,
+    deadline: Instant,
+    stop: &CancellationToken,
+) -> Result<(), Failure> {
+    let (kind, definition) = (probe.kind.definition_kind(), probe.definition());
+    loop {
+        let reason = match gateway.marathon.create(kind, &definition, request_deadline()).await {
+            Ok(ChangeReply::Accepted | ChangeReply::Exists) => return Ok(()),
+            Ok(ChangeReply::Busy { reason }) => reason,
+            Err(Error::Status { status: 400..500, text, .. }) => {
+                let next_step = "`mesostack plan` shows whether Marathon has the settings of the file";
+                return Err(Failure::new(format!("Marathon refuses the definition: {text}"), next_step));
+            }
+            Err(error) => error.to_string(),
+        };
+        if stop.run_until_cancelled(sleep(INTERVAL)).await.is_none() || Instant::now() >= deadline {
+            return Err(Failure::new(format!("Marathon has not taken the definition: {reason}"), STATUS));
+        }
+    }
+}
+
+async fn watch(gateway: &Gateway, probe: &Probe, seen: &mut Observation, verdicts: &mut [Verdict]) {
+    let is_waiting = |verdict: &Verdict| matches!(verdict, Verdict::Waiting(_));
+    let mut executor = None;
+    while verdicts.iter().any(is_waiting) {
+        sleep(INTERVAL).await;
+        let unknown = match gateway
+            .marathon
+            .run_spec(probe.kind.definition_kind(), &probe.id(), request_deadline())
+            .await
+        {
+            Ok(Some(spec)) => {
+                seen.instance = spec.instances.into_iter().next();
+                seen.failure = spec.last_failure.map(|failure| failure.message);
+                observe_agent(gateway, probe, &mut executor, seen).await;
+                None
+            }
+            Ok(None) => {
+                let next_step = "run one `mesostack verify` at a time: each removes what others have made";
+                Some(Verdict::Failed(Failure::new(format!("somebody has removed {}", probe.id()), next_step)))
+            }
+            Err(error) => Some(Verdict::Waiting(Failure::new(error.to_string(), STATUS))),
+        };
+        for (check, verdict) in
+            probe.checks.iter().zip(&mut *verdicts).filter(|(_, verdict)| is_waiting(verdict))
+        {
+            *verdict = unknown.clone().unwrap_or_else(|| judge(*check, probe, seen));
+        }
+    }
+}
+
+/// Reads the sandbox and the statistics, and sends a request to the task.
+async fn observe_agent(
+    gateway: &Gateway,
+    probe: &Probe,
+    executor: &mut Option<Executor>,
+    seen: &mut Observation,
+) {
+    if seen.instance.is_none() && seen.failure.is_none() {
+        return;
+    }
+    let agent = gateway.agent(&probe.place.node);
+    let read = async {
+        // The state of an agent with many tasks is large, so it is read again only for a second task.
+        if executor.is_none() || seen.instance.as_ref().is_some_and(|instance| instance.launches > 1) {
+            let name = format!("{}.", probe.name);
+            *executor =
+                agent.executors(request_deadline()).await?.into_iter().rfind(|one| one.id.contains(&name));
+        }
+        let Some(Executor { id, directory, .. }) = executor else { return Ok(()) };
+        let (stdout, stderr) = (format!("{directory}/stdout"), format!("{directory}/stderr"));
+        (seen.stdout, seen.stderr) = tokio::try_join!(
+            agent.read_file(&stdout, request_deadline()),
+            agent.read_file(&stderr, request_deadline())
+        )?;
+        if probe.checks.contains(&CheckName::ProcessorLimit) && seen.printed(probe, "listens").is_some() {
+            seen.throttled = Some(agent.throttled_periods(id, request_deadline()).await?.unwrap_or(0));
+        }
+        Ok::<_, Error>(())
+    };
+    seen.sandbox_error = read.await.err().map(|error| error.to_string());
+    if let Some(port) = seen.instance.as_ref().filter(|one| one.is_running).and_then(|one| one.ports.first())
+    {
+        let reply = timeout_at(Instant::now() + TASK_TIMEOUT, request(gateway, probe, *port)).await;
+        let reply = reply.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+        seen.reply = Some(reply.map_err(|error| format!("port {port}: {error}")));
+    }
+}
+
+/// Sends a request from the master to a task. The clients of `mesos` would send the operator's password along.
+async fn request(gateway: &Gateway, probe: &Probe, port: u16) -> io::Result<String> {
+    let mut stream = gateway.connect.connect(&probe.place.node.address.to_string(), port).await?;
+    stream.write_all(b"GET / HTTP/1.0\r\n\r\n").await?;
+    let mut reply = Vec::new();
+    stream.take(4096).read_to_end(&mut reply).await?;
+    Ok(String::from_utf8_lossy(&reply).into_owned())
+}
+
+/// Asks Marathon why it has not launched a probe.
+async fn launch_failure(gateway: &Gateway, probe: &Probe, problems: &Problems) -> Option<Failure> {
+    let read = || async { read_problems(&gateway.marathon, request_deadline()).await.unwrap_or_default() };
+    let cause = &problems.get_or_init(read).await.iter().find(|problem| problem.id == probe.id())?.cause;
+    let next_step = match cause {
+        ApplicationCause::NoFittingOffer(_) => {
+            "a task needs 0.1 cpus and 32 MB, a pod twice that: make room, or choose an agent with `--agent`"
+                .to_owned()
+        }
+        ApplicationCause::NoOffer | ApplicationCause::MarathonStopped(_) => cause.next_step(),
+        _ => return None,
+    };
+    Some(Failure::new(format!("no task was launched: {cause}"), next_step))
+}
+
+/// Turns verdicts into results. After a failure of the first check, the others that have not passed are not checked.
+fn results(probe: &Probe, verdicts: Vec<Verdict>) -> Vec<Check> {
+    let has_task = matches!(verdicts[0], Verdict::Passed(_));
+    let results = probe.checks.iter().zip(verdicts).enumerate().map(|(index, (name, verdict))| {
+        let (outcome, message, next_step) = match verdict {
+            Verdict::Passed(message) => (Outcome::Passed, message, None),
+            _ if index > 0 && !has_task => (Outcome::NotChecked, "it needs the task".to_owned(), None),
+            Verdict::Failed(Failure { message, next_step }) => (Outcome::Failed, message, Some(next_step)),
+            Verdict::Waiting(Failure { message, next_step }) => {
+                let next_step = format!("{next_step}; `--deadline 15m` gives slow agents more time");
+                (Outcome::Failed, format!("at the deadline, {message}"), Some(next_step))
+            }
+        };
+        Check::of(*name, &probe.place.node, outcome, message, next_step)
+    });
+    results.collect()
+}
