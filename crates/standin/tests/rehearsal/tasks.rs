@@ -160,3 +160,23 @@ async fn a_task_that_fails_or_is_unhealthy_is_replaced() {
     assert_eq!(listed["apps"][0]["lastTaskFailure"]["appId"], "/exits");
     assert_eq!(marathon.ask("POST", "/v2/pods", &json!({ "id": "/pod" })).0, 422);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn several_applications_change_together_or_not_at_all() {
+    let Some(zookeeper) = ZooKeeper::start().await else { return };
+    let [leader, _agent, marathon] = cluster(&zookeeper, free_port()).await;
+    for id in ["a", "b"] {
+        create(&marathon, id, "sleep 3600", json!({ "instances": 0 }));
+    }
+    let client = marathon_at(&marathon);
+    assert_eq!(client.role(soon()).await.unwrap().as_deref(), Some("apps"));
+    for (role, mem) in [("other", 16.0), ("apps", 32.0)] {
+        let updates = [json!({ "id": "/a", "mem": 32 }), json!({ "id": "/b", "role": role })];
+        assert_eq!(client.update_apps(&updates, soon()).await.is_ok(), role == "apps");
+        assert_eq!(client.apps(soon()).await.unwrap()[0]["mem"].as_f64(), Some(mem));
+    }
+    // A cluster of stand-ins counts as checked for persistent volumes.
+    assert_eq!(client.local_volumes(soon()).await.unwrap(), []);
+    let agents = super::master(&leader).agent_volumes(soon()).await.unwrap().leading().unwrap();
+    assert_eq!(agents[0].volumes, [] as [String; 0]);
+}
