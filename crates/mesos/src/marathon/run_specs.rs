@@ -51,11 +51,11 @@ pub struct Instance {
 /// Result of health checks, from the best to the worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Health {
-    /// All pass.
+    /// Every check passes.
     Passing,
-    /// One has failed, and Marathon ignores that in its grace period. Mesos counts by itself, and may end the task.
+    /// A check has failed, and Marathon ignores that in its grace period. Mesos counts by itself, and may end the task.
     FailingInGracePeriod,
-    /// One fails.
+    /// A check fails.
     Failing,
 }
 

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::node::one_line;
 
-/// What Marathon, the agent and the task itself say about a probe.
+/// State of a probe, from Marathon, the agent and the task itself.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Observation {
     pub(super) instance: Option<Instance>,
@@ -62,7 +62,7 @@ impl Observation {
         self.instance.as_ref().is_some_and(|instance| instance.health == Some(Health::Passing))
     }
 
-    /// Returns the rest of the line that the probe has begun with its name and these words.
+    /// Returns the rest of the line that starts with the probe's name and these words.
     /// Executors print the command too, but with `$TOKEN` in place of the name.
     pub(super) fn printed(&self, probe: &Probe, words: &str) -> Option<&str> {
         let start = format!("{} {words}", probe.name);
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_pull_is_told_from_an_agent_without_docker() {
+    fn a_failed_pull_differs_from_an_agent_without_docker() {
         let probe = probe(Kind::DockerHost);
         let next_step = |message: &str| {
             let seen = Observation { failure: Some(message.to_owned()), ..Observation::default() };

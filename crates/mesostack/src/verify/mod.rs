@@ -33,7 +33,7 @@ pub const DEFAULT_IMAGE: &str = "busybox:1.31.1";
 /// Shortest time limit for the removal, which starts after the checks.
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// What to verify.
+/// Cluster, agents and limits of a verification.
 #[derive(Clone, Copy, Debug)]
 pub struct Request<'a> {
     pub spec: &'a Spec,
@@ -55,7 +55,7 @@ pub struct Report {
     pub checks: Vec<Check>,
     /// Ids of the probes that earlier runs had left.
     pub removed: Vec<String>,
-    /// What could not be removed.
+    /// Probes, tasks and volumes that could not be removed.
     pub left: Vec<String>,
 }
 
@@ -66,13 +66,13 @@ pub struct Check {
     pub node: String,
     pub group: Option<String>,
     pub outcome: Outcome,
-    /// What was seen, or why nothing was.
+    /// Observation, cause of the failure, or reason why the check was not made.
     pub message: String,
-    /// What to do about a failure.
+    /// Advice after a failure.
     pub next_step: Option<String>,
 }
 
-/// What a check proves.
+/// Subject of a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -177,7 +177,7 @@ pub async fn verify(
     let late = watch::Problems::new();
     let running = probes.iter().map(|probe| async {
         let checks = watch::check(&gateway, probe, request.deadline, stop, &late).await;
-        // Other probes may wait for its room. A failure is reported by the removal below.
+        // Other probes may wait for its resources. A failure is reported by the removal below.
         let _ = gateway.marathon.remove(probe.kind.definition_kind(), &probe.id(), request_deadline()).await;
         checks
     });

@@ -166,7 +166,7 @@ async fn launch_failure(gateway: &Gateway, probe: &Probe, problems: &Problems) -
     let cause = &problems.get_or_init(read).await.iter().find(|problem| problem.id == probe.id())?.cause;
     let next_step = match cause {
         ApplicationCause::NoFittingOffer(_) => {
-            "a task needs 0.1 cpus and 32 MB, a pod twice that: make room, or choose an agent with `--agent`"
+            "a task needs 0.1 cpus and 32 MB, a pod twice that: free that much, or choose an agent with `--agent`"
                 .to_owned()
         }
         ApplicationCause::NoOffer | ApplicationCause::MarathonStopped(_) => cause.next_step(),

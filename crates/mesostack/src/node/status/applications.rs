@@ -41,14 +41,14 @@ pub struct ApplicationProblem {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ApplicationCause {
-    /// Its constraint `GROUP_BY` on this field has no number. Marathon divides by zero, and launches nothing.
+    /// A constraint `GROUP_BY` on this field has no number. Marathon divides by zero, and launches nothing.
     StopsMarathon(String),
     /// Marathon launches nothing because of this other application. That lasts after its removal.
     MarathonStopped(Option<String>),
     Failed(TaskFailure),
     /// An instance on this host fails its health check.
     Unhealthy(String),
-    /// Its tasks end without a failure.
+    /// Tasks end without a failure.
     Ends,
     /// Marathon's reasons against the agents' offers, with the numbers of agents.
     NoFittingOffer(Vec<(String, u32)>),
@@ -196,7 +196,7 @@ impl ApplicationCause {
                     .to_owned()
             }
             Self::NoOffer => format!(
-                "`mesostack open` shows whether the agents have room, and whether another framework holds their offers; \
+                "`mesostack open` shows whether the agents have free resources, and whether another framework holds their offers; \
                  otherwise {NEW_LEADER}"
             ),
         }
