@@ -17,9 +17,9 @@ packages=(gcc libc6-dev make curl "${zone_packages[@]}")
 case $purpose in
 demo) ;;
 zone-packages) printf '%s\n' "${zone_packages[@]}" && exit ;;
-# For tests: the library of ZooKeeper, without a daemon, Python for third-party clients, and QEMU.
+# For tests: the library of ZooKeeper, without a daemon, Python for third-party clients, QEMU, and jq for the docs.
 test)
-    packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv qemu-system-x86)
+    packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv qemu-system-x86 jq)
     ;;
 *) echo "usage: $0 demo|test|zone-packages" >&2 && exit 64 ;;
 esac

@@ -17,6 +17,7 @@ mod host;
 mod http;
 mod outsiders;
 mod rehearsal;
+mod web_server;
 
 use std::{
     net::IpAddr,
@@ -89,7 +90,13 @@ fn run_all_steps(rehearsal: &mut Rehearsal, zone: &str) {
     assert_eq!(rehearsal.ask(&["audit"])["protected"], true);
     outsiders::try_from_outside(address);
     outsiders::try_inside(rehearsal, &output);
+    let tasks = web_server::answering_tasks(rehearsal, address);
     rehearsal.run(&["rotate", "--all", "--yes"]);
+    assert_eq!(
+        web_server::answering_tasks(rehearsal, address),
+        tasks,
+        "tasks outlive the restart of all daemons"
+    );
     assert_eq!(rehearsal.ask(&["audit"])["protected"], true, "after all passwords changed");
     assert_both_ports_answer(rehearsal, address);
     assert!(rehearsal.run(&["ssh", "master-1", "--", "hostname"]).contains("master-1"));
@@ -109,6 +116,7 @@ fn run_all_steps(rehearsal: &mut Rehearsal, zone: &str) {
     assert_eq!(rehearsal.ask(&["status"])["agents"].as_array().map(Vec::len), Some(5));
 
     replace_two_nodes(rehearsal, &cloud);
+    web_server::answering_tasks(rehearsal, address);
 
     destroy_leading_master(rehearsal, &cloud, address);
     rehearsal.run(&["apply", "--yes"]);

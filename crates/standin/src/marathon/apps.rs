@@ -64,7 +64,7 @@ struct Placed {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct Waiting {
     since: f64,
-    /// One reason for each agent on which the next task does not fit.
+    /// The first reason of each agent on which the next task does not fit.
     declined: Vec<String>,
 }
 

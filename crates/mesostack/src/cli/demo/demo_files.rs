@@ -74,7 +74,8 @@ impl DemoConfig {
              packages = {packages}\n\n\
              [cluster]\n\
              masters = 3\n\
-             agents = 3\n",
+             agents = 3\n\n\
+             [tasks]\n",
             api_url = text(&self.api_url),
             command = Value::from(credentials.map(Value::from).to_vec()),
             zone = text(&self.zone),
@@ -115,6 +116,7 @@ mod tests {
     fn the_file_has_the_values_of_the_demo() {
         let spec = rehearsal(Some(DemoPackages::Standin));
         assert_eq!((spec.cluster.masters, spec.cluster.agents), (3, 3));
+        assert!(spec.tasks.is_some());
         assert_eq!(spec.access.allow, ["198.18.1.1/32".parse().unwrap()]);
         assert_eq!(spec.access.private_key, Path::new("/demo/key"));
         assert_eq!(spec.image.packages, Packages::StandIn);

@@ -1,10 +1,11 @@
-//! `mesostack demo`: creates a local zone, an image and a cluster.
+//! `mesostack demo`: creates a local zone, an image, a cluster and an application.
 //!
 //! The demo writes a `mesostack.toml` and runs the ordinary commands one after another. Each of them can be run again, so an
 //! interrupted demo continues with the next run.
 
 mod demo_files;
 mod packages;
+mod web_server;
 
 use std::{
     fmt::Write,
@@ -90,17 +91,24 @@ pub(super) async fn demo(run: &Run, arguments: Demo) -> miette::Result<Exit> {
     let applying =
         apply::apply(&run, Apply { removals, plan: None, only, secure: false, lease_options, confirmation });
     times.extend(timed("apply", applying.boxed_local()).await?.1);
-    let exit = if packages.is_some() {
-        status::status(&run, arguments::Status::default()).boxed_local().await?
-    } else {
-        Exit::Done
-    };
+    let (mut exit, mut web_url, mut web_problem) = (Exit::Done, None, None);
+    if packages.is_some() {
+        let (web, took) = timed("web server", web_server::start(&run).boxed_local()).await?;
+        times.extend(took);
+        exit = status::status(&run, arguments::Status::default()).boxed_local().await?;
+        match web {
+            Ok(url) => web_url = Some(url),
+            Err(reason) => (web_problem, exit) = (Some(reason), Exit::Unhealthy),
+        }
+    }
     times.push(("in all".to_owned(), started.elapsed()));
     let summary = Summary {
         file: folder.file().display().to_string(),
         simulated: zone.simulated,
         packages,
         instead_of_clusterd: used.and_then(|used| used.fallback_reason),
+        web_url,
+        web_problem,
         output: output::cluster_output(&run).await?,
         seconds: times.iter().map(|(stage, took)| (stage.clone(), took.as_secs_f64())).collect(),
     };
@@ -231,6 +239,10 @@ struct Summary {
     packages: Option<DemoPackages>,
     /// The reason why the build with ClusterD's packages failed.
     instead_of_clusterd: Option<String>,
+    /// The address of one of the web server's tasks, in the cluster's network.
+    web_url: Option<String>,
+    /// The reason why the web server does not answer.
+    web_problem: Option<String>,
     #[serde(flatten)]
     output: Output,
     seconds: Vec<(String, f64)>,
@@ -268,11 +280,24 @@ fn text(
         }
         if let Some(master) = masters.first() {
             let _ = writeln!(text, "  SSH       {program} --file {file} ssh {}", master.name);
+            if let Some(url) = &summary.web_url {
+                let _ = writeln!(
+                    text,
+                    "  Web       {program} --file {file} ssh {} -- curl -s {url}",
+                    master.name
+                );
+            }
+        }
+        if let Some(reason) = &summary.web_problem {
+            let _ = writeln!(
+                text,
+                "  The web server does not answer: {reason}. `verify` checks what tasks need."
+            );
         }
         text.push('\n');
     }
     // Commands that ask nodes need real ones.
-    let status = if summary.simulated { "" } else { "status | " };
+    let status = if summary.simulated { "" } else { "status | verify | " };
     let _ = writeln!(text, "More: {program} --file {file} {status}output | plan");
     let _ = writeln!(text, "Remove it: {program} demo --down{}\n", zone_option(zone));
     let times: Vec<_> = times.iter().map(|(stage, took)| format!("{stage} {}", readable(*took))).collect();

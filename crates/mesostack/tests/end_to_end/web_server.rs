@@ -1,0 +1,38 @@
+//! The web server of docs/first-cluster.md, while its cluster is changed.
+
+use std::{
+    net::IpAddr,
+    thread::sleep,
+    time::{Duration, Instant},
+};
+
+use serde_json::Value;
+
+use crate::{http, rehearsal::Rehearsal};
+
+/// The time limit for both tasks to be healthy.
+const TIMEOUT: Duration = Duration::from_secs(90);
+
+/// Waits until both tasks are healthy, and requests each task's log from the task itself. Returns their ids.
+pub(crate) fn answering_tasks(rehearsal: &mut Rehearsal, address: IpAddr) -> Vec<String> {
+    http::write_configuration(rehearsal);
+    let started = Instant::now();
+    let shown = loop {
+        let body =
+            http::get(rehearsal, address, 8080, "/v2/apps/web").map(|reply| reply.body).unwrap_or_default();
+        let shown: Value = serde_json::from_str(&body).unwrap_or_default();
+        if shown["app"]["tasksHealthy"] == 2 {
+            break shown;
+        }
+        assert!(started.elapsed() < TIMEOUT, "the web server is not healthy: {body}");
+        sleep(Duration::from_millis(500));
+    };
+    let tasks = shown["app"]["tasks"].as_array().unwrap().iter().map(|task| {
+        let (id, host) = (task["id"].as_str().unwrap(), task["host"].as_str().unwrap());
+        let request = format!("curl --fail --silent --show-error http://{host}:{}/stderr", task["ports"][0]);
+        let log = rehearsal.run(&["ssh", "master-1", "--", &request]);
+        assert!(log.contains(id) && log.contains("\"GET / HTTP/1.1\" 200"), "{id}: {log}");
+        id.to_owned()
+    });
+    tasks.collect()
+}
