@@ -25,9 +25,10 @@ const NEXT_MASTERS: u16 = 2;
 const ENSEMBLE_PORTS: [u16; 2] = [2888, 3888];
 
 pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, protection: Protection) -> [File; 2] {
+    // With the default dependencies it would follow cloud-init, which follows the network. systemd would then skip one of them.
     let service = format!(
-        "# Written by mesostack\n[Unit]\nDescription=Firewall of the Mesos cluster\nBefore=network-pre.target\n\
-         Wants=network-pre.target\n\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/usr/sbin/nft -f {RULES_PATH}\n\n\
+        "# Written by mesostack\n[Unit]\nDescription=Firewall of the Mesos cluster\nDefaultDependencies=no\n\
+         After=local-fs.target\nBefore=network-pre.target\nWants=network-pre.target\n\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/usr/sbin/nft -f {RULES_PATH}\n\n\
          [Install]\nWantedBy=multi-user.target\n"
     );
     let rules = if protection.required.firewall { rules(spec, masters, own.role) } else { String::new() };
