@@ -12,6 +12,8 @@ answers zookeeper /usr/bin/java -cp "$ZOOKEEPER_CLASSES" org.apache.zookeeper.Ve
 answers haproxy /usr/sbin/haproxy -v
 answers mesos-master /usr/bin/mesos-master --version
 answers mesos-agent /usr/bin/mesos-agent --version
+[[ $(/usr/bin/mesos-agent --help 2>&1 || true) == *jwt_secret_key* ]] ||
+    warn "this Mesos was built without SSL, so pods cannot start in a cluster with authentication. Use packages with SSL, such as ClusterD's"
 marathon_starts
 
 for unit in $OUR_UNITS; do
