@@ -6,7 +6,7 @@
 //! [`settings`] adds the flags of the user's file.
 
 use super::{
-    Facts, File, SecretPart, Unit, authentication, containers, journal,
+    Facts, File, SecretPart, Unit, authentication, containers, journal, marathon_user,
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT},
     secret_part::{self, MastersPasswords},
     settings,
@@ -93,8 +93,7 @@ pub(super) fn marathon(spec: &Spec, own: &Node, facts: &Facts) -> File {
         ("MARATHON_HOSTNAME", own.clone()),
         ("MARATHON_HTTP_ADDRESS", own.clone()),
         ("MARATHON_HTTP_PORT", MARATHON_PORT.to_string()),
-        // Marathon's own user does not exist on agents.
-        ("MARATHON_MESOS_USER", spec.tasks.as_ref().map_or("root", |tasks| &tasks.user).to_owned()),
+        ("MARATHON_MESOS_USER", marathon_user(spec).to_owned()),
         ("MARATHON_WEBUI_URL", url(config::MARATHON_PORT)),
         ("MARATHON_MESOS_LEADER_UI_URL", url(config::MESOS_PORT)),
         ("LIBPROCESS_IP", own),

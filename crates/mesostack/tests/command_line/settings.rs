@@ -157,3 +157,21 @@ fn a_key_that_is_registered_under_another_name_is_found_beforehand() {
     .unwrap();
     assert_eq!(zone.run(&["plan"]).0, 2);
 }
+
+#[test]
+fn replaced_flags_and_a_missing_tasks_section_are_named() {
+    let folder = with_profile("https://cloud.example.org/client/api");
+    let file = folder.path().join("mesostack.toml");
+    let text = std::fs::read_to_string(&file).unwrap() + "[mesos.agent]\nwork_dir = \"/data\"\n";
+    let remarks = |text: &str, arguments: &[&str]| {
+        std::fs::write(&file, text).unwrap();
+        let (code, json, errors) = run(mesostack(folder.path()).args(arguments).arg("--json"));
+        assert_eq!(code, 0, "{errors}");
+        serde_json::from_str::<Value>(&json).unwrap()["remarks"].to_string()
+    };
+    for command in [&["validate", "--offline"][..], &["config"]] {
+        assert!(remarks(&text, command).contains("`mesos.agent.work_dir` replaces"), "{command:?}");
+    }
+    assert!(remarks(&text, &["validate", "--offline"]).contains("no [tasks]"));
+    assert!(!remarks(&format!("{text}[tasks]\n"), &["validate", "--offline"]).contains("[tasks]"));
+}

@@ -9,6 +9,7 @@ mod check;
 mod clusterd;
 mod sandbox;
 mod server;
+mod tasks;
 mod web_interface;
 
 use super::{

@@ -13,6 +13,7 @@ mod obstacles;
 mod properties;
 mod recovery;
 mod replacing;
+mod tasks;
 
 use cloudstack::Id;
 use proptest::prelude::*;

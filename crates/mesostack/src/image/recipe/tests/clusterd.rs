@@ -5,7 +5,11 @@ use std::{path::Path, process::Command};
 use sha2::{Digest as _, Sha256};
 use tempfile::TempDir;
 
-use super::{Recipe, Step, circumstances, hex, sandbox, server::Server};
+use super::{
+    Recipe, Step, circumstances, hex,
+    sandbox::{self, cannot},
+    server::Server,
+};
 use crate::config::Spec;
 
 /// Creates `$1/Debian` with one package, signed by a new key. `$2` is the key's expiry. The other arguments
@@ -100,15 +104,6 @@ async fn steps(settings: &str) -> Vec<Step> {
     );
     let (spec, _) = Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap();
     Recipe::load(&spec.image, None).await.unwrap().steps(&circumstances())
-}
-
-/// Returns true, and prints the reason, if the scripts cannot run on this host.
-fn cannot() -> bool {
-    let lacks = sandbox::lacks();
-    if let Some(reason) = lacks {
-        eprintln!("skipped: no place for the recipe's scripts here ({reason})");
-    }
-    lacks.is_some()
 }
 
 #[tokio::test]

@@ -50,6 +50,15 @@ pub(super) fn lacks() -> Option<&'static str> {
     ["apt-get", "dpkg-deb", "gpg", "curl"].into_iter().find(|program| !has(program, "--version"))
 }
 
+/// Returns true, and prints the reason, if the scripts cannot run on this host.
+pub(super) fn cannot() -> bool {
+    let lacks = lacks();
+    if let Some(reason) = lacks {
+        eprintln!("skipped: no place for the recipe's scripts here ({reason})");
+    }
+    lacks.is_some()
+}
+
 /// Runs `setting` and then the steps. The error starts with the name of the failed step.
 pub(super) fn run(setting: &str, steps: &[Step]) -> Result<String, String> {
     let directory = tempfile::tempdir().unwrap();
