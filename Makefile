@@ -1,6 +1,8 @@
 # make demo       rehearse everything on this host, and print where to look
 # make demo-down  take the rehearsal away again
 # make test       everything that CI runs
+# make test-real PACKAGES=DIR
+#                 applications and day-two commands with real Mesos and Marathon: docs/real-programs.md
 # make check      formatting, lints and the tests that need neither root nor machines: quick, for every change
 # make bench      what the work takes in calls, time and memory: the tables of bench/README.md
 # make build      the programs, in target/debug
@@ -12,7 +14,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 # One selection of packages for everything: another one would have other features, and compile the dependencies again.
 WORKSPACE := --locked --workspace
 
-.PHONY: demo demo-down test check bench build package setup setup-test
+.PHONY: demo demo-down test test-real check bench build package setup setup-test
 
 demo: setup build
 	scripts/demo.sh
@@ -34,6 +36,10 @@ check:
 
 test: setup-test
 	scripts/test.sh
+
+test-real: build
+	scripts/host-setup.sh real
+	tests/real/run.sh "$(PACKAGES)" $(PARTS)
 
 bench:
 	CARGO_PROFILE_DEV_OPT_LEVEL=2 cargo build $(WORKSPACE) --bins --example bench --example numbers

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs missing packages and Rust: host-setup.sh demo | test
+# Installs missing packages and Rust: host-setup.sh demo | test | real
 # Prints the packages that zones with real machines need: host-setup.sh zone-packages
 #
 # Supports Debian 12 or later and Ubuntu 22.04 or later. Does nothing if everything is installed. No service is started or
@@ -19,9 +19,11 @@ demo) ;;
 zone-packages) printf '%s\n' "${zone_packages[@]}" && exit ;;
 # For tests: the library of ZooKeeper, without a daemon, Python for third-party clients, QEMU, and jq for the docs.
 test)
-    packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv qemu-system-x86 jq)
+    packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv shellcheck qemu-system-x86 jq)
     ;;
-*) echo "usage: $0 demo|test|zone-packages" >&2 && exit 64 ;;
+# For tests with real Mesos: registries, images and an archive of packages. QEMU gives an agent its own kernel.
+real) packages+=(apt-utils docker-registry gnupg jq openssl perl python3 qemu-system-x86 skopeo umoci xz-utils) ;;
+*) echo "usage: $0 demo|test|real|zone-packages" >&2 && exit 64 ;;
 esac
 
 say() { printf 'host-setup: %s\n' "$*"; }
@@ -35,10 +37,11 @@ missing_packages() {
 
 # Keeps package scripts from starting services during the installation, unless the administrator has set a policy.
 policy=/usr/sbin/policy-rc.d
+units=(haproxy ssh dnsmasq nftables docker-registry)
 install_packages() {
     local sudo=() missing=("$@") unit before=()
     [ "$(id -u)" = 0 ] || sudo=(sudo)
-    for unit in haproxy ssh dnsmasq nftables; do
+    for unit in "${units[@]}"; do
         systemctl list-unit-files "$unit.service" 2>/dev/null | grep -q "^$unit.service" && before+=("$unit")
     done
     if [ ! -e "$policy" ]; then
@@ -51,7 +54,7 @@ install_packages() {
     "${sudo[@]}" apt-get -q update
     "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -q -y --no-install-recommends install "${missing[@]}"
     # Newly installed units must not start at the next boot either.
-    for unit in haproxy ssh dnsmasq nftables; do
+    for unit in "${units[@]}"; do
         case " ${before[*]-} " in *" $unit "*) continue ;; esac
         if systemctl list-unit-files "$unit.service" 2>/dev/null | grep -q "^$unit.service"; then
             "${sudo[@]}" systemctl disable "$unit.service" 2>/dev/null || true
@@ -93,7 +96,7 @@ rust_is_installed() {
     local have
     have=$(cargo --version 2>/dev/null | cut -d' ' -f2) || return 1
     [ "$(printf '%s\n' "$(wanted_rust)" "$have" | sort -V | head -n 1)" = "$(wanted_rust)" ] || return 1
-    [ "$purpose" = demo ] || { cargo clippy --version && cargo fmt --version; } >/dev/null 2>&1
+    [ "$purpose" != test ] || { cargo clippy --version && cargo fmt --version; } >/dev/null 2>&1
 }
 
 set_up_rust() {

@@ -43,6 +43,8 @@ no_browser() {
 
 part "formatting" cargo fmt --all --check
 part "lints" cargo clippy --locked --workspace --all-targets -- -D warnings
+part "shell scripts" shellcheck --external-sources tests/real/*.sh crates/mesostack/src/{node,verify}/scripts/*.sh \
+    crates/mesostack/src/image/recipe/scripts/{tasks,clusterd_version}.sh
 # One build for all targets: the stand-ins must be in the same directory as mesostack, and all use the same features.
 part "build" cargo build --locked --workspace --all-targets
 part "tests" cargo test --locked --workspace --no-fail-fast
@@ -59,6 +61,7 @@ fi
 
 printf '\n== summary\n'
 printf '%s\n' "${parts[@]}"
+echo "left out: real Mesos and Marathon (make test-real PACKAGES=DIR); the tests above use stand-ins"
 [ -z "$browser_left_out" ] || echo "left out: the zone's page in a browser ($browser_left_out)"
 if [ -n "$machines_left_out" ]; then
     echo "left out: tests on real machines, third-party clients among them ($machines_left_out)"

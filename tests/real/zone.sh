@@ -1,0 +1,155 @@
+# The zone, and a host beside it with two registries and a web server. The zone's machines cannot reach this host itself.
+# shellcheck shell=bash disable=SC2154 # run.sh sets the variables
+zone=${ZONE:-real}
+number=${ZONE_NUMBER:-77}
+servers=198.18.$number.250
+open_registry=$servers:5443
+private_registry=$servers:5444
+namespace=servers-of-$zone
+
+mesostack() { "$program" "$@"; }
+
+start_zone() {
+    mesostack zone up --name "$zone" --port $((8800 + number)) --public-range "198.18.$number.0/24" "$@"
+}
+
+# cloud COMMAND [NAME=VALUE…]: calls the zone's API. The values need no escapes.
+cloud() {
+    local keys query signature
+    keys=$(mesostack zone credentials --name "$zone" --json)
+    query=$(printf '%s\n' "apikey=$(jq -r .api_key <<<"$keys")" response=json "command=$1" "${@:2}" | LC_ALL=C sort | paste -sd'&')
+    signature=$(printf %s "${query,,}" | openssl dgst -sha1 -hmac "$(jq -r .secret_key <<<"$keys")" -binary | base64)
+    curl --noproxy '*' -fsS --max-time 30 --get --data "$query" --data-urlencode "signature=$signature" "$(jq -r .api_url <<<"$keys")"
+}
+
+machine_id() { cloud listVirtualMachines | jq -r --arg name "mesos-$1" '.[].virtualmachine[] | select(.name == $name) | .id'; }
+is_gone() { [ -z "$(machine_id "$1")" ]; }
+destroy_machine() { cloud destroyVirtualMachine "id=$(machine_id "$1")" expunge=true >/dev/null && within 120 is_gone "$1"; }
+
+is_clusterd() { compgen -G "$packages/aventer-mesos*.deb" >/dev/null; }
+
+start_servers() {
+    local bridge
+    stop_servers
+    bridge=$(ip -o address show to "198.18.$number.1" | awk '{ print $2 }')
+    ip netns add "$namespace"
+    ip link add "servers$number" master "$bridge" up type veth peer name eth0 netns "$namespace"
+    ip -n "$namespace" address add "$servers/24" dev eth0
+    ip -n "$namespace" link set eth0 up
+    [ -e served/ready ] || make_files
+    serve ./busybox httpd -f -p "$servers:80" -h served
+    serve_registry "$open_registry" ''
+    serve_registry "$private_registry" 'auth: { htpasswd: { realm: test, path: htpasswd } }'
+    within 30 curl --noproxy '*' -fs -o /dev/null --cacert certificates/ca.crt "https://$open_registry/v2/"
+    push oci:image:web web:oci --preserve-digests
+    push oci:image:web web:v2s2 --format v2s2
+    if is_clusterd; then push "oci-archive:$packages/marathon.tar" marathon:v1.11.24; fi
+}
+
+stop_servers() {
+    [ -e "/run/netns/$namespace" ] || return 0
+    ip netns pids "$namespace" | xargs -r kill -KILL
+    ip link delete "servers$number" 2>/dev/null || true
+    ip netns delete "$namespace"
+}
+
+serve() { ip netns exec "$namespace" setsid --fork "$@" </dev/null >>servers.log 2>&1; }
+
+# serve_registry ADDRESS SETTING: both registries have the same images.
+serve_registry() {
+    cat >"registry-$1.yml" <<END
+version: 0.1
+storage: { filesystem: { rootdirectory: "$work/registry" } }
+http: { addr: "$1", tls: { certificate: certificates/ca.crt, key: registry.key } }
+$2
+END
+    serve docker-registry serve "registry-$1.yml"
+}
+
+push() { no_proxy=$servers skopeo --insecure-policy copy -q --dest-cert-dir certificates "${@:3}" "$1" "docker://$open_registry/$2"; }
+
+# Makes a certificate, a login, an OCI image with a web server, archives that tasks fetch, and ClusterD's archive.
+make_files() {
+    local password
+    mkdir -p certificates served root/bin root/etc root/www
+    openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=registry -addext "subjectAltName=IP:$servers" \
+        -keyout registry.key -out certificates/ca.crt 2>/dev/null
+    password=$(openssl rand -hex 12)
+    perl -e 'print "tester:", crypt($ARGV[0], q($2a$05$) . "a" x 21 . "e"), "\n"' "$password" >htpasswd
+    jq -n --arg registry "$private_registry" --arg login "tester:$password" '{auths: {($registry): {auth: ($login | @base64)}}}' >docker.json
+
+    apt-get -q download busybox-static 2>/dev/null
+    dpkg-deb -x busybox-static_*.deb static
+    cp "$(find static -type f -name busybox -path '*bin/*')" busybox
+    cp busybox root/bin/
+    ./busybox --list | grep -vx busybox | xargs -I{} ln -s busybox root/bin/{}
+    printf 'root:x:0:0::/:/bin/sh\nnobody:x:65534:65534::/:/bin/sh\n' >root/etc/passwd
+    echo hello >root/www/index.html
+    umoci init --layout image
+    umoci new --image image:web
+    tar -C root -cf layer.tar .
+    umoci raw add-layer --image image:web layer.tar
+    umoci config --image image:web --config.env PATH=/bin --config.cmd sh
+
+    echo hello >index.html
+    tar -czf served/site.tar.gz index.html
+    tar -cJf served/more.tar.xz --transform s/index/xz/ index.html
+    python3 -m zipfile -c served/more.zip root/www
+    if is_clusterd; then make_archive; fi
+    touch served/ready
+}
+
+make_archive() (
+    export GNUPGHOME=$work/gnupg
+    local index=dists/bookworm/main/binary-amd64
+    mkdir -p "$GNUPGHOME" served/Debian/pool "served/Debian/$index"
+    chmod 700 "$GNUPGHOME"
+    gpg --batch --quiet --passphrase '' --quick-generate-key archive@example.org ed25519 sign 2d
+    gpg --armor --export >served/key.asc
+    gpg --with-colons --list-keys | awk -F: '$1 == "fpr" { print $10; exit }' >fingerprint
+    cd served/Debian || return
+    cp "$packages"/aventer-mesos*.deb pool/
+    apt-ftparchive packages pool >"$index/Packages"
+    apt-ftparchive -o APT::FTPArchive::Release::Codename=bookworm release dists/bookworm | gpg --clearsign >../InRelease
+    mv ../InRelease dists/bookworm/
+    gpgconf --kill all
+)
+
+# write_file MASTERS AGENTS [LINE…]: writes mesostack.toml.
+write_file() {
+    local source
+    if is_clusterd; then
+        source="{ clusterd = { mirror = \"http://$servers\", key = \"http://$servers/key.asc\", fingerprint = \"$(cat fingerprint)\","
+        source+=" marathon = \"$open_registry/marathon:v1.11.24\" } }"
+    else
+        source="{ debs = $(jq -cn '$ARGS.positional' --args "$packages"/*.deb) }"
+    fi
+    # A container has no session keyring and cannot create cgroups for podman.
+    printf '[containers]\nkeyring = false\ncgroups = "disabled"\n' >containers.conf
+    cat >mesostack.toml <<END
+[cloud]
+api_url = "http://127.0.0.1:$((8800 + number))/client/api"
+command = $(jq -cn '$ARGS.positional' --args -- "$program" zone credentials --name "$zone" --json)
+zone = "$zone"
+
+[access]
+allow = ["198.18.$number.1"]
+private_key = "key"
+
+[image]
+packages = $source
+files = [
+    { source = "certificates/ca.crt", path = "/usr/local/share/ca-certificates/registry.crt" },
+    { source = "containers.conf", path = "/etc/containers/containers.conf.d/devcloud.conf" },
+]
+
+[deadlines]
+set_up = "20m"
+health = "15m"
+
+[cluster]
+masters = $1
+agents = $2
+$(printf '%s\n' "${@:3}")
+END
+}
