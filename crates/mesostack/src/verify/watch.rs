@@ -19,6 +19,8 @@ use crate::node::{ApplicationCause, ApplicationProblem, read_problems};
 
 /// Pause between two observations.
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
+/// Pause between two observations of a probe that takes long.
+const LONGEST_INTERVAL: Duration = Duration::from_secs(20);
 /// Time limit for one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time limit for a request to a task. A firewall may drop it.
@@ -86,8 +88,10 @@ async fn create(
 async fn watch(gateway: &Gateway, probe: &Probe, seen: &mut Observation, verdicts: &mut [Verdict]) {
     let is_waiting = |verdict: &Verdict| matches!(verdict, Verdict::Waiting(_));
     let mut executor = None;
+    let started = Instant::now();
     while verdicts.iter().any(is_waiting) {
-        sleep(INTERVAL).await;
+        // Each observation is work for the agent, and a slow one needs its processor for the tasks.
+        sleep((started.elapsed() / 10).clamp(INTERVAL, LONGEST_INTERVAL)).await;
         let unknown = match gateway
             .marathon
             .run_spec(probe.kind.definition_kind(), &probe.id(), request_deadline())
