@@ -124,8 +124,6 @@ write_file() {
     else
         source="{ debs = $(jq -cn '$ARGS.positional' --args "$packages"/*.deb) }"
     fi
-    # A container has no session keyring and cannot create cgroups for podman.
-    printf '[containers]\nkeyring = false\ncgroups = "disabled"\n' >containers.conf
     cat >mesostack.toml <<END
 [cloud]
 api_url = "http://127.0.0.1:$((8800 + number))/client/api"
@@ -138,10 +136,7 @@ private_key = "key"
 
 [image]
 packages = $source
-files = [
-    { source = "certificates/ca.crt", path = "/usr/local/share/ca-certificates/registry.crt" },
-    { source = "containers.conf", path = "/etc/containers/containers.conf.d/devcloud.conf" },
-]
+files = [{ source = "certificates/ca.crt", path = "/usr/local/share/ca-certificates/registry.crt" }]
 
 [deadlines]
 set_up = "20m"
