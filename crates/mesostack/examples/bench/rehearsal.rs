@@ -220,7 +220,7 @@ impl Rehearsal {
     }
 
     pub(crate) async fn build_image(&self) -> Outcome {
-        let recipe = Recipe::load(&self.document.spec.image, None).await?;
+        let recipe = Recipe::of_spec(&self.document.spec, None).await?;
         let builder = Builder {
             client: self.client.clone(),
             access: Arc::new(self.nodes.clone()),

@@ -75,7 +75,9 @@ impl DemoConfig {
              [cluster]\n\
              masters = 3\n\
              agents = 3\n\n\
-             [tasks]\n",
+             [tasks]\n\
+             limits = false      # both need a kernel of their own: see `mesostack zone up --qemu`\n\
+             docker = false\n",
             api_url = text(&self.api_url),
             command = Value::from(credentials.map(Value::from).to_vec()),
             zone = text(&self.zone),
@@ -117,6 +119,7 @@ mod tests {
         let spec = rehearsal(Some(DemoPackages::Standin));
         assert_eq!((spec.cluster.masters, spec.cluster.agents), (3, 3));
         assert!(spec.tasks.is_some());
+        assert!(rehearsal(Some(DemoPackages::Clusterd)).task_features().is_empty(), "agents are containers");
         assert_eq!(spec.access.allow, ["198.18.1.1/32".parse().unwrap()]);
         assert_eq!(spec.access.private_key, Path::new("/demo/key"));
         assert_eq!(spec.image.packages, Packages::StandIn);

@@ -201,7 +201,7 @@ async fn build_image(run: &Run) -> miette::Result<()> {
 
 async fn has_image(run: &Run, document: &Document) -> miette::Result<bool> {
     let spec = &document.spec;
-    let recipe = Recipe::load(&spec.image, None).await.context("the recipe cannot be made")?;
+    let recipe = Recipe::of_spec(spec, None).await.context("the recipe cannot be made")?;
     let client = connect(run, document).await?;
     let images = catalogue::list(&client, &spec.cloud.zone).await.context("could not list the images")?;
     // A cluster uses the newest image with the name.

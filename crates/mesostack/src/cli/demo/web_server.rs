@@ -20,7 +20,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 fn definition() -> Value {
     json!({
         "id": ID, "cmd": "python3 -m http.server $PORT0", "cpus": 0.1, "mem": 64, "instances": 2,
-        "healthChecks": [{ "protocol": "MESOS_HTTP", "delaySeconds": 0, "intervalSeconds": 2 }],
+        "healthChecks": [{ "protocol": "MESOS_HTTP", "portIndex": 0, "delaySeconds": 0, "intervalSeconds": 2 }],
     })
 }
 
