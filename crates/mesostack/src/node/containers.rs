@@ -36,7 +36,7 @@ pub(super) fn image_variables(features: TaskFeatures) -> Vec<(&'static str, Stri
     let images = if features.docker { ",filesystem/linux,docker/runtime" } else { "" };
     let mut variables = vec![
         ("MESOS_LAUNCHER", "linux".to_owned()),
-        ("MESOS_ISOLATION", format!("{limits},disk/du{images}")),
+        ("MESOS_ISOLATION", format!("{limits},disk/du,volume/sandbox_path{images}")),
     ];
     if features.limits {
         // Without it, a task's processors are only its share of a busy machine.

@@ -58,7 +58,8 @@ pub(super) fn agent(spec: &Spec, masters: &[Node], own: &Node, facts: &Facts) ->
         ("MESOS_FETCHER_CACHE_DIR", "/var/lib/mesos/fetcher-cache".to_owned()),
         ("MESOS_CONTAINERIZERS", "mesos".to_owned()),
         ("MESOS_LAUNCHER", "posix".to_owned()),
-        ("MESOS_ISOLATION", "posix/cpu,posix/mem,disk/du".to_owned()),
+        // The last one makes the volumes that the containers of a pod share.
+        ("MESOS_ISOLATION", "posix/cpu,posix/mem,disk/du,volume/sandbox_path".to_owned()),
         // Ends a task whose sandbox exceeds its requested disk space. Tasks without such a request have no
         // limit.
         ("MESOS_ENFORCE_CONTAINER_DISK_QUOTA", "true".to_owned()),
