@@ -111,7 +111,7 @@ on_agent() { mesostack ssh "$(mesostack output --json | jq -r '.agents[0].name')
 # The web server's cgroup keeps its limits when systemd restarts the agent. Mesos adds 32 MB and 0.1 processors for the executor.
 limits_stay() {
     on_agent sudo systemctl daemon-reload && on_agent sudo systemctl restart mesos-agent && mesostack status --wait-healthy 5m &&
-        starts_working web && ends_with 0 '100663296 60000' ask web limits
+        starts_working web && sleep 10 && ends_with 0 '100663296 60000' ask web limits
 }
 
 has_image() { [[ $(on_agent sudo docker image ls) == *"$private_registry"* ]]; }

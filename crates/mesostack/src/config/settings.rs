@@ -93,13 +93,13 @@ fn is_flag(program: Program, name: &str) -> bool {
     program.flag(name).is_some_and(|flag| flag.name == name)
 }
 
-/// Returns true if the value can contain a secret: arguments of a command, the daemons' variables, and texts of the programs' flags.
+/// Returns true if the value can contain a secret: arguments of a command, environment variables, and texts of the programs' flags.
 fn can_be_secret(name: &str) -> bool {
     let flag = flag_name(name).and_then(|(program, name)| program.flag(name));
     // A path can be written as the text that the file would have.
     let is_text =
         |kind| matches!(kind, ValueType::Text | ValueType::List | ValueType::Json | ValueType::Path);
-    name == "cloud.command" || name.starts_with("environment.") || flag.is_some_and(|flag| is_text(flag.kind))
+    name == "cloud.command" || name.contains("environment.") || flag.is_some_and(|flag| is_text(flag.kind))
 }
 
 /// Returns a TOML value as one line, and a text without its quotes.

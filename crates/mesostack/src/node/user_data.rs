@@ -36,7 +36,10 @@ pub fn user_data(spec: &Spec, node: &Node, facts: Option<&Facts>, host_key: &Hos
     config.insert("preserve_hostname".to_owned(), json!(false));
     config.insert("manage_etc_hosts".to_owned(), json!(false));
     let keys = Value::Object(config.clone()).to_string();
-    if let (Bootstrap::UserData, Some(facts)) = (spec.access.bootstrap, facts) {
+    // Everyone who sees the machine in the cloud can read its user-data. Logins and the user's variables go over SSH.
+    let has_secrets = spec.tasks.as_ref().is_some_and(|tasks| tasks.registry_logins.is_some())
+        || spec.daemons.variables().iter().any(|(_, variables)| variables.iter().next().is_some());
+    if let (Bootstrap::UserData, Some(facts), false) = (spec.access.bootstrap, facts, has_secrets) {
         configuration(&mut config, spec, node, facts);
     }
     let whole = Value::Object(config).to_string();

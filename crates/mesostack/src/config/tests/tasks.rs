@@ -103,6 +103,8 @@ fn heaps_and_variables_are_checked() {
     refused(&file("[environment.zookeeper]\nA = \"a\\nB=b\"\n"), "line end", "A =");
     refused(&file("[environment.marathon]\nA = 'a\\b'\n"), "backslash", "A =");
     let document = accepted(&file("[environment.agent]\nTOKEN = 'secret'\n"));
+    let of_image = accepted(&file("[image.environment]\nTOKEN = 'secret'\n")).source.settings();
+    assert!(!format!("{of_image:?}").contains("secret\""));
     assert!(!format!("{:?} {:?}", document.spec, document.source.settings()).contains("secret\""));
 }
 

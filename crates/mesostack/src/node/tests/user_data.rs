@@ -70,3 +70,15 @@ fn the_user_data_of_a_large_ensemble_fits_the_smallest_clouds_limit() {
         assert!(size < 24_000, "{size} bytes");
     }
 }
+
+#[test]
+fn logins_and_variables_stay_out_of_the_user_data() {
+    for section in ["tasks.registry_logins = 'docker.json'", "environment.agent.TOKEN = 'x'"] {
+        let text = format!(
+            "cloud.zone = 'z'\naccess = {{ allow = ['192.0.2.1'], bootstrap = 'user-data' }}\n{section}"
+        );
+        let (spec, _) = Spec::parse(&text, "mesostack.toml", std::path::Path::new("/")).unwrap();
+        let text = user_data(&spec, &spec.agents()[0], Some(&facts()), &HostKeyPair::generate());
+        assert!(!text.expose_secret().contains("write_files"), "{section}");
+    }
+}
