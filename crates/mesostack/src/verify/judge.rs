@@ -111,6 +111,9 @@ pub(super) fn judge(check: CheckName, probe: &Probe, seen: &Observation) -> Verd
         | CheckName::MesosImage
         | CheckName::MesosBridge => reply(probe, seen),
         CheckName::HealthCheck => health(probe, seen, "a MESOS_HTTP check passes"),
+        CheckName::Pod if !probe.checks_pod => {
+            Verdict::Passed("a pod runs; ClusterD with limits cannot run command checks of pods".to_owned())
+        }
         CheckName::Pod => health(probe, seen, "a pod runs, and its command check passes"),
         CheckName::Log => match seen.printed(probe, "user") {
             Some(_) => Verdict::Passed("the task's stdout is read through the gateway".to_owned()),
@@ -154,7 +157,7 @@ pub(super) fn judge(check: CheckName, probe: &Probe, seen: &Observation) -> Verd
 fn is_ended_for_memory(probe: &Probe, seen: &Observation) -> bool {
     seen.failure.as_deref().is_some_and(|message| {
         let is_killed = message.contains("status 137") || message.contains("signal Killed");
-        seen.printed(probe, "takes").is_some() && (is_killed || message.contains("Memory limit exceeded"))
+        message.contains("Memory limit exceeded") || is_killed && seen.printed(probe, "takes").is_some()
     })
 }
 
@@ -315,14 +318,28 @@ mod tests {
                 judge(CheckName::MemoryLimit, &probe, &ended("takes", message)),
                 Verdict::Passed(_)
             ));
-            assert!(failure(CheckName::MemoryLimit, &probe, &ended("", message)).message.contains(message));
         }
+        // The sandbox of an ended task can be unreadable for a moment.
+        let unread =
+            judge(CheckName::MemoryLimit, &probe, &ended("", "Memory limit exceeded: Requested: 64MB"));
+        assert!(matches!(unread, Verdict::Passed(_)));
+        let killed = "Command exited with status 137";
+        assert!(failure(CheckName::MemoryLimit, &probe, &ended("", killed)).message.contains(killed));
         failure(CheckName::MemoryLimit, &probe, &ended("takes", "Command exited with status 127"));
         assert!(
             failure(CheckName::MemoryLimit, &probe, &running(&probe, "has taken"))
                 .message
                 .ends_with("was not ended")
         );
+    }
+
+    #[test]
+    fn a_pod_has_no_command_check_where_the_agent_cannot_run_one() {
+        let with = probe(Kind::Pod);
+        assert!(matches!(judge(CheckName::Pod, &with, &running(&with, "")), Verdict::Waiting(_)));
+        let without = Probe { checks_pod: false, ..with };
+        assert!(without.definition()["containers"][0]["healthCheck"].is_null());
+        assert!(matches!(judge(CheckName::Pod, &without, &running(&without, "")), Verdict::Passed(_)));
     }
 
     #[test]

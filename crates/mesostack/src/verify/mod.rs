@@ -193,12 +193,17 @@ fn plan(request: &Request<'_>, placement: &Placement) -> (Vec<Probe>, Vec<Check>
     let packages = &request.spec.image.packages;
     let promised = request.spec.tasks.as_ref();
     let effective = promised.map(|tasks| tasks.effective(packages));
+    // The memory controller of ClusterD 0.9 refuses the container in which such a check runs.
+    let checks_pod = !(matches!(packages, Packages::ClusterD { .. }) && request.spec.task_features().limits);
     let run = format!("{:06x}", rand::random_range(0..1_u32 << 24));
     let (mut probes, mut checks) = (Vec::new(), Vec::new());
     for place @ Place { node, gets_all, .. } in &placement.places {
         for kind in Kind::all(promised).into_iter().filter(|kind| *gets_all || *kind == Kind::Web) {
             let runs = kind == Kind::Web || *packages != Packages::StandIn;
-            let probe = runs.then(|| Probe::new(&run, kind, place, effective.as_ref(), request.image));
+            let probe = runs.then(|| Probe {
+                checks_pod,
+                ..Probe::new(&run, kind, place, effective.as_ref(), request.image)
+            });
             let is_made = |name: &CheckName| probe.as_ref().is_some_and(|probe| probe.checks.contains(name));
             checks.extend(kind.checks(promised).into_iter().filter(|name| *gets_all && !is_made(name)).map(
                 |name| {

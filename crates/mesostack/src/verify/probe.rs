@@ -93,6 +93,8 @@ pub(super) struct Probe {
     pub(super) image: String,
     /// User that the task should have.
     pub(super) user: Option<String>,
+    /// False if the agent cannot run the command checks of pods.
+    pub(super) checks_pod: bool,
 }
 
 /// Returns true for a probe of any run. A user's application would need both the name and the label.
@@ -111,6 +113,7 @@ impl Probe {
             checks: kind.checks(tasks),
             image: image.to_owned(),
             user: tasks.map(|tasks| tasks.user.clone()),
+            checks_pod: true,
         }
     }
 
@@ -188,7 +191,12 @@ impl Probe {
 
     /// The health check is a command, which the pod's executor runs through the agent's API.
     fn pod(&self) -> Value {
-        json!({
+        // Pods need a timeout below the interval. The first check is made at once.
+        let check = json!({
+            "exec": { "command": { "shell": "true" } },
+            "delaySeconds": 0, "intervalSeconds": 61, "timeoutSeconds": 60, "gracePeriodSeconds": HOUR,
+        });
+        let mut pod = json!({
             "id": self.id(),
             "labels": { LABEL: "true" },
             "networks": [{ "mode": "host" }],
@@ -202,12 +210,11 @@ impl Probe {
                 "name": "sleep",
                 "resources": { "cpus": CPUS, "mem": MEMORY_MB },
                 "exec": { "command": { "shell": "exec sleep infinity" } },
-                "healthCheck": {
-                    "exec": { "command": { "shell": "true" } },
-                    // Pods need a timeout below the interval. The first check is made at once.
-                    "delaySeconds": 0, "intervalSeconds": 61, "timeoutSeconds": 60, "gracePeriodSeconds": HOUR,
-                },
             }],
-        })
+        });
+        if self.checks_pod {
+            pod["containers"][0]["healthCheck"] = check;
+        }
+        pod
     }
 }
