@@ -144,6 +144,8 @@ part_kernel() {
     patience=600
     start_zone --qemu
     write_file 1 0 "${with_kernel[@]}"
+    # With limits, ClusterD 0.9 cannot run the command checks of pods.
+    if is_clusterd; then change='del(.containers[]?.healthCheck | select(.exec))'; fi
     need "image build with limits and Docker" build_image "$program"
     need "apply of a new cluster" mesostack apply --yes
     log_in
