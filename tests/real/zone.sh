@@ -72,6 +72,7 @@ push() { no_proxy=$servers skopeo --insecure-policy copy -q --dest-cert-dir cert
 make_files() {
     local password
     mkdir -p certificates served root/bin root/etc root/www
+    install -d -m 1777 root/tmp
     openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=registry -addext "subjectAltName=IP:$servers" \
         -keyout registry.key -out certificates/ca.crt 2>/dev/null
     password=$(openssl rand -hex 12)
