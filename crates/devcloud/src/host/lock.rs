@@ -7,6 +7,9 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use rustix::io::Errno;
+use rustix::process::{Pid, test_kill_process};
+
 use super::{At, Result};
 
 /// Lock that this process holds.
@@ -91,7 +94,10 @@ pub(super) fn holder_process(path: &Path) -> Option<u32> {
     }
     let mut text = String::new();
     file.read_to_string(&mut text).ok()?;
-    text.trim().parse().ok()
+    let process: u32 = text.trim().parse().ok()?;
+    // A new holder has the lock before it writes its id. Until then the file names the process that was killed.
+    let probe = test_kill_process(Pid::from_raw(process.try_into().ok()?)?);
+    (probe != Err(Errno::SRCH)).then_some(process)
 }
 
 #[cfg(test)]
@@ -110,6 +116,17 @@ mod tests {
         held.remove();
         assert!(!path.exists());
         assert!(try_lock(&path).expect("no error").is_some());
+    }
+
+    #[test]
+    fn a_killed_holder_is_not_named_while_the_next_one_starts() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let path = directory.path().join("lock");
+        let mut ended = std::process::Command::new("true").spawn().expect("a process");
+        ended.wait().expect("it ends");
+        std::fs::write(&path, format!("{}\n", ended.id())).expect("written");
+        let _held = try_lock(&path).expect("no error").expect("free");
+        assert_eq!(holder_process(&path), None);
     }
 
     #[tokio::test(start_paused = true)]
