@@ -5,7 +5,7 @@ use std::{path::Path, process::Command, time::Instant};
 
 use crate::rehearsal::{Rehearsal, program};
 
-const PAGE: &str = include_str!("../../../../docs/first-cluster.md");
+pub(crate) const PAGE: &str = include_str!("../../../../docs/first-cluster.md");
 
 /// Other pages with commands for a running cluster.
 const OTHER_PAGES: [&str; 3] = [
@@ -48,12 +48,12 @@ pub(crate) fn run_all_commands(rehearsal: &mut Rehearsal, examples: &Examples) {
             let address = output["public_ip"].as_str().expect("an address");
             script = script.replace("198.51.100.10", address);
         }
-        run(rehearsal, &script, &[]);
+        run(rehearsal, &script);
     }
 }
 
-/// Runs a block of commands with these environment variables. It must succeed.
-pub(crate) fn run(rehearsal: &mut Rehearsal, script: &str, variables: &[(&str, &str)]) {
+/// Runs a block of commands, which must succeed.
+pub(crate) fn run(rehearsal: &Rehearsal, script: &str) {
     let folder = program().parent().map(Path::to_owned).expect("a folder");
     let path = std::env::var("PATH").unwrap_or_default();
     let started = Instant::now();
@@ -63,7 +63,7 @@ pub(crate) fn run(rehearsal: &mut Rehearsal, script: &str, variables: &[(&str, &
         .env("HOME", rehearsal.folder())
         .env("PATH", format!("{}:{path}", folder.display()))
         .env_remove("CLOUDSTACK_API_KEY")
-        .envs(variables.iter().copied())
+        .envs(rehearsal.variables.iter().cloned())
         .output()
         .expect("a shell");
     let shown = script.trim().lines().next().unwrap_or_default().to_owned();
@@ -75,7 +75,6 @@ pub(crate) fn run(rehearsal: &mut Rehearsal, script: &str, variables: &[(&str, &
         String::from_utf8_lossy(&output.stdout),
         String::from_utf8_lossy(&output.stderr),
     );
-    rehearsal.note(format!("page: {shown}"), started.elapsed());
 }
 
 /// Returns a page's blocks in a language.

@@ -19,9 +19,26 @@ pub(crate) fn write_configuration(rehearsal: &mut Rehearsal) {
 
 /// Requests a path of an interface. Returns none after any failure. Marathon without a leader replies after about 3 s.
 pub(crate) fn get(rehearsal: &Rehearsal, address: IpAddr, port: u16, path: &str) -> Option<Reply> {
-    let url = format!("https://{address}:{port}{path}");
-    let arguments = ["--config", "cluster.curl", "--silent", "--include", "--max-time", "5", &url];
-    let output = Command::new("curl").args(arguments).current_dir(rehearsal.folder()).output().ok()?;
+    send(rehearsal, address, port, path, &["--max-time", "5"])
+}
+
+/// Changes an application of Marathon, which must succeed.
+pub(crate) fn change(rehearsal: &Rehearsal, address: IpAddr, method: &str, id: &str, definition: &str) {
+    let options =
+        ["--max-time", "60", "-X", method, "-H", "Content-Type: application/json", "-d", definition];
+    let reply = send(rehearsal, address, 8080, &format!("/v2/apps{id}?force=true"), &options);
+    assert!(reply.as_ref().is_some_and(|reply| reply.status / 100 == 2), "{method} {id}: {reply:?}");
+}
+
+fn send(rehearsal: &Rehearsal, address: IpAddr, port: u16, path: &str, options: &[&str]) -> Option<Reply> {
+    let mut curl = Command::new("curl");
+    // A cluster without protection has no configuration of curl.
+    match rehearsal.folder().join("cluster.curl").exists() {
+        true => curl.args(["--config", "cluster.curl", &format!("https://{address}:{port}{path}")]),
+        false => curl.arg(format!("http://{address}:{port}{path}")),
+    };
+    let output =
+        curl.args(["--silent", "--include"]).args(options).current_dir(rehearsal.folder()).output().ok()?;
     let text = String::from_utf8_lossy(&output.stdout);
     let (head, body) = text.split_once("\r\n\r\n")?;
     let status = head.split(' ').nth(1)?.parse().ok()?;

@@ -1,25 +1,64 @@
 //! A zone with a cluster, used through the program's commands. The zone is removed also after a failure.
 
 use std::{
+    collections::BTreeSet,
     path::{Path, PathBuf},
     process::{Command, Output},
-    time::{Duration, Instant},
+    time::Instant,
 };
 
+use ipnet::Ipv4Net;
 use serde_json::Value;
+
+use crate::{first_cluster::Examples, host};
 
 /// A zone that is removed on drop, also when the test fails.
 #[derive(Debug)]
 pub(crate) struct Rehearsal {
     pub(crate) zone: String,
+    /// Environment variables of all commands.
+    pub(crate) variables: Vec<(&'static str, String)>,
+    number: u8,
     folder: tempfile::TempDir,
-    times: Vec<(String, Duration)>,
 }
 
 impl Rehearsal {
-    /// Prepares a zone with this name, without starting it.
-    pub(crate) fn new(zone: &str) -> Self {
-        Self { zone: zone.to_owned(), folder: tempfile::tempdir().unwrap(), times: Vec::new() }
+    /// Starts a zone with this name and the public range 198.18.`number`.0/24.
+    pub(crate) fn start(zone: &str, number: u8) -> Self {
+        let mut rehearsal = Self {
+            zone: zone.to_owned(),
+            variables: Vec::new(),
+            number,
+            folder: tempfile::tempdir().unwrap(),
+        };
+        // Removes the remains of an earlier run that was killed.
+        rehearsal.run(&["zone", "down", "--name", zone]);
+        rehearsal.zone_up();
+        rehearsal
+    }
+
+    pub(crate) fn zone_up(&mut self) {
+        let (zone, range) = (self.zone.clone(), self.range().to_string());
+        let port = (8880 + u16::from(self.number)).to_string();
+        self.run(&["zone", "up", "--name", &zone, "--port", &port, "--public-range", &range]);
+    }
+
+    fn range(&self) -> Ipv4Net {
+        format!("198.18.{}.0/24", self.number).parse().unwrap()
+    }
+
+    pub(crate) fn examples(&self) -> Examples {
+        Examples { zone: self.zone.clone(), network: format!("198.18.{}.1/32", self.number) }
+    }
+
+    /// Takes the zone down, and checks that the host has nothing of it.
+    pub(crate) fn end(mut self) {
+        let (zone, range) = (self.zone.clone(), self.range());
+        let on_host = || host::seen(&zone.parse().unwrap(), range);
+        assert!(!on_host().is_empty(), "the zone is not found on the host");
+        self.run(&["zone", "down", "--name", &zone]);
+        assert_eq!(on_host(), BTreeSet::new(), "left on the host");
+        assert!(!Path::new("/var/lib/mesostack/zones").join(&zone).exists());
     }
 
     pub(crate) fn folder(&self) -> &Path {
@@ -42,11 +81,12 @@ impl Rehearsal {
             .current_dir(self.folder())
             .args(arguments)
             .env("HOME", self.folder())
-            .env_remove("CLOUDSTACK_API_KEY");
+            .env_remove("CLOUDSTACK_API_KEY")
+            .envs(self.variables.iter().cloned());
         command
     }
 
-    /// Runs the program, which must succeed, and records the time. Returns the standard output.
+    /// Runs the program, which must succeed, and prints the time. Returns the standard output.
     pub(crate) fn run(&mut self, arguments: &[&str]) -> String {
         let started = Instant::now();
         let output = self.try_run(arguments);
@@ -60,7 +100,6 @@ impl Rehearsal {
             String::from_utf8_lossy(&output.stdout),
             String::from_utf8_lossy(&output.stderr),
         );
-        self.note(arguments.join(" "), took);
         String::from_utf8(output.stdout).unwrap()
     }
 
@@ -68,19 +107,6 @@ impl Rehearsal {
     pub(crate) fn ask(&mut self, arguments: &[&str]) -> Value {
         let answer = self.run(&[arguments, &["--json"]].concat());
         serde_json::from_str(&answer).unwrap()
-    }
-
-    /// Records a time for the table at the end.
-    pub(crate) fn note(&mut self, what: impl Into<String>, took: Duration) {
-        self.times.push((what.into(), took));
-    }
-
-    /// Prints the recorded times.
-    pub(crate) fn print_times(&self) {
-        println!("\nmeasured in zone {}:", self.zone);
-        for (what, took) in &self.times {
-            println!("{:8.1} s  {what}", took.as_secs_f64());
-        }
     }
 }
 

@@ -8,14 +8,19 @@ use std::{
 
 use serde_json::Value;
 
-use crate::{http, rehearsal::Rehearsal};
+use crate::{first_cluster::PAGE, http, rehearsal::Rehearsal};
 
 /// The time limit for both tasks to be healthy.
 const TIMEOUT: Duration = Duration::from_secs(90);
 
+/// Returns the definition of the application, as the page has it.
+pub(crate) fn definition() -> &'static str {
+    let (_, rest) = PAGE.split_once("cat > web.json <<'END'\n").expect("the page writes the definition");
+    rest.split_once("\nEND\n").expect("the definition ends").0
+}
+
 /// Waits until both tasks are healthy, and requests each task's log from the task itself. Returns their ids.
 pub(crate) fn answering_tasks(rehearsal: &mut Rehearsal, address: IpAddr) -> Vec<String> {
-    http::write_configuration(rehearsal);
     let started = Instant::now();
     let shown = loop {
         let body =
@@ -34,5 +39,7 @@ pub(crate) fn answering_tasks(rehearsal: &mut Rehearsal, address: IpAddr) -> Vec
         assert!(log.contains(id) && log.contains("\"GET / HTTP/1.1\" 200"), "{id}: {log}");
         id.to_owned()
     });
-    tasks.collect()
+    let mut tasks: Vec<_> = tasks.collect();
+    tasks.sort();
+    tasks
 }

@@ -1,0 +1,258 @@
+//! The life of the tutorial's cluster: image, growth, loss of the leader, restart of the zone, killed runs, destruction.
+
+use std::{
+    net::IpAddr,
+    process::{Command, Stdio},
+    thread::sleep,
+    time::{Duration, Instant},
+};
+
+use rand::{RngExt, SeedableRng, rngs::StdRng};
+use serde_json::Value;
+
+use crate::{
+    cloud::{Cloud, KINDS, MACHINE},
+    first_cluster::{self, Examples},
+    http, outsiders,
+    rehearsal::Rehearsal,
+    web_server,
+};
+
+/// The number of successive answers after which all gateways are known to lead to the new leader.
+const ANSWERS_IN_A_ROW: u32 = 10;
+
+/// The time limit for a new leader. ZooKeeper's sessions expire and the gateways check within seconds.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(90);
+/// The range of random times after which a run is killed.
+const FIRST_MOMENT: Duration = Duration::from_millis(100);
+const LAST_MOMENT: Duration = Duration::from_millis(2_500);
+/// The time until a killed run's lease has expired: 10 s, and the pause before the next lease.
+const LEASE_EXPIRY: Duration = Duration::from_secs(13);
+
+/// The file of docs/first-cluster.md with another number of agents.
+fn file(examples: &Examples, agents: u16) -> String {
+    let file = examples.file().replace("agents = 3", &format!("agents = {agents}"));
+    assert!(file.contains(&format!("agents = {agents}")), "{file}");
+    file
+}
+
+#[test]
+#[ignore = "real machines: needs root on Linux, and minutes"]
+fn cluster_lifecycle_on_real_machines() {
+    let mut rehearsal = Rehearsal::start("e2e-lifecycle", 7);
+    run_all_steps(&mut rehearsal);
+    rehearsal.end();
+}
+
+fn run_all_steps(rehearsal: &mut Rehearsal) {
+    let examples = rehearsal.examples();
+    let zone = examples.zone.as_str();
+    rehearsal.run(&["zone", "credentials", "--name", zone, "--profile", "example"]);
+    rehearsal.write_file(&file(&examples, 3));
+    let cloud = Cloud::new(&rehearsal.ask(&["zone", "credentials", "--name", zone]));
+
+    rehearsal.run(&["image", "validate"]);
+    first_cluster::run_all_commands(rehearsal, &examples);
+    let status = rehearsal.ask(&["status"]);
+    assert_eq!(status["healthy"], true, "{status}");
+
+    let output = rehearsal.ask(&["output"]);
+    let address: IpAddr = output["public_ip"].as_str().unwrap().parse().unwrap();
+    assert_both_ports_answer(rehearsal, address);
+    assert_eq!(rehearsal.ask(&["audit"])["protected"], true);
+    outsiders::try_from_outside(address);
+    outsiders::try_inside(rehearsal, &output);
+    let tasks = web_server::answering_tasks(rehearsal, address);
+    rehearsal.run(&["rotate", "--all", "--yes"]);
+    http::write_configuration(rehearsal);
+    assert_eq!(
+        web_server::answering_tasks(rehearsal, address),
+        tasks,
+        "tasks outlive the restart of all daemons"
+    );
+    assert_eq!(rehearsal.ask(&["audit"])["protected"], true, "after all passwords changed");
+    assert_both_ports_answer(rehearsal, address);
+    assert!(rehearsal.run(&["ssh", "master-1", "--", "hostname"]).contains("master-1"));
+    run_command_in_machine_from_host(rehearsal, zone);
+
+    assert_eq!(rehearsal.try_run(&["plan"]).status.code(), Some(0), "nothing to change after an apply");
+    let before = machines(&cloud);
+    let whole = cloud.census();
+    rehearsal.run(&["apply", "--yes"]);
+    assert_eq!(machines(&cloud), before, "an apply on a finished cluster changes nothing");
+
+    rehearsal.write_file(&file(&examples, 5));
+    rehearsal.run(&["apply", "--yes"]);
+    let grown = machines(&cloud);
+    assert_eq!(grown.len(), before.len() + 2);
+    assert!(before.iter().all(|machine| grown.contains(machine)), "growing touches nothing else");
+    assert_eq!(rehearsal.ask(&["status"])["agents"].as_array().map(Vec::len), Some(5));
+
+    replace_two_nodes(rehearsal, &cloud);
+    web_server::answering_tasks(rehearsal, address);
+
+    destroy_leading_master(rehearsal, &cloud, address);
+    rehearsal.run(&["apply", "--yes"]);
+    assert_eq!(rehearsal.ask(&["status"])["healthy"], true, "an apply brings the lost master back");
+
+    kill_zone_process(rehearsal, &cloud);
+
+    rehearsal.run(&["destroy", "--yes"]);
+    assert_nothing_left(&cloud);
+
+    rehearsal.write_file(&file(&examples, 3));
+    kill_applies(rehearsal);
+    rehearsal.run(&["apply", "--yes", "--wait"]);
+    assert_eq!(rehearsal.ask(&["status"])["healthy"], true, "healthy after killed applies");
+    assert_eq!(rehearsal.try_run(&["plan"]).status.code(), Some(0), "and nothing to change");
+    assert_eq!(cloud.census(), whole, "nothing twice, nothing lost");
+    rehearsal.run(&["destroy", "--yes"]);
+    assert_nothing_left(&cloud);
+}
+
+/// Runs commands in a virtual machine with `zone exec`, which needs no network, key or rule.
+fn run_command_in_machine_from_host(rehearsal: &mut Rehearsal, zone: &str) {
+    let exec = ["zone", "exec", "--name", zone, "mesos-master-1", "--"];
+    let script = r#"hostname; id -un; test -n "$HOME" && echo at home; echo "$1""#;
+    let said = rehearsal.run(&[&exec[..], &["sh", "-c", script, "sh", "$HOME %n"]].concat());
+    assert_eq!(said, "mesos-master-1\nroot\nat home\n$HOME %n\n");
+    let output = rehearsal.try_run(&[&exec[..], &["sh", "-c", "echo wrong >&2; exit 7"]].concat());
+    assert_eq!(output.status.code(), Some(7));
+    assert_eq!(String::from_utf8_lossy(&output.stderr), "wrong\n");
+    let console = rehearsal.run(&["zone", "console", "--name", zone, "mesos-master-1"]);
+    assert!(console.contains("cloud-init") && !console.contains('\u{1b}'), "{console}");
+    assert!(rehearsal.run(&["zone", "logs", "--name", zone]).contains("the zone answers"));
+}
+
+/// Replaces an agent and a master, and checks that the others stay unchanged.
+fn replace_two_nodes(rehearsal: &mut Rehearsal, cloud: &Cloud) {
+    for node in ["agent-2", "master-3"] {
+        let before = machines(cloud);
+        rehearsal.run(&["replace", node, "--yes"]);
+        let after = machines(cloud);
+        let stayed = before.iter().filter(|machine| after.contains(machine)).count();
+        assert_eq!(
+            (after.len(), stayed),
+            (before.len(), before.len() - 1),
+            "{node} alone is another machine"
+        );
+        assert_eq!(rehearsal.ask(&["status"])["healthy"], true, "with another {node}");
+        assert_eq!(
+            rehearsal.try_run(&["plan"]).status.code(),
+            Some(0),
+            "nothing to change after a replacement"
+        );
+    }
+}
+
+fn assert_nothing_left(cloud: &Cloud) {
+    for (command, item) in KINDS {
+        // The image and its tags stay.
+        let left: Vec<_> =
+            cloud.list(command, item).into_iter().filter(|left| left["resourcetype"] != "Template").collect();
+        assert!(left.is_empty(), "{command}: {left:?}");
+    }
+}
+
+/// Starts an apply and kills it at a random moment, several times. Each run continues where the one before was killed.
+fn kill_applies(rehearsal: &Rehearsal) {
+    let (kills, seed) =
+        if std::env::var_os("MESOSTACK_TEST_LONG").is_some() { (10, rand::random()) } else { (2, 1) };
+    let mut random = StdRng::seed_from_u64(seed);
+    for kill in 1..=kills {
+        let moment = random.random_range(FIRST_MOMENT..LAST_MOMENT);
+        let mut run = rehearsal.command(&["apply", "--yes", "--wait", "--lease", "10s"]);
+        let mut run = run.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        sleep(moment);
+        let ended = run.try_wait().unwrap();
+        run.kill().unwrap();
+        run.wait().unwrap();
+        if ended.is_none() {
+            sleep(LEASE_EXPIRY);
+        }
+        println!(
+            "{:7.1} s  kill {kill} of {kills}: {}",
+            moment.as_secs_f64(),
+            match ended {
+                None => "killed",
+                Some(status) if status.success() => "had ended well",
+                Some(status) => panic!("it ended by itself with {status}"),
+            }
+        );
+    }
+}
+
+/// The ids and states of all virtual machines.
+fn machines(cloud: &Cloud) -> Vec<(String, String)> {
+    let mut machines: Vec<_> = cloud
+        .list("listVirtualMachines", MACHINE)
+        .iter()
+        .map(|machine| {
+            (machine["id"].as_str().unwrap().to_owned(), machine["state"].as_str().unwrap().to_owned())
+        })
+        .collect();
+    machines.sort();
+    machines
+}
+
+/// Checks that both ports lead to the leading master and the leading Marathon, without a proxy between.
+fn assert_both_ports_answer(rehearsal: &mut Rehearsal, address: IpAddr) {
+    http::write_configuration(rehearsal);
+    // The router uses a gateway after two checks, which are 2 s apart.
+    let started = Instant::now();
+    while [5050, 8080].iter().any(|port| http::get(rehearsal, address, *port, "/").is_none()) {
+        assert!(started.elapsed() < LEADER_TIMEOUT, "the router uses no gateway");
+        sleep(Duration::from_millis(100));
+    }
+    let mesos = http::get(rehearsal, address, 5050, "/metrics/snapshot").expect("port 5050 answers");
+    let metrics: Value = serde_json::from_str(&mesos.body).unwrap();
+    assert_eq!((mesos.status, metrics["master/elected"].as_f64()), (200, Some(1.0)), "{}", mesos.body);
+    let marathon = http::get(rehearsal, address, 8080, "/ping").expect("port 8080 answers");
+    assert_eq!(marathon.status, 200);
+    assert!(
+        !marathon.head.to_lowercase().contains("x-marathon-via"),
+        "not the leader itself: {}",
+        marathon.head
+    );
+}
+
+fn answers_as_leader(rehearsal: &Rehearsal, address: IpAddr) -> bool {
+    let mesos = http::get(rehearsal, address, 5050, "/metrics/snapshot").is_some_and(|reply| {
+        let metrics: Value = serde_json::from_str(&reply.body).unwrap_or_default();
+        reply.status == 200 && metrics["master/elected"].as_f64() == Some(1.0)
+    });
+    mesos && http::get(rehearsal, address, 8080, "/ping").is_some_and(|reply| reply.status == 200)
+}
+
+/// Destroys the leading master's virtual machine through the API, and checks that both ports answer again.
+fn destroy_leading_master(rehearsal: &mut Rehearsal, cloud: &Cloud, address: IpAddr) {
+    let status = rehearsal.ask(&["status"]);
+    let leader = status["leading_master"].as_str().unwrap().to_owned();
+    cloud.destroy_machine(&format!("mesos-{leader}"));
+    let started = Instant::now();
+    // The gateways notice the new leader independently, about a second apart.
+    let mut in_a_row = 0;
+    while in_a_row < ANSWERS_IN_A_ROW {
+        assert!(started.elapsed() < LEADER_TIMEOUT, "no new leader answers");
+        in_a_row = if answers_as_leader(rehearsal, address) { in_a_row + 1 } else { 0 };
+        sleep(Duration::from_millis(100));
+    }
+    println!("{:7.1} s  both ports answer from the new leader", started.elapsed().as_secs_f64());
+    assert_both_ports_answer(rehearsal, address);
+    let output = rehearsal.try_run(&["status", "--json"]);
+    assert_eq!(output.status.code(), Some(3), "a cluster without one of its masters is not healthy");
+    let status: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert!(status["leading_master"].is_string() && status["leading_master"] != leader.as_str(), "{status}");
+}
+
+/// Kills the zone's process, and checks that its records and virtual machines are the same after a restart.
+fn kill_zone_process(rehearsal: &mut Rehearsal, cloud: &Cloud) {
+    let before = machines(cloud);
+    let zone = rehearsal.zone.clone();
+    let status = rehearsal.ask(&["zone", "status", "--name", &zone]);
+    let pid = status["pid"].as_u64().unwrap_or_else(|| panic!("no process id: {status}"));
+    assert!(Command::new("kill").args(["-9", &pid.to_string()]).status().unwrap().success());
+    rehearsal.zone_up();
+    assert_eq!(machines(cloud), before, "records and machines are as they were");
+    assert_eq!(rehearsal.ask(&["status"])["healthy"], true);
+}
