@@ -10,7 +10,10 @@ use devcloud::{
 use mesostack::cluster::apply;
 use tokio::time::sleep;
 
-use crate::test_cluster::{TestCluster, file};
+use crate::{
+    sample::sample,
+    test_cluster::{TestCluster, file},
+};
 
 /// A transport that has this fault at the given call, counted from 1.
 fn transport(cluster: &TestCluster, call: u64, fault: CallFault) -> Arc<FaultyTransport> {
@@ -24,7 +27,7 @@ async fn a_lost_call_or_reply_is_retried_within_the_run() {
     let cluster = TestCluster::new().await;
     let without_faults = Arc::new(FaultyTransport::new(&cluster.zone));
     cluster.apply_over(cluster.client_over(without_faults.clone()), &file).await.expect("a cluster");
-    for call in 1..=without_faults.sent() {
+    for call in sample("apply", 1..=without_faults.sent()) {
         for timing in [EffectTiming::Before, EffectTiming::After] {
             let cluster = TestCluster::new().await;
             let transport = transport(&cluster, call, CallFault::Reset(timing));
@@ -43,7 +46,7 @@ async fn a_destruction_that_lost_a_reply_is_finished_by_the_next() {
     cluster.apply(&file).await;
     let without_faults = Arc::new(FaultyTransport::new(&cluster.zone));
     cluster.destroy_over(cluster.client_over(without_faults.clone()), &file).await.expect("a destruction");
-    for call in 1..=without_faults.sent() {
+    for call in sample("destruction", 1..=without_faults.sent()) {
         for fault in [CallFault::Kill(EffectTiming::After), CallFault::Reset(EffectTiming::After)] {
             let cluster = TestCluster::new().await;
             cluster.apply(&file).await;

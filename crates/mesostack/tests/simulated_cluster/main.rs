@@ -30,6 +30,7 @@ mod repair;
 mod repeated_calls;
 mod rewritten_replies;
 mod roles;
+mod sample;
 mod terraform;
 mod test_cluster;
 mod timeouts;

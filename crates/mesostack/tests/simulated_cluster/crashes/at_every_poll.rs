@@ -1,6 +1,6 @@
 //! Runs that are killed at every await. A run is dropped after its n-th poll, for every n until it ends by itself: once
 //! its calls in flight are lost, and once they still arrive. Then the run is repeated, and the contents of the zone are
-//! compared with those after a run that was not killed.
+//! compared with those after a run that was not killed. Without `MESOSTACK_TEST_LONG`, a sample of the polls is tried.
 
 #![expect(clippy::print_stdout, reason = "the test prints the number of kill points")]
 
@@ -12,6 +12,7 @@ use super::{
 };
 use crate::{
     counts::note,
+    sample::sample,
     test_cluster::{Request, file, file_with_bastion},
     transport::NetworkFaults,
 };
@@ -22,6 +23,8 @@ pub(crate) async fn kill_at_every_poll(scenario: Scenario) -> usize {
 }
 
 /// Kills the scenario's run at each of these polls, until it ends by itself. Runs `next` after each kill.
+///
+/// Returns the number of kill points up to the end. It includes those that are not in the sample.
 pub(super) async fn kill_at(
     scenario: &Scenario,
     next: &Scenario,
@@ -29,8 +32,9 @@ pub(super) async fn kill_at(
 ) -> usize {
     let expected = scenario.expected_contents().await;
     let prepared = scenario.prepare().await;
-    let mut kills = 0;
-    for polls in kill_points {
+    let (mut kills, mut passed) = (0, 0);
+    for (index, polls) in sample(scenario.name, kill_points.enumerate()) {
+        passed = 2 * index;
         let mut ended = 0;
         for (calls_outlast_client, calls) in [(false, "are lost"), (true, "arrive")] {
             let cluster = prepared.fork().await;
@@ -54,7 +58,7 @@ pub(super) async fn kill_at(
     }
     println!("{}: {kills} kill points, each recovered", scenario.name);
     note("kill points", kills);
-    kills
+    passed
 }
 
 /// Kills a replacement at every poll. An apply finishes it, not another replacement.

@@ -1,6 +1,5 @@
 //! Runs that are killed at random moments, with network faults and faults of the zone, several times in a row.
-//! `MESOSTACK_CRASHES` sets the number of repetitions (default: a few, which keeps the suite fast), `MESOSTACK_SEED` the
-//! first seed.
+//! `MESOSTACK_CRASHES` sets the number of repetitions, `MESOSTACK_SEED` the first seed.
 
 #![expect(clippy::print_stdout, reason = "the test prints the number of kills")]
 
@@ -20,17 +19,14 @@ use super::{
 };
 use crate::{
     counts::note,
+    sample::{environment_number, is_long, seed},
     test_cluster::{file, file_with_bastion},
     transport::NetworkFaults,
 };
 
 /// The number of scenarios with random kills.
-fn run_count(usual: u64) -> u64 {
-    environment_number("MESOSTACK_CRASHES").unwrap_or(usual)
-}
-
-fn environment_number(variable: &str) -> Option<u64> {
-    std::env::var(variable).ok()?.parse().ok()
+fn run_count(long: u64) -> u64 {
+    environment_number("MESOSTACK_CRASHES").unwrap_or(if is_long() { long } else { long / 3 })
 }
 
 /// Faults of the zone itself: jobs, virtual machines, a rate limit and late lists.
@@ -81,10 +77,10 @@ const JOB_ERRORS: [(u16, &str); 4] = [
 /// The time after which the zone has noticed all crashed virtual machines.
 pub(crate) const CRASHES_NOTICED: Duration = Duration::from_secs(60);
 
-/// The seeds for one of two parallel tests.
-pub(crate) fn seeds(usual: u64, thread: u64) -> impl Iterator<Item = u64> {
-    let first = environment_number("MESOSTACK_SEED").unwrap_or(1);
-    (first..first + run_count(usual)).filter(move |seed| seed % 2 == thread)
+/// The seeds for one of two parallel tests. A long run has `long` seeds in both tests together.
+pub(crate) fn seeds(long: u64, thread: u64) -> impl Iterator<Item = u64> {
+    let first = seed();
+    (first..first + run_count(long)).filter(move |seed| seed % 2 == thread)
 }
 
 /// Kills the scenario's run at random moments, up to three times in a row. Meanwhile calls are lost, jobs fail or hang,
