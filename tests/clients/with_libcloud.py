@@ -26,12 +26,6 @@ def wait(name, state):
         time.sleep(0.3)
 
 
-# The driver calls this command whenever it lists virtual machines.
-offered = {api["name"] for api in cloud._sync_request(command="listApis")["api"]}
-if "listIpForwardingRules" not in offered:
-    print("left out: this server does not offer listIpForwardingRules")
-    raise SystemExit(75)
-
 location = cloud.list_locations()[0]
 size = [size for size in cloud.list_sizes() if size.name == "t1.small"][0]
 image = cloud.list_images()[0]

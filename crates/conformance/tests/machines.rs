@@ -1,6 +1,6 @@
 //! Runs the suite against a zone with real machines, over HTTP on loopback.
 //!
-//! Needs root on Linux and the programs that a zone runs; otherwise the test prints the reason and passes. The zone has
+//! Needs root on Linux and the programs that a zone runs. The zone has
 //! its own name and public range, and is removed when its guard is dropped, also after a panic.
 #![cfg(target_os = "linux")]
 #![expect(clippy::print_stdout, reason = "the test prints skipped checks")]
@@ -31,25 +31,9 @@ impl Drop for ZoneOnHost {
     }
 }
 
-fn missing_requirement() -> Option<String> {
-    if !rustix::process::geteuid().is_root() {
-        return Some("machines need root".to_owned());
-    }
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let places: Vec<PathBuf> = std::env::split_paths(&path).chain([PathBuf::from("/usr/sbin")]).collect();
-    ["systemd-nspawn", "mmdebstrap", "nft", "dnsmasq", "haproxy", "ip"]
-        .into_iter()
-        .find(|program| !places.iter().any(|place| place.join(program).exists()))
-        .map(|program| format!("{program} is not installed"))
-}
-
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs root and machines"]
 async fn a_zone_of_machines_behaves_like_a_cloudstack() {
-    if let Some(reason) = missing_requirement() {
-        println!("skipped: {reason}");
-        return;
-    }
     let range = Ipv4Net::new(Ipv4Addr::new(198, 19, 77, 0), 24).expect("a range");
     let host = ZoneOnHost {
         name: "conform".parse().expect("a name"),

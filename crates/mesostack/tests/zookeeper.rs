@@ -1,9 +1,7 @@
 //! The rendered ZooKeeper configuration with real servers, on loopback addresses of the test. They are
-//! started with the command of the systemd unit. The tests are skipped, with a message, if ZooKeeper is not
-//! installed.
+//! started with the command of the systemd unit.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
-#![expect(clippy::print_stderr, reason = "a test that is skipped says why")]
 
 mod rendered;
 
@@ -46,12 +44,12 @@ impl Drop for Ensemble {
 }
 
 impl Ensemble {
-    fn start(network: Ipv4Addr, masters: u16) -> Option<Self> {
+    fn start(network: Ipv4Addr, masters: u16) -> Self {
         for needed in ["/usr/bin/java", "/usr/share/java/zookeeper.jar", "/usr/share/java/slf4j-simple.jar"] {
-            if !Path::new(needed).exists() {
-                eprintln!("skipped: there is no {needed} on this host (package zookeeper)");
-                return None;
-            }
+            assert!(
+                Path::new(needed).exists(),
+                "no {needed}: install libzookeeper-java and default-jre-headless"
+            );
         }
         let spec = spec_for_network(network, masters);
         let servers = (0..masters).map(|_| None).collect();
@@ -59,7 +57,7 @@ impl Ensemble {
         for index in 0..usize::from(masters) {
             ensemble.run(index);
         }
-        Some(ensemble)
+        ensemble
     }
 
     fn run(&mut self, index: usize) {
@@ -160,7 +158,7 @@ fn leads_with(answers: &[(Node, MntrReply)], followers: u32) -> bool {
 
 #[tokio::test]
 async fn three_masters_form_an_ensemble_and_survive_the_loss_of_their_leader() {
-    let Some(mut ensemble) = Ensemble::start(Ipv4Addr::new(127, 91, 1, 0), 3) else { return };
+    let mut ensemble = Ensemble::start(Ipv4Addr::new(127, 91, 1, 0), 3);
     let answers = ensemble.wait_until("an ensemble of three", |answers| leads_with(answers, 2)).await;
     let old = leaders(&answers)[0];
     ensemble.kill(old);
@@ -176,7 +174,7 @@ async fn three_masters_form_an_ensemble_and_survive_the_loss_of_their_leader() {
 
 #[tokio::test]
 async fn a_single_master_serves_alone() {
-    let Some(ensemble) = Ensemble::start(Ipv4Addr::new(127, 91, 2, 0), 1) else { return };
+    let ensemble = Ensemble::start(Ipv4Addr::new(127, 91, 2, 0), 1);
     ensemble.wait_until("a server on its own", |answers| answers[0].1.mode == Mode::Standalone).await;
 }
 
@@ -187,8 +185,8 @@ struct Election {
 
 impl Election {
     /// Starts the server. Candidate 0 is this master. Candidate 1 has an address that begins like this master's.
-    async fn start(network: Ipv4Addr) -> Option<Self> {
-        let ensemble = Ensemble::start(network, 1)?;
+    async fn start(network: Ipv4Addr) -> Self {
+        let ensemble = Ensemble::start(network, 1);
         ensemble.wait_until("a server on its own", |answers| answers[0].1.mode == Mode::Standalone).await;
         let election = Self { ensemble };
         let created = election.run(
@@ -196,7 +194,7 @@ impl Election {
              client 'create /mesos x world:anyone:r,auth::cdrwa'; join $own; join ${own}1",
         );
         assert!(created.0, "{created:?}");
-        Some(election)
+        election
     }
 
     /// Runs a script with functions for ZooKeeper. Returns whether it succeeded, and its output.
@@ -232,7 +230,7 @@ server=$own
 
 #[tokio::test]
 async fn a_restart_removes_only_the_ended_master_from_the_election() {
-    let Some(mut election) = Election::start(Ipv4Addr::new(127, 91, 3, 0)).await else { return };
+    let mut election = Election::start(Ipv4Addr::new(127, 91, 3, 0)).await;
     assert_eq!(election.restart_master("false"), (false, String::new()));
     assert_eq!(election.candidates(), "0 1\n", "a master that may still run stays");
     assert_eq!(election.restart_master("join $server"), (true, String::new()));
@@ -247,7 +245,7 @@ async fn a_restart_removes_only_the_ended_master_from_the_election() {
 
 #[tokio::test]
 async fn an_election_that_an_agent_has_opened_is_closed_to_all_but_masters() {
-    let Some(election) = Election::start(Ipv4Addr::new(127, 91, 4, 0)).await else { return };
+    let election = Election::start(Ipv4Addr::new(127, 91, 4, 0)).await;
     election.run("client 'setAcl /mesos world:anyone:cdrwa'; password=guess join 192.0.2.1");
     assert_eq!(election.candidates(), "0 1 2\n", "a stranger has joined");
     let protected = election.run(&protect_election_script(&election.ensemble.spec.masters()[0]));
@@ -258,7 +256,7 @@ async fn an_election_that_an_agent_has_opened_is_closed_to_all_but_masters() {
 
 #[tokio::test]
 async fn access_rights_change_at_every_depth() {
-    let Some(election) = Election::start(Ipv4Addr::new(127, 91, 5, 0)).await else { return };
+    let election = Election::start(Ipv4Addr::new(127, 91, 5, 0)).await;
     let paths = ["/marathon", "/marathon/a", "/marathon/a/2026-12-25T18:00:00.000Z", "/marathon/b c"];
     let for_all = |request: &str| {
         let requests = paths.map(|path| request.replace("PATH", &format!("\"{path}\"")));

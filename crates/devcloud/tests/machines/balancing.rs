@@ -44,8 +44,9 @@ fn load_balancer_rule(public: Ipv4Addr) -> LoadBalancerRule {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root and machines"]
 async fn load_balancer_alternates_and_drops_a_dead_member() {
-    let Some(zone) = Zone::raise("t-balancer", 15) else { return };
+    let zone = Zone::raise("t-balancer", 15);
     let TestNetwork { keys, public, mut net, members: [one, two] } = TestNetwork::of(&zone, 7).await;
     net.balancers.push(load_balancer_rule(public));
     net.ingress.push(open(public, 5050, 5050, "0.0.0.0/0"));
@@ -102,8 +103,9 @@ http.server.ThreadingHTTPServer(("", 15050), Web).serve_forever()
 "#;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root and machines"]
 async fn load_balancer_filters_sources_keeps_sessions_and_sends_the_client_address() {
-    let Some(zone) = Zone::raise("t-sticky", 19) else { return };
+    let zone = Zone::raise("t-sticky", 19);
     let TestNetwork { keys, public, mut net, members } = TestNetwork::of(&zone, 8).await;
     let plain = load_balancer_rule(public);
     let numbered = |number: u16, change: &dyn Fn(&mut LoadBalancerRule)| {

@@ -8,20 +8,6 @@ use std::process::Command;
 use devcloud::host::ZoneName;
 use ipnet::Ipv4Net;
 
-/// Returns the reason why machines cannot run here.
-pub(crate) fn missing() -> Option<String> {
-    if !rustix::process::geteuid().is_root() {
-        return Some("machines need root".into());
-    }
-    let programs = ["systemd-nspawn", "mmdebstrap", "nft", "dnsmasq", "haproxy", "ip", "ssh", "ssh-keygen"];
-    let gone = programs.iter().find(|program| {
-        !std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default())
-            .chain([PathBuf::from("/usr/sbin")])
-            .any(|directory| directory.join(program).exists())
-    });
-    gone.map(|program| format!("{program} is not installed"))
-}
-
 /// Files that are attached to loop devices of this host.
 pub(crate) fn loops() -> Vec<PathBuf> {
     let shown = fs::read_dir("/sys/block").expect("block devices").filter_map(Result::ok);

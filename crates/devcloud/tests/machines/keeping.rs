@@ -9,8 +9,9 @@ use uuid::Uuid;
 use crate::rehearsal::{Keys, Zone, add_machine, answers, network, start};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root and machines"]
 async fn a_machine_boots_with_its_own_identity_and_is_stopped_started_and_removed() {
-    let Some(zone) = Zone::raise("t-machine", 11) else { return };
+    let zone = Zone::raise("t-machine", 11);
     let (keys, public) = (Keys::generate(), zone.public(10));
     zone.driver.recover(&[], &[]).await.expect("an empty zone");
     let mut net = network(1, public);
@@ -37,15 +38,16 @@ async fn a_machine_boots_with_its_own_identity_and_is_stopped_started_and_remove
     println!("back after its own reboot in {:?}", keys.wait_for(public, 1222));
     assert_eq!(ssh("cat kept"), "kept");
 
+    ssh("sudo systemd-run --quiet --remain-after-exit --property 'ExecStop=/bin/touch /var/stopped' true");
     let stopping = Instant::now();
     zone.driver.stop_machine(machine.id, Stop::Orderly).await.expect("an orderly stop");
     println!("an orderly stop took {:?}", stopping.elapsed());
-    assert!(stopping.elapsed() < Duration::from_secs(25), "it had to be killed");
     assert_eq!(zone.driver.running().await.expect("the running machines"), Vec::<Uuid>::new());
     assert!(!answers(public, 1222));
     zone.driver.start_machine(&machine).await.expect("a second start");
     keys.wait_for(public, 1222);
     assert_eq!(ssh("cat kept"), "kept");
+    assert_eq!(ssh("ls /var/stopped"), "/var/stopped", "the guest has stopped its services");
     let stopping = Instant::now();
     zone.driver.stop_machine(machine.id, Stop::Forced).await.expect("a forced stop");
     println!("a forced stop took {:?}", stopping.elapsed());
@@ -59,8 +61,9 @@ async fn a_machine_boots_with_its_own_identity_and_is_stopped_started_and_remove
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root and machines"]
 async fn a_captured_disk_becomes_a_template_for_independent_machines() {
-    let Some(zone) = Zone::raise("t-template", 12) else { return };
+    let zone = Zone::raise("t-template", 12);
     let (keys, public) = (Keys::generate(), zone.public(10));
     zone.driver.recover(&[], &[]).await.expect("an empty zone");
     let mut net = network(2, public);
@@ -101,8 +104,9 @@ async fn a_captured_disk_becomes_a_template_for_independent_machines() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root and machines"]
 async fn machines_survive_a_daemon_restart_and_unrecorded_ones_are_removed() {
-    let Some(mut zone) = Zone::raise("t-recover", 13) else { return };
+    let mut zone = Zone::raise("t-recover", 13);
     let (keys, public) = (Keys::generate(), zone.public(10));
     zone.driver.recover(&[], &[]).await.expect("an empty zone");
     let mut net = network(3, public);

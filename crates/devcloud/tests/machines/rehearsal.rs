@@ -18,7 +18,7 @@ use devcloud::machines::{Machines, MachinesConfig, remove_everything};
 use ipnet::Ipv4Net;
 use uuid::Uuid;
 
-use crate::host::{missing, seen};
+use crate::host::seen;
 
 /// Time limit for a machine to answer on a busy host.
 const BOOT_TIMEOUT: Duration = Duration::from_secs(90);
@@ -35,13 +35,8 @@ pub(crate) struct Zone {
 }
 
 impl Zone {
-    /// Creates a zone with this name and the public range 198.19.`third`.0/24. Returns `None` if machines cannot run
-    /// here.
-    pub(crate) fn raise(name: &str, third: u8) -> Option<Self> {
-        if let Some(reason) = missing() {
-            println!("skipped: {reason}");
-            return None;
-        }
+    /// Creates a zone with this name and the public range 198.19.`third`.0/24.
+    pub(crate) fn raise(name: &str, third: u8) -> Self {
         let name: ZoneName = name.parse().expect("a name");
         let range = Ipv4Net::new(Ipv4Addr::new(198, 19, third, 0), 24).expect("a range");
         let directory = Path::new("/var/tmp").join(format!("mesostack-{name}"));
@@ -53,7 +48,7 @@ impl Zone {
         let base =
             devcloud::base::prepare(cache, &config.layers(), &|step| println!("{step}")).expect("a base");
         let driver = Machines::new(config).expect("a driver");
-        Some(Self { name, driver, base, directory, range, before, down: false })
+        Self { name, driver, base, directory, range, before, down: false }
     }
 
     /// Replaces the driver, as after a restart of the daemon.

@@ -13,8 +13,9 @@ fn seen_as(address: Ipv4Addr, port: u16) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root and machines"]
 async fn only_what_a_rule_lets_through_passes() {
-    let Some(zone) = Zone::raise("t-rules", 14) else { return };
+    let zone = Zone::raise("t-rules", 14);
     let (keys, public, other_public) = (Keys::generate(), zone.public(10), zone.public(11));
     zone.driver.recover(&[], &[]).await.expect("an empty zone");
     let mut net = network(5, public);

@@ -1,5 +1,4 @@
-//! Tests of the dashboard in headless Chromium, controlled by the DevTools protocol over pipes. Without Chromium the
-//! test prints that it was skipped.
+//! Tests of the dashboard in headless Chromium, controlled by the DevTools protocol over pipes.
 
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead, BufReader, Write};
@@ -11,12 +10,12 @@ use serde_json::{Value, json};
 
 use crate::dashboard;
 
-/// Path of Debian's package. `scripts/test.sh` checks the same path to report a skipped test.
+/// Path of Debian's package. `scripts/test/requirements.sh` looks for the same path.
 const PROGRAM: &str = "/usr/bin/chromium";
 /// Time limit of the browser, after which it is killed and the test fails.
 const TIMEOUT_SECONDS: &str = "300";
 
-const FLAGS: [&str; 10] = [
+const FLAGS: [&str; 11] = [
     "--headless",
     "--no-sandbox",
     "--disable-gpu",
@@ -26,6 +25,7 @@ const FLAGS: [&str; 10] = [
     "--disable-background-networking",
     "--disable-component-update",
     "--disable-sync",
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
     "--remote-debugging-pipe",
 ];
 
@@ -40,9 +40,9 @@ struct Browser {
 }
 
 impl Browser {
-    /// Starts a browser with an empty page. Returns `None` if Chromium is not installed.
-    fn start(directory: &Path) -> Option<Self> {
-        Path::new(PROGRAM).exists().then_some(())?;
+    /// Starts a browser with an empty page.
+    fn start(directory: &Path) -> Self {
+        assert!(Path::new(PROGRAM).exists(), "no {PROGRAM}: install chromium");
         let (to, from) = (directory.join("to"), directory.join("from"));
         let made = Command::new("mkfifo").args([&to, &from]).status().expect("mkfifo runs");
         assert!(made.success());
@@ -70,7 +70,7 @@ impl Browser {
         browser.session = attached["sessionId"].as_str().map(str::to_owned);
         browser.call("Network.enable", json!({}));
         browser.call("Page.enable", json!({}));
-        Some(browser)
+        browser
     }
 
     fn call(&mut self, method: &str, parameters: Value) -> Value {
@@ -128,12 +128,7 @@ impl Drop for Browser {
 async fn dashboard_follows_changes_and_escapes_names() {
     let directory = tempfile::tempdir().expect("a directory");
     let path = directory.path().to_owned();
-    let Some(mut browser) =
-        tokio::task::spawn_blocking(move || Browser::start(&path)).await.expect("started")
-    else {
-        eprintln!("left out: the page in a browser (there is no Chromium on this host)");
-        return;
-    };
+    let mut browser = tokio::task::spawn_blocking(move || Browser::start(&path)).await.expect("started");
     let served = dashboard::served().await;
     let user = served.world.user();
     let hostile = "<img src=x onerror=document.title='taken'><script>document.title='taken'</script>";

@@ -3,7 +3,7 @@
 //!
 //! The recordings are not in this repository. `DEVCLOUD_RECORDINGS` names their directory. Its subdirectory
 //! `transcripts/` contains the conversations (`*.jsonl`), with one call per line: `at` in seconds, `request`, `status`,
-//! `response`. Without the variable the test prints that it was skipped.
+//! `response`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -326,11 +326,9 @@ async fn replay(files: &[&Path]) -> Replay {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "needs recordings"]
 async fn recorded_conversations_get_replies_of_the_same_shape() {
-    let Ok(directory) = std::env::var("DEVCLOUD_RECORDINGS") else {
-        println!("skipped: DEVCLOUD_RECORDINGS names no directory of recordings");
-        return;
-    };
+    let directory = std::env::var("DEVCLOUD_RECORDINGS").expect("DEVCLOUD_RECORDINGS names the recordings");
     let transcripts = Path::new(&directory).join("transcripts");
     let conversations: [&[&str]; 3] =
         [&["asleep"], &["cmk"], &["terraform-apply", "terraform-plan", "terraform-destroy"]];

@@ -23,7 +23,6 @@ use crate::config::{Node, Role};
 
 /// SSH port of every node.
 const SSH_PORT: u16 = 22;
-/// Waiting time for a node's preferred master before the other masters are tried too.
 const PREFERRED_MASTER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Pause after a node has repeatedly refused our key.
 const PAUSE_AFTER_REFUSED_KEY: Duration = Duration::from_secs(10);
@@ -50,6 +49,8 @@ pub struct SshNodes {
     identity: Identity,
     /// SSH port of every node.
     pub(super) ssh_port: u16,
+    /// Waiting time for a node's preferred master before the other masters are tried too.
+    pub(super) preferred_master_timeout: Duration,
     /// Slots for the nodes' sessions. Nodes are connected concurrently, but each of them only once at a time.
     slots: Mutex<HashMap<(Ipv4Addr, u16), Arc<SessionSlot>>>,
     /// Passwords of the operator on the nodes.
@@ -92,7 +93,15 @@ impl SshNodes {
     pub fn new(user: impl Into<String>, identity: Identity) -> Self {
         let (slots, passwords) = (Mutex::default(), OperatorPasswords::default());
         let drain_state = DrainState::default();
-        Self { user: user.into(), identity, ssh_port: SSH_PORT, slots, passwords, drain_state }
+        Self {
+            user: user.into(),
+            identity,
+            ssh_port: SSH_PORT,
+            preferred_master_timeout: PREFERRED_MASTER_TIMEOUT,
+            slots,
+            passwords,
+            drain_state,
+        }
     }
 
     /// Returns the node's existing session, or a new one as soon as the node answers.
@@ -173,7 +182,7 @@ impl SshNodes {
             return Ok(session);
         }
         let others = async {
-            tokio::time::sleep(PREFERRED_MASTER_TIMEOUT).await;
+            tokio::time::sleep(self.preferred_master_timeout).await;
             slots[0].1.slow.store(true, Ordering::Relaxed);
             match open(&slots) {
                 Some(session) => Ok(session),

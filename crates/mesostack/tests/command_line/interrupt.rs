@@ -5,7 +5,7 @@ use std::{
     path::Path,
     process::{Child, Command, Stdio},
     sync::Arc,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use cloudstack::{
@@ -25,9 +25,9 @@ use tokio_util::sync::CancellationToken;
 const FILE: &str = "[cloud]\nzone = \"devcloud\"\n[access]\nallow = [\"127.0.0.1\"]\nprivate_key = \"key\"\n[image]\n\
                     name = \"Debian 12\"\n[cluster]\nmasters = 1\nagents = 1\n";
 
-/// Starts a zone whose machines need a minute to start.
+/// Starts a zone whose machines need an hour to start.
 fn slow_zone() -> (Runtime, String, (String, String)) {
-    let slow = JobFault::Slow(Duration::from_secs(60).into());
+    let slow = JobFault::Slow(Duration::from_secs(3_600).into());
     zone(Faults::seeded(1).job("startVirtualMachine", When::Always, slow))
 }
 
@@ -103,11 +103,9 @@ fn the_first_signal_stops_the_run_and_lists_running_jobs() {
     let (_runtime, url, keys) = slow_zone();
     let folder = tempfile::tempdir().unwrap();
     let (apply, lines) = apply_until_machines_start(folder.path(), &url, &keys, &[]);
-    let interrupted = Instant::now();
     interrupt(&apply);
     let lines = lines.collect::<Vec<_>>();
     let output = apply.wait_with_output().unwrap();
-    assert!(interrupted.elapsed() < Duration::from_secs(20), "{:?}", interrupted.elapsed());
     assert_eq!(output.status.code(), Some(130));
     let at = lines.iter().position(|line| line["event"] == "stopping").expect("an event");
     assert!(
@@ -153,9 +151,7 @@ fn the_second_signal_ends_the_process() {
     interrupt(&apply);
     assert!(lines.by_ref().any(|line| line["event"] == "stopping"));
     // A signal right after the first one belongs to the same request, so the test repeats it until the process ends.
-    let again = Instant::now();
     let ended = loop {
-        assert!(again.elapsed() < Duration::from_secs(5), "{:?}", again.elapsed());
         match apply.try_wait().unwrap() {
             Some(ended) => break ended,
             None => interrupt(&apply),

@@ -1,7 +1,5 @@
 //! Commands for nodes. The zone is simulated, and an sshd on this host stands for each node, at the cluster's public address.
 
-#![expect(clippy::print_stderr, reason = "a test that is skipped says why")]
-
 use std::{
     fs::{self, Permissions},
     io::{BufRead, BufReader, Read, Write},
@@ -34,12 +32,9 @@ impl Drop for TestNodes {
 }
 
 impl TestNodes {
-    /// Starts the nodes at 127.`network`.0.10. Returns `None`, and prints the reason, if sshd is not installed.
-    fn start(network: u8) -> Option<Self> {
-        if !Path::new("/usr/sbin/sshd").exists() {
-            eprintln!("skipped: there is no sshd on this host (package openssh-server)");
-            return None;
-        }
+    /// Starts the nodes at 127.`network`.0.10.
+    fn start(network: u8) -> Self {
+        assert!(Path::new("/usr/sbin/sshd").exists(), "no sshd: install openssh-server");
         let user = Command::new("id").arg("-un").output().unwrap();
         let user = String::from_utf8(user.stdout).unwrap();
         if user.trim() == "root" {
@@ -56,7 +51,7 @@ impl TestNodes {
         for (host_name, port) in [("mesos-master-1", 1222), ("mesos-agent-1", 2222)] {
             nodes.start_server(host_name, &format!("127.{network}.0.10"), port);
         }
-        Some(nodes)
+        nodes
     }
 
     /// Starts an sshd with the host key that the machine got in its user-data.
@@ -80,6 +75,7 @@ impl TestNodes {
         // With SHLVL, Debian's bash does not run the user's start-up files. They may take long and print lines.
         let settings = format!(
             "Port {port}\nListenAddress {address}\nHostKey {}\nAuthorizedKeysFile {}\nPidFile none\nStrictModes no\nUsePAM no\n\
+             PermitOpen 127.0.0.1:*\n\
              PermitRootLogin yes\nMaxStartups 100\nSetEnv SHLVL=1\n",
             key.display(),
             self.zone.path("authorized_keys").display(),
@@ -106,7 +102,7 @@ impl TestNodes {
 
 #[test]
 fn a_command_runs_on_a_node_with_and_without_two_hyphens() {
-    let Some(nodes) = TestNodes::start(19) else { return };
+    let nodes = TestNodes::start(19);
     assert_eq!(nodes.ok(&["ssh", "master-1", "echo", "one"]), "one\n");
     assert_eq!(nodes.ok(&["ssh", "master-1", "--", "echo", "two"]), "two\n");
     assert_eq!(nodes.ok(&["ssh", "mesos-agent-1", "printf", "%s", "-n"]), "-n", "its options are its own");
@@ -121,7 +117,7 @@ fn a_command_runs_on_a_node_with_and_without_two_hyphens() {
 
 #[test]
 fn the_status_of_a_broken_cluster_has_advice_and_the_documented_fields() {
-    let Some(nodes) = TestNodes::start(25) else { return };
+    let nodes = TestNodes::start(25);
     let (code, output, errors) = nodes.zone.run(&["status", "--json"]);
     assert_eq!(code, 3, "{errors}");
     json::check("status", &output);
@@ -139,7 +135,7 @@ fn the_status_of_a_broken_cluster_has_advice_and_the_documented_fields() {
 
 #[test]
 fn the_commands_that_output_prints_work_as_they_are() {
-    let Some(nodes) = TestNodes::start(24) else { return };
+    let nodes = TestNodes::start(24);
     let text = nodes.ok(&["output"]);
     let lines = text.lines().filter_map(|line| line.split_once("  ssh ")).collect::<Vec<_>>();
     assert_eq!(lines.len(), 2, "{text}");
@@ -155,7 +151,7 @@ fn the_commands_that_output_prints_work_as_they_are() {
 
 #[test]
 fn output_that_nobody_reads_to_its_end_is_no_error() {
-    let Some(nodes) = TestNodes::start(20) else { return };
+    let nodes = TestNodes::start(20);
     let program = env!("CARGO_BIN_EXE_mesostack");
     let pipe = format!("set -o pipefail; {program} ssh master-1 yes | head -n 1");
     let mut command = Command::new("bash");
@@ -169,7 +165,7 @@ fn output_that_nobody_reads_to_its_end_is_no_error() {
 
 #[test]
 fn files_and_folders_are_copied_to_and_from_nodes() {
-    let Some(nodes) = TestNodes::start(21) else { return };
+    let nodes = TestNodes::start(21);
     let here = |name: &str| nodes.zone.path(name);
     fs::create_dir_all(here("node/etc")).unwrap();
     let there = here("node").display().to_string();
@@ -205,7 +201,7 @@ fn files_and_folders_are_copied_to_and_from_nodes() {
 
 #[test]
 fn a_port_of_a_node_is_opened_on_this_host_until_ctrl_c() {
-    let Some(nodes) = TestNodes::start(22) else { return };
+    let nodes = TestNodes::start(22);
     let service = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = service.local_addr().unwrap().port();
     std::thread::spawn(move || {

@@ -88,7 +88,7 @@ fn packages_are_complete_and_work_in_an_empty_folder() {
 
     demo_in_an_empty_folder(&installed.join("bin"));
 
-    let Some(debian) = packages.get(1) else { return };
+    let debian = packages.get(1).expect("a Debian package, which needs dpkg-deb");
     let contents = tool(Command::new("dpkg-deb").arg("--contents").arg(debian));
     let contents: BTreeSet<_> = contents.lines().filter_map(|line| line.split(" ./usr/").nth(1)).collect();
     for file in

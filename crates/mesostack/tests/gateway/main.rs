@@ -1,9 +1,7 @@
 //! The gateway's rendered configuration with a real HAProxy, in front of fake masters, Marathons and agents.
-//! All servers use loopback addresses of the test. The tests are skipped, with a message, if HAProxy is not
-//! installed.
+//! All servers use loopback addresses of the test.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
-#![expect(clippy::print_stderr, reason = "a test that is skipped says why")]
 
 mod daemons;
 mod metrics;
@@ -50,14 +48,6 @@ struct Cluster {
     _directory: tempfile::TempDir,
 }
 
-fn haproxy_is_installed() -> bool {
-    let there = Path::new(HAPROXY).exists();
-    if !there {
-        eprintln!("skipped: there is no HAProxy on this host (package haproxy)");
-    }
-    there
-}
-
 /// Writes a master's configuration of the gateway, and returns its path.
 fn configure(network: Ipv4Addr, masters: u16, directory: &Path) -> PathBuf {
     let spec = spec_for_network(network, masters);
@@ -85,13 +75,13 @@ fn write_configuration(network: Ipv4Addr, configuration: &Configuration, directo
 }
 
 impl Cluster {
-    async fn start(network: Ipv4Addr, masters: u16) -> Option<Self> {
+    async fn start(network: Ipv4Addr, masters: u16) -> Self {
         let spec = spec_for_network(network, masters);
         Self::start_with(network, masters, &render(&spec, &spec.masters()[0], &facts())).await
     }
 
-    async fn start_with(network: Ipv4Addr, masters: u16, configuration: &Configuration) -> Option<Self> {
-        let cluster = Self::with_configuration(network, configuration, "")?;
+    async fn start_with(network: Ipv4Addr, masters: u16, configuration: &Configuration) -> Self {
+        let cluster = Self::with_configuration(network, configuration, "");
         let spec = spec_for_network(network, masters);
         for (index, node) in spec.masters().iter().enumerate() {
             serve(DaemonKind::Master, node.address, index, &cluster.shared).await;
@@ -100,19 +90,16 @@ impl Cluster {
         for (index, node) in spec.agents().iter().enumerate() {
             serve(DaemonKind::Agent, node.address, index, &cluster.shared).await;
         }
-        Some(cluster)
+        cluster
     }
 
     /// Starts only the gateway, with more Lua code before its own.
-    fn without_daemons(network: Ipv4Addr, masters: u16, lua: &str) -> Option<Self> {
+    fn without_daemons(network: Ipv4Addr, masters: u16, lua: &str) -> Self {
         let spec = spec_for_network(network, masters);
         Self::with_configuration(network, &render(&spec, &spec.masters()[0], &facts()), lua)
     }
 
-    fn with_configuration(network: Ipv4Addr, configuration: &Configuration, lua: &str) -> Option<Self> {
-        if !haproxy_is_installed() {
-            return None;
-        }
+    fn with_configuration(network: Ipv4Addr, configuration: &Configuration, lua: &str) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let configuration = write_configuration(network, configuration, directory.path());
         let own = directory.path().join("gateway.lua");
@@ -125,9 +112,9 @@ impl Cluster {
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .spawn()
-            .unwrap();
+            .expect("HAProxy, of the package haproxy");
         let shared = Arc::new(Shared::default());
-        Some(Self { network, shared, _gateway: Gateway(child), _directory: directory })
+        Self { network, shared, _gateway: Gateway(child), _directory: directory }
     }
 
     async fn ask(&self, port: u16, path: &str) -> std::io::Result<String> {
@@ -191,9 +178,6 @@ impl Cluster {
 
 #[test]
 fn haproxy_accepts_the_rendered_configuration() {
-    if !haproxy_is_installed() {
-        return;
-    }
     for masters in [1, 3, 79] {
         let directory = tempfile::tempdir().unwrap();
         let path = configure(Ipv4Addr::new(127, 90, 1, 0), masters, directory.path());
@@ -206,7 +190,7 @@ fn haproxy_accepts_the_rendered_configuration() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_the_leader_gets_requests() {
     for (at, masters) in [(2, 3), (3, 7), (4, 11)] {
-        let Some(cluster) = Cluster::start(Ipv4Addr::new(127, 90, at, 0), masters).await else { return };
+        let cluster = Cluster::start(Ipv4Addr::new(127, 90, at, 0), masters).await;
         cluster.wait_for_answer(MESOS, "Ask again in a few seconds.\n", "-").await;
         let mut last = "-".to_owned();
         for leader in [1, 2, 0] {
@@ -227,7 +211,7 @@ async fn only_the_leader_gets_requests() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_hangs_or_has_no_quorum_gets_nothing() {
-    let Some(cluster) = Cluster::start(Ipv4Addr::new(127, 90, 5, 0), 3).await else { return };
+    let cluster = Cluster::start(Ipv4Addr::new(127, 90, 5, 0), 3).await;
     // This is more than the gateway's buffer can hold.
     cluster.shared.metrics.store(2000, Relaxed);
     let cluster = cluster.with_leaders().await;
@@ -244,7 +228,7 @@ async fn a_leader_that_hangs_or_has_no_quorum_gets_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_request_to_a_leader_that_hangs_is_ended() {
-    let Some(cluster) = Cluster::start(Ipv4Addr::new(127, 90, 30, 0), 1).await else { return };
+    let cluster = Cluster::start(Ipv4Addr::new(127, 90, 30, 0), 1).await;
     let cluster = cluster.with_leaders().await;
     cluster.shared.hanging.store(0, Relaxed);
     let ended = tokio::time::timeout(Duration::from_secs(60), cluster.ask(MARATHON, "/state")).await;
@@ -255,7 +239,7 @@ async fn a_request_to_a_leader_that_hangs_is_ended() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn checks_close_their_connections_and_are_not_passed_to_the_leading_marathon() {
-    let Some(cluster) = Cluster::start(Ipv4Addr::new(127, 90, 6, 0), 3).await else { return };
+    let cluster = Cluster::start(Ipv4Addr::new(127, 90, 6, 0), 3).await;
     let cluster = cluster.with_leaders().await;
     // Effects of the test's own requests do not count.
     tokio::time::sleep(Duration::from_secs(1)).await;
@@ -268,7 +252,7 @@ async fn checks_close_their_connections_and_are_not_passed_to_the_leading_marath
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn libprocess_messages_are_refused_and_the_http_api_is_served() {
-    let Some(cluster) = Cluster::start(Ipv4Addr::new(127, 90, 7, 0), 1).await else { return };
+    let cluster = Cluster::start(Ipv4Addr::new(127, 90, 7, 0), 1).await;
     let cluster = cluster.with_leaders().await;
     for refused in [
         "POST /master/mesos.internal.RegisterFrameworkMessage HTTP/1.1\r\n",
@@ -287,7 +271,7 @@ async fn libprocess_messages_are_refused_and_the_http_api_is_served() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_body_too_large_for_marathon_is_refused_with_a_complete_answer() {
-    let Some(cluster) = Cluster::start(Ipv4Addr::new(127, 90, 8, 0), 1).await else { return };
+    let cluster = Cluster::start(Ipv4Addr::new(127, 90, 8, 0), 1).await;
     let cluster = cluster.with_leaders().await;
     let measured = |length| format!("POST /v2/apps HTTP/1.1\r\nContent-Length: {length}\r\n");
     let largest = vec![b'x'; 1_000_000];
@@ -310,7 +294,7 @@ async fn a_body_too_large_for_marathon_is_refused_with_a_complete_answer() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_readable_pages_of_agents_pass_the_gateway() {
     let network = Ipv4Addr::new(127, 90, 9, 0);
-    let Some(cluster) = Cluster::start(network, 1).await else { return };
+    let cluster = Cluster::start(network, 1).await;
     let cluster = cluster.with_leaders().await;
     let agent = spec_for_network(network, 1).agents()[0].address;
     for page in ["/slave(1)/state", "/files/read?path=/a%20b&offset=0&jsonp=x", "/metrics/snapshot"] {

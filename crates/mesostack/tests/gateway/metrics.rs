@@ -38,8 +38,8 @@ fn chunked_page(text: &str) -> String {
 
 /// Starts a gateway, the daemons of the first master and of an agent, and the Marathon and the ZooKeeper of a second
 /// master, of which the first does not lead and the other has no quorum.
-async fn start(network: Ipv4Addr, lua: &str) -> Option<(Cluster, Vec<Ipv4Addr>, Ipv4Addr)> {
-    let cluster = Cluster::without_daemons(network, 3, lua)?;
+async fn start(network: Ipv4Addr, lua: &str) -> (Cluster, Vec<Ipv4Addr>, Ipv4Addr) {
+    let cluster = Cluster::without_daemons(network, 3, lua);
     let spec = spec_for_network(network, 3);
     let masters = spec.masters().iter().map(|master| master.address).collect::<Vec<_>>();
     let agent = spec.agents()[0].address;
@@ -56,7 +56,7 @@ async fn start(network: Ipv4Addr, lua: &str) -> Option<(Cluster, Vec<Ipv4Addr>, 
     while cluster.ask(MESOS, "/").await.is_err() {
         tokio::time::sleep(std::time::Duration::from_millis(20)).await;
     }
-    Some((cluster, masters, agent))
+    (cluster, masters, agent)
 }
 
 /// Returns the metrics of a service. Each line has to be a comment, or a name with labels and a number.
@@ -85,7 +85,7 @@ async fn metrics_are_read_without_the_http_client_of_haproxy_too() {
 }
 
 async fn read_all(network: Ipv4Addr, lua: &str) {
-    let Some((cluster, masters, agent)) = start(network, lua).await else { return };
+    let (cluster, masters, agent) = start(network, lua).await;
     for (node, service, lines) in [
         (masters[0], "zookeeper", "zk_serving 1\nzk_server_state{state=\"leader\"} 1\nzk_avg_latency 0.0\n"),
         (masters[1], "zookeeper", "zk_serving 0\n"),
@@ -117,7 +117,7 @@ async fn read_all(network: Ipv4Addr, lua: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_metrics_of_nodes_are_answered() {
-    let Some((cluster, masters, agent)) = start(Ipv4Addr::new(127, 90, 11, 0), "").await else { return };
+    let (cluster, masters, agent) = start(Ipv4Addr::new(127, 90, 11, 0), "").await;
     let master = masters[0];
     for (request, status) in [
         (format!("GET /metrics/{master}/zookeeper?x=y"), "200"),
@@ -145,7 +145,7 @@ fn names(text: &str) -> BTreeSet<&str> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_dashboard_and_the_alerts_use_metrics_that_the_gateway_has() {
-    let Some((cluster, masters, agent)) = start(Ipv4Addr::new(127, 90, 12, 0), "").await else { return };
+    let (cluster, masters, agent) = start(Ipv4Addr::new(127, 90, 12, 0), "").await;
     let mut all = metrics(&cluster, agent, "mesos-agent").await;
     for service in ["zookeeper", "mesos-master", "marathon", "gateway", "node"] {
         all += &metrics(&cluster, masters[0], service).await;

@@ -85,10 +85,7 @@ async fn a_protected_gateway_needs_tls_and_a_password_and_uses_its_own_behind_it
     // While passwords change, both generations are accepted.
     let (_, rotating) =
         first.next(Goal { measures: Measures::ALL, generation: 2, masters_generation: 1 }).unwrap();
-    let Some(cluster) = Cluster::start_with(network, 1, &configuration(network, rotating, &secrets)).await
-    else {
-        return;
-    };
+    let cluster = Cluster::start_with(network, 1, &configuration(network, rotating, &secrets)).await;
     cluster.shared.master.store(0, Relaxed);
     cluster.shared.marathon.store(0, Relaxed);
     let password = |generation| secrets.passwords(generation).unwrap().gateway.expose_secret().to_owned();
@@ -127,7 +124,7 @@ async fn a_tls_hello_may_arrive_in_any_number_of_segments() {
     for file in &mut configuration.files {
         file.contents = file.contents.replace("abns@mesostack", "abns@segments");
     }
-    let Some(cluster) = Cluster::start_with(network, 1, &configuration).await else { return };
+    let cluster = Cluster::start_with(network, 1, &configuration).await;
     let login = login(GATEWAY_USER, secrets.passwords(1).unwrap().gateway.expose_secret());
     let head = format!("GET /state HTTP/1.1\r\n{login}");
     cluster.wait_for_answer_to((MESOS, &head), "Ask again in a few seconds.\n", "-").await;
@@ -148,9 +145,6 @@ async fn a_tls_hello_may_arrive_in_any_number_of_segments() {
 
 #[test]
 fn haproxy_accepts_every_state_of_the_protection() {
-    if !super::haproxy_is_installed() {
-        return;
-    }
     let secrets = Secrets::new("mesos", today()).unwrap().for_protection(both_generations());
     let only = |measures: Measures| Goal { measures, generation: 1, masters_generation: 1 };
     let mut states = vec![Protection::none()];

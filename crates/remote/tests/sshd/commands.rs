@@ -10,7 +10,7 @@ use crate::{deadline, logged_in};
 
 #[tokio::test]
 async fn the_exit_status_of_a_script_is_returned() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     for (script, status) in [
         ("true", ExitStatus::Code(0)),
         ("exit 3", ExitStatus::Code(3)),
@@ -25,7 +25,7 @@ async fn the_exit_status_of_a_script_is_returned() {
 
 #[tokio::test]
 async fn a_failure_contains_the_last_lines_of_output() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     let command = Command::new("echo fine; echo 'disk is full' >&2; exit 7");
     let error = session.run_checked("copying", &command, deadline(), |_, _| ()).await.unwrap_err();
     let text = error.to_string();
@@ -37,7 +37,7 @@ async fn a_failure_contains_the_last_lines_of_output() {
 
 #[tokio::test]
 async fn lines_of_both_streams_are_passed_on_as_they_arrive() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     let mut lines = Vec::new();
     let script = "echo one; printf 'tw'; printf 'o\\r\\n'; echo three >&2; printf 'no end'";
     let output = session
@@ -54,7 +54,7 @@ async fn lines_of_both_streams_are_passed_on_as_they_arrive() {
 
 #[tokio::test]
 async fn a_script_keeps_every_character() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     let script = "cat <<'END'\n'single' \"double\" $dollar `tick` \\back ünï\tcode !bang\nEND\n";
     let output = session.run(&Command::new(script), deadline(), |_, _| ()).await.unwrap();
     assert_eq!(output.stdout_text(), "'single' \"double\" $dollar `tick` \\back ünï\tcode !bang\n");
@@ -62,7 +62,7 @@ async fn a_script_keeps_every_character() {
 
 #[tokio::test]
 async fn a_script_is_not_visible_in_the_process_list() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     // The pattern does not match its own text.
     let script = "secret=hunt''er2-in-a-script; cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\\0' ' ' | grep -c 'hunter2-in[-]a' || true";
     let output = session.run(&Command::new(script), deadline(), |_, _| ()).await.unwrap();
@@ -71,7 +71,7 @@ async fn a_script_is_not_visible_in_the_process_list() {
 
 #[tokio::test]
 async fn a_large_input_arrives_unchanged() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     let input: Vec<u8> = (0..8_u32 << 20).map(|at| (at.wrapping_mul(2_654_435_761) >> 24) as u8).collect();
     let command = Command::new("cat").stdin(input.clone());
     let output = session.run(&command, deadline(), |_, _| ()).await.unwrap();
@@ -81,7 +81,7 @@ async fn a_large_input_arrives_unchanged() {
 
 #[tokio::test]
 async fn a_script_need_not_read_its_input() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     let command = Command::new("exit 4").stdin(vec![b'x'; 16 << 20]);
     let output = session.run(&command, deadline(), |_, _| ()).await.unwrap();
     assert_eq!(output.status, ExitStatus::Code(4));
@@ -89,7 +89,7 @@ async fn a_script_need_not_read_its_input() {
 
 #[tokio::test]
 async fn twenty_commands_run_on_one_connection_though_the_server_allows_ten_at_once() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     let outputs = join_all((0..20).map(|number| {
         let session = session.clone();
         async move {
@@ -109,7 +109,7 @@ async fn twenty_commands_run_on_one_connection_though_the_server_allows_ten_at_o
 
 #[tokio::test]
 async fn a_command_that_takes_too_long_is_ended_on_the_machine() {
-    let Some((server, session)) = logged_in().await else { return };
+    let (server, session) = logged_in().await;
     let mark = server.scratch().join("ended");
     let script = format!("trap 'touch {}; exit' TERM; echo started; sleep 60 & wait", mark.display());
     // On a busy host, the command may not have started when its time is over. Then it gets more. Other lines
@@ -138,7 +138,7 @@ async fn a_command_that_takes_too_long_is_ended_on_the_machine() {
 
 #[tokio::test]
 async fn a_dropped_command_frees_its_channel() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     for _ in 0..30 {
         let script = Command::new("echo started; cat");
         // `cat` ends when its input is closed. Only the waiting future is dropped.

@@ -16,11 +16,8 @@ fn file(path: String, mode: u32, owner: &str, contents: &[u8]) -> RemoteFile {
 
 #[tokio::test]
 async fn files_arrive_with_their_modes_owners_and_bytes() {
-    if !is_root() {
-        eprintln!("skipped: only root can give files to others");
-        return;
-    }
-    let Some((server, session)) = logged_in().await else { return };
+    assert!(is_root(), "only root can give files to others");
+    let (server, session) = logged_in().await;
     let root = server.scratch();
     let at = |name: &str| root.join(name).display().to_string();
     let noise: Vec<u8> = (0..1_000_000_u32).map(|at| (at % 251) as u8).collect();
@@ -49,11 +46,8 @@ async fn files_arrive_with_their_modes_owners_and_bytes() {
 
 #[tokio::test]
 async fn an_existing_file_is_replaced_atomically() {
-    if !is_root() {
-        eprintln!("skipped: delivery needs root");
-        return;
-    }
-    let Some((server, session)) = logged_in().await else { return };
+    assert!(is_root(), "only root can give files to others");
+    let (server, session) = logged_in().await;
     let root = server.scratch();
     let path = root.join("config");
     fs::write(&path, "old").unwrap();
@@ -76,11 +70,8 @@ async fn an_existing_file_is_replaced_atomically() {
 
 #[tokio::test]
 async fn a_delivery_that_fails_changes_nothing_and_leaves_nothing_behind() {
-    if !is_root() {
-        eprintln!("skipped: delivery needs root");
-        return;
-    }
-    let Some((server, session)) = logged_in().await else { return };
+    assert!(is_root(), "only root can give files to others");
+    let (server, session) = logged_in().await;
     let root = server.scratch();
     let path = root.join("config");
     fs::write(&path, "old").unwrap();
@@ -100,11 +91,8 @@ async fn a_delivery_that_fails_changes_nothing_and_leaves_nothing_behind() {
 
 #[tokio::test]
 async fn an_interrupted_delivery_leaves_nothing_behind() {
-    if !is_root() {
-        eprintln!("skipped: delivery needs root");
-        return;
-    }
-    let Some((server, session)) = logged_in().await else { return };
+    assert!(is_root(), "only root can give files to others");
+    let (server, session) = logged_in().await;
     let root = server.scratch();
     let is_empty = || fs::read_dir(&root).unwrap().next().is_none();
     let files = [file(root.join("key").display().to_string(), 0o600, "root:root", &vec![b'x'; 64 << 20])];

@@ -7,14 +7,14 @@ use remote::{Command, Error, HostKeyPair, Identity, Session, Target};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpSocket, TcpStream},
-    time::{Instant, timeout},
+    time::{Instant, timeout, timeout_at},
 };
 
 use crate::{deadline, logged_in, server::Server};
 
 #[tokio::test]
 async fn a_stream_carries_bytes_in_both_directions_and_ends() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let echo = tokio::spawn(async move {
@@ -40,7 +40,7 @@ async fn a_stream_carries_bytes_in_both_directions_and_ends() {
 
 #[tokio::test]
 async fn a_dropped_stream_is_closed_at_the_other_end() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let accepted = tokio::spawn(async move {
@@ -48,12 +48,12 @@ async fn a_dropped_stream_is_closed_at_the_other_end() {
         stream.read(&mut [0; 1]).await.unwrap()
     });
     drop(session.open_stream("127.0.0.1", port, deadline()).await.unwrap());
-    assert_eq!(tokio::time::timeout_at(deadline(), accepted).await.unwrap().unwrap(), 0);
+    assert_eq!(timeout_at(deadline(), accepted).await.unwrap().unwrap(), 0);
 }
 
 #[tokio::test]
 async fn a_port_without_a_listener_is_refused() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     let closed = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap().port();
     let error = session.open_stream("127.0.0.1", closed, deadline()).await.unwrap_err();
     assert!(matches!(&error, Error::StreamRefused { .. }), "{error}");
@@ -64,8 +64,8 @@ async fn a_port_without_a_listener_is_refused() {
 async fn one_machine_is_reached_through_another_with_its_own_pinned_key() {
     let identity = Identity::generate();
     let authorized = [identity.public_openssh()];
-    let Some(jump) = Server::start(&authorized) else { return };
-    let behind = Server::start(&authorized).unwrap();
+    let jump = Server::start(&authorized);
+    let behind = Server::start(&authorized);
     let first = remote::wait_until_reachable(&jump.target(), &identity, deadline()).await.unwrap();
     let target = behind.target();
     let through = |_| ready(Ok(first.clone()));
@@ -83,7 +83,7 @@ async fn one_machine_is_reached_through_another_with_its_own_pinned_key() {
 
 #[tokio::test]
 async fn an_unanswered_stream_does_not_block_other_streams() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     // Nobody accepts connections and the queue is full, so further connections neither succeed nor fail.
     let silent = TcpSocket::new_v4().unwrap();
     silent.bind("127.0.0.1:0".parse().unwrap()).unwrap();
@@ -110,7 +110,7 @@ async fn an_unanswered_stream_does_not_block_other_streams() {
             stream.read_to_string(&mut said).await.unwrap();
             assert_eq!(said, "live");
         }));
-        let (hopeless, hopeful) = tokio::join!(hopeless, timeout(Duration::from_secs(10), hopeful));
+        let (hopeless, hopeful) = tokio::join!(hopeless, timeout_at(deadline(), hopeful));
         hopeful.unwrap();
         for stream in hopeless {
             assert!(matches!(stream, Err(Error::Deadline { .. })), "{stream:?}");
@@ -124,8 +124,8 @@ async fn an_unanswered_stream_does_not_block_other_streams() {
 async fn the_next_attempt_uses_another_jump_host() {
     let identity = Identity::generate();
     let authorized = [identity.public_openssh()];
-    let Some(gone) = Server::start(&authorized) else { return };
-    let (jump, behind) = (Server::start(&authorized).unwrap(), Server::start(&authorized).unwrap());
+    let gone = Server::start(&authorized);
+    let (jump, behind) = (Server::start(&authorized), Server::start(&authorized));
     let jumps = [
         remote::wait_until_reachable(&gone.target(), &identity, deadline()).await.unwrap(),
         remote::wait_until_reachable(&jump.target(), &identity, deadline()).await.unwrap(),
@@ -142,9 +142,9 @@ async fn the_next_attempt_uses_another_jump_host() {
 async fn fifty_sessions_run_through_one_jump_host_with_default_limits() {
     let identity = Identity::generate();
     let authorized = [identity.public_openssh()];
-    let Some(jump) = Server::start_limited(&authorized) else { return };
+    let jump = Server::start_limited(&authorized);
     // All fifty machines are this server, so it needs higher limits than a normal machine.
-    let behind = Server::start(&authorized).unwrap();
+    let behind = Server::start(&authorized);
     let first = remote::wait_until_reachable(&jump.target(), &identity, deadline()).await.unwrap();
     let target = behind.target();
     let worked = join_all((0..50).map(|at| {

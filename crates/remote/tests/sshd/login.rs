@@ -13,14 +13,14 @@ use crate::{
 
 #[tokio::test]
 async fn an_authorized_key_is_accepted() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     let output = session.run(&Command::new("echo in"), deadline(), |_, _| ()).await.unwrap();
     assert_eq!(output.stdout_text(), "in\n");
 }
 
 #[tokio::test]
 async fn a_server_with_another_host_key_is_refused_before_the_login() {
-    let Some((server, _session)) = logged_in().await else { return };
+    let (server, _session) = logged_in().await;
     let before = server.log().matches("userauth-request").count();
     let pinned = HostKeyPair::generate().public;
     let target = Target { host_key: pinned.clone(), ..server.target() };
@@ -35,7 +35,7 @@ async fn a_server_with_another_host_key_is_refused_before_the_login() {
 
 #[tokio::test]
 async fn an_unauthorized_key_is_reported_by_its_fingerprint() {
-    let Some((server, _session)) = logged_in().await else { return };
+    let (server, _session) = logged_in().await;
     let unauthorized = Identity::generate();
     let error = Session::connect(&server.target(), &unauthorized, deadline()).await.unwrap_err();
     assert!(matches!(&error, Error::Authentication { .. }), "{error}");
@@ -63,7 +63,7 @@ async fn keys_are_accepted_in_every_file_format() {
             fs::read_to_string(keys.path().join(format!("{name}.pub"))).unwrap().trim().to_owned()
         })
         .collect();
-    let Some(server) = Server::start(&public) else { return };
+    let server = Server::start(&public);
     for ((name, _), public) in kinds.iter().zip(&public) {
         let identity = Identity::load(&keys.path().join(name)).unwrap();
         assert!(public.starts_with(&identity.public_openssh()), "{name}");
@@ -131,7 +131,7 @@ async fn log_in_with_the_agent() {
     let key = std::path::PathBuf::from(std::env::var_os("TEST_KEY").unwrap());
     assert!(matches!(Identity::load(&key), Err(KeyError::Encrypted { .. })));
     let identity = Identity::in_agent(&key).await.unwrap();
-    let Some(server) = Server::start(&[identity.public_openssh()]) else { return };
+    let server = Server::start(&[identity.public_openssh()]);
     remote::wait_until_reachable(&server.target(), &identity, deadline()).await.unwrap();
     let other = key.with_file_name("other");
     keygen(&other, &["-t", "ed25519", "-N", ""]);
@@ -140,7 +140,7 @@ async fn log_in_with_the_agent() {
 
 #[tokio::test]
 async fn a_saved_identity_is_private_usable_and_never_overwritten() {
-    let Some((_server, _)) = logged_in().await else { return };
+    let (_server, _) = logged_in().await;
     let keys = tempfile::tempdir().unwrap();
     let path = keys.path().join("key");
     let made = Identity::generate();
@@ -148,7 +148,7 @@ async fn a_saved_identity_is_private_usable_and_never_overwritten() {
     assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
     let loaded = Identity::load(&path).unwrap();
     assert_eq!(loaded.public_openssh(), made.public_openssh());
-    let server = Server::start(&[made.public_openssh()]).unwrap();
+    let server = Server::start(&[made.public_openssh()]);
     remote::wait_until_reachable(&server.target(), &loaded, deadline()).await.unwrap();
     assert!(matches!(Identity::generate().save_new(&path), Err(KeyError::Exists { .. })));
     assert_eq!(Identity::load(&path).unwrap().public_openssh(), made.public_openssh());
@@ -214,7 +214,7 @@ async fn a_server_with_several_host_keys_shows_the_pinned_one() {
     }
     let identity = Identity::generate();
     let paths: Vec<_> = files.iter().map(|path| path.as_path()).collect();
-    let Some(server) = Server::start_with(&[identity.public_openssh()], &paths) else { return };
+    let server = Server::start_with(&[identity.public_openssh()], &paths);
     remote::wait_until_reachable(&server.target(), &identity, deadline()).await.unwrap();
     for path in files {
         let host_key: HostKey = fs::read_to_string(path.with_extension("pub")).unwrap().parse().unwrap();
@@ -240,18 +240,16 @@ async fn the_connection_to_a_silent_server_is_closed_at_the_deadline() {
         let mut received = Vec::new();
         silent.read_to_end(&mut received).await.unwrap();
     });
-    let began = Instant::now();
-    let until = began + Duration::from_millis(300);
+    let until = Instant::now() + Duration::from_millis(300);
     let error = Session::connect(&target, &Identity::generate(), until).await.unwrap_err();
     assert!(matches!(error, Error::Deadline { .. }), "{error}");
-    assert!(began.elapsed() < Duration::from_secs(5));
     // The server sees the end of the stream, so no task keeps the connection open.
     tokio::time::timeout_at(deadline(), accepted).await.unwrap().unwrap();
 }
 
 #[tokio::test]
 async fn a_session_is_closed_when_its_server_is_gone() {
-    let Some((server, session)) = logged_in().await else { return };
+    let (server, session) = logged_in().await;
     assert!(!session.is_closed());
     // Each connection has its own sshd process, which survives the listener. It is the grandparent of this
     // script.

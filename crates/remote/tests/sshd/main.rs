@@ -1,8 +1,6 @@
-//! Tests of this crate with a real sshd. Each test starts its own server on loopback. The tests are skipped,
-//! with a message, if sshd is not installed (package openssh-server).
+//! Tests of this crate with a real sshd. Each test starts its own server on loopback.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
-#![expect(clippy::print_stderr, reason = "a test that is skipped says why")]
 
 mod commands;
 mod delivery;
@@ -22,10 +20,10 @@ fn deadline() -> Instant {
     Instant::now() + Duration::from_secs(60)
 }
 
-/// Starts a server that accepts a new key, and logs in. Returns `None` if sshd is not installed.
-async fn logged_in() -> Option<(Server, Session)> {
+/// Starts a server that accepts a new key, and logs in.
+async fn logged_in() -> (Server, Session) {
     let identity = Identity::generate();
-    let server = Server::start(&[identity.public_openssh()])?;
+    let server = Server::start(&[identity.public_openssh()]);
     let session = remote::wait_until_reachable(&server.target(), &identity, deadline()).await.unwrap();
-    Some((server, session))
+    (server, session)
 }

@@ -19,29 +19,24 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Starts a server that accepts these keys. Returns `None`, and prints the reason, if sshd is not
-    /// installed.
-    pub(crate) fn start(authorized: &[String]) -> Option<Self> {
+    /// Starts a server that accepts these keys.
+    pub(crate) fn start(authorized: &[String]) -> Self {
         Self::start_with(authorized, &[])
     }
 
     /// Starts a server with sshd's default limits. The other tests need higher ones.
-    pub(crate) fn start_limited(authorized: &[String]) -> Option<Self> {
+    pub(crate) fn start_limited(authorized: &[String]) -> Self {
         Self::start_as(authorized, &[], "MaxStartups 10:30:100\nMaxSessions 10")
     }
 
     /// Starts a server with additional host keys, given as private key files.
-    pub(crate) fn start_with(authorized: &[String], host_keys: &[&Path]) -> Option<Self> {
+    pub(crate) fn start_with(authorized: &[String], host_keys: &[&Path]) -> Self {
         Self::start_as(authorized, host_keys, "MaxStartups 100")
     }
 
-    fn start_as(authorized: &[String], host_keys: &[&Path], limits: &str) -> Option<Self> {
-        let Some(program) =
-            ["/usr/sbin/sshd", "/usr/local/sbin/sshd"].into_iter().find(|p| Path::new(p).exists())
-        else {
-            eprintln!("skipped: there is no sshd on this host (package openssh-server)");
-            return None;
-        };
+    fn start_as(authorized: &[String], host_keys: &[&Path], limits: &str) -> Self {
+        let program = ["/usr/sbin/sshd", "/usr/local/sbin/sshd"].into_iter().find(|p| Path::new(p).exists());
+        let program = program.expect("sshd, of the package openssh-server");
         if is_root() {
             // sshd requires this directory when it runs as root.
             fs::create_dir_all("/run/sshd").unwrap();
@@ -74,7 +69,7 @@ impl Server {
             .stdin(Stdio::null())
             .spawn()
             .unwrap();
-        Some(Self { child, directory, port, host_key: own.public })
+        Self { child, directory, port, host_key: own.public }
     }
 
     pub(crate) fn target(&self) -> Target {

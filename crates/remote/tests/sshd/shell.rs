@@ -12,7 +12,7 @@ use crate::{deadline, logged_in};
 
 #[tokio::test]
 async fn a_shell_gets_the_terminal_size_and_its_changes_and_returns_its_status() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     let size = TerminalSize { columns: 101, rows: 33 };
     let attachment = Attachment {
         command: Some("exec bash --noprofile --norc -i".to_owned()),
@@ -42,7 +42,7 @@ async fn a_shell_gets_the_terminal_size_and_its_changes_and_returns_its_status()
 
 #[tokio::test]
 async fn a_command_without_a_terminal_is_a_pipe() {
-    let Some((_server, session)) = logged_in().await else { return };
+    let (_server, session) = logged_in().await;
     let attachment =
         Attachment { command: Some("tr a-z A-Z; echo err >&2; exit 5".to_owned()), terminal: None };
     let (_resize, resizes) = mpsc::channel(1);

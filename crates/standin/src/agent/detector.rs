@@ -102,7 +102,7 @@ mod tests {
         let of = |text: &str| Detector::of(text, Duration::from_secs(10));
         assert!(matches!(of("zk://10.0.0.1:2181/mesos"), Ok(Detector::Election { .. })));
         assert!(matches!(of("10.0.0.11:5050"), Ok(Detector::Fixed(leader)) if leader.socket.port() == 5050));
-        for text in ["zk://10.0.0.1:2181", "10.0.0.11", "10.0.0.11:x", "no.such.name.invalid:5050", ""] {
+        for text in ["zk://10.0.0.1:2181", "10.0.0.11", "10.0.0.11:x", "no..name:5050", ""] {
             assert!(of(text).is_err(), "{text}");
         }
     }

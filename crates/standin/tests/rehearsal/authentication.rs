@@ -93,7 +93,7 @@ async fn registered_agent(leader: &Daemon) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_with_credentials_answers_like_a_real_one() {
-    let Some(zookeeper) = ZooKeeper::start().await else { return };
+    let zookeeper = ZooKeeper::start().await;
     let directory = zookeeper.directory();
     let secured = format!("rig:rig-secret@{}", zookeeper.address());
     let zk = format!("file://{}", file(directory, "zk", &format!("zk://{secured}/mesos\n")));
@@ -228,7 +228,7 @@ async fn an_agent_needs_the_credential_that_its_master_knows() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn marathon_ends_without_the_right_secret_and_asks_for_its_own() {
-    let Some(zookeeper) = ZooKeeper::start().await else { return };
+    let zookeeper = ZooKeeper::start().await;
     let directory = zookeeper.directory();
     let _master = Plan::master(directory, &zookeeper.mesos(), 1)
         .with(&format!("--credentials={}", file(directory, "credentials", CREDENTIALS)))

@@ -1,10 +1,10 @@
 //! A stand-in as a process with its own port, directory and log. It is killed on drop, and so are an agent's tasks.
 
 use std::io::{Read as _, Write as _};
-use std::net::{TcpListener, TcpStream};
+use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use mesos::Address;
@@ -15,10 +15,15 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_standin");
 
 /// Returns a free port that no other test gets. It is below those that Linux gives to outgoing connections.
 pub(crate) fn free_port() -> u16 {
-    static GIVEN: AtomicU16 = AtomicU16::new(0);
-    let first = 20_000 + u16::try_from(std::process::id() % 20).unwrap() * 500;
-    let mut ports = std::iter::repeat_with(|| first + GIVEN.fetch_add(1, Ordering::Relaxed));
-    ports.find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()).unwrap()
+    // The UDP port of the same number reserves it until this process ends, also while a daemon is stopped.
+    static RESERVED: Mutex<Vec<UdpSocket>> = Mutex::new(Vec::new());
+    let reserve = |port| {
+        let reservation = UdpSocket::bind(("127.0.0.1", port)).ok()?;
+        TcpListener::bind(("127.0.0.1", port)).ok()?;
+        RESERVED.lock().unwrap().push(reservation);
+        Some(port)
+    };
+    std::iter::repeat_with(|| rand::random_range(9_000..11_000)).find_map(reserve).unwrap()
 }
 
 /// The command line of a daemon, which can be started several times.

@@ -13,7 +13,7 @@ fn call(leader: &Daemon, kind: &str, agent: &str) -> (u16, Value) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_drained_agents_tasks_move_and_the_next_leader_keeps_its_state() {
-    let Some(zookeeper) = ZooKeeper::start().await else { return };
+    let zookeeper = ZooKeeper::start().await;
     let mut masters: Vec<Option<Daemon>> =
         (0..2).map(|_| Some(Plan::master(zookeeper.directory(), &zookeeper.mesos(), 1).start())).collect();
     let first = leading(&masters).await;

@@ -7,12 +7,12 @@ use mesos::Reply;
 use serde_json::Value;
 
 use super::daemon::{Daemon, Plan, free_port};
-use super::zookeeper::{self, ZooKeeper};
+use super::zookeeper::ZooKeeper;
 use super::{active_agents, agent, facts, leading, master, soon, until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_masters_elect_a_leader_and_replace_a_killed_one() {
-    let Some(zookeeper) = ZooKeeper::start().await else { return };
+    let zookeeper = ZooKeeper::start().await;
     let started = Instant::now();
     let mut masters: Vec<Option<Daemon>> =
         (0..3).map(|_| Some(Plan::master(zookeeper.directory(), &zookeeper.mesos(), 2).start())).collect();
@@ -81,7 +81,7 @@ async fn three_masters_elect_a_leader_and_replace_a_killed_one() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_master_without_a_quorum_leads_but_registers_nobody() {
-    let Some(zookeeper) = ZooKeeper::start().await else { return };
+    let zookeeper = ZooKeeper::start().await;
     let first = Plan::master(zookeeper.directory(), &zookeeper.mesos(), 2).start();
     let _agent = Plan::agent(zookeeper.directory(), &zookeeper.mesos()).start();
     until("the only master is elected", || async {
@@ -122,9 +122,6 @@ async fn a_master_without_a_quorum_leads_but_registers_nobody() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_a_leading_master_ends_with_zookeeper() {
-    if zookeeper::java().is_none() {
-        return;
-    }
     let (port, directory) = (free_port(), tempfile::tempdir().unwrap());
     let zk = format!("zk://127.0.0.1:{port}/mesos");
     let mut masters: Vec<Option<Daemon>> =
@@ -135,7 +132,7 @@ async fn only_a_leading_master_ends_with_zookeeper() {
         assert_eq!(master(daemon).agents(soon()).await.unwrap(), Reply::NotLeading(None));
         facts::master_without_leader(daemon);
     }
-    let zookeeper = ZooKeeper::start_at(port).await.unwrap();
+    let zookeeper = ZooKeeper::start_at(port).await;
     let leads = leading(&masters).await;
     drop(zookeeper);
     let mut leader = masters.remove(leads).unwrap();
@@ -152,7 +149,7 @@ async fn only_a_leading_master_ends_with_zookeeper() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn with_credentials_only_masters_write_and_anyone_finds_the_leader() {
-    let Some(zookeeper) = ZooKeeper::start().await else { return };
+    let zookeeper = ZooKeeper::start().await;
     let file = zookeeper.directory().join("zk");
     std::fs::write(&file, format!("zk://mesos:pass-word_1@{}/mesos\n", zookeeper.address())).unwrap();
     let zk = format!("file://{}", file.display());

@@ -9,7 +9,25 @@ use super::daemon::{Plan, free_port};
 use super::{active_agents, master, saved_id, soon, until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_killed_agent_is_inactive_then_unreachable_and_keeps_its_id() {
+async fn a_killed_agent_is_inactive_before_a_ping_fails() {
+    let directory = tempfile::tempdir().unwrap();
+    let port = free_port();
+    let leader = Plan::standalone_master(directory.path(), port).with("--agent_ping_timeout=15mins").start();
+    let agent = Plan::agent(directory.path(), &format!("127.0.0.1:{port}")).start();
+    active_agents(&leader, 1).await;
+
+    agent.kill();
+    until("the agent is listed as inactive", || async {
+        match master(&leader).agents(soon()).await.ok()? {
+            Reply::Leading(agents) => agents.first().is_some_and(|agent| !agent.active).then_some(()),
+            Reply::NotLeading(_) => None,
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_killed_agent_becomes_unreachable_and_keeps_its_id() {
     let directory = tempfile::tempdir().unwrap();
     let port = free_port();
     let plan = Plan::standalone_master(directory.path(), port);
@@ -18,20 +36,8 @@ async fn a_killed_agent_is_inactive_then_unreachable_and_keeps_its_id() {
     saved_id(&agent).await;
     let ids = active_agents(&leader, 1).await;
 
-    let plan = agent.kill();
     let started = std::time::Instant::now();
-    until("the agent is listed as inactive", || async {
-        match master(&leader).agents(soon()).await.ok()? {
-            Reply::Leading(agents) => agents.first().is_some_and(|agent| !agent.active).then_some(()),
-            Reply::NotLeading(_) => None,
-        }
-    })
-    .await;
-    assert!(
-        started.elapsed() < Duration::from_secs(2),
-        "sooner than a ping could fail: {:?}",
-        started.elapsed()
-    );
+    let plan = agent.kill();
     until("the agent is unreachable", || async {
         let metrics = master(&leader).metrics(soon()).await.ok()?;
         (metrics.get("master/slaves_unreachable") == Some(1.0)).then_some(())

@@ -1,6 +1,6 @@
 //! Runs the stand-ins as programs with a real ZooKeeper, and checks them with the clients of the crate `mesos`. Needs
-//! Java and Debian's `libzookeeper-java`; without them, tests with ZooKeeper are skipped with a message. All traffic is
-//! on loopback. All processes are killed at the end of a test, also of a failed one.
+//! Java and Debian's `libzookeeper-java`. All traffic is on loopback.
+//! All processes are killed at the end of a test, also of a failed one.
 
 #![expect(clippy::unwrap_used, clippy::print_stderr, reason = "tests panic on errors, and print the logs")]
 
@@ -35,7 +35,7 @@ fn tcp() -> Arc<dyn Connect> {
 }
 
 fn soon() -> Instant {
-    Instant::now() + Duration::from_secs(5)
+    Instant::now() + TIMEOUT
 }
 
 fn master(daemon: &Daemon) -> Master {

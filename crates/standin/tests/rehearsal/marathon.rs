@@ -30,7 +30,7 @@ async fn roles(instances: &[Daemon; 2]) -> (usize, usize) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_next_leading_marathon_keeps_framework_and_applications() {
-    let Some(zookeeper) = ZooKeeper::start().await else { return };
+    let zookeeper = ZooKeeper::start().await;
     let leader = Plan::master(zookeeper.directory(), &zookeeper.mesos(), 1).start();
     let _agents: Vec<Daemon> =
         (0..2).map(|_| Plan::agent(zookeeper.directory(), &zookeeper.mesos()).start()).collect();
@@ -102,7 +102,7 @@ async fn the_next_leading_marathon_keeps_framework_and_applications() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn marathon_ends_when_its_zookeeper_server_is_lost_and_a_master_does_not() {
-    let Some(zookeeper) = ZooKeeper::start().await else { return };
+    let zookeeper = ZooKeeper::start().await;
     let relay = Relay::to(zookeeper.address()).await;
     let zk = format!("zk://{}/mesos", relay.address());
     let mut leader = Plan::master(zookeeper.directory(), &zk, 1).start();

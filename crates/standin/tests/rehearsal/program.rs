@@ -145,10 +145,6 @@ fn the_packages_are_the_same_bytes_each_time_and_dpkg_installs_them() {
     let arguments = ["packages", "--out", out.to_str().unwrap()];
     assert_eq!(run(&arguments, &[("MESOSTACK_STANDIN_START_SECONDS", "soon")]).status.code(), Some(1));
     assert!(run(&arguments, &[("MESOSTACK_STANDIN_START_SECONDS", "real")]).status.success());
-    if !Path::new("/usr/bin/dpkg-deb").exists() {
-        println!("skipped: installing needs dpkg");
-        return;
-    }
     let root = directory.path().join("root");
     for package in &first {
         let field = |name| {

@@ -13,7 +13,7 @@ fn tasks_of(marathon: &Daemon, app: &str) -> Vec<Value> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_task_has_a_sandbox_and_needs_an_offer_to_start() {
-    let Some(zookeeper) = ZooKeeper::start().await else { return };
+    let zookeeper = ZooKeeper::start().await;
     let leader = Plan::master(zookeeper.directory(), &zookeeper.mesos(), 1).start();
     let agent = Plan::agent(zookeeper.directory(), &zookeeper.mesos()).start();
     active_agents(&leader, 1).await;

@@ -68,7 +68,7 @@ fn runs(pid: &str) -> bool {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_task_runs_as_its_user_outlives_its_agent_and_ends_with_its_application() {
-    let Some(zookeeper) = ZooKeeper::start().await else { return };
+    let zookeeper = ZooKeeper::start().await;
     let port = free_port();
     let [leader, agent, marathon] = cluster(&zookeeper, port).await;
     let configuration = &marathon.get("/v2/info").json()["marathon_config"];
@@ -111,7 +111,7 @@ async fn a_task_runs_as_its_user_outlives_its_agent_and_ends_with_its_applicatio
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_task_that_fails_or_is_unhealthy_is_replaced() {
-    let Some(zookeeper) = ZooKeeper::start().await else { return };
+    let zookeeper = ZooKeeper::start().await;
     let port = free_port();
     let [leader, agent, marathon] = cluster(&zookeeper, port).await;
 
@@ -163,7 +163,7 @@ async fn a_task_that_fails_or_is_unhealthy_is_replaced() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn several_applications_change_together_or_not_at_all() {
-    let Some(zookeeper) = ZooKeeper::start().await else { return };
+    let zookeeper = ZooKeeper::start().await;
     let [leader, _agent, marathon] = cluster(&zookeeper, free_port()).await;
     for id in ["a", "b"] {
         create(&marathon, id, "sleep 3600", json!({ "instances": 0 }));

@@ -1,7 +1,6 @@
 //! A real ZooKeeper server on loopback, in its own directory.
 
-use std::io::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use mesos::Address;
@@ -19,32 +18,16 @@ pub(crate) struct ZooKeeper {
     directory: TempDir,
 }
 
-/// The path of `java` if ZooKeeper can run. Otherwise prints the reason and returns `None`.
-pub(crate) fn java() -> Option<PathBuf> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let java =
-        std::env::split_paths(&path).map(|directory| directory.join("java")).find(|java| java.exists());
-    let missing = JARS.into_iter().filter(|jar| !Path::new(jar).exists());
-    let missing: Vec<_> = java.is_none().then_some("java").into_iter().chain(missing).collect();
-    if !missing.is_empty() {
-        // The test harness captures println in tests that pass.
-        let reason = format!("skipped: there is no {}", missing.join(" and no "));
-        let _ =
-            writeln!(std::io::stderr(), "{reason} (apt-get install libzookeeper-java default-jre-headless)");
-        return None;
-    }
-    java
-}
-
 impl ZooKeeper {
     /// Starts a server and waits until it serves.
-    pub(crate) async fn start() -> Option<Self> {
+    pub(crate) async fn start() -> Self {
         let port = free_port();
         Self::start_at(port).await
     }
 
-    pub(crate) async fn start_at(port: u16) -> Option<Self> {
-        let java = java()?;
+    pub(crate) async fn start_at(port: u16) -> Self {
+        let installed = JARS.iter().all(|jar| Path::new(jar).exists());
+        assert!(installed, "no ZooKeeper: install libzookeeper-java and default-jre-headless");
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("zoo.cfg");
         // The tick is short because session time-outs are limited to 2 to 20 ticks.
@@ -54,7 +37,7 @@ impl ZooKeeper {
             directory.path().join("data").display()
         );
         std::fs::write(&file, text).unwrap();
-        let child = Command::new(java)
+        let child = Command::new("java")
             .args(["-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"])
             .args(["-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", &JARS.join(":")])
             .arg("org.apache.zookeeper.server.ZooKeeperServerMain")
@@ -75,7 +58,7 @@ impl ZooKeeper {
         assert_eq!(monitor.mode, Mode::Standalone);
         assert!(monitor.version.is_some_and(|version| version.starts_with("3.")));
         server.ruok(soon()).await.unwrap();
-        Some(zookeeper)
+        zookeeper
     }
 
     /// The address as `host:port`.
@@ -90,7 +73,7 @@ impl ZooKeeper {
 
     /// Runs a command of ZooKeeper's own client, without credentials. Returns its output.
     pub(crate) fn command(&self, words: &[&str]) -> String {
-        let output = Command::new(java().unwrap())
+        let output = Command::new("java")
             .args(["-Xmx64m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", &JARS.join(":")])
             .args(["org.apache.zookeeper.ZooKeeperMain", "-server", &self.address()])
             .args(words)

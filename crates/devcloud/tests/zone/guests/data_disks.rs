@@ -28,7 +28,7 @@ fn image(volume: &str) -> PathBuf {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root and machines"]
 async fn a_data_disk_is_a_persistent_block_device() {
-    let Some(mut world) = World::raise().await else { return };
+    let mut world = World::raise().await;
     let base = world.id_of("listTemplates", "template", &[("templatefilter", "featured")]).await;
     let custom = world.id_of("listDiskOfferings", "diskoffering", &[("name", "Custom")]).await;
     let zone = world.zone.clone();

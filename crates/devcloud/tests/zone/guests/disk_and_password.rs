@@ -21,7 +21,7 @@ fn has_password(password: &str) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root and machines"]
 async fn disk_and_password_in_the_guest_match_the_api() {
-    let Some(mut world) = World::raise().await else { return };
+    let mut world = World::raise().await;
     let base = world.first("listTemplates", "template", &[("templatefilter", "featured")]).await;
     let (base, os_type) = (text(&base["id"]), text(&base["ostypeid"]));
     let enabled = [("id", base.as_str()), ("passwordenabled", "true")];

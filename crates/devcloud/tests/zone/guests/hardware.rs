@@ -20,7 +20,7 @@ fn sees(processors: u32, memory_mib: u64) -> String {
 async fn a_machine_sees_the_memory_and_processors_of_its_offering() {
     // The reported memory usage is updated every five seconds.
     const REQUEST_TIMEOUT: Duration = Duration::from_secs(6);
-    let Some(mut world) = World::raise().await else { return };
+    let mut world = World::raise().await;
     let base = world.first("listTemplates", "template", &[("templatefilter", "featured")]).await;
     let base = text(&base["id"]);
     let id = text(&world.deploy("small", &base, &[]).await["id"]);

@@ -1,7 +1,6 @@
 //! Tests inside real machines. A separate process serves the zone, and devcloud's own command gives access to the
 //! guests.
 #![cfg(target_os = "linux")]
-#![expect(clippy::print_stdout, reason = "tests print the reason if they are skipped")]
 
 mod data_disks;
 mod disk_and_password;
@@ -16,7 +15,7 @@ use devcloud::host;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use crate::killed::hosted::{TearDown, this_host};
+use crate::killed::hosted::TearDown;
 use crate::killed::load::{ApiClient, Keys};
 use crate::killed::{Served, Victim, a_port, hosted};
 
@@ -38,12 +37,8 @@ struct World {
 }
 
 impl World {
-    /// Starts a zone with a network. Returns `None` if machines cannot run here.
-    async fn raise() -> Option<Self> {
-        if let Some(reason) = this_host::missing() {
-            println!("skipped: {reason}");
-            return None;
-        }
+    /// Starts a zone with a network.
+    async fn raise() -> Self {
         // Removes the remains of an earlier run that was killed.
         drop(TearDown(&RAISED, DIRECTORY));
         let guard = TearDown(&RAISED, DIRECTORY);
@@ -70,7 +65,7 @@ impl World {
         let network = [("name", "n"), ("zoneid", zone.as_str()), ("networkofferingid", &isolated)];
         let network = world.phone.call("createNetwork", &network).await.expect("it answers");
         world.network = text(&network["network"]["id"]);
-        Some(world)
+        world
     }
 
     /// Kills the zone's process, and starts another one.

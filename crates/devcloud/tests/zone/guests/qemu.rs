@@ -44,11 +44,8 @@ async fn console_after(mark: &str) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root, machines and QEMU"]
 async fn a_qemu_machine_has_its_own_kernel_boot_options_and_disk() {
-    if let Err(reason) = host::can_run_qemu() {
-        println!("skipped: {reason}");
-        return;
-    }
-    let Some(mut world) = World::raise().await else { return };
+    host::can_run_qemu().expect("QEMU runs");
+    let mut world = World::raise().await;
     let (name, places) = (RAISED.name.parse().expect("a name"), RAISED.places(Path::new(DIRECTORY)));
     host::enable_qemu(&places, &name, |_| {}).await.expect("a kernel");
 

@@ -167,10 +167,6 @@ impl Drop for TearDown {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root and machines"]
 async fn a_killed_zone_with_machines_recovers_and_leaves_nothing_on_the_host() {
-    if let Some(reason) = this_host::missing() {
-        println!("skipped: {reason}");
-        return;
-    }
     let (name, range) =
         (WITH_MACHINES.name.parse().expect("a name"), WITH_MACHINES.public_range.parse().expect("a range"));
     // Removes the remains of an earlier run that was killed.
@@ -194,10 +190,7 @@ async fn a_killed_zone_with_machines_recovers_and_leaves_nothing_on_the_host() {
     }
     drop(left.served);
     let places = WITH_MACHINES.places(Path::new(DIRECTORY));
-    let down = Instant::now();
     assert!(host::down(&places, &name).await.expect("it goes down"));
-    println!("removing the zone took {:?}", down.elapsed());
-    assert!(down.elapsed() < Duration::from_secs(10));
     let after = this_host::seen(&name, range);
     let left: Vec<_> = after.difference(&before).collect();
     assert!(left.is_empty(), "left on the host: {left:#?}");

@@ -191,15 +191,8 @@ fn trust(expires: &str, wanted: Option<&str>, keys: usize) -> (bool, String) {
     (output.status.success(), String::from_utf8_lossy(&output.stderr).into_owned())
 }
 
-fn gpg_is_here() -> bool {
-    Command::new("gpg").arg("--version").output().is_ok_and(|output| output.status.success())
-}
-
 #[test]
 fn only_a_single_valid_key_with_the_pinned_fingerprint_is_trusted() {
-    if !gpg_is_here() {
-        return;
-    }
     let (passed, said) = trust("never", None, 1);
     assert!(passed, "{said}");
     let (passed, said) = trust("20y", Some(CLUSTERD_KEY_FINGERPRINT), 1);

@@ -5,11 +5,7 @@ use std::{path::Path, process::Command};
 use sha2::{Digest as _, Sha256};
 use tempfile::TempDir;
 
-use super::{
-    Recipe, Step, circumstances, hex,
-    sandbox::{self, cannot},
-    server::Server,
-};
+use super::{Recipe, Step, circumstances, hex, sandbox, server::Server};
 use crate::config::Spec;
 
 /// Creates `$1/Debian` with one package, signed by a new key. `$2` is the key's expiry. The other arguments
@@ -108,9 +104,6 @@ async fn steps(settings: &str) -> Vec<Step> {
 
 #[tokio::test]
 async fn packages_are_installed_from_a_mirror_with_its_own_key() {
-    if cannot() {
-        return;
-    }
     for daemons in [DAEMONS, ["/opt/clusterd/sbin/mesos-master", "/opt/clusterd/sbin/mesos-agent"]] {
         Archive::new("never", &daemons).install().await.unwrap_or_else(|error| panic!("{error}"));
     }
@@ -118,9 +111,6 @@ async fn packages_are_installed_from_a_mirror_with_its_own_key() {
 
 #[tokio::test]
 async fn errors_of_the_archive_are_reported_with_advice() {
-    if cannot() {
-        return;
-    }
     let expired = Archive::new("1y", &DAEMONS);
     let unsigned = Archive::new("never", &DAEMONS);
     std::fs::copy(
@@ -154,9 +144,6 @@ async fn errors_of_the_archive_are_reported_with_advice() {
 
 #[tokio::test]
 async fn only_the_pinned_release_is_installed() {
-    if cannot() {
-        return;
-    }
     let archive = Archive::new("never", &DAEMONS);
     let said =
         archive.install_from(&format!("{}version = '1.11.0-0.8.'", archive.settings())).await.unwrap_err();
@@ -165,9 +152,6 @@ async fn only_the_pinned_release_is_installed() {
 
 #[tokio::test]
 async fn a_package_with_a_checksum_needs_no_key() {
-    if cannot() {
-        return;
-    }
     let archive = Archive::new("1y", &DAEMONS);
     let url = format!("http://{}/Debian/mesos.deb", archive.server.address());
     let package = |sum: &str| format!("package = {{ url = '{url}', sha256 = '{sum}' }}");
@@ -208,13 +192,6 @@ printf '[storage]\ndriver = "vfs"\nrunroot = "/run/containers"\ngraphroot = "/va
 
 #[tokio::test]
 async fn a_missing_container_image_is_reported_with_advice() {
-    if cannot() {
-        return;
-    }
-    if Command::new("podman").arg("--version").output().is_err() {
-        eprintln!("skipped: there is no podman on this host");
-        return;
-    }
     let directory = tempfile::tempdir().unwrap();
     let made =
         Command::new("bash").args(["-c", REGISTRY, "registry"]).arg(directory.path()).output().unwrap();

@@ -38,27 +38,6 @@ for program in cloud-init systemctl; do
 done
 "#;
 
-/// Returns the first requirement of the sandbox that this host does not meet.
-pub(super) fn lacks() -> Option<&'static str> {
-    let has = |program: &str, argument: &str| {
-        Command::new(program).arg(argument).output().is_ok_and(|output| output.status.success())
-    };
-    let namespaces = Command::new("unshare").args(["--mount", "--pid", "--fork", "true"]).output();
-    if !namespaces.is_ok_and(|output| output.status.success()) {
-        return Some("this user may make no namespaces");
-    }
-    ["apt-get", "dpkg-deb", "gpg", "curl"].into_iter().find(|program| !has(program, "--version"))
-}
-
-/// Returns true, and prints the reason, if the scripts cannot run on this host.
-pub(super) fn cannot() -> bool {
-    let lacks = lacks();
-    if let Some(reason) = lacks {
-        eprintln!("skipped: no place for the recipe's scripts here ({reason})");
-    }
-    lacks.is_some()
-}
-
 /// Runs `setting` and then the steps. The error starts with the name of the failed step.
 pub(super) fn run(setting: &str, steps: &[Step]) -> Result<String, String> {
     let directory = tempfile::tempdir().unwrap();

@@ -32,9 +32,6 @@ chmod 755 /usr/local/bin/dpkg-query"#
 
 #[test]
 fn mesos_gets_the_cgroups_that_it_knows_and_other_bases_are_refused() {
-    if sandbox::cannot() {
-        return;
-    }
     let (apache, clusterd) = ("cgroups-isolator", "cgroups2-isolator");
     let said = set_up(apache, "252.39-1~deb12u1", "20.10.24+dfsg1-1").unwrap();
     assert!(said.contains("CGROUP_VERSION=1") && said.contains("unified_cgroup_hierarchy=0"), "{said}");
