@@ -1,9 +1,10 @@
 # make demo       rehearse everything on this host, and print where to look
 # make demo-down  take the rehearsal away again
 # make test       everything that CI runs
+# make test-long  the same with many more repetitions, and third-party clients on machines
 # make test-real PACKAGES=DIR
 #                 applications and day-two commands with real Mesos and Marathon: docs/real-programs.md
-# make check      formatting, lints and the tests that need neither root nor machines: quick, for every change
+# make check      formatting, lints and unit tests: quick, for every change
 # make bench      what the work takes in calls, time and memory: the tables of bench/README.md
 # make build      the programs, in target/debug
 # make package    an archive for any Linux and a Debian package, in dist; takes minutes
@@ -14,7 +15,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 # One selection of packages for everything: another one would have other features, and compile the dependencies again.
 WORKSPACE := --locked --workspace
 
-.PHONY: demo demo-down test test-real check bench build package setup setup-test
+.PHONY: demo demo-down test test-long test-real check bench build package setup setup-test
 
 demo: setup build
 	scripts/demo.sh
@@ -29,13 +30,14 @@ package:
 	cargo deny --locked check bans licenses sources
 	scripts/package.sh
 
-check:
-	cargo fmt --all --check
-	cargo clippy $(WORKSPACE) --all-targets -- -D warnings
-	cargo test $(WORKSPACE) --lib --bins
+check: setup-test
+	scripts/test.sh quick
 
 test: setup-test
 	scripts/test.sh
+
+test-long: setup-test
+	scripts/test.sh long
 
 test-real: build
 	scripts/host-setup.sh real

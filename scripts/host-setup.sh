@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs missing packages and Rust: host-setup.sh demo | test | real
+# Installs missing packages, Rust and the test runner: host-setup.sh demo | test | real
 # Prints the packages that zones with real machines need: host-setup.sh zone-packages
 #
 # Supports Debian 12 or later and Ubuntu 22.04 or later. Does nothing if everything is installed. No service is started or
@@ -17,9 +17,10 @@ packages=(gcc libc6-dev make curl "${zone_packages[@]}")
 case $purpose in
 demo) ;;
 zone-packages) printf '%s\n' "${zone_packages[@]}" && exit ;;
-# For tests: the library of ZooKeeper, without a daemon, Python for third-party clients, QEMU, and jq for the docs.
+# For tests: the library of ZooKeeper without a daemon, podman for the image's scripts, Python for third-party clients, QEMU, and linters.
 test)
-    packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv shellcheck qemu-system-x86 jq)
+    packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv shellcheck lua-check qemu-system-x86 jq
+        gnupg podman procps)
     ;;
 # For tests with real Mesos: registries, images and an archive of packages. QEMU gives an agent its own kernel.
 real) packages+=(apt-utils docker-registry gnupg jq openssl perl python3 qemu-system-x86 skopeo umoci xz-utils) ;;
@@ -105,7 +106,7 @@ set_up_rust() {
     local components=(--profile minimal --component clippy --component rustfmt)
     if ! command -v rustup >/dev/null && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
         # Newer distributions have rustup as a package.
-        apt-cache show rustup >/dev/null 2>&1 && install_packages rustup || true
+        if apt-cache show rustup >/dev/null 2>&1; then install_packages rustup || true; fi
     fi
     if command -v rustup >/dev/null; then
         say "installing the stable Rust toolchain with rustup"
@@ -123,7 +124,19 @@ set_up_rust() {
     rust_is_installed || { say "cargo is still older than $(wanted_rust), or lacks clippy or rustfmt" && exit 1; }
 }
 
+# Installs the test runner. Debian 12 and Ubuntu 22.04 have no package of it. An unoptimised build is sufficient.
+set_up_nextest() {
+    [ "$purpose" = test ] || return 0
+    cargo nextest show-config version >/dev/null 2>&1 && return
+    local version
+    version=$(sed -n 's/^nextest-version = "\(.*\)"/\1/p' .config/nextest.toml)
+    say "installing cargo-nextest $version, which takes some minutes"
+    (cd / && CARGO_PROFILE_DEV_DEBUG=false cargo install --locked --debug --force --no-default-features \
+        --features default-no-update --version "$version" cargo-nextest)
+}
+
 set_up_packages
 set_up_browser
 set_up_rust
+set_up_nextest
 say "ready"

@@ -1,77 +1,131 @@
 #!/usr/bin/env bash
-# Runs all checks: formatting, lints, all tests, and, as root on Linux, the tests on real machines.
+# Runs formatting, lints and tests: test.sh [quick | long]
 #
-# Prints the time of each part and the parts that were left out, with the reason. The last line has the number of tests.
+# quick: only the unit tests. long: more repetitions, and third-party clients on real machines.
+# The summary has the time of each part, the slowest tests, and the skipped tests with the reason.
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit
 
-log=$(mktemp)
+mode=${1:-all}
+[ "$mode" != all ] || [ -z "${MESOSTACK_TEST_LONG:-}" ] || mode=long
+case $mode in
+all | quick)
+    loopback_profile=loopback
+    export PROPTEST_CASES=64 PROPTEST_RNG_SEED=${MESOSTACK_SEED:-1}
+    ;;
+long)
+    loopback_profile=long-loopback
+    export MESOSTACK_TEST_LONG=1
+    ;;
+*) echo "usage: $0 [quick | long]" >&2 && exit 64 ;;
+esac
+export PATH=$PATH:/usr/sbin:/sbin RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/clippy-wrapper CARGO_TERM_COLOR=never
+work=$(mktemp -d)
 # The tests of simulated clusters append the numbers of their repeated scenarios to this file.
-MESOSTACK_COUNTS=$(mktemp)
-export MESOSTACK_COUNTS
-trap 'rm -f "$log" "$MESOSTACK_COUNTS"' EXIT
-failed=0
-parts=()
+export MESOSTACK_COUNTS=$work/counts
+touch "$work"/{counts,parts,results,skips,left-out}
 
-# part NAME COMMAND…: runs a command, saves its output for the summary, and continues after a failure.
+# shellcheck source=scripts/test/host.sh
+. scripts/test/host.sh
+# shellcheck source=scripts/test/requirements.sh
+. scripts/test/requirements.sh
+# shellcheck source=scripts/test/summary.sh
+. scripts/test/summary.sh
+
+finish() {
+    trap '' INT TERM
+    stop_jobs
+    remove_loopback_namespace
+    remove_test_zones
+    rm -rf "$work"
+}
+trap finish EXIT
+trap 'exit 130' INT TERM
+
+# part NAME COMMAND…: runs a command and records its result. The run continues after a failure.
 part() {
-    local name=$1 started=$SECONDS end=done
+    local name=$1 started=$SECONDS end='done'
     shift
     printf '\n== %s\n' "$name"
-    if ! "$@" 2>&1 | tee -a "$log"; then
-        failed=1
-        end=FAILED
+    "$@" || end=FAILED
+    printf '%-32s %4d s  %s\n' "$name" $((SECONDS - started)) "$end" >>"$work/parts"
+    [ "$end" != FAILED ]
+}
+
+# Builds all targets: the stand-ins must be in the same directory as mesostack, and all use the same features.
+build() {
+    cargo build --locked --workspace --all-targets 2>&1 | tee "$work/build" &&
+        cargo metadata --locked --no-deps --format-version 1 >"$work/packages.json" &&
+        cargo nextest list --locked --workspace --list-type binaries-only --message-format json >"$work/programs.json"
+}
+
+# The build has run clippy. Cargo repeats the warnings of crates that it did not compile again.
+no_warnings() { ! grep -A 1 '^warning' "$work/build"; }
+
+built=(--cargo-metadata "$work/packages.json" --binaries-metadata "$work/programs.json" --run-ignored all)
+
+# list FILTER: prints the tests that match.
+list() {
+    cargo-nextest nextest list "${built[@]}" --message-format json -E "$1" |
+        jq -r '.["rust-suites"][] | .["binary-id"] as $program | .testcases | to_entries[]
+            | select(.value["filter-match"].status == "matches") | "\($program) \(.key)"'
+}
+
+# run_tests PROFILE FILTER [WRAPPER…]: runs the tests that match and that the host can run, and records their results.
+run_tests() {
+    local report=target/nextest/$1/junit.xml status=0
+    rm -f "$report"
+    "${@:3}" cargo-nextest nextest run "${built[@]}" --profile "$1" -E "($2) and ($runnable)" --no-tests pass \
+        --status-level slow --final-status-level none --show-progress none || status=1
+    record_report "$report" && return "$status"
+}
+
+# recorded COMMAND…: runs a command that prints its tests' results as Rust's test harness does, and records them.
+recorded() {
+    local output
+    output=$(mktemp -p "$work")
+    "$@" 2>&1 | tee "$output"
+    local status=$?
+    record_output "$output" && return "$status"
+}
+
+clients() {
+    if ! scripts/clients.sh install; then
+        record_skips pypi "the clients could not be installed from PyPI" < <(printf 'clients %s\n' cs libcloud ansible)
+        return
     fi
-    parts+=("$(printf '%-32s %4d s  %s' "$name" $((SECONDS - started)) "$end")")
-}
-
-# Prints the reason why the tests on real machines cannot run; nothing if they can.
-no_machines() {
-    [ "$(uname -s)" = Linux ] || { echo "this is not Linux"; return; }
-    [ "$(id -u)" = 0 ] || { echo "not root"; return; }
-    local tool
-    for tool in systemd-nspawn mmdebstrap nft haproxy dnsmasq ip; do
-        command -v "$tool" >/dev/null || { echo "no $tool; see scripts/host-setup.sh"; return; }
-    done
-    [ -z "${MESOSTACK_TEST_NO_MACHINES:-}" ] || echo "MESOSTACK_TEST_NO_MACHINES is set"
-}
-
-# Prints the reason why the test of the zone's page is skipped; nothing if it runs. The test uses the same path.
-no_browser() {
-    [ -x /usr/bin/chromium ] || echo "no /usr/bin/chromium; see scripts/host-setup.sh"
+    recorded "${only_loopback[@]}" scripts/clients.sh simulator
 }
 
 part "formatting" cargo fmt --all --check
-part "lints" cargo clippy --locked --workspace --all-targets -- -D warnings
-part "shell scripts" shellcheck --external-sources tests/real/*.sh crates/mesostack/src/{node,verify}/scripts/*.sh \
-    crates/mesostack/src/image/recipe/scripts/{tasks,clusterd_version}.sh
-# One build for all targets: the stand-ins must be in the same directory as mesostack, and all use the same features.
-part "build" cargo build --locked --workspace --all-targets
-part "tests" cargo test --locked --workspace --no-fail-fast
-part "third-party clients" scripts/clients.sh
-machines_left_out=$(no_machines)
-browser_left_out=$(no_browser)
-if [ -z "$machines_left_out" ]; then
-    # One test at a time, because they share the host's network. The skipped ones are helper processes of other tests.
-    part "tests on real machines" cargo test --locked --workspace --no-fail-fast --tests -- --ignored --nocapture --test-threads=1 --skip serves_until_it_is_killed \
-        --skip log_in_with_the_agent
-    # This takes many minutes, so it runs only on request.
-    [ -z "${MESOSTACK_TEST_LONG:-}" ] || part "third-party clients, machines" scripts/clients.sh machines
+part "scripts" scripts/lint-scripts.sh
+if part "build with clippy" build; then
+    part "no warnings" no_warnings
+    host_before=$(host_state)
+    make_loopback_namespace
+    if [ "$mode" = quick ]; then
+        select_tests "kind(lib) or kind(bin)"
+        part "unit tests" run_tests loopback "all()" "${only_loopback[@]}"
+    else
+        select_tests "all()"
+        # Machines and daemons wait much of their time, so these parts run side by side.
+        part "tests on machines" run_tests machines "$on_machines" &
+        part "tests on loopback" run_tests "$loopback_profile" "not ($on_machines)" "${only_loopback[@]}"
+        part "documentation tests" recorded timeout 600 "${only_loopback[@]}" cargo test --locked --workspace --doc
+        part "third-party clients" clients
+        wait
+        if [ "$mode" = long ] && machines_can_run; then
+            part "third-party clients, machines" recorded scripts/clients.sh machines
+        fi
+        part "nothing left on the host" nothing_added_to_host "$host_before"
+    fi
+    [ ${#only_loopback[@]} = 0 ] || part "connections to loopback only" no_other_connections
 fi
 
-printf '\n== summary\n'
-printf '%s\n' "${parts[@]}"
-echo "left out: real Mesos and Marathon (make test-real PACKAGES=DIR); the tests above use stand-ins"
-[ -z "$browser_left_out" ] || echo "left out: the zone's page in a browser ($browser_left_out)"
-if [ -n "$machines_left_out" ]; then
-    echo "left out: tests on real machines, third-party clients among them ($machines_left_out)"
-elif [ -z "${MESOSTACK_TEST_LONG:-}" ]; then
-    echo "left out: third-party clients on real machines (they take long; set MESOSTACK_TEST_LONG=1)"
-fi
-counted=$(sort -k 2 "$MESOSTACK_COUNTS" | awk '{ count = $1; $1 = "" } $0 != what { print_sum(); what = $0; sum = 0 } { sum += count }
-    function print_sum() { if (what) printf "%s%d%s", (printed++ ? ", " : ""), sum, what }
-    END { print_sum() }')
-failures=$(awk '/^test result:/ { failed += $6 } END { print failed + 0 }' "$log")
-[ -z "$counted" ] || echo "repeated scenarios: $counted; failed tests: $failures"
-awk '/^test result:/ { passed += $4; failed += $6 } END { printf "%d passed, %d failed\n", passed, failed; exit failed > 0 }' "$log" || failed=1
-exit "$failed"
+case $mode in
+quick) left_out "integration tests, tests on machines and third-party clients (make test)" ;;
+all) left_out "long repetitions, and third-party clients on machines (make test-long)" ;;
+esac
+left_out "real Mesos and Marathon (make test-real PACKAGES=DIR); these tests use stand-ins"
+left_out "the licenses and sources of dependencies (make package)"
+print_summary

@@ -1,0 +1,42 @@
+# The requirements of tests. A test fails without its requirement, so the run leaves it out and counts it as skipped.
+# shellcheck shell=bash disable=SC2034 # test.sh reads the variables
+# The filters are nextest's filtersets.
+on_machines='binary(=end_to_end) or binary(=machines) or test(/^(guests|killed::hosted)::/)'
+# Other tests start these two as processes.
+no_tests='test(=killed::serves_until_it_is_killed) or test(=login::log_in_with_the_agent)'
+
+has() { for program; do command -v "$program" >/dev/null || return; done; }
+is_root() { [ "$(uname -s) $(id -u)" = "Linux 0" ]; }
+has_zookeeper() { has java && [ -e /usr/share/java/zookeeper.jar ] && [ -e /usr/share/java/slf4j-simple.jar ]; }
+has_sandbox() { has apt-get curl && unshare --mount --pid --fork true 2>/dev/null; }
+machines_can_run() {
+    is_root && has systemd-nspawn mmdebstrap nft haproxy dnsmasq ip ssh && [ -z "${MESOSTACK_TEST_NO_MACHINES:-}" ]
+}
+
+# need NAME REASON FILTER COMMAND…: skips the tests of the filter unless the command succeeds.
+need() {
+    "${@:4}" && return
+    list "($3) and ($runnable)" | record_skips "$1" "$2"
+    runnable+=" and not ($3)"
+}
+
+# select_tests FILTER: sets `runnable` to the filter of those tests that this host can run.
+select_tests() {
+    local setup='scripts/host-setup.sh test installs it'
+    runnable="($1) and not ($no_tests)"
+    need machines "no machines: they need root on Linux, the zone's packages, and MESOSTACK_TEST_NO_MACHINES unset" \
+        "$on_machines" machines_can_run
+    need qemu "no QEMU for x86-64; $setup" 'test(/^guests::qemu::/)' has qemu-system-x86_64
+    need root "not root" 'binary(=sshd) and test(/^delivery::/)' is_root
+    need sshd "no sshd; $setup" \
+        'binary(=sshd) or test(/^node::tests::reaching::/) or (binary(=command_line) and test(/^nodes::/))' test -x /usr/sbin/sshd
+    need haproxy "no HAProxy; $setup" 'binary(=gateway)' test -x /usr/sbin/haproxy
+    need zookeeper "no Java or no ZooKeeper; $setup" 'binary(=zookeeper) or binary(=rehearsal)' has_zookeeper
+    need gpg "no gpg; $setup" 'test(/^image::recipe::tests::(clusterd::|only_a_single_valid_key)/)' has gpg
+    need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^image::recipe::tests::(clusterd|tasks)::/)' has_sandbox
+    need podman "no podman; $setup" 'test(/::a_missing_container_image_is_reported_with_advice$/)' has podman
+    need dpkg "no dpkg-deb" 'test(/^package::/) or (binary(=rehearsal) and test(/^program::.*packages/))' has dpkg-deb
+    need chromium "no /usr/bin/chromium; $setup on Debian" 'test(/^browser::/)' test -x /usr/bin/chromium
+    need recordings "DEVCLOUD_RECORDINGS names no recordings of a real CloudStack; the repository has none" \
+        'test(/^recorded::/)' test -n "${DEVCLOUD_RECORDINGS:-}"
+}
