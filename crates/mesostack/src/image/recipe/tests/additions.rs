@@ -133,3 +133,34 @@ fn a_script_gets_its_environment_and_its_last_lines_are_in_the_error() {
     let expected = "second.sh ended with exit status 3. Its last lines: no licence for this host | giving up";
     assert_eq!((output.status.code(), errors.trim_end()), (Some(1), &*format!("mesostack: {expected}")));
 }
+
+/// The digest in the manifest of an existing image tells whether a new build would have the same input.
+#[test]
+fn existing_images_keep_the_digest_of_their_recipe() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut added = additions(folder.path(), &[("harden.sh", "#!/bin/sh\n")]);
+    let source = folder.path().join("ca.crt");
+    added.files.push(AddedFile { source, path: "/etc/apt/sources.list.d/own.list".into(), mode: 0o644 });
+    added.install.push(AddedPackage::Name("rsyslog".into()));
+    let digest = |material, added: &config::Additions, features| {
+        let ours = [node::units(&config::Packages::clusterd()), node::image_files(features)].concat();
+        let ours: Vec<File> = ours.iter().map(File::from).collect();
+        Recipe::with_features(&material, &ours, &Additions::load(added).unwrap(), features).digest
+    };
+    let own_packages = material(vec![
+        local("mesos.deb", b"one"),
+        Source::Url { url: "https://example.org/marathon.deb".into(), sha256: "0".repeat(64) },
+        Source::Apt {
+            source: "deb https://example.org/apt stable main".into(),
+            key: Key::Url("https://example.org/key".into()),
+            fingerprint: "A".repeat(40),
+            install: vec!["mesos".into()],
+        },
+    ]);
+    let clusterd = clusterd(ContainerImage::last_marathon_release());
+    let digests = [
+        digest(clusterd, &config::Additions::default(), TaskFeatures { limits: true, docker: true }),
+        digest(own_packages, &added, TaskFeatures::default()),
+    ];
+    insta::assert_snapshot!(digests.join("\n"));
+}
