@@ -48,10 +48,9 @@ impl Command {
     fn line(&self, user: &str, remaining: Duration) -> String {
         let sudo = if self.as_root && user != "root" { "sudo -n " } else { "" };
         let seconds = (remaining + REMOTE_GRACE).as_secs() + 1;
-        format!(
-            "exec {sudo}timeout -k 5 {seconds} bash --noprofile --norc -c \
-             'IFS= read -r script && eval \"$(printf %s \"$script\" | base64 -d)\"'"
-        )
+        // The line has no line break, because the user's login shell can be csh.
+        let reader = shell_quote(include_str!("scripts/read-script.sh").trim_end());
+        format!("exec {sudo}timeout -k 5 {seconds} bash --noprofile --norc -c {reader}")
     }
 
     /// Complete input: the script as one line, then its standard input.
@@ -324,6 +323,11 @@ impl Lines {
 
 fn text(line: &[u8]) -> std::borrow::Cow<'_, str> {
     String::from_utf8_lossy(line.strip_suffix(b"\r").unwrap_or(line))
+}
+
+/// Quotes text as one word of a shell script.
+pub(crate) fn shell_quote(word: &str) -> String {
+    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 fn base64(bytes: &[u8]) -> String {

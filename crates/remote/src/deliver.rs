@@ -1,10 +1,10 @@
 //! File transfer as root. Each file is replaced atomically, with its mode and owner.
 
-use std::{collections::BTreeMap, fmt};
+use std::fmt;
 
 use tokio::time::Instant;
 
-use crate::{Command, Error, Session};
+use crate::{Command, Error, Session, command::shell_quote};
 
 /// A file to write on a machine.
 #[derive(Clone, PartialEq, Eq)]
@@ -105,49 +105,17 @@ fn archive(files: &[RemoteFile], suffix: &str) -> std::io::Result<Vec<u8>> {
 }
 
 fn script(files: &[RemoteFile], suffix: &str) -> String {
-    let mut owners: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    let mut modes: BTreeMap<u32, Vec<String>> = BTreeMap::new();
-    let mut directories: Vec<String> = Vec::new();
-    let mut all = Vec::new();
-    let mut moves = String::new();
-    for file in files {
-        let waiting = shell_quote(&staging_path(&file.path, suffix));
-        if let Some((directory, _)) =
-            file.path.rsplit_once('/').filter(|(directory, _)| !directory.is_empty())
-        {
-            directories.push(shell_quote(directory));
-        }
-        owners.entry(&file.owner).or_default().push(waiting.clone());
-        modes.entry(file.mode).or_default().push(waiting.clone());
-        moves.push_str(&format!("mv -fT -- {waiting} {}\n", shell_quote(&file.path)));
-        all.push(waiting);
-    }
-    directories.sort();
-    directories.dedup();
-    let all = all.join(" ");
-    // At its deadline, `timeout` sends TERM more than once. Without a trap of its own, bash could end before
-    // `rm`, or `rm` itself.
-    let cleanup = shell_quote(&format!("trap '' TERM; rm -f -- {all}"));
-    let mut script = format!("set -eu\numask 022\ntrap {cleanup} EXIT\ntrap 'exit 143' TERM\n");
-    if !directories.is_empty() {
-        script.push_str(&format!("mkdir -p -- {}\n", directories.join(" ")));
-    }
-    script.push_str("umask 077\ntar -x -f - --no-same-owner -m -C /\n");
-    for (owner, files) in owners {
-        script.push_str(&format!("chown -- {} {}\n", shell_quote(owner), files.join(" ")));
-    }
-    for (mode, files) in modes {
-        script.push_str(&format!("chmod -- {mode:04o} {}\n", files.join(" ")));
-    }
-    // The data is flushed before the renames, so that the old or the new file exists after a power failure.
-    script.push_str(&format!("sync -- {all}\n"));
-    script.push_str(&moves);
-    script
-}
-
-/// Quotes text as one word of a shell script.
-fn shell_quote(word: &str) -> String {
-    format!("'{}'", word.replace('\'', r"'\''"))
+    let array = |name: &str, word: &dyn Fn(&RemoteFile) -> String| {
+        let words: Vec<String> = files.iter().map(|file| shell_quote(&word(file))).collect();
+        format!("{name}=({})\n", words.join(" "))
+    };
+    let arrays = [
+        array("TARGETS", &|file| file.path.clone()),
+        array("STAGED", &|file| staging_path(&file.path, suffix)),
+        array("OWNERS", &|file| file.owner.clone()),
+        array("MODES", &|file| format!("{:04o}", file.mode)),
+    ];
+    arrays.concat() + include_str!("scripts/deliver.sh")
 }
 
 #[cfg(test)]

@@ -20,7 +20,7 @@ pub use alerts::alerts;
 pub use dashboard::dashboard;
 
 use crate::cluster::{self, Desired, Endpoint, Observed, Output, host_key_tag};
-pub use crate::image::recipe::quote as shell_quote;
+pub use crate::node::quote as shell_quote;
 
 /// A running cluster, as other tools need it.
 #[derive(Clone, Debug)]

@@ -3,14 +3,14 @@
 use remote::Command;
 use tokio::time::Instant;
 
-use super::{NodeEndpoint, SshNodes, ports::CONFIG_DIRECTORY};
+use super::{NodeEndpoint, Script, SshNodes, ports::CONFIG_DIRECTORY};
 
 /// Returns a script that prints the id that the Mesos agent had last, or an empty line.
 fn script(config_directory: &str) -> String {
-    format!(
-        "work_dir=$(sed -n 's/^MESOS_WORK_DIR=//p' {config_directory}/mesos-agent.env)\n\
-         basename \"$(readlink \"$work_dir/meta/slaves/latest\")\"\n"
-    )
+    Script::default()
+        .variable("AGENT_FLAGS", format!("{config_directory}/mesos-agent.env"))
+        .text(include_str!("scripts/read-agent-id.sh"))
+        .into_text()
 }
 
 impl SshNodes {

@@ -6,7 +6,7 @@ use super::{
     authentication, firewall,
     ports::{
         AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, OPERATOR_FILE,
-        SECRETS_FILE, ZOOKEEPER_PORT,
+        SECRETS_FILE,
     },
     secret_part::ZOOKEEPER_URL_FILE,
     zookeeper,
@@ -65,60 +65,31 @@ pub fn audit_script(node: &Node, masters: &[Node]) -> String {
         ],
         Role::Agent => vec![("agent", own, AGENT_PORT, "/state")],
     };
-    let requests: String = requests
-        .iter()
-        .map(|(name, address, port, path)| format!("ask {name} {address} {port} {path}\n"))
-        .collect();
-    // Only masters may use this port of another master.
-    let others = masters.iter().find(|master| master.address != own).filter(|_| node.role == Role::Agent);
-    let reach = others.map(|master| format!("reach marathon-port {} {MARATHON_PORT}\n", master.address));
-    let agent_login = others.map(|master| {
-        format!(
-            "log_in_as_agent {} {} {MASTER_PORT}\n",
-            authentication::AGENT_CREDENTIAL_FILE,
-            master.address
-        )
-    });
-    let (mesos_port, zookeeper) = match node.role {
-        Role::Master => (MASTER_PORT, zookeeper_script(own)),
-        Role::Agent => (AGENT_PORT, String::new()),
-    };
-    format!(
-        r#"{PASSWORD_FUNCTIONS}ask() {{
-  echo "$1 $(timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1" && printf "GET %s HTTP/1.0\r\nHost: audit\r\n\r\n" "$2" >&3 && head -n 1 <&3' \
-    "$2" "$3" "$4" 2>/dev/null | cut -d ' ' -f 2)"
-}}
-reach() {{ timeout 2 bash -c ': <"/dev/tcp/$0/$1"' "$2" "$3" 2>/dev/null && echo "$1 open" || echo "$1 closed"; }}
-{requests}{reach}{zookeeper}if command -v nft >/dev/null; then
-  echo "firewall $(nft list table inet mesostack 2>/dev/null | grep -c drop)"
-else
-  echo "firewall missing"
-fi
-echo "readable $(find {files} -maxdepth 0 -perm /o+rwx 2>/dev/null | tr '\n' ' ')"
-secrets=$(cat {files} 2>/dev/null | grep -oE '[A-Za-z0-9]{{32}}' | sort -u)
-if has_secret /proc/[0-9]*/cmdline; then echo "arguments exposed"; else echo "arguments clean"; fi
-[ -z "$secrets" ] || echo pages $(for path in /flags /state; do
-  if has_secret <(page {own} {mesos_port} $path < {OPERATOR_FILE}); then echo $path; fi
-done)
-{agent_login}[ -z "$secrets" ] || search_journal {JOURNAL_SECONDS}
-"#,
-        reach = reach.unwrap_or_default(),
-        agent_login = agent_login.unwrap_or_default(),
-        files = ROOT_FILES.join(" "),
-    )
-}
-
-/// Script that prints the rights of a client without a password to the data of Mesos and of Marathon.
-///
-/// A server that ignores access rights lists Marathon's data, whatever rights are stored.
-fn zookeeper_script(server: Ipv4Addr) -> String {
-    format!(
-        r#"said=$(printf '%s\n' 'getAcl /mesos' 'ls /marathon/state' quit | timeout 10 {client} -server {server}:{ZOOKEEPER_PORT} 2>&1)
-echo "mesos-data $(sed -n "/^'world,'anyone/{{n;s/^: //p}}" <<<"$said")"
-if grep -qx '\[.*\]' <<<"$said"; then echo "marathon-data r"; fi
-"#,
-        client = zookeeper::client_command(),
-    )
+    let mut script = zookeeper::client_functions()
+        .text(PASSWORD_FUNCTIONS)
+        .text(include_str!("scripts/audit-services.sh"));
+    for (name, address, port, path) in requests {
+        script = script.command(["ask", name, &address.to_string(), &port.to_string(), path]);
+    }
+    match (node.role, masters.iter().find(|master| master.address != own)) {
+        (Role::Master, _) => script = script.command(["ask_zookeeper", &own.to_string()]),
+        (Role::Agent, Some(master)) => {
+            let (master, file) = (master.address.to_string(), authentication::AGENT_CREDENTIAL_FILE);
+            // Only masters may use Marathon's own port.
+            script = script
+                .command(["reach", "marathon-port", &master, &MARATHON_PORT.to_string()])
+                .command(["log_in_as_agent", file, &master, &MASTER_PORT.to_string()]);
+        }
+        (Role::Agent, None) => {}
+    }
+    script
+        .variable("MESOS_ADDRESS", own)
+        .variable("MESOS_PORT", if node.role == Role::Master { MASTER_PORT } else { AGENT_PORT })
+        .variable("OPERATOR_FILE", OPERATOR_FILE)
+        .variable("JOURNAL_SECONDS", JOURNAL_SECONDS)
+        .array("ROOT_FILES", ROOT_FILES)
+        .text(include_str!("scripts/audit.sh"))
+        .into_text()
 }
 
 /// Returns what a node lacks, given the measures that the cluster should have.
@@ -301,6 +272,50 @@ mod tests {
         };
         assert!(log_in("secret")[0].contains("`mesostack rotate`"));
         assert_eq!(log_in("secret:"), Vec::<String>::new());
+    }
+
+    #[test]
+    fn the_script_reports_each_fact_of_an_open_node() {
+        // These functions answer in place of the programs, so that the script connects to nothing.
+        const OPEN_NODE: &str = r#"
+            password=$(printf 'p%.0s' {1..32})
+            umask 077; echo '{}' >"${agent_file##*/}"
+            echo "operator:$password" >operator; chmod 644 operator
+            nft() { :; }
+            timeout() {
+                case $* in
+                    *ZooKeeperMain*) printf '%s\n' "'world,'anyone" ': cdrwa' '[apps]' ;;
+                    *journalctl*) echo "$password" ;;
+                    *'bash -c : <'*) ;;
+                    *) printf '%s\n' 'HTTP/1.1 200 OK' "$password" ;;
+                esac
+            }
+        "#;
+        let spec = crate::node::tests::spec(1, 1);
+        let facts_of = |node: &Node| {
+            let folder = tempfile::tempdir().unwrap();
+            let file = authentication::AGENT_CREDENTIAL_FILE;
+            let script = audit_script(node, &spec.masters()).replace("/etc/mesostack", ".");
+            let output = std::process::Command::new("bash")
+                .args(["-c", &format!("{OPEN_NODE}\n{script}")])
+                .env("agent_file", file)
+                .current_dir(folder.path())
+                .output()
+                .unwrap();
+            assert!(output.status.success(), "{output:?}");
+            let facts = AuditFacts::parse(&String::from_utf8(output.stdout).unwrap());
+            facts.0.iter().map(|(name, value)| format!("{name} {value}")).collect::<Vec<_>>().join(", ")
+        };
+        assert_eq!(
+            facts_of(&spec.masters()[0]),
+            "arguments clean, firewall 0, journal exposed, marathon-data r, marathon-gateway 200, master 200, \
+             mesos-data cdrwa, mesos-gateway 200, pages /flags /state, readable ./operator"
+        );
+        assert_eq!(
+            facts_of(&spec.agents()[0]),
+            "agent 200, agent-login 200, arguments clean, firewall 0, journal exposed, marathon-port open, \
+             pages /flags /state, readable ./operator"
+        );
     }
 
     #[test]

@@ -13,7 +13,7 @@ use remote::{Command, Session};
 use tokio::time::Instant;
 use zeroize::Zeroizing;
 
-use super::{SshNodes, operator_password::OperatorPassword, ports::OPERATOR_FILE};
+use super::{Script, SshNodes, operator_password::OperatorPassword, ports::OPERATOR_FILE};
 
 /// Upper limit for one connection. Callers have shorter deadlines of their own.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -49,9 +49,15 @@ impl SshNodes {
     }
 }
 
+/// Command that prints a file as root, and nothing if the file is missing.
+pub(super) fn read_file_command(path: &str) -> Command {
+    let script = Script::default().variable("FILE", path).text(include_str!("scripts/read-file.sh"));
+    Command::new(script.into_text()).as_root()
+}
+
 /// Reads the file with the password. The text is empty on nodes of a cluster without protection.
 async fn read(session: &Session) -> Option<Zeroizing<String>> {
-    let command = Command::new(format!("if [ -e {OPERATOR_FILE} ]; then cat {OPERATOR_FILE}; fi")).as_root();
+    let command = read_file_command(OPERATOR_FILE);
     let output = session.run(&command, Instant::now() + READ_TIMEOUT, |_, _| ()).await.ok()?;
     output.status.success().then(|| Zeroizing::new(output.stdout_text()))
 }

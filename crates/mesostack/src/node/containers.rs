@@ -7,7 +7,7 @@
 use secrecy::ExposeSecret;
 
 use super::{
-    File, Unit,
+    File, Script, Unit,
     ports::{CONFIG_DIRECTORY, IMAGE_DIRECTORY},
     settings,
 };
@@ -139,9 +139,14 @@ pub(super) fn logins_variable(tasks: &Tasks) -> Option<(&'static str, String)> {
 }
 
 /// Part of the script that applies a configuration. It creates the tasks' user, and removes logins that are not wanted any more.
-pub(super) fn script(files: &[File]) -> String {
+pub(super) fn script(files: &[File]) -> Script {
     let has = |path: &str| files.iter().any(|file| file.path == path);
-    let user = if has(USER_FILE) { format!("systemd-sysusers {USER_FILE}\n") } else { String::new() };
-    let logins = if has(&logins_path()) { String::new() } else { format!("rm -f {}\n", logins_path()) };
-    user + &logins
+    let mut script = Script::default();
+    if has(USER_FILE) {
+        script = script.command(["systemd-sysusers", USER_FILE]);
+    }
+    if !has(&logins_path()) {
+        script = script.command(["rm", "-f", &logins_path()]);
+    }
+    script
 }

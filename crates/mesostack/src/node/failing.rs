@@ -7,7 +7,7 @@ use remote::Command;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{NodeEndpoint, SshNodes, Status, Unit, ZooKeeperRole};
+use super::{NodeEndpoint, Script, SshNodes, Status, Unit, ZooKeeperRole};
 
 /// Largest number of services to examine. If more fail, they usually have the same cause.
 const MAX_SERVICES: usize = 5;
@@ -83,11 +83,10 @@ fn journal(unit: Unit) -> Command {
 }
 
 fn script(unit: Unit) -> String {
-    let unit = unit.name();
-    format!(
-        "df --output=avail --block-size=1M /var/lib | tail -n 1\n\
-         journalctl --quiet --no-pager --all --output=cat --lines=200 _SYSTEMD_UNIT={unit} | tail -c 60000"
-    )
+    Script::default()
+        .variable("SERVICE", unit.name())
+        .text(include_str!("scripts/read-failure.sh"))
+        .into_text()
 }
 
 /// Selects the lines that explain a failure. Indented lines are skipped: they belong to stack traces and

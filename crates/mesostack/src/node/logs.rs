@@ -3,7 +3,7 @@
 //! The distribution's rsyslog does the work, with a configuration of its own: the package's service would also
 //! write every line to the disk again. Without `[logs]` in mesostack.toml, a node has none of these files.
 
-use super::{File, ports};
+use super::{File, Script, ports};
 use crate::config::{Spec, SyslogServer};
 
 /// Name of the service.
@@ -69,24 +69,14 @@ fn configuration(SyslogServer { protocol, host, port }: &SyslogServer) -> String
 
 /// Part of the script that applies a configuration. It starts the service again if its files have changed, and removes
 /// it if the configuration has none.
-pub(super) fn script(files: &[File]) -> String {
-    let (service, configuration) = (service_path(), configuration_path());
-    let applied = "\"$applied/logs\"";
-    if files.iter().any(|file| file.path == service) {
-        return format!(
-            "if ! cat {configuration} {service} {APPARMOR_RULES_PATH} | cmp -s - {applied}; then\n\
-             \x20 systemctl daemon-reload\n\
-             \x20 systemctl enable --quiet {SERVICE}\n\
-             \x20 systemctl restart {SERVICE}\n\
-             \x20 cat {configuration} {service} {APPARMOR_RULES_PATH} > {applied}\n\
-             fi\n"
-        );
-    }
-    format!(
-        "if [ -e {service} ]; then\n\
-         \x20 systemctl disable --now --quiet {SERVICE}\n\
-         \x20 rm -f {configuration} {service} {APPARMOR_RULES_PATH} {applied}\n\
-         \x20 systemctl daemon-reload\n\
-         fi\n"
-    )
+pub(super) fn script(files: &[File]) -> Script {
+    let service = service_path();
+    let is_wanted = files.iter().any(|file| file.path == service);
+    Script::default()
+        .variable("LOGS_SERVICE", SERVICE)
+        .array("LOGS_FILES", [configuration_path(), service, APPARMOR_RULES_PATH.to_owned()])
+        .text(match is_wanted {
+            true => include_str!("scripts/start-logs.sh"),
+            false => include_str!("scripts/remove-logs.sh"),
+        })
 }

@@ -2,7 +2,7 @@
 
 use tokio::time::Instant;
 
-use super::{Cause, Error, NodeEndpoint, Problem, SshNodes, Status, Unit};
+use super::{Cause, Error, NodeEndpoint, Problem, Script, SshNodes, Status, Unit};
 
 impl SshNodes {
     /// Starts or stops Marathon on a master. A restart of the machine does not change that.
@@ -16,11 +16,10 @@ impl SshNodes {
             true => ("starting Marathon", "enable"),
             false => ("stopping Marathon", "disable"),
         };
-        // A master that others set up may run it in another way.
-        let unit = Unit::Marathon.name();
-        let script = format!(
-            "if systemctl cat {unit} >/dev/null 2>&1; then systemctl {verb} --now --quiet {unit}; fi\n"
-        );
+        let script = Script::default()
+            .variables(&[("SERVICE", Unit::Marathon.name()), ("VERB", verb)])
+            .text(include_str!("scripts/switch-service.sh"))
+            .into_text();
         self.run_as_root(at, what, script, deadline).await
     }
 }

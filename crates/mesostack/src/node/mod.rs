@@ -40,6 +40,7 @@ mod script;
 mod secret_part;
 mod set_up;
 mod settings;
+mod shell;
 mod simulated;
 mod status;
 mod tasks;
@@ -74,6 +75,8 @@ pub(crate) use roles::{DEFAULT_ROLE, marathon_user, set_role};
 pub use roles::{RoleChange, RoleConflict, StoredRoles, marathon_role, move_applications};
 pub use secret_part::{GATEWAY_USER, SecretPart};
 pub use set_up::{SetUp, set_up};
+pub(crate) use shell::Script;
+pub use shell::quote;
 pub use simulated::SimulatedNodes;
 pub use status::{
     Absence, AgentState, AgentStatus, ApplicationCause, ApplicationProblem, Cause, Condition, GatewayStatus,

@@ -9,7 +9,7 @@ use remote::Command;
 use tokio::time::{Instant, timeout_at};
 
 use super::{
-    Error, NodeEndpoint, SshNodes, Unit,
+    Error, NodeEndpoint, Script, SshNodes, Unit,
     agent_info::AgentInfo,
     drain::MasterConnector,
     health::ANSWER_TIMEOUT,
@@ -25,26 +25,23 @@ fn pending_file() -> String {
 
 /// Script that prints the agent's flags, and whether a new id is pending.
 fn query_script() -> String {
-    format!(
-        "grep -sE '{pattern}' {directory}/mesos-agent.env\nif [ -e {record} ]; then echo '{NEW_ID_PENDING}'; fi\n",
-        pattern = AgentInfo::grep_pattern(),
-        directory = ports::CONFIG_DIRECTORY,
-        record = pending_file(),
-    )
+    Script::default()
+        .variable("PATTERN", AgentInfo::grep_pattern())
+        .variable("AGENT_FLAGS", format!("{}/mesos-agent.env", ports::CONFIG_DIRECTORY))
+        .variable("PENDING_FILE", pending_file())
+        .variable("PENDING_LINE", NEW_ID_PENDING)
+        .text(include_str!("scripts/read-agent-flags.sh"))
+        .into_text()
 }
 
 /// Script that ends the agent with its remaining tasks, and removes its id.
 fn removal_script(work_dir: &str) -> String {
-    let work_dir = work_dir.replace('\'', r"'\''");
-    format!(
-        "set -eu\n\
-         systemctl kill --signal=KILL {unit} 2>/dev/null || true\n\
-         systemctl stop {unit}\n\
-         rm -f '{work_dir}/meta/slaves/latest'\n\
-         rm -f {record}\n",
-        unit = Unit::MesosAgent.name(),
-        record = pending_file(),
-    )
+    Script::default()
+        .variable("AGENT", Unit::MesosAgent.name())
+        .variable("WORK_DIR", work_dir)
+        .variable("PENDING_FILE", pending_file())
+        .text(include_str!("scripts/remove-agent-id.sh"))
+        .into_text()
 }
 
 impl SshNodes {
@@ -59,7 +56,10 @@ impl SshNodes {
     }
 
     pub(super) async fn write_new_id_note(&self, at: &NodeEndpoint, deadline: Instant) -> Result<(), Error> {
-        let script = format!("mkdir -p {}\ntouch {}\n", ports::CONFIG_DIRECTORY, pending_file());
+        let script = Script::default()
+            .variable("PENDING_FILE", pending_file())
+            .text(include_str!("scripts/note-new-agent-id.sh"))
+            .into_text();
         self.run_as_root(at, "noting that the agent gets a new id", script, deadline).await
     }
 

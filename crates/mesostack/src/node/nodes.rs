@@ -7,14 +7,14 @@ use std::{
 
 use async_trait::async_trait;
 use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
-use remote::{Command, RemoteFile, Wait};
+use remote::{RemoteFile, Wait};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
     Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, Members, NodeEndpoint, RoleConflict,
-    SetUp, SshNodes, Status, StoredRoles, Unit, health, ports::SECRETS_FILE,
+    SetUp, SshNodes, Status, StoredRoles, Unit, connect::read_file_command, health, ports::SECRETS_FILE,
 };
 use crate::config::Node;
 
@@ -358,8 +358,7 @@ impl Nodes for SshNodes {
         deadline: Instant,
     ) -> Result<Option<SecretString>, Error> {
         let session = self.reach(at, Wait::for_started_machine(deadline)).await?;
-        let command =
-            Command::new(format!("if [ -e {SECRETS_FILE} ]; then cat {SECRETS_FILE}; fi")).as_root();
+        let command = read_file_command(SECRETS_FILE);
         let output =
             session.run_checked("reading the cluster's secrets", &command, deadline, |_, _| ()).await;
         let output = output.map_err(|source| Error::Remote { node: at.node.name(), source })?;

@@ -12,7 +12,7 @@ use crate::config::{Bootstrap, Node, Spec};
 
 /// Largest text for CloudStack's default limit of 32 KiB in base64. A node with larger files gets them over
 /// SSH.
-const MAX_LENGTH: usize = 24_000;
+const MAX_LENGTH: usize = 24_200;
 
 /// Creates the user-data of a node's machine.
 ///

@@ -4,7 +4,7 @@ use mesos::{AgentVolumes, FrameworkInfo, LocalVolume};
 use remote::Command;
 use tokio::time::{Instant, timeout_at};
 
-use super::{NodeEndpoint, SshNodes, health::ANSWER_TIMEOUT, ports::CONFIG_DIRECTORY};
+use super::{NodeEndpoint, Script, SshNodes, health::ANSWER_TIMEOUT, ports::CONFIG_DIRECTORY};
 
 /// The frameworks' knowledge of their persistent volumes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -17,12 +17,10 @@ pub struct FrameworkVolumes {
 
 /// Returns a script that prints the id of each volume in the agent's `work_dir`. It fails where others set the agent up.
 fn script(config_directory: &str) -> String {
-    format!(
-        "set -eu\n\
-         work_dir=$(sed -n 's/^MESOS_WORK_DIR=//p' {config_directory}/mesos-agent.env)\n\
-         cd \"${{work_dir:?}}\"\n\
-         if [ -d volumes/roles ]; then find volumes/roles -mindepth 2 -maxdepth 2 -type d -printf '%f\\n'; fi\n"
-    )
+    Script::default()
+        .variable("AGENT_FLAGS", format!("{config_directory}/mesos-agent.env"))
+        .text(include_str!("scripts/list-volumes.sh"))
+        .into_text()
 }
 
 impl SshNodes {

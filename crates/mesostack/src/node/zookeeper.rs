@@ -1,7 +1,7 @@
 //! ZooKeeper's files: the members of the ensemble, and the number of this server.
 
 use super::{
-    File, SecretPart, Unit, ZOOKEEPER_CLASSES,
+    File, Script, SecretPart, Unit, ZOOKEEPER_CLASSES,
     ports::{self, ZOOKEEPER_PORT},
     secret_part::{MastersPasswords, ZOOKEEPER_URL_FILE, ZOOKEEPER_USER},
     settings,
@@ -56,20 +56,15 @@ pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, protection: Optio
     ]
 }
 
-/// Command for ZooKeeper's own client, which reads its requests from standard input. `-server` has to follow.
-pub(super) fn client_command() -> String {
-    format!(
-        "/usr/bin/java -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=error \
-         -cp {ZOOKEEPER_CLASSES}:/usr/share/java/commons-cli.jar org.apache.zookeeper.ZooKeeperMain"
-    )
-}
-
-/// Lines of a script that set `login` to the client's request for logging in. Needs root.
-pub(super) fn login_script() -> String {
-    format!(
-        r#"password=$(sed -n 's,^zk://{ZOOKEEPER_USER}:\([A-Za-z0-9]*\)@.*,\1,p' {ZOOKEEPER_URL_FILE} 2>/dev/null)
-login="addauth digest {ZOOKEEPER_USER}:${{password:-none}}""#
-    )
+/// Defines two functions for bash. `zookeeper_client` runs ZooKeeper's own client, which reads its requests from standard input.
+/// `zookeeper_login` prints the request for logging in, and needs root.
+pub(super) fn client_functions() -> Script {
+    Script::default()
+        .variable("ZOOKEEPER_CLASSES", ZOOKEEPER_CLASSES)
+        .variable("ZOOKEEPER_PORT", ZOOKEEPER_PORT)
+        .variable("ZOOKEEPER_USER", ZOOKEEPER_USER)
+        .variable("ZOOKEEPER_URL_FILE", ZOOKEEPER_URL_FILE)
+        .text(include_str!("scripts/zookeeper-client.sh"))
 }
 
 /// Script that changes the access rights of all data of Mesos and Marathon in ZooKeeper. Needs root.
@@ -92,26 +87,19 @@ pub fn protect_election_script(master: &Node) -> String {
 ///
 /// The password is neither in the script nor in a process's arguments. The server's settings have the owner's digest.
 fn set_access_script(master: &Node, access: DataAccess, list: &str, paths: &[(&str, &str)]) -> String {
-    let expected = match access {
-        DataAccess::Owner => "'digest,'$owner",
-        DataAccess::Everyone => "'world,'anyone",
+    let access = match access {
+        DataAccess::Owner => "owner",
+        DataAccess::Everyone => "everyone",
     };
-    let changes = paths
-        .iter()
-        .map(|(path, rights)| format!("set_access {list} {path} {rights} \"{expected}\" || exit 1\n"));
-    format!(
-        r#"set -u
-owner=$(sed -n 's/^DigestAuthenticationProvider.superDigest=//p' {config}/zookeeper/zoo.cfg)
-{login}
-client() {{ {client} -server {address}:{ZOOKEEPER_PORT} 2>&1; }}
-{functions}{changes}"#,
-        address = master.address,
-        functions = include_str!("scripts/set-zookeeper-access.sh"),
-        changes = changes.collect::<String>(),
-        client = client_command(),
-        login = login_script(),
-        config = ports::CONFIG_DIRECTORY,
-    )
+    client_functions()
+        .variable("SERVER", master.address)
+        .variable("SERVER_SETTINGS", format!("{}/zookeeper/zoo.cfg", ports::CONFIG_DIRECTORY))
+        .variable("ACCESS", access)
+        .variable("LIST", list)
+        .array("ROOTS", paths.iter().map(|(path, _)| path))
+        .array("RIGHTS", paths.iter().map(|(_, rights)| rights))
+        .text(include_str!("scripts/set-zookeeper-access.sh"))
+        .into_text()
 }
 
 /// Configuration of a ZooKeeper server, with all members of the ensemble. ZooKeeper 3.4 to 3.9 can read it.

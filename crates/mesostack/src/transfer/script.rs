@@ -11,7 +11,7 @@ use tokio::{
 };
 
 use super::Error;
-use crate::image::recipe::quote;
+use crate::node::{Script, quote};
 
 /// Exit status of a script that lacks a permission.
 const NOT_ALLOWED: u32 = 77;
@@ -21,9 +21,7 @@ const PRELUDE: &str = include_str!("prelude.sh");
 
 /// A script with its variables.
 pub(crate) fn script(variables: &[(&str, &str)], body: &str) -> String {
-    let variables: String =
-        variables.iter().map(|(name, value)| format!("{name}={}\n", quote(value))).collect();
-    format!("{PRELUDE}{variables}{body}")
+    Script::default().text(PRELUDE).variables(variables).text(body).into_text()
 }
 
 /// Runs a script. `deadline` only limits its start: the connection notices by itself if the node is gone.

@@ -15,7 +15,10 @@ use secrecy::ExposeSecret as _;
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
-use crate::image::recipe::{File, Step};
+use crate::{
+    image::recipe::{File, Step},
+    node::Script,
+};
 
 /// Size limit of CloudStack by default, in bytes.
 const LIMIT: usize = UserData::DEFAULT_MAX_BYTES;
@@ -65,9 +68,10 @@ pub(super) fn unattended(files: &[File], steps: &[Step], lifetime: Duration) -> 
     }));
     // The script runs in its own unit, after cloud-init has finished: the recipe waits for cloud-init, and
     // sealing removes the files that it would still write.
-    let run = format!(
-        "for step in {BUILD_DIRECTORY}/steps/*.sh; do\n    bash --noprofile --norc \"$step\" || {{ echo \"mesostack: $step failed\"; exit 1; }}\ndone\nsystemctl poweroff\n"
-    );
+    let run = Script::default()
+        .variable("BUILD_DIRECTORY", BUILD_DIRECTORY)
+        .text(include_str!("scripts/run-steps.sh"))
+        .into_text();
     write_files.push(write_file(&format!("{BUILD_DIRECTORY}/run.sh"), 0o600, run.as_bytes()));
     encode(&json!({
         "ssh_pwauth": false,

@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, fs, path::Path};
 
 use sha2::{Digest, Sha256};
 
-use super::{BUILD_DIRECTORY, File, Step, packages::hex, quote::quote, script, sources::install};
+use super::{BUILD_DIRECTORY, File, Step, packages::hex, quote, script, sources::install};
 use crate::{
     cluster::Obstacle,
     config::{self, AddedPackage},
@@ -114,7 +114,7 @@ impl Additions {
         if !self.packages.is_empty() {
             // One of the files can be a package source.
             let adds_source = self.files.iter().any(|(_, path, _)| path.starts_with("/etc/apt/"));
-            let refresh = "apt-get -q update || fail \"the package lists could not be refreshed\"\n";
+            let refresh = include_str!("scripts/own_lists.sh");
             let words: Vec<String> = self.packages.iter().map(|word| quote(word)).collect();
             // The image has rsyslog already, without its service.
             let has_syslog = self.packages.iter().any(|word| word.split('=').next() == Some("rsyslog"));
@@ -133,8 +133,7 @@ impl Additions {
     /// Returns the step that adds the certificates among the files. It precedes the downloads, which can need them.
     pub(super) fn certificates_step(&self) -> Option<Step> {
         let copy = Some(self.copy_files(true)).filter(|copy| !copy.is_empty())?;
-        let script =
-            script(&[], &[&copy, "update-ca-certificates || fail \"the certificates could not be added\"\n"]);
+        let script = script(&[], &[&copy, include_str!("scripts/own_certificates.sh")]);
         Some(Step { name: "trust your certificates", kind: "trust_own_certificates", script })
     }
 

@@ -11,7 +11,6 @@
 mod additions;
 mod digest;
 mod packages;
-mod quote;
 mod sources;
 
 use std::{collections::BTreeMap, path::Path, sync::Arc};
@@ -20,17 +19,16 @@ pub use additions::Additions;
 use digest::digest;
 use packages::Source;
 pub use packages::{ResolvedPackages, STANDIN_VARIABLE};
-pub use quote::quote;
 use sources::{add_sources, added_lists, base_packages, check_version, cluster_packages, install, uploaded};
 
 use super::manifest::Head;
 use crate::{
     config::{self, ContainerImage, Spec, TaskFeatures},
     image::error::Result,
-    node,
+    node::{self, Script},
 };
 
-pub use crate::config::CLUSTERD_KEY_FINGERPRINT;
+pub use crate::{config::CLUSTERD_KEY_FINGERPRINT, node::quote};
 
 /// Advice for a build that cannot use ClusterD's archive, its key or its package.
 const INSTEAD_OF_CLUSTERD: &str = "Name ClusterD's package with a checksum that you trust, which needs no key \
@@ -277,15 +275,8 @@ const SEAL_SCRIPTS: &[&str] =
     &[include_str!("scripts/layout.sh"), include_str!("scripts/seal.sh"), include_str!("scripts/sealed.sh")];
 
 fn script(variables: &[(&str, &str)], bodies: &[&str]) -> String {
-    let mut text = String::from(PRELUDE);
-    for (name, value) in variables {
-        text.push_str(&format!("{name}={}\n", quote(value)));
-    }
-    for body in bodies {
-        text.push('\n');
-        text.push_str(body);
-    }
-    text
+    let start = Script::default().text(PRELUDE).variables(variables);
+    bodies.iter().fold(start, |script, body| script.text("\n").text(body)).into_text()
 }
 
 fn steps(

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::{
     BUILD_DIRECTORY,
     packages::{Key, LocalFile, ResolvedPackages, Source},
-    quote::quote,
+    quote,
 };
 
 /// Dependencies that ClusterD's package does not declare, and the program that runs Marathon's container

@@ -34,22 +34,8 @@ pub(super) fn too_large() -> String {
 local text = "Marathon takes bodies of at most {LARGEST_BODY} bytes, or {LARGEST_UNMEASURED_BODY} without a Content-Length. "
     .. "Make the definition smaller, or send a group in parts.\n"
 
-core.register_service("too_large", "http", function(applet)
-    local left = 64 * 1024 * 1024
-    while left > 0 do
-        local part = applet:receive(65536)
-        if #part == 0 then
-            break
-        end
-        left = left - #part
-    end
-    applet:set_status(413)
-    applet:add_header("content-type", "text/plain")
-    applet:add_header("content-length", #text)
-    applet:start_response()
-    applet:send(text)
-end)
-"#
+{}"#,
+        include_str!("too_large.lua")
     )
 }
 

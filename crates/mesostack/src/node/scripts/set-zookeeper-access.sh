@@ -1,12 +1,15 @@
 # shellcheck shell=bash
-# Functions that set access rights in ZooKeeper. The caller defines the function `client` and the request `login`.
+# Gives each path in ROOTS its entry of RIGHTS. ACCESS is `owner` or `everyone`, and says what the rights have to name afterwards.
+set -u
+login=$(zookeeper_login)
+client() { zookeeper_client "$SERVER"; }
 
 # Prints a path and all paths below it, one a line. ZooKeeper 3.4 has no recursive requests.
 tree() {
     local paths=("$1") next line child from to
     coproc client
     exec {from}<&"${COPROC[0]}" {to}>&"${COPROC[1]}"
-    echo "${login:?}" >&"$to"
+    echo "$login" >&"$to"
     for ((next = 0; next < ${#paths[@]}; next++)); do
         case ${paths[next]} in *\"*) echo "the name ${paths[next]} cannot be given to ZooKeeper's client" >&2; return 1 ;; esac
         echo "ls \"${paths[next]}\"" >&"$to"
@@ -43,3 +46,11 @@ set_access() {
     grep -E 'KeeperErrorCode|Exception|not' <<<"$said" | tail -n 1 >&2
     return 1
 }
+
+case $ACCESS in
+    owner) expected="'digest,'$(sed -n 's/^DigestAuthenticationProvider.superDigest=//p' "$SERVER_SETTINGS")" ;;
+    *) expected="'world,'anyone" ;;
+esac
+for at in "${!ROOTS[@]}"; do
+    set_access "$LIST" "${ROOTS[at]}" "${RIGHTS[at]}" "$expected" || exit 1
+done

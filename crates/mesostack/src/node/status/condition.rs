@@ -7,7 +7,7 @@ use remote::Command;
 use tokio::time::{Instant, timeout_at};
 
 use super::{Cause, Problem};
-use crate::node::{GATEWAY_MESOS_PORT, NodeEndpoint, SshNodes, haproxy::CERTIFICATE_PATH};
+use crate::node::{GATEWAY_MESOS_PORT, NodeEndpoint, Script, SshNodes, haproxy::CERTIFICATE_PATH};
 
 /// Number of nodes that are asked at the same time.
 const MAX_CONCURRENT: usize = 32;
@@ -71,16 +71,11 @@ fn milliseconds(time: Duration) -> i64 {
 /// 4. the name of the file that a restore keeps until it is finished
 /// 5. the end of the gateway's certificate
 fn script() -> String {
-    format!(
-        r#"date +%s%3N
-df --output=avail,size --block-size=1M /var/lib | tail -n 1
-readlink /var/lib/mesos/agent/meta/slaves/latest || echo
-ls /etc/systemd/system/zookeeper.service.d/mesostack-restore.conf 2>/dev/null || echo
-[ -e {CERTIFICATE_PATH} ] &&
-  end=$(timeout 2 openssl s_client -no-CAfile -connect 127.0.0.1:{GATEWAY_MESOS_PORT} </dev/null | openssl x509 -noout -enddate) &&
-  date --date "${{end#*=}}" +%s || echo
-"#
-    )
+    Script::default()
+        .variable("CERTIFICATE", CERTIFICATE_PATH)
+        .variable("GATEWAY_PORT", GATEWAY_MESOS_PORT)
+        .text(include_str!("../scripts/read-condition.sh"))
+        .into_text()
 }
 
 /// Parses the script's output. `asked` has the times before and after the question.

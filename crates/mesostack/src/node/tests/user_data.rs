@@ -5,7 +5,7 @@ use secrecy::ExposeSecret;
 use serde_json::Value;
 
 use super::{super::user_data, facts, spec};
-use crate::config::{Bootstrap, Spec};
+use crate::config::{Bootstrap, Spec, SyslogServer};
 
 fn by_user_data(masters: u16) -> Spec {
     let mut spec = spec(masters, 3);
@@ -62,12 +62,15 @@ fn a_node_configured_at_boot_gets_the_very_files_that_ssh_would_deliver() {
 
 #[test]
 fn the_user_data_of_a_large_ensemble_fits_the_smallest_clouds_limit() {
-    let spec = by_user_data(9);
-    for node in spec.masters().iter().chain(&spec.agents()) {
-        let text = user_data(&spec, node, Some(&facts()), &HostKeyPair::generate());
-        // CloudStack's default limit is 32 KiB in base64.
-        let size = text.expose_secret().len();
-        assert!(size < 24_000, "{size} bytes");
+    let mut with_logs = by_user_data(3);
+    with_logs.logs.syslog = Some(SyslogServer { protocol: "tcp", host: "192.0.2.5".to_owned(), port: 514 });
+    for spec in [by_user_data(9), with_logs] {
+        for node in spec.masters().iter().chain(&spec.agents()) {
+            let text = user_data(&spec, node, Some(&facts()), &HostKeyPair::generate());
+            let size = text.expose_secret().len();
+            assert!(size < cloudstack::UserData::DEFAULT_MAX_BYTES, "{size} bytes");
+            assert!(text.expose_secret().contains("write_files"), "{} is left to SSH", node.name());
+        }
     }
 }
 

@@ -1,0 +1,8 @@
+-- HAProxy runs our Lua: version 5.3 or 5.4, with its own table `core`.
+std = "lua53"
+read_globals = { "core" }
+max_line_length = 140
+
+-- The Rust module beside each file defines these in front of it.
+files["**/haproxy/metrics.lua"] = { read_globals = { "ports" } }
+files["**/haproxy/too_large.lua"] = { read_globals = { "text" } }

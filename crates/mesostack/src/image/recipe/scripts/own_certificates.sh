@@ -1,0 +1,1 @@
+update-ca-certificates || fail "the certificates could not be added"

@@ -1,0 +1,1 @@
+apt-get -q update || fail "the package lists could not be refreshed"

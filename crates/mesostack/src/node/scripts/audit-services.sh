@@ -1,0 +1,24 @@
+# shellcheck shell=bash
+# Functions that tell what services answer to a client without a password. Each prints facts: a name and a value.
+
+# Prints the status of the reply to a request. Arguments: the fact's name, address, port, path.
+ask() {
+    # shellcheck disable=SC2016 # the inner shell expands them
+    echo "$1 $(timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1" && printf "GET %s HTTP/1.0\r\nHost: audit\r\n\r\n" "$2" >&3 && head -n 1 <&3' \
+        "$2" "$3" "$4" 2>/dev/null | cut -d ' ' -f 2)"
+}
+
+# Prints whether a port is open. Arguments: the fact's name, address, port.
+reach() {
+    # shellcheck disable=SC2016 # the inner shell expands them
+    if timeout 2 bash -c ': <"/dev/tcp/$0/$1"' "$2" "$3" 2>/dev/null; then echo "$1 open"; else echo "$1 closed"; fi
+}
+
+# Prints the rights to the data of Mesos and of Marathon. The argument is the server's address.
+# A server that ignores access rights lists Marathon's data, whatever rights are stored.
+ask_zookeeper() {
+    local said
+    said=$(printf '%s\n' 'getAcl /mesos' 'ls /marathon/state' quit | zookeeper_client "$1" timeout 10)
+    echo "mesos-data $(sed -n "/^'world,'anyone/{n;s/^: //p}" <<<"$said")"
+    if grep -qx '\[.*\]' <<<"$said"; then echo "marathon-data r"; fi
+}

@@ -1,0 +1,1 @@
+IFS= read -r script && eval "$(printf %s "$script" | base64 -d)"

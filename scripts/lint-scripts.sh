@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# Checks every script of the repository: shell with shellcheck, Lua with luacheck, and awk by parsing it.
+#
+# An exception has its reason beside it: in the script, in a .shellcheckrc in the script's folder, in .luacheckrc, or below.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+for program in shellcheck luacheck awk; do
+    if ! command -v "$program" >/dev/null; then
+        echo "scripts cannot be checked, since $program is not installed: run \`make setup-test\`" >&2
+        exit 1
+    fi
+done
+
+shell=() backup=() lua=() awk=()
+while IFS= read -r -d '' file; do
+    case $file in
+        */backup/scripts/*.sh) backup+=("$file") ;;
+        *.sh) shell+=("$file") ;;
+        *.lua) lua+=("$file") ;;
+        *.awk) awk+=("$file") ;;
+        *) if head -n 1 "$file" | grep -qaE '^#!.*[/ ](ba|da)?sh( |$)'; then shell+=("$file"); fi ;;
+    esac
+done < <(
+    # Git, builds and runs write the omitted folders. A program without an extension is recognized by its first line.
+    find . \( -path ./.git -o -path ./target -o -path ./dist -o -name .mesostack \) -prune -o \
+        -type f \( -name '*.sh' -o -name '*.lua' -o -name '*.awk' -o ! -name '*.*' \) -print0 | sort -z
+)
+
+failed=0
+printf '%s\0' "${shell[@]}" | xargs -0 -n 20 -P "$(nproc)" shellcheck --external-sources --format=gcc || failed=1
+# The scripts of backups follow their prelude.sh, which assigns their variables and has `set -e`.
+printf '%s\0' "${backup[@]}" |
+    xargs -0 shellcheck --external-sources --format=gcc --shell=bash --exclude=SC2034,SC2154,SC2164 || failed=1
+luacheck --quiet --no-color --formatter plain "${lua[@]}" || failed=1
+for file in "${awk[@]}"; do
+    # The first program ends awk before a rule of the file runs.
+    awk -f <(echo 'BEGIN { exit } END { exit }') -f "$file" </dev/null || failed=1
+done
+
+if [ "$failed" = 1 ]; then
+    echo "scripts have problems: correct the lines above, or add an exception with its reason" >&2
+    exit 1
+fi
+echo "checked $((${#shell[@]} + ${#backup[@]})) shell, ${#lua[@]} Lua and ${#awk[@]} awk files"
