@@ -42,10 +42,9 @@ use super::{
     planner::limits,
     state::{
         AffinityGroup, Catalogue, LoadBalancerRule, Network, Observed, ResourceRef, RulesBeingRemoved,
-        identity, observed::cluster_address,
+        identity, observed::cluster_address, templates::is_simulator,
     },
 };
-use crate::image::catalogue::is_simulator;
 
 impl Observed {
     /// Reads the cluster's resources, and the offerings and templates for new ones.

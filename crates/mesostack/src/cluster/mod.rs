@@ -37,7 +37,7 @@ pub(crate) use self::discovery::{
     unsuitable, zone_in_templates,
 };
 pub(crate) use self::state::identity::CLUSTER as CLUSTER_TAG;
-pub(crate) use self::state::identity::node_of;
+pub(crate) use self::state::{build_id, identity::node_of, templates};
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{Desired, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},

@@ -12,9 +12,8 @@ use tokio::time::Instant;
 
 use super::{
     error::{Error, Result},
-    manifest::{Label, TAG_PREFIX},
+    manifest::Label,
 };
-use crate::config::TaskFeatures;
 
 /// An image built by mesostack.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -35,43 +34,6 @@ pub struct Image {
     #[serde(skip)]
     pub only_in: Option<Id>,
 }
-
-/// Returns true if a template was certainly not built by mesostack.
-///
-/// Images have mesostack's tags and description. Other accounts may not see the tags, and descriptions can be
-/// changed. Such an image is recognized by its source template: templates that were registered from a URL
-/// have none.
-pub(crate) fn is_unmanaged(template: &Template) -> bool {
-    // Machines in a simulated zone are only records, so any template will do.
-    if is_simulator(&template.hypervisor) {
-        return false;
-    }
-    if is_own_image(template) {
-        return false;
-    }
-    // CloudStack shows a template's status only to its owner, who can also see its tags.
-    template.status.is_some() || template.source_template_id.is_none()
-}
-
-/// Returns the parts of `[tasks]` that an image provides. Returns `None` for the stand-ins, and if the tags don't say.
-pub(crate) fn task_features(template: &Template) -> Option<TaskFeatures> {
-    let label = Label::from_tags(template.tags.iter().map(|tag| (tag.key.as_str(), tag.value.as_str())))?;
-    (label.head.source != "standin").then(|| TaskFeatures::from_names(&label.head.tasks))
-}
-
-/// Returns true for CloudStack's simulator, whose machines are records. Nothing of theirs answers at their addresses.
-pub(crate) fn is_simulator(hypervisor: &str) -> bool {
-    hypervisor.eq_ignore_ascii_case("Simulator")
-}
-
-/// Returns true if a template has the tags or the description of mesostack's images.
-pub(crate) fn is_own_image(template: &Template) -> bool {
-    template.display_text.contains(BY_MESOSTACK)
-        || template.tags.iter().any(|tag| tag.key.starts_with(TAG_PREFIX))
-}
-
-/// Part of every image's description. mesostack's version follows.
-pub(super) const BY_MESOSTACK: &str = ", by mesostack ";
 
 /// Lists the zone's images that have mesostack's tags, newest first. Makes two calls.
 ///
@@ -182,10 +144,14 @@ mod tests {
 
     use async_trait::async_trait;
     use cloudstack::{Credentials, RawReply, SignedRequest, Transport, TransportError};
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
-    use crate::image::manifest::tests::head;
+    use crate::{
+        cluster::templates::task_features,
+        config::TaskFeatures,
+        image::manifest::{Head, tests::head},
+    };
 
     /// A cloud with an image in two zones, and a machine from it in the second one. It records deletions.
     #[derive(Debug, Default)]
@@ -220,6 +186,22 @@ mod tests {
         }
     }
 
+    #[test]
+    fn a_cluster_reads_an_images_limits_and_docker_from_the_tags_that_a_build_writes() {
+        let features = |source: &str, omitted: &str| {
+            let head = Head { source: source.to_owned(), tasks: vec!["docker".to_owned()], ..head() };
+            let tags = Label::from_head(head).tags().into_iter().filter(|(key, _)| key != omitted);
+            let tags = tags.map(|(key, value)| json!({ "key": key, "value": value })).collect::<Vec<_>>();
+            task_features(
+                &serde_json::from_value(json!({ "id": "t", "name": "mesos", "tags": tags })).unwrap(),
+            )
+        };
+        assert_eq!(features("clusterd", ""), Some(TaskFeatures { limits: false, docker: true }));
+        assert_eq!(features("clusterd", "mesostack.tasks"), Some(TaskFeatures::default()));
+        assert_eq!(features("clusterd", "mesostack.recipe"), None);
+        assert_eq!(features("standin", ""), None);
+    }
+
     #[tokio::test(start_paused = true)]
     async fn an_image_is_deleted_in_its_zone_only_whatever_uses_its_copy_elsewhere() {
         let cloud = Arc::new(TwoZones::default());
@@ -237,35 +219,5 @@ mod tests {
         delete(&client, &here[0], deadline).await.unwrap();
         let deletions = cloud.deletions.lock().unwrap();
         assert!(deletions.len() == 1 && deletions[0].contains("zoneid=one"), "{deletions:?}");
-    }
-
-    fn is_unmanaged_with(fields: Value) -> bool {
-        let mut template = json!({ "id": "1", "name": "mesos", "displaytext": "ours, in production" });
-        template.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
-        is_unmanaged(&serde_json::from_value(template).unwrap())
-    }
-
-    #[test]
-    fn an_image_is_recognized_by_its_tags_or_its_description() {
-        let tag = json!([{ "key": "mesostack.image", "value": "mesos" }]);
-        assert!(!is_unmanaged_with(json!({ "status": "Download Complete", "tags": tag })));
-        let text = "mesos from Debian 12, packages clusterd, by mesostack 0.1.0";
-        assert!(!is_unmanaged_with(json!({ "displaytext": text })));
-        assert!(
-            !is_unmanaged_with(json!({ "sourcetemplateid": "2" })),
-            "its tags and description may be hidden"
-        );
-    }
-
-    #[test]
-    fn a_simulated_zone_takes_any_template() {
-        assert!(!is_unmanaged_with(json!({ "displaytext": "Debian 12", "hypervisor": "Simulator" })));
-        assert!(is_unmanaged_with(json!({ "displaytext": "Debian 12", "hypervisor": "KVM" })));
-    }
-
-    #[test]
-    fn templates_without_our_tags_are_no_images() {
-        assert!(is_unmanaged_with(json!({ "displaytext": "Ubuntu 24.04 LTS", "ispublic": true })));
-        assert!(is_unmanaged_with(json!({ "status": "Download Complete", "sourcetemplateid": "2" })));
     }
 }

@@ -7,14 +7,13 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::cluster::templates::TAG_PREFIX;
+
 /// Path of the manifest inside an image.
 pub const PATH: &str = "/etc/mesostack/manifest.json";
 
 /// Longest tag value that CloudStack stores, in characters.
 const TAG_VALUE_LIMIT: usize = 255;
-
-/// Prefix of the keys of an image's tags.
-pub(super) const TAG_PREFIX: &str = "mesostack.";
 
 /// Part of the manifest that is known before the installation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

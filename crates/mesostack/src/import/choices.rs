@@ -6,9 +6,12 @@ use cloudstack::{
 };
 
 use crate::{
-    cluster::{CLUSTER_SERVICES, CLUSTER_TAG, network_offering_problem, resource_ref, zone_problem},
+    cluster::{
+        CLUSTER_SERVICES, CLUSTER_TAG, network_offering_problem, resource_ref, templates::is_own_image,
+        zone_problem,
+    },
     config::login_of,
-    image::{Release, catalogue::is_own_image},
+    image::Release,
 };
 
 /// A possible value.

@@ -13,10 +13,12 @@ use crate::{
         },
         error::Error,
         planner::{self, limits},
-        state::{Catalogue, Observed, Obstacle, ResourceRef, Size},
+        state::{
+            Catalogue, Observed, Obstacle, ResourceRef, Size,
+            templates::{is_unmanaged, task_features},
+        },
     },
     config::BuildAccess,
-    image::catalogue::{is_unmanaged, task_features},
 };
 
 /// Result of checking a file against the cloud.

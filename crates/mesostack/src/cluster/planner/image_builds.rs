@@ -5,10 +5,7 @@ use std::collections::BTreeSet;
 
 use cloudstack::Id;
 
-use crate::{
-    cluster::state::{FirewallRule, Observed, PortForwardingRule},
-    image::build::BuildId,
-};
+use crate::cluster::state::{FirewallRule, Observed, PortForwardingRule, build_id::BuildId};
 
 /// Machines and ports of image builds in the network.
 #[derive(Clone, Debug, Default)]

@@ -1,12 +1,14 @@
 //! Plain data about a cluster and its cloud. These modules import nothing else of `cluster`.
 
 mod allowance;
+pub(crate) mod build_id;
 mod first_few;
 pub(in crate::cluster) mod identity;
 pub(in crate::cluster) mod name_index;
 pub(in crate::cluster) mod observed;
 mod obstacle;
 pub(in crate::cluster) mod open_ports;
+pub(crate) mod templates;
 mod volumes;
 
 pub(in crate::cluster) use self::first_few::join_first_few;

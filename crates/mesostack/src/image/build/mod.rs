@@ -38,7 +38,9 @@ use tokio_util::sync::CancellationToken;
 pub use access::{Failure, MachineAccess, OnLine, ScriptOutcome, Shell, Ssh};
 pub(crate) use graph::typical_duration;
 pub use options::{AskOperator, OnError, Options};
-pub use temporary::{BuildId, InvalidBuildId, Purpose};
+pub use temporary::Purpose;
+
+pub use crate::cluster::build_id::{BuildId, InvalidBuildId};
 pub(super) use unattended::check_user_data;
 
 use self::{
@@ -46,7 +48,6 @@ use self::{
     site::Site,
 };
 use super::{
-    catalogue::is_simulator,
     error::{Error, Result},
     leftover::{self, Deletion},
     lookup::{BuildInputs, look_up},
@@ -55,7 +56,7 @@ use super::{
     validate,
 };
 use crate::{
-    cluster::Obstacle,
+    cluster::{Obstacle, templates::is_simulator},
     config::{BuildAccess, Spec},
     events::{Event, Listener},
 };

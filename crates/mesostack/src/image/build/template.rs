@@ -17,11 +17,13 @@ use super::{
     run::Run,
     temporary::{BuildId, Purpose},
 };
-use crate::image::{
-    catalogue::BY_MESOSTACK,
-    error::{Error, Result},
-    lookup::BuildInputs,
-    manifest::Label,
+use crate::{
+    cluster::templates::BY_MESOSTACK,
+    image::{
+        error::{Error, Result},
+        lookup::BuildInputs,
+        manifest::Label,
+    },
 };
 
 /// Interval for polling a template that is not ready when its job has finished.
