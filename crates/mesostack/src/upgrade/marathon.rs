@@ -76,6 +76,26 @@ impl MarathonChange {
         let stops = |name: &NodeName| answers(status, *name) && !(self.new.is_empty() && leads(name));
         self.old.iter().copied().filter(stops).collect()
     }
+
+    /// Returns the old instances to stop before these masters get the new image, in a cluster that is not healthy. One keeps
+    /// running: the leading one, unless its master is among them.
+    pub(super) fn to_stop_before(&self, status: &Status, replaced: &[NodeName]) -> Vec<NodeName> {
+        let follows = |name: &NodeName| status.leading_marathon.as_deref() != Some(&name.to_string());
+        let kept = self.running_old(status).min_by_key(|name| (replaced.contains(name), follows(name)));
+        self.running_old(status).filter(|name| Some(*name) != kept).collect()
+    }
+
+    /// Returns the old instances to stop at once, since a master with the new version works.
+    pub(super) fn to_stop_at_once(&self, status: &Status) -> Vec<NodeName> {
+        let has_problem =
+            |name: &NodeName| status.problems.iter().any(|problem| problem.node == Some(name.to_string()));
+        let new_works = self.new.iter().any(|name| answers(status, *name) && !has_problem(name));
+        self.running_old(status).filter(|_| new_works).collect()
+    }
+
+    fn running_old(&self, status: &Status) -> impl Iterator<Item = NodeName> {
+        self.old.iter().copied().filter(|name| answers(status, *name))
+    }
 }
 
 fn answers(status: &Status, name: NodeName) -> bool {
@@ -102,7 +122,7 @@ impl fmt::Display for MarathonChange {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::MarathonStatus;
+    use crate::node::{Cause, MarathonStatus, Problem};
 
     fn names(numbers: &[u16]) -> Vec<NodeName> {
         numbers.iter().map(|number| NodeName { role: Role::Master, number: *number }).collect()
@@ -135,6 +155,26 @@ mod tests {
         let between = change(&[2, 3], &[1]);
         assert_eq!(between.to_stop(&status(&[1, 2], 2)), names(&[2]));
         assert_eq!(between.to_stop(&status(&[1], 1)), []);
+    }
+
+    #[test]
+    fn the_instance_that_keeps_running_is_not_on_a_broken_master() {
+        let before = change(&[1, 2, 3], &[]);
+        assert_eq!(before.to_stop_before(&status(&[1, 2, 3], 2), &names(&[3])), names(&[1, 3]));
+        assert_eq!(before.to_stop_before(&status(&[1, 2, 3], 2), &names(&[2])), names(&[2, 3]));
+        assert_eq!(before.to_stop_before(&status(&[2], 2), &names(&[2])), []);
+    }
+
+    #[test]
+    fn only_a_new_master_that_works_ends_the_old_instances_at_once() {
+        let between = change(&[2, 3], &[1]);
+        let with_problem_of = |node| Status {
+            problems: vec![Problem::of(node, Cause::MasterSilent("no answer".to_owned()))],
+            ..status(&[1, 2, 3], 2)
+        };
+        assert_eq!(between.to_stop_at_once(&with_problem_of("master-3")), names(&[2, 3]));
+        assert_eq!(between.to_stop_at_once(&with_problem_of("master-1")), []);
+        assert_eq!(between.to_stop_at_once(&status(&[2, 3], 2)), []);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 //! agents. All agents after the masters are one round, in which each leaves as soon as another one is back.
 
 mod broken_nodes;
+mod marathon_instances;
 
 use std::{collections::BTreeMap, future::Future, sync::Arc, time::Duration};
 
@@ -9,11 +10,12 @@ use cloudstack::{Client, Id, is_same_name};
 use serde::Serialize;
 use tokio::time::Instant;
 
+use self::marathon_instances::{Switches, creates_master};
 use super::{Batch, Error, MarathonChange, Options, Upgrade};
 use crate::{
     cluster::{
         self, Desired, Observed, Plan, RequestedChanges, ResourceRef, VolumeLoss, host_key_tag, inspect,
-        plan_agent_replacements, plan_marathon,
+        plan_agent_replacements,
     },
     config::{Node, NodeName, Role, Spec},
     image::{catalogue, manifest::Label},
@@ -28,8 +30,6 @@ const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
 const MAX_FAILED_CHECKS: u32 = 3;
 /// Number of rounds in a row that only repair. More of them would repeat the same repair.
 const MAX_REPAIRS: u32 = 3;
-/// Number of times that Marathon is started or stopped on a master.
-const MAX_SWITCHES: usize = 3;
 
 /// The command that runs an upgrade: it has the connections, asks the user and carries plans out.
 pub trait Command {
@@ -197,7 +197,7 @@ impl<C: Command> Rounds<'_, C> {
             }
             let upgrade = Upgrade::of(self.desired, &observed, self.options.only);
             let mut upgrade = upgrade.ok_or_else(|| Error::NoImage(spec.image.name.clone()))?;
-            if !upgrade.masters.is_empty() || observed.is_marathon_stopped() {
+            if !upgrade.masters.is_empty() || observed.is_marathon_stopped() || creates_master(&plan) {
                 let labels = match labels {
                     Some(labels) => labels,
                     None => labels.insert(catalogue::labels(self.client).await.map_err(Error::Images)?),
@@ -215,7 +215,7 @@ impl<C: Command> Rounds<'_, C> {
     /// A node could not be replaced, or the cluster did not stay healthy. Another upgrade continues from there.
     pub async fn run(&self, observe_timeout: Duration) -> Result<Option<Upgraded>, C::Error> {
         let (mut replaced, mut repairs, mut confirmed) = (Vec::new(), 0, None);
-        let (mut labels, mut switched, mut broken) = (None, Vec::new(), None);
+        let (mut labels, mut switched, mut broken) = (None, Switches::default(), None);
         loop {
             let deadline = self.command.deadline(observe_timeout);
             let (observed, mut plan, upgrade) = self.observe_with(deadline, &mut labels).await?;
@@ -232,6 +232,10 @@ impl<C: Command> Rounds<'_, C> {
                 }
             };
             plan.volume_loss = volume_loss.clone();
+            if let Some(plan) = self.end_old_marathon(&observed, &upgrade, &mut switched).await? {
+                self.command.apply(self.desired, observed, &plan).await?;
+                continue;
+            }
             let broken = match &mut broken {
                 Some(broken) => broken,
                 None => broken.insert(self.find_broken_nodes(&observed, &upgrade).await?),
@@ -246,7 +250,7 @@ impl<C: Command> Rounds<'_, C> {
                 if repairs > MAX_REPAIRS {
                     return Err(Error::StillDiffers.into());
                 }
-                self.command.apply(self.desired, observed, &plan).await?;
+                self.repair(observed, &upgrade, plan).await?;
                 continue;
             }
             repairs = 0;
@@ -266,6 +270,29 @@ impl<C: Command> Rounds<'_, C> {
             replaced.extend(batch.nodes.iter().copied());
             self.watch_canary(&batch, observe_timeout).await?;
         }
+    }
+
+    /// Does what an apply would do. A master that it creates runs no new version of Marathon beside several old ones.
+    async fn repair(
+        &self,
+        mut observed: Observed,
+        upgrade: &Upgrade,
+        mut plan: Plan,
+    ) -> Result<(), C::Error> {
+        if creates_master(&plan) {
+            if let Some(image) = self.image_of_old_marathon(&observed, upgrade) {
+                self.command.note(&format!(
+                    "missing nodes get the image {} ({}) first, since the masters run its version of Marathon",
+                    image.name, image.id
+                ));
+                observed.catalogue.template = Some(image);
+                plan = Plan { volume_loss: plan.volume_loss, ..cluster::plan(self.desired, &observed) };
+                self.command.check(&observed, &plan)?;
+            } else {
+                self.leave_one_old_marathon(&observed, upgrade, &[]).await?;
+            }
+        }
+        self.command.apply(self.desired, observed, &plan).await
     }
 
     /// Gives the nodes new virtual machines.
@@ -297,43 +324,6 @@ impl<C: Command> Rounds<'_, C> {
         replaced
     }
 
-    /// Returns a plan for the instances of Marathon that have to be stopped or started before the next master is replaced.
-    /// Each is switched a few times at most, since masters that others set up may run it in another way.
-    async fn switch_marathon(
-        &self,
-        observed: &Observed,
-        upgrade: &Upgrade,
-        switched: &mut Vec<(NodeName, bool)>,
-    ) -> Result<Option<Plan>, C::Error> {
-        let plan = |start: &[NodeName], stop: &[NodeName], is_over| {
-            Some(plan_marathon(self.desired, observed, (start, stop), is_over))
-        };
-        let Some(change) = &upgrade.marathon else {
-            let all =
-                (1..=self.desired.spec.cluster.masters).map(|number| NodeName { role: Role::Master, number });
-            let all = all.collect::<Vec<_>>();
-            return Ok(observed.is_marathon_stopped().then(|| plan(&all, &[], true)).flatten());
-        };
-        if upgrade.masters.is_empty() || upgrade.canary_size(&self.options) > 0 {
-            return Ok(None);
-        }
-        let mut limited = |names: Vec<NodeName>, runs| {
-            let times = |name: &NodeName| switched.iter().filter(|before| **before == (*name, runs)).count();
-            let names = names.into_iter().filter(|name| times(name) < MAX_SWITCHES).collect::<Vec<_>>();
-            switched.extend(names.iter().map(|name| (*name, runs)));
-            names
-        };
-        if observed.is_marathon_stopped() {
-            let start = limited(change.to_start(&self.status(observed, upgrade).await?), true);
-            if !start.is_empty() {
-                return Ok(plan(&start, &[], false));
-            }
-        }
-        let status = self.wait_until_healthy(observed, upgrade).await?;
-        let stop = limited(change.to_stop(&status), false);
-        Ok(if stop.is_empty() { None } else { plan(&[], &stop, false) })
-    }
-
     /// Waits until the cluster is healthy, and chooses the next nodes.
     async fn next_batch(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Option<Batch>, C::Error> {
         let status = self.wait_until_healthy(observed, upgrade).await?;
@@ -345,22 +335,32 @@ impl<C: Command> Rounds<'_, C> {
     }
 
     fn masters(&self, observed: &Observed) -> Result<Vec<NodeEndpoint>, Error> {
-        let spec = &self.desired.spec;
-        let endpoint = |node: Node| {
-            let unknown = || Error::UnknownHostKey(node.name());
-            let host_key = observed.tag(&host_key_tag(&node::host_name(spec, &node))).ok_or_else(unknown)?;
-            let host_key = host_key.parse().map_err(|_| unknown())?;
-            let public_address = observed.public_address().ok_or_else(unknown)?.address;
-            Ok(NodeEndpoint { node, public_address, host_key, masters: Vec::new().into() })
-        };
-        spec.masters().into_iter().map(endpoint).collect()
+        self.desired.spec.masters().into_iter().map(|node| self.endpoint(observed, node)).collect()
+    }
+
+    fn endpoint(&self, observed: &Observed, node: Node) -> Result<NodeEndpoint, Error> {
+        let unknown = || Error::UnknownHostKey(node.name());
+        let host_name = node::host_name(&self.desired.spec, &node);
+        let host_key = observed.tag(&host_key_tag(&host_name)).ok_or_else(unknown)?;
+        let host_key = host_key.parse().map_err(|_| unknown())?;
+        let public_address = observed.public_address().ok_or_else(unknown)?.address;
+        Ok(NodeEndpoint { node, public_address, host_key, masters: Vec::new().into() })
     }
 
     async fn status(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Status, C::Error> {
+        self.status_of(&self.masters(observed)?, observed, upgrade).await
+    }
+
+    async fn status_of(
+        &self,
+        masters: &[NodeEndpoint],
+        observed: &Observed,
+        upgrade: &Upgrade,
+    ) -> Result<Status, C::Error> {
         let deadline = self.command.deadline(STATUS_TIMEOUT);
-        let (nodes, masters) = (self.command.nodes()?, self.masters(observed)?);
+        let nodes = self.command.nodes()?;
         let agents = self.desired.agents(observed);
-        let status = async { Ok(nodes.status(&masters, &agents, deadline).await) };
+        let status = async { Ok(nodes.status(masters, &agents, deadline).await) };
         let mut status = self.command.read(deadline + HEALTH_INTERVAL, status).await?;
         if let Some(change) = upgrade.marathon.as_ref().filter(|_| observed.is_marathon_stopped()) {
             status.accept_stopped_marathon(&change.old.iter().map(ToString::to_string).collect::<Vec<_>>());

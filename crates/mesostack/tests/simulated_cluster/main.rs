@@ -37,6 +37,7 @@ mod timeouts;
 mod transport;
 mod unsuitable_zones;
 mod upgrade;
+mod upgrade_marathon;
 mod upgrade_model;
 mod upgrades_at_random;
 mod versions;

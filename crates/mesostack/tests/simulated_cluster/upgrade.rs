@@ -152,9 +152,26 @@ impl TestCluster {
         Ok(upgraded.expect("a confirmed upgrade").replaced)
     }
 
-    async fn upgrade(&self, file: &str, options: &Options) -> Vec<String> {
+    pub(crate) async fn upgrade(&self, file: &str, options: &Options) -> Vec<String> {
         let replaced = self.try_upgrade(self.client(), file, options).await;
         replaced.unwrap_or_else(|stopped| panic!("{stopped}")).iter().map(ToString::to_string).collect()
+    }
+
+    /// Waits until the node's machine is gone. All nodes work from then on.
+    pub(crate) async fn work_after_replacement_of(&self, node: &str) {
+        let (broken, all) = (self.machine(&format!("mesos-{node}")).await, ListVirtualMachines::new());
+        while self.client().list(&all).await.expect("a list").iter().any(|machine| machine.id == broken) {
+            sleep(Duration::from_secs(1)).await;
+        }
+        self.nodes.unhealthy.lock().expect("no panic").clear();
+        self.nodes.silent.lock().expect("no panic").clear();
+    }
+
+    /// Returns the image of a node's machine.
+    pub(crate) async fn image_of(&self, node: &str) -> Id {
+        let machines = self.client().list(&ListVirtualMachines::new()).await.expect("a list");
+        let machine = machines.into_iter().find(|machine| machine.name == format!("mesos-{node}"));
+        machine.expect("a machine").template_id
     }
 
     /// Creates a cluster whose agents and instances of Marathon are checked.
@@ -258,26 +275,11 @@ async fn an_upgrade_returns_from_an_image_that_does_not_work() {
         cluster.nodes.unhealthy.lock().expect("no panic").insert(node.to_owned());
         cluster.try_upgrade(cluster.client(), &newest, &Options { canary, ..OPTIONS }).await.expect_err(node);
         cluster.nodes.silent.lock().expect("no panic").insert(node.to_owned());
-        let broken = cluster.machine(&format!("mesos-{node}")).await;
-        let works_with_another_machine = async {
-            let all = ListVirtualMachines::new();
-            while cluster
-                .client()
-                .list(&all)
-                .await
-                .expect("a list")
-                .iter()
-                .any(|machine| machine.id == broken)
-            {
-                sleep(Duration::from_secs(1)).await;
-            }
-            cluster.nodes.unhealthy.lock().expect("no panic").clear();
-            cluster.nodes.silent.lock().expect("no panic").clear();
-        };
         let earlier =
             previous_image(&cluster.client(), &cluster.desired(&newest).spec).await.expect("an image");
         let back = newest.replace("Debian 12", earlier.as_str());
-        let (replaced, ()) = tokio::join!(cluster.upgrade(&back, &OPTIONS), works_with_another_machine);
+        let (replaced, ()) =
+            tokio::join!(cluster.upgrade(&back, &OPTIONS), cluster.work_after_replacement_of(node));
         assert_eq!(replaced[0], node, "the broken node is first");
         cluster.assert_all_made_from(&working).await;
         cluster.assert_complete(&back).await;

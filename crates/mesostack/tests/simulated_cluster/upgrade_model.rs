@@ -27,6 +27,10 @@ pub(crate) struct UpgradeModel {
     leader: Option<String>,
     /// Number of times that Marathon was started or stopped.
     pub(crate) switches: usize,
+    /// The most instances of other versions that ran when one started on a new machine.
+    pub(crate) most_of_other_versions: usize,
+    /// True if two versions ran when an agent was drained.
+    pub(crate) drained_with_two_versions: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -50,7 +54,12 @@ impl UpgradeModel {
         }
         let before = self.marathons.get(&name).filter(|before| before.key == key);
         let version = before.map_or(self.new_version, |before| before.version);
+        let is_new = before.is_none();
         self.marathons.insert(name, Marathon { key, version, runs: true });
+        if is_new {
+            let others = self.running_versions().filter(|other| *other != version).count();
+            self.most_of_other_versions = self.most_of_other_versions.max(others);
+        }
         self.elect();
     }
 
@@ -59,6 +68,11 @@ impl UpgradeModel {
         let away = self.agents.values().filter(|address| address.is_none()).count();
         assert!(away <= self.max_away, "{away} agents are away: {:?}", self.agents);
         self.most_away = self.most_away.max(away);
+        self.drained_with_two_versions |= self.running_versions().min() != self.running_versions().max();
+    }
+
+    fn running_versions(&self) -> impl Iterator<Item = u32> {
+        self.marathons.values().filter(|marathon| marathon.runs).map(|marathon| marathon.version)
     }
 
     pub(crate) fn switch_marathon(&mut self, name: &str, runs: bool) {

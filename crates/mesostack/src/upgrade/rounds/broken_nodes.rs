@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{Batch, Command, HEALTH_INTERVAL, Rounds, Upgrade};
+use super::{Batch, Command, HEALTH_INTERVAL, Rounds, Upgrade, creates_master};
 use crate::{
     cluster::{self, MachineState, Observed, Plan, RequestedChanges, VolumeLoss},
     config::{NodeName, Role},
@@ -78,6 +78,10 @@ impl<C: Command> Rounds<'_, C> {
         if !plan.obstacles.is_empty() {
             broken.clear();
             return Ok(None);
+        }
+        if creates_master(&plan) {
+            self.leave_one_old_marathon(observed, upgrade, &[batch.nodes.as_slice(), broken].concat())
+                .await?;
         }
         self.command.note(&format!("replacing {batch} first"));
         self.command.apply(&desired, observed.clone(), &plan).await?;
