@@ -34,8 +34,9 @@ fn tcp() -> Arc<dyn Connect> {
     Arc::new(TcpConnect)
 }
 
+/// The deadline of one request. A wait has time for several.
 fn soon() -> Instant {
-    Instant::now() + TIMEOUT
+    Instant::now() + TIMEOUT / 3
 }
 
 fn master(daemon: &Daemon) -> Master {

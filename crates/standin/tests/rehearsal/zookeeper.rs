@@ -2,10 +2,12 @@
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use mesos::Address;
 use mesos::zookeeper::{Mode, Server};
 use tempfile::TempDir;
+use tokio::time::Instant;
 
 use super::{daemon::free_port, soon, tcp, until};
 
@@ -50,7 +52,8 @@ impl ZooKeeper {
         let zookeeper = Self { child, port, directory };
         let server = Server::new(tcp(), Address::new("127.0.0.1", port));
         until("ZooKeeper serves", || async {
-            let answer = server.srvr(soon()).await.ok()?;
+            // ZooKeeper never answers a command that arrives during its start.
+            let answer = server.srvr(Instant::now() + Duration::from_secs(2)).await.ok()?;
             (answer.mode == Mode::Standalone).then_some(())
         })
         .await;
