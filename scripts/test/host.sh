@@ -56,7 +56,7 @@ host_state() {
             find /sys/fs/cgroup -maxdepth 3 -path '*/mesostack/*' -type d
             find /var/lib/mesostack/zones /var/tmp/mesostack-* -maxdepth 1
         fi
-        pgrep --list-full '^(mesostack|standin|systemd-nspawn|qemu-system|dnsmasq|haproxy)' | grep -v '<defunct>$'
+        ps -e -o pid=,args= | awk -v built="$PWD/target/" 'index($2, built) == 1 || ($2 ~ /nspawn|qemu|dnsmasq|haproxy/ && /mesostack/)'
         [ ${#only_loopback[@]} = 0 ] || ip netns pids "$namespace" | xargs -r ps -o pid=,args= -p
     } 2>/dev/null | sort
 }

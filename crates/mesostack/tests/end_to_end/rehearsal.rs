@@ -91,7 +91,11 @@ impl Rehearsal {
         let started = Instant::now();
         let output = self.try_run(arguments);
         let took = started.elapsed();
-        println!("{:7.1} s  mesostack {}", took.as_secs_f64(), arguments.join(" "));
+        println!(
+            "{:7.1} s  mesostack {}",
+            took.as_secs_f64(),
+            arguments.join(" ").lines().next().unwrap_or_default()
+        );
         assert!(
             output.status.success(),
             "mesostack {} ended with {}\n{}\n{}",
