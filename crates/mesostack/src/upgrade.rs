@@ -1,8 +1,9 @@
 //! Upgrade of a cluster to another image: which nodes get a new virtual machine next. The functions here are pure;
 //! [`Rounds`] carries them out.
 //!
-//! Nothing is recorded about an upgrade. Nodes whose machines come from another image are those that are left, so an
-//! interrupted upgrade continues, and one with the earlier image as its target goes back.
+//! Nodes whose machines come from another image are those that are left, so an interrupted upgrade continues, and one with
+//! the earlier image as its target goes back. Tags of the network have the rest: a target that is not the newest image, and a
+//! soak that is not finished.
 //!
 //! The order: a few agents first, since they show whether the image works at the lowest risk. Then the masters, because Mesos
 //! expects masters that are at least as new as the agents. Then the other agents.
@@ -22,7 +23,7 @@ pub use self::{
     rounds::{Command, Overview, Rounds, Upgraded, previous_image},
 };
 use crate::{
-    cluster::{Desired, Observed, ResourceRef},
+    cluster::{Desired, Observed, ResourceRef, Soak},
     config::{NodeName, Role},
     node::{self, RestartedServices, Status},
 };
@@ -89,6 +90,12 @@ pub struct Upgrade {
     pub marathon: Option<MarathonChange>,
     #[serde(skip)]
     addresses: Vec<Ipv4Addr>,
+    /// Agents that have the image already.
+    #[serde(skip)]
+    upgraded: Vec<NodeName>,
+    /// The soak that an upgrade to this image has recorded, and not finished.
+    #[serde(skip)]
+    unfinished_soak: Option<Soak>,
 }
 
 /// Nodes that are replaced in one round.
@@ -114,10 +121,10 @@ pub enum NoCapacity {
 }
 
 impl Upgrade {
-    /// Finds the nodes from another image than the newest one with the wanted name. Returns `None` if there is no such image.
+    /// Finds the nodes from another image than the one that new machines get. Returns `None` if there is no such image.
     pub fn of(desired: &Desired, observed: &Observed, only: Option<Role>) -> Option<Self> {
         let image = observed.catalogue.template.clone()?;
-        let (mut masters, mut agents, mut addresses, mut upgraded_agents) = (vec![], vec![], vec![], 0);
+        let (mut masters, mut agents, mut addresses, mut upgraded) = (vec![], vec![], vec![], vec![]);
         for wanted in &desired.with_existing_agents(observed).machines {
             let Some(machine) = observed.machine(&wanted.host_name) else { continue };
             let name = NodeName { role: wanted.node.role, number: wanted.node.number };
@@ -130,11 +137,21 @@ impl Upgrade {
                     // Mesos knows the agent by its current address.
                     addresses.push(machine.address.unwrap_or(wanted.node.address));
                 }
-                Role::Agent => upgraded_agents += 1,
+                Role::Agent => upgraded.push(name),
                 Role::Master => {}
             }
         }
-        Some(Self { image, masters, agents, upgraded_agents, marathon: None, addresses })
+        let (upgraded_agents, unfinished_soak) = (upgraded.len(), observed.unfinished_soak(&image.id));
+        Some(Self {
+            image,
+            masters,
+            agents,
+            upgraded_agents,
+            marathon: None,
+            addresses,
+            upgraded,
+            unfinished_soak,
+        })
     }
 
     /// Returns true if every node has the image.
@@ -149,7 +166,24 @@ impl Upgrade {
 
     /// Returns the number of agents that are replaced before the masters.
     pub fn canary_size(&self, options: &Options) -> usize {
-        usize::from(options.canary).saturating_sub(self.upgraded_agents).min(self.agents.len())
+        let canary = self.soak(options).map_or(options.canary, |soak| soak.agents);
+        usize::from(canary).saturating_sub(self.upgraded_agents).min(self.agents.len())
+    }
+
+    /// Returns the soak that the options ask for, or else the unfinished one.
+    fn soak(&self, options: &Options) -> Option<Soak> {
+        options.soak.map(|duration| Soak { duration, agents: options.canary }).or(self.unfinished_soak)
+    }
+
+    /// Returns the soak that is still to come.
+    fn soak_left(&self, options: &Options) -> Option<Soak> {
+        self.soak(options).filter(|_| self.unfinished_soak.is_some() || self.canary_size(options) > 0)
+    }
+
+    /// Returns the duration of the soak if it is next: the first agents have the image, and were not watched to the end.
+    fn due_soak(&self, options: &Options) -> Option<Duration> {
+        let is_due = self.upgraded_agents > 0 && self.canary_size(options) == 0;
+        self.soak_left(options).filter(|_| is_due).map(|soak| soak.duration)
     }
 
     /// Chooses the nodes to replace next; none if every node has the image.
@@ -201,6 +235,10 @@ impl Upgrade {
         let (canary, others) = self.agents.split_at(self.canary_size(options));
         if !canary.is_empty() {
             text.push_str(&format!("\n  {}, to see whether the image works", list(canary)));
+        }
+        if let Some(soak) = self.soak_left(options).filter(|_| self.unfinished_soak.is_some()) {
+            let seconds = soak.duration.as_secs();
+            text.push_str(&format!("\n  a soak of {seconds} s, which an earlier upgrade has not finished"));
         }
         match self.masters.len() {
             0 => {}
@@ -269,7 +307,22 @@ mod tests {
             upgraded_agents,
             marathon: None,
             addresses: agents.iter().map(|number| address(*number)).collect(),
+            upgraded: Vec::new(),
+            unfinished_soak: None,
         }
+    }
+
+    #[test]
+    fn an_unfinished_soak_keeps_its_agents_and_its_duration_unless_the_options_have_one() {
+        let (hour, minute) = (Duration::from_secs(3600), Duration::from_secs(60));
+        let unfinished_soak = Some(Soak { duration: hour, agents: 2 });
+        let one_of_two = Upgrade { unfinished_soak, ..upgrade(&[1], &[2, 3], 1) };
+        assert_eq!((one_of_two.canary_size(&OPTIONS), one_of_two.due_soak(&OPTIONS)), (1, None));
+        assert!(one_of_two.describe(&OPTIONS).contains("a soak of 3600 s"));
+        let shorter = Options { soak: Some(minute), ..OPTIONS };
+        assert_eq!(one_of_two.due_soak(&shorter), Some(minute));
+        assert_eq!(Upgrade { unfinished_soak, ..upgrade(&[1], &[3], 2) }.due_soak(&OPTIONS), Some(hour));
+        assert_eq!(upgrade(&[1], &[3], 2).due_soak(&shorter), None, "it was finished");
     }
 
     /// A status in which a master leads ZooKeeper and Mesos.

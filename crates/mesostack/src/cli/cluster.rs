@@ -140,8 +140,8 @@ impl Cluster {
 
     /// Uses another image than the file names.
     pub(crate) fn with_image(mut self, image: String) -> Self {
-        self.document.spec.image.name = image;
-        self.desired = Desired::of(&self.document.spec, self.identity.as_ref().map(OperatorKey::of));
+        let changes = RequestedChanges { image: Some(image), ..RequestedChanges::default() };
+        self.desired = self.desired.with_changes(changes);
         self
     }
 

@@ -198,8 +198,7 @@ impl Observed {
         for (path, offering) in spec.cluster.agent_offerings() {
             catalogue.look_up_offering(&path, offering, offerings);
         }
-        let in_use = |template: &Id| observed.machines.iter().any(|machine| machine.template.id == *template);
-        catalogue.look_up_image(&spec.image.name, templates, in_use);
+        catalogue.look_up_chosen_image(desired, &observed, templates);
         // Without machines, the image tells what they would be. Without an image too, any template does.
         if observed.machines.is_empty() {
             let image = catalogue.template.as_ref().map(|image| &image.id);

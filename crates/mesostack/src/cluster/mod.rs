@@ -36,8 +36,9 @@ pub(crate) use self::discovery::{
     suitable::{CLUSTER_SERVICES, IMAGE_BUILD_SERVICES, network_offering_problem, zone_problem},
     unsuitable, zone_in_templates,
 };
+pub(crate) use self::planner::{plan_upgrade_tags, upgrade_target_remark};
 pub(crate) use self::state::identity::CLUSTER as CLUSTER_TAG;
-pub(crate) use self::state::{build_id, identity::node_of, templates};
+pub(crate) use self::state::{build_id, identity::node_of, templates, upgrade_tags::Soak};
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{Desired, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},

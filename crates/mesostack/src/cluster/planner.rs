@@ -32,6 +32,7 @@ mod task_features;
 #[cfg(test)]
 mod tests;
 mod unmanaged;
+mod upgrade_tags;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,6 +40,7 @@ use cloudstack::{Id, is_same_name};
 
 use self::ensemble::EnsembleState;
 pub(super) use self::reasons::new_id_reason;
+pub(crate) use self::upgrade_tags::{plan_upgrade_tags, upgrade_target_remark};
 pub use self::{
     adoption::{AdoptedNode, after_adoption, plan_adoption},
     agent_replacements::plan_agent_replacements,
@@ -86,6 +88,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     plan.remarks.extend(observed.masters_on_one_host(desired.cluster()));
     plan.remarks.extend(same_cluster_remark(desired, observed));
     plan.remarks.extend(protection_remark(desired, observed));
+    plan.remarks.extend(upgrade_target_remark(desired, observed));
     plan.remarks.extend(adopted_rules::remark(desired, observed));
     plan.remarks.extend(agent_groups::remark(desired, observed, &machines));
     plan.remarks.extend(task_features::remarks(desired, observed, &machines));

@@ -11,11 +11,11 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use self::marathon_instances::{Switches, creates_master};
-use super::{Batch, Error, MarathonChange, Options, Upgrade};
+use super::{Batch, Error, MarathonChange, Options, Upgrade, list};
 use crate::{
     cluster::{
         self, Desired, Observed, Plan, RequestedChanges, ResourceRef, VolumeLoss, host_key_tag, inspect,
-        plan_agent_replacements,
+        plan_agent_replacements, plan_upgrade_tags, upgrade_target_remark,
     },
     config::{Node, NodeName, Role, Spec},
     image::{catalogue, manifest::Label},
@@ -141,7 +141,7 @@ pub struct Rounds<'a, C> {
     pub command: &'a C,
     /// The client of the lease, if the upgrade is to be carried out.
     pub client: &'a Client,
-    /// The wanted cluster, with the new image.
+    /// The wanted cluster. Its changes name the new image, unless that is the one that new machines get.
     pub desired: &'a Desired,
     pub options: Options,
 }
@@ -165,6 +165,10 @@ impl<C: Command> Rounds<'_, C> {
         upgrade: &Upgrade,
         deadline: Instant,
     ) -> Result<(), C::Error> {
+        // The overview has the remarks only with a plan that has steps.
+        if let Some(remark) = upgrade_target_remark(self.desired, observed).filter(|_| plan.is_empty()) {
+            self.command.note(&remark);
+        }
         let nodes = self.command.nodes().ok();
         let later = upgrade
             .masters
@@ -195,8 +199,9 @@ impl<C: Command> Rounds<'_, C> {
             if observed.machines.is_empty() {
                 return Err(Error::NoNodes(spec.cluster.name.clone()).into());
             }
+            let image = self.desired.changes.image.as_ref().unwrap_or(&spec.image.name);
             let upgrade = Upgrade::of(self.desired, &observed, self.options.only);
-            let mut upgrade = upgrade.ok_or_else(|| Error::NoImage(spec.image.name.clone()))?;
+            let mut upgrade = upgrade.ok_or_else(|| Error::NoImage(image.clone()))?;
             if !upgrade.masters.is_empty() || observed.is_marathon_stopped() || creates_master(&plan) {
                 let labels = match labels {
                     Some(labels) => labels,
@@ -216,9 +221,12 @@ impl<C: Command> Rounds<'_, C> {
     pub async fn run(&self, observe_timeout: Duration) -> Result<Option<Upgraded>, C::Error> {
         let (mut replaced, mut repairs, mut confirmed) = (Vec::new(), 0, None);
         let (mut labels, mut switched, mut broken) = (None, Switches::default(), None);
+        let (mut is_recorded, mut is_soaked) = (false, false);
         loop {
             let deadline = self.command.deadline(observe_timeout);
-            let (observed, mut plan, upgrade) = self.observe_with(deadline, &mut labels).await?;
+            let (observed, mut plan, mut upgrade) = self.observe_with(deadline, &mut labels).await?;
+            // Lists can still have a tag that was just removed.
+            upgrade.unfinished_soak.take_if(|_| is_soaked);
             let volume_loss: &VolumeLoss = match &mut confirmed {
                 Some(volume_loss) => volume_loss,
                 None => {
@@ -232,6 +240,13 @@ impl<C: Command> Rounds<'_, C> {
                 }
             };
             plan.volume_loss = volume_loss.clone();
+            if !std::mem::replace(&mut is_recorded, true) {
+                let plan = plan_upgrade_tags(self.desired, &observed, upgrade.soak_left(&self.options));
+                if !plan.is_empty() {
+                    self.command.apply(self.desired, observed, &plan).await?;
+                    continue;
+                }
+            }
             if let Some(plan) = self.end_old_marathon(&observed, &upgrade, &mut switched).await? {
                 self.command.apply(self.desired, observed, &plan).await?;
                 continue;
@@ -242,7 +257,6 @@ impl<C: Command> Rounds<'_, C> {
             };
             if let Some(batch) = self.replace_broken_nodes(&observed, &upgrade, broken, volume_loss).await? {
                 replaced.extend(batch.nodes.iter().copied());
-                self.watch_canary(&batch, observe_timeout).await?;
                 continue;
             }
             if !plan.is_empty() {
@@ -258,6 +272,13 @@ impl<C: Command> Rounds<'_, C> {
                 self.command.apply(self.desired, observed, &plan).await?;
                 continue;
             }
+            if let Some(soak) = upgrade.due_soak(&self.options) {
+                self.watch_canary(&observed, &upgrade, soak).await?;
+                is_soaked = true;
+                let plan = plan_upgrade_tags(self.desired, &observed, None);
+                self.command.apply(self.desired, observed, &plan).await?;
+                continue;
+            }
             let batch = match upgrade.is_done() {
                 true => None,
                 false => self.next_batch(&observed, &upgrade).await?,
@@ -268,7 +289,6 @@ impl<C: Command> Rounds<'_, C> {
             };
             self.replace(observed, &upgrade, &batch, volume_loss).await?;
             replaced.extend(batch.nodes.iter().copied());
-            self.watch_canary(&batch, observe_timeout).await?;
         }
     }
 
@@ -384,20 +404,23 @@ impl<C: Command> Rounds<'_, C> {
     }
 
     /// Watches the cluster for a while after the first agents were replaced.
-    async fn watch_canary(&self, batch: &Batch, observe_timeout: Duration) -> Result<(), C::Error> {
-        let Some(soak) = self.options.soak.filter(|_| batch.is_canary) else { return Ok(()) };
-        self.command.note(&format!("watching {batch} for {} s", soak.as_secs()));
-        let (observed, _, upgrade) =
-            self.observe_with(self.command.deadline(observe_timeout), &mut None).await?;
+    async fn watch_canary(
+        &self,
+        observed: &Observed,
+        upgrade: &Upgrade,
+        soak: Duration,
+    ) -> Result<(), C::Error> {
+        let agents = list(&upgrade.upgraded);
+        self.command.note(&format!("watching {agents} for {} s", soak.as_secs()));
         let until = Instant::now() + soak;
         let mut failed_checks = 0;
         while Instant::now() < until {
             let left = until.saturating_duration_since(Instant::now());
             self.command.pause(HEALTH_INTERVAL.min(left)).await?;
-            let status = self.status(&observed, &upgrade).await?;
+            let status = self.status(observed, upgrade).await?;
             failed_checks = if status.healthy { 0 } else { failed_checks + 1 };
             if failed_checks >= MAX_FAILED_CHECKS {
-                let what = format!("the cluster is not healthy after {batch} got the new image");
+                let what = format!("the cluster is not healthy after {agents} got the new image");
                 return Err(Error::unhealthy(what, &status).into());
             }
         }

@@ -39,6 +39,7 @@ mod unsuitable_zones;
 mod upgrade;
 mod upgrade_marathon;
 mod upgrade_model;
+mod upgrade_tags;
 mod upgrades_at_random;
 mod versions;
 mod volumes;

@@ -10,7 +10,7 @@ use cloudstack::{
     },
 };
 use mesostack::{
-    cluster::{self, Desired, Observed, Plan, apply, lease::Lease},
+    cluster::{self, Desired, Observed, Plan, RequestedChanges, apply, lease::Lease},
     config::{NodeName, Role},
     node::Nodes,
     upgrade::{Command, Error, MaxUnavailable, Options, Overview, Rounds, previous_image},
@@ -139,7 +139,27 @@ impl TestCluster {
         file: &str,
         options: &Options,
     ) -> Result<Vec<NodeName>, Stopped> {
-        let desired = self.desired(file);
+        self.try_upgrade_of(client, self.desired(file), options).await
+    }
+
+    /// Like [`Self::try_upgrade`], with `--image` or `--back`.
+    pub(crate) async fn try_upgrade_to(
+        &self,
+        image: &str,
+        file: &str,
+        options: &Options,
+    ) -> Result<Vec<NodeName>, Stopped> {
+        let changes = RequestedChanges { image: Some(image.to_owned()), ..RequestedChanges::default() };
+        let desired = self.desired(file).with_changes(changes);
+        self.try_upgrade_of(self.client(), desired, options).await
+    }
+
+    async fn try_upgrade_of(
+        &self,
+        client: Client,
+        desired: Desired,
+        options: &Options,
+    ) -> Result<Vec<NodeName>, Stopped> {
         let run = async |lease: &Lease| {
             lease.expect_leftover_groups();
             let command = TestCommand { cluster: self, lease };

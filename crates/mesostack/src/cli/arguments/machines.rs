@@ -29,7 +29,7 @@ pub(crate) struct Replace {
 /// `mesostack upgrade`
 #[derive(Args, Debug)]
 pub(crate) struct Upgrade {
-    /// Upgrade to this image, by name or id [default: the newest one called `image.name`]
+    /// Upgrade to this image, by name or id [default: that of the last upgrade, or a newer one called `image.name`]
     #[arg(long, value_name = "IMAGE", conflicts_with = "back", add = names::images())]
     pub(crate) image: Option<String>,
     /// Return to the earlier image that nodes still have, or else to the one before the newest

@@ -30,6 +30,8 @@ pub struct RequestedChanges {
     pub recovers: bool,
     /// Nodes that the command is limited to; none if it changes the whole cluster.
     pub only: Option<BTreeSet<NodeName>>,
+    /// Name or id of the image that an upgrade chooses instead of the file's.
+    pub image: Option<String>,
 }
 
 impl RequestedChanges {

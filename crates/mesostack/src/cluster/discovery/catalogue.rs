@@ -183,7 +183,31 @@ impl Catalogue {
         self.offerings.insert(wanted.to_owned(), found);
     }
 
-    /// Looks up the cluster's image: the newest ready template with that name, or the one with that id. A
+    /// Looks up the image of new machines: the one that the command names, or else the one that an upgrade chose, or else
+    /// the file's.
+    pub(super) fn look_up_chosen_image(
+        &mut self,
+        desired: &Desired,
+        observed: &Observed,
+        templates: &[Template],
+    ) {
+        let name = &desired.spec.image.name;
+        let find = |wanted: &str| {
+            let mut trial = Self { zone: self.zone.clone(), ..Self::default() };
+            trial.look_up_image(wanted, templates, |_| true);
+            let found = trial.template?;
+            templates.iter().find(|template| template.id == found.id && self.in_zone(template))
+        };
+        let newest = find(name).map(|template| (&template.id, template.created.unwrap_or_default()));
+        let target = newest.and_then(|(_, created)| observed.upgrade_target(name, created));
+        let target = target.filter(|image| find(image).is_some());
+        let in_use = |template: &Id| observed.machines.iter().any(|machine| machine.template.id == *template);
+        self.look_up_image(desired.changes.image.as_deref().or(target).unwrap_or(name), templates, in_use);
+        let is_passed_over = |newest: &Id| self.template.as_ref().is_some_and(|chosen| chosen.id != *newest);
+        self.passed_over = newest.filter(|(id, _)| is_passed_over(id)).map(|(_, created)| created);
+    }
+
+    /// Looks up an image: the newest ready template with that name, or the one with that id. A
     /// template that mesostack did not build is refused, unless machines of the cluster use it already.
     pub(super) fn look_up_image(
         &mut self,

@@ -9,6 +9,7 @@ pub(in crate::cluster) mod observed;
 mod obstacle;
 pub(in crate::cluster) mod open_ports;
 pub(crate) mod templates;
+pub(in crate::cluster) mod upgrade_tags;
 mod volumes;
 
 pub(in crate::cluster) use self::first_few::join_first_few;

@@ -71,8 +71,10 @@ pub struct Catalogue {
     pub offerings: BTreeMap<String, ResourceRef>,
     /// Sizes of the service offerings by the name or id that the file uses.
     pub sizes: BTreeMap<String, Size>,
-    /// Newest ready template with the image's name.
+    /// Image of new machines: the newest ready template with the image's name, unless an upgrade chose another.
     pub template: Option<ResourceRef>,
+    /// Creation time of that newest template, if an upgrade chose another.
+    pub passed_over: Option<jiff::Timestamp>,
     /// Template sizes in GiB, rounded up.
     pub template_sizes: BTreeMap<Id, u64>,
     /// Limits and Docker of the images with real Mesos, as their tags say.

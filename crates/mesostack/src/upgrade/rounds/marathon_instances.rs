@@ -48,8 +48,10 @@ impl<C: Command> Rounds<'_, C> {
             let all = all.collect::<Vec<_>>();
             return Ok(observed.is_marathon_stopped().then(|| plan(&all, &[], true)).flatten());
         };
-        // The first agents precede the change, unless it has begun.
-        if upgrade.masters.is_empty() || change.new.is_empty() && upgrade.canary_size(&self.options) > 0 {
+        // The first agents and their soak precede the change, unless it has begun.
+        let is_canary_left =
+            upgrade.canary_size(&self.options) > 0 || upgrade.due_soak(&self.options).is_some();
+        if upgrade.masters.is_empty() || change.new.is_empty() && is_canary_left {
             return Ok(None);
         }
         if observed.is_marathon_stopped() {

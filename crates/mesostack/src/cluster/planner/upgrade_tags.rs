@@ -1,0 +1,46 @@
+//! What an upgrade records for later runs.
+
+use super::empty_plan;
+use crate::{
+    cluster::{
+        desired::Desired,
+        plan::Plan,
+        state::{
+            Observed,
+            upgrade_tags::{Soak, is_upgrade_tag},
+        },
+        steps::WriteTags,
+    },
+    node::quote,
+};
+
+/// Plans to record the image of an upgrade, unless it is the newest, and the soak that is left. Other such tags are removed
+/// afterwards. The plan is empty if the tags are right.
+pub(crate) fn plan_upgrade_tags(desired: &Desired, observed: &Observed, soak: Option<Soak>) -> Plan {
+    let mut plan = empty_plan(desired, observed);
+    let Some(image) = &observed.catalogue.template else { return plan };
+    let newest = observed.catalogue.passed_over;
+    let target = newest.map(|newest| observed.target_tag(&image.id, &desired.spec.image.name, newest));
+    let mut set = target.into_iter().chain(soak.map(|soak| soak.tag(&image.id))).collect::<Vec<_>>();
+    let is_outdated = |key: &&String| is_upgrade_tag(key) && set.iter().all(|(wanted, _)| wanted != *key);
+    let drop = observed.tags().map(|(key, _)| key).filter(is_outdated).cloned().collect::<Vec<_>>();
+    set.retain(|(key, value)| observed.tag(key) != Some(value));
+    let written = (!set.is_empty())
+        .then(|| plan.add(WriteTags { set, host_keys: Vec::new(), drop: Vec::new() }, [], []));
+    if !drop.is_empty() {
+        plan.add(WriteTags { set: Vec::new(), host_keys: Vec::new(), drop }, written, []);
+    }
+    plan
+}
+
+/// Says that an earlier upgrade chose another image than the newest one, if it did.
+pub(crate) fn upgrade_target_remark(desired: &Desired, observed: &Observed) -> Option<String> {
+    let is_chosen = observed.catalogue.passed_over.is_some() && desired.changes.image.is_none();
+    let image = observed.catalogue.template.as_ref().filter(|_| is_chosen)?;
+    Some(format!(
+        "nodes get the image {} ({}), since an upgrade chose it: `mesostack upgrade --image {}` changes to the newest one",
+        image.name,
+        image.id,
+        quote(&desired.spec.image.name)
+    ))
+}
