@@ -1,4 +1,4 @@
-//! What later runs know of an upgrade: its image, and the time for which it has to watch its first agents.
+//! Tags that give later runs the image of an upgrade, and its unfinished soak.
 
 use std::time::Duration;
 

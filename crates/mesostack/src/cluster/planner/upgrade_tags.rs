@@ -1,4 +1,4 @@
-//! What an upgrade records for later runs.
+//! Steps that record an upgrade for later runs.
 
 use super::empty_plan;
 use crate::{

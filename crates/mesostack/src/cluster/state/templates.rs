@@ -1,4 +1,4 @@
-//! What a template's tags and description say about it: whether it is an image of mesostack, and what it provides.
+//! Tags and descriptions of templates. They say whether one is an image of mesostack, and what it provides.
 
 use cloudstack::resource::Template;
 
