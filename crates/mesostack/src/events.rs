@@ -6,9 +6,13 @@
 //! The JSON form is a documented interface (docs/events.md). Additions keep the version [`SCHEMA`]; changes and removals
 //! need a new one.
 
+mod steps;
+
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use serde::{Deserialize, Serialize};
+
+pub(crate) use self::steps::Steps;
 
 /// Version of the JSON form.
 pub const SCHEMA: u32 = 1;

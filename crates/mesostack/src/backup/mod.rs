@@ -11,7 +11,6 @@ mod manifest;
 mod merge;
 mod restore;
 mod servers;
-mod steps;
 mod take;
 mod zookeeper;
 

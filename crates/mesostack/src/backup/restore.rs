@@ -17,10 +17,9 @@ use super::{
     Backup, Comparison, Contents, Definitions, Error, Readiness, archive, compare,
     error::local,
     servers::{self, Script},
-    steps::Steps,
 };
 use crate::{
-    events::Listener,
+    events::{Listener, Steps},
     node::{self, Members, NodeEndpoint, SshNodes},
 };
 

@@ -16,11 +16,10 @@ use super::{
     archive::{self, NewFile},
     error::local,
     servers,
-    steps::Steps,
     zookeeper::select,
 };
 use crate::{
-    events::Listener,
+    events::{Listener, Steps},
     node::{NodeEndpoint, SshNodes},
     parent_folder,
 };

@@ -1,15 +1,15 @@
 //! `mesostack apply`, `replace` and `destroy`: show a plan, ask for confirmation, apply the plan.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
-use mesostack::cluster::{
-    Applied, Context, Failure, Limits, Observed, OperatorKey, Plan, find_or_make_key, interface_url,
-    lease::Lease, plan_destruction,
-};
+pub(super) use mesostack::operations::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT};
 use mesostack::{
+    cluster::{
+        Applied, Observed, OperatorKey, Plan, find_or_make_key, interface_url, lease::Lease, plan_destruction,
+    },
     config::{MARATHON_PORT, MESOS_PORT},
-    events::{Event, Outcome},
-    node::{Nodes, SimulatedNodes, SshNodes},
+    events::Event,
+    operations::Operation,
     protection::Protection,
     timeline::Estimate,
 };
@@ -17,24 +17,19 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::{
-    arguments::{Apply, Confirmation, Destroy, Part, Replace},
+    arguments::{Apply, Confirmation, Destroy, LeaseOptions, Part, Replace},
     cloud::check_zone,
     cluster::Cluster,
     exit::Exit,
-    journal::Journal,
     lease::with_lease,
     protection,
     report::{ErrorContext, Interrupted, UserError},
     run::{Run, TimeBudget},
     saved_plan,
     simulated::check_machines_are_real,
+    terminal::Terminal,
 };
 use crate::progress::readable;
-
-/// Time limit for reading the state of the cloud. Steps that change something have the deadlines of the file.
-pub(super) const OBSERVE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
-/// Time limit for the user's confirmation. This run keeps the lease of the cluster while it waits.
-pub(super) const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
 /// Time limit for the health check of a cluster without changes.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(15);
@@ -334,7 +329,7 @@ fn check_steps_on_nodes(observed: &Observed, plan: &Plan) -> miette::Result<()> 
     Ok(())
 }
 
-/// Applies a plan, and writes the journal of the run.
+/// Applies a plan, and writes the journal of the run. Creates the private key if the plan needs one and there is none.
 pub(super) async fn apply_plan(
     run: &Run,
     cluster: &Cluster,
@@ -343,54 +338,20 @@ pub(super) async fn apply_plan(
     (plan, estimate): (&Plan, Option<Estimate>),
 ) -> miette::Result<Applied> {
     check_steps_on_nodes(&observed, plan)?;
-    let mut context = Context {
-        client: cluster.client.clone(),
-        desired: cluster.desired.clone(),
-        nodes: cluster.any_nodes(&observed),
-        observed,
-        listener: run.progress.listener(),
-        stop: run.stop.clone(),
-        deadline: command.time_budget.run_deadline(),
-        limits: Limits::from(cluster.spec()).with_max_grace(command.lease.stop_timeout()),
-    };
-    if plan.needs_key() {
-        let access = &cluster.spec().access;
-        let path = access.private_key.clone();
-        let identity = match &cluster.identity {
-            Some(identity) => identity.clone(),
-            None => tokio::task::spawn_blocking(move || find_or_make_key(&path))
-                .await
-                .context("could not look for the private key")?
-                .context("the private key cannot be used")?,
-        };
-        context.desired.key = Some(OperatorKey::of(&identity));
-        let nodes: Arc<dyn Nodes> = match context.observed.is_simulated {
-            true => Arc::new(SimulatedNodes),
-            false => Arc::new(SshNodes::new(&access.user, identity)),
-        };
-        context.nodes = Some(nodes);
+    let mut cluster = cluster.clone();
+    if plan.needs_key() && cluster.identity.is_none() {
+        let path = cluster.spec().access.private_key.clone();
+        let identity = tokio::task::spawn_blocking(move || find_or_make_key(&path))
+            .await
+            .context("could not look for the private key")?
+            .context("the private key cannot be used")?;
+        cluster.desired.key = Some(OperatorKey::of(&identity));
+        cluster.identity = Some(identity);
     }
-    let journal = Journal::start(run, command.name, cluster.spec(), &cluster.client);
-    context.listener = journal.listener();
-    if let Some(estimate) = estimate {
-        context.listener.on_event(Event::Estimated { takes: estimate.takes, runs: estimate.runs });
-    }
-    let applied = mesostack::cluster::apply(plan, &context).await;
-    journal.finish(match &applied {
-        Err(unfinished) if unfinished.deadline_passed => Outcome::DeadlinePassed,
-        ended => run.outcome(ended),
-    });
-    if let (Err(unfinished), true) = (&applied, run.options.json) {
-        run.print_event("unfinished", unfinished, String::new)?;
-    }
-    if let Err(unfinished) = &applied
-        && unfinished.failures.iter().any(Failure::may_be_blocked)
-        && let Some(hint) = cluster.allowed_networks_hint()
-    {
-        run.progress.finish();
-        run.print_note(&format!("some nodes do not answer. {hint}"));
-    }
-    Ok(applied?)
+    let PlanCommand { name, confirmation, lease, time_budget, .. } = *command;
+    let terminal =
+        Terminal { run, cluster, confirmation, lease_options: LeaseOptions::default(), time_budget };
+    Operation { lease: Some(lease), ..terminal.operation(name) }.apply(observed, plan, estimate).await
 }
 
 /// Names the interfaces of a cluster that was applied as a whole.

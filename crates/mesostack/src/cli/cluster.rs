@@ -1,21 +1,17 @@
 //! The cluster of a command: its file, the operator's key, the API client and the desired state.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fmt,
-    net::Ipv4Addr,
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeSet, fmt, net::Ipv4Addr, sync::Arc, time::Duration};
 
 use futures::{FutureExt, future::select_ok};
+pub(super) use mesostack::operations::allowed_networks_hint;
 use mesostack::{
     cluster::{
         self, Desired, Limits, MachineState, Observed, OperatorKey, Plan, RequestedChanges, SavedPlan,
-        has_lost_masters, host_key_tag, inspect, obstacles_error,
+        inspect,
     },
     config::{Access, Document, InvalidNodeName, Node, NodeName, Spec},
-    node::{self, Absence, FailingService, Members, NodeEndpoint, Nodes, SimulatedNodes, SshNodes, Status},
+    node::{self, FailingService, NodeEndpoint, Nodes, SimulatedNodes, SshNodes, Status},
+    operations::{self, Inventory},
     protection::Protection,
     timeline::Estimate,
     transfer::NodeSelection,
@@ -30,7 +26,6 @@ use super::{
     journal, private_key,
     report::{ErrorContext, UserError},
     run::Run,
-    simulated::check_machines_are_real,
 };
 
 /// Time limit for the masters to return the address that this run connects from.
@@ -114,30 +109,6 @@ impl Cluster {
         self
     }
 
-    /// Returns the cluster with the nodes that it had, whatever the file adds or removes.
-    pub(crate) fn existing(&self, observed: &Observed) -> Self {
-        let mut existing = self.clone();
-        existing.desired = self.desired.existing(observed);
-        existing.document.spec = existing.desired.spec.clone();
-        existing
-    }
-
-    /// Limits the changes to these nodes. `replace` gets a new virtual machine.
-    pub(crate) fn limited_to(mut self, only: BTreeSet<NodeName>, replace: Option<NodeName>) -> Self {
-        let replace = replace.into_iter().collect();
-        let changes = RequestedChanges { only: Some(only), replace, ..RequestedChanges::default() };
-        self.desired = self.desired.with_changes(changes);
-        self
-    }
-
-    /// Reads the file again. Keeps the key and the connection to the cloud.
-    pub(crate) fn read_again(&mut self, run: &Run) -> miette::Result<()> {
-        let document = Document::read(&run.options.file)?;
-        self.desired = Desired::of(&document.spec, self.identity.as_ref().map(OperatorKey::of));
-        self.document = document;
-        Ok(())
-    }
-
     /// Uses another image than the file names.
     pub(crate) fn with_image(mut self, image: String) -> Self {
         let changes = RequestedChanges { image: Some(image), ..RequestedChanges::default() };
@@ -174,7 +145,7 @@ impl Cluster {
 
     /// Returns an error with the lines of the file if the plan has obstacles.
     pub(crate) fn check_obstacles(&self, plan: &Plan) -> miette::Result<()> {
-        obstacles_error(&plan.obstacles, &self.document.source).map_or(Ok(()), |refused| Err(refused.into()))
+        operations::check_obstacles(&plan.obstacles, &self.document.source)
     }
 
     /// Adds the expected duration to a plan.
@@ -197,9 +168,7 @@ impl Cluster {
 
     /// Reads the existing resources of the cluster. Returns an error if the zone does not exist.
     pub(crate) async fn observe_existing(&self) -> miette::Result<Observed> {
-        let observed = Observed::read_existing(&self.client, &self.desired).await?;
-        let refused = obstacles_error(&observed.catalogue.problems, &self.document.source);
-        refused.map_or(Ok(observed), |refused| Err(refused.into()))
+        operations::observe_existing(&self.client, &self.desired, &self.document.source).await
     }
 
     /// Says that OpenSSH cannot read the operator's key, and what to do. Returns `None` if it can.
@@ -209,14 +178,19 @@ impl Cluster {
 
     /// Returns the SSH client for the nodes.
     pub(crate) fn nodes(&self) -> miette::Result<SshNodes> {
-        let path = &self.spec().access.private_key;
+        self.nodes_with(&self.spec().access)
+    }
+
+    /// Returns the SSH client for the nodes, with the operator's key and the user of `access`.
+    pub(super) fn nodes_with(&self, access: &Access) -> miette::Result<SshNodes> {
+        let path = &access.private_key;
         let identity = self.identity.clone().ok_or_else(|| {
             UserError::new(
                 format!("there is no private key at {}", path.display()),
                 "nodes accept only the key that the cluster was created with; set access.private_key to its path",
             )
         })?;
-        Ok(SshNodes::new(&self.spec().access.user, identity))
+        Ok(SshNodes::new(&access.user, identity))
     }
 
     /// Reads the health of the cluster from the masters. Makes no API calls.
@@ -226,43 +200,12 @@ impl Cluster {
         observed: &Observed,
         deadline: Instant,
     ) -> miette::Result<Status> {
-        let masters: Vec<_> = self
-            .spec()
-            .masters()
-            .into_iter()
-            .map(|node| self.endpoint(observed, node))
-            .collect::<miette::Result<_>>()?;
-        let agents = self.desired.agents(observed);
-        let is_adopted = |master: &NodeEndpoint| {
-            let machine = observed.machine(&node::host_name(self.spec(), &master.node));
-            machine.is_some_and(|machine| observed.is_adopted(machine))
-        };
-        let gateways = !masters.iter().any(is_adopted);
-        let absent = self.absent_nodes(observed);
-        let members = Members { masters: &masters, agents: &agents, absent: &absent, gateways };
-        let mut status = node::status(nodes, members, deadline).await;
-        let all = masters.iter().map(|master| &master.node).chain(&agents);
-        let new = all.filter(|node| observed.lacks_set_up(node.role, &node::host_name(self.spec(), node)));
-        status.explain_unfinished_set_ups(&new.map(Node::name).collect());
-        if has_lost_masters(&self.desired, observed) {
-            status.explain_lost_masters();
-        }
-        Ok(status)
+        self.inventory(observed).status(nodes, deadline).await
     }
 
-    /// Returns the nodes whose machines do not run.
-    pub(crate) fn absent_nodes(&self, observed: &Observed) -> BTreeMap<String, Absence> {
-        let all = [self.spec().masters(), self.desired.agents(observed)].concat();
-        let absent = all.iter().filter_map(|node| {
-            let machine = observed.machine(&node::host_name(self.spec(), node));
-            let absence = match machine.map(|machine| machine.state) {
-                Some(MachineState::Running | MachineState::Changing) => return None,
-                Some(MachineState::Stopped) => Absence::Stopped,
-                _ => Absence::Missing,
-            };
-            Some((node.name(), absence))
-        });
-        absent.collect()
+    /// Returns the nodes of the cluster.
+    pub(crate) fn inventory<'a>(&'a self, observed: &'a Observed) -> Inventory<'a> {
+        Inventory { desired: &self.desired, observed }
     }
 
     /// Reads the last log lines of failing services.
@@ -274,7 +217,7 @@ impl Cluster {
         deadline: Instant,
     ) -> Vec<FailingService> {
         let mut there = [self.spec().masters(), self.desired.agents(observed)].concat();
-        let absent = self.absent_nodes(observed);
+        let absent = self.inventory(observed).absent_nodes();
         there.retain(|node| !absent.contains_key(&node.name()));
         let services: Vec<_> = status
             .failing_services()
@@ -323,17 +266,7 @@ impl Cluster {
             NodeSelection::Masters => self.spec().masters(),
             NodeSelection::Agents => self.desired.agents(observed),
         };
-        let exists = |node: &Node| observed.machine(&node::host_name(self.spec(), node)).is_some();
-        let endpoints = nodes.into_iter().filter(exists).map(|node| self.endpoint(observed, node));
-        let endpoints = endpoints.collect::<miette::Result<Vec<_>>>()?;
-        if endpoints.is_empty() {
-            return Err(UserError::new(
-                "the cluster has no such nodes yet",
-                "`mesostack apply` creates them",
-            )
-            .into());
-        }
-        Ok(endpoints)
+        self.inventory(observed).existing_endpoints(nodes)
     }
 
     /// Returns the endpoint of a node whose machine runs.
@@ -396,37 +329,8 @@ impl Cluster {
 
     /// Returns the addresses and the host key of a node. Simulated nodes have none.
     pub(super) fn endpoint(&self, observed: &Observed, node: Node) -> miette::Result<NodeEndpoint> {
-        check_machines_are_real(observed)?;
-        let name = self.spec().cluster.name.as_str();
-        let missing = |what: &str| {
-            UserError::new(
-                format!("cluster {name} has no {what}"),
-                "`mesostack apply` creates missing resources",
-            )
-        };
-        let public_address = observed.public_address().ok_or_else(|| missing("public address"))?.address;
-        let host_name = node::host_name(self.spec(), &node);
-        let host_key = observed
-            .tag(&host_key_tag(&host_name))
-            .ok_or_else(|| missing(&format!("host key for {}", node.name())))?
-            .parse()
-            .context(format!("the host key of {host_name} in the tags of the network is invalid"))?;
-        let masters = match node.ssh_port {
-            Some(_) => Vec::new(),
-            // Connections go only through masters with a known host key.
-            None => {
-                let masters = self.spec().masters().into_iter();
-                masters.filter_map(|master| self.endpoint(observed, master).ok()).collect()
-            }
-        };
-        Ok(NodeEndpoint { node, public_address, host_key, masters: masters.into() })
+        self.inventory(observed).endpoint(node)
     }
-}
-
-/// Names the networks that can reach a cluster or a build machine, unless all can.
-pub(super) fn allowed_networks_hint(access: &Access) -> Option<String> {
-    let names = access.only_networks()?;
-    Some(format!("`access.allow` lets in only {names}: is your address in it?"))
 }
 
 /// Asks a node for the address that this run connects from.

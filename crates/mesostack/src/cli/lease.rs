@@ -7,8 +7,9 @@ use std::{
     time::Duration,
 };
 
-use mesostack::cluster::lease::{
-    self, HeldLease, Holder, Lease, LeaseError, LeaseEvent, LeaseRequest, ReleaseOutcome,
+use mesostack::{
+    cluster::lease::{self, HeldLease, Holder, Lease, LeaseError, LeaseEvent, LeaseRequest},
+    operations::release_lease,
 };
 use tokio::time::{Instant, sleep_until};
 
@@ -33,22 +34,12 @@ pub(super) async fn with_lease(
     (options, time_budget): (LeaseOptions, TimeBudget),
     work: impl AsyncFnOnce(&Run, &Cluster, &Lease) -> miette::Result<Exit>,
 ) -> miette::Result<Exit> {
-    let lease = acquire(run, &cluster, options, time_budget.run_deadline()).await?;
+    let lease =
+        acquire(run, &cluster.client, cluster.desired.cluster(), options, time_budget.run_deadline()).await?;
     cluster.client = lease.client();
     let leased_run = Run { stop: lease.stop().clone(), ..run.clone() };
-    let mut ended = lease.run_with_renewal(work(&leased_run, &cluster, &lease)).await;
-    if ended.is_err()
-        && let Err(lost) = lease.check()
-    {
-        ended = Err(lost.into());
-    }
-    if let ReleaseOutcome::LeftToExpire(until) = lease.release().await {
-        run.print_note(&format!(
-            "the lease could not be released; it expires at {}",
-            lease::format_time(until)
-        ));
-    }
-    ended
+    let ended = lease.run_with_renewal(work(&leased_run, &cluster, &lease)).await;
+    release_lease(lease, ended, |text| run.print_note(text)).await
 }
 
 /// Returns the longest wait for another run.
@@ -56,14 +47,15 @@ fn wait_limit(options: LeaseOptions, left: Option<Duration>) -> Duration {
     options.wait.map_or(Duration::ZERO, |wait| wait.or(left).unwrap_or(MAX_WAIT))
 }
 
-async fn acquire(
+pub(super) async fn acquire(
     run: &Run,
-    cluster: &Cluster,
+    client: &cloudstack::Client,
+    cluster: &str,
     options: LeaseOptions,
     deadline: Option<Instant>,
 ) -> miette::Result<Lease> {
     let request = LeaseRequest {
-        cluster: cluster.spec().cluster.name.clone(),
+        cluster: cluster.to_owned(),
         holder: Holder::new(&holder(), std::process::id()),
         duration: options.lease,
         wait_timeout: wait_limit(
@@ -87,7 +79,7 @@ async fn acquire(
         std::future::pending::<Infallible>().await
     };
     let acquired = tokio::select! {
-        acquired = lease::acquire(&cluster.client, &request, &stop, &report) => acquired,
+        acquired = lease::acquire(client, &request, &stop, &report) => acquired,
         never = at_deadline => match never {},
     };
     match acquired {
@@ -96,10 +88,9 @@ async fn acquire(
             Err(DeadlinePassed.into())
         }
         Err(LeaseError::Stopped) if run.stop.is_cancelled() => Err(Interrupted::default().into()),
-        Err(LeaseError::Stopped) => Err(deadline_error(
-            &cluster.spec().cluster.name,
-            waits_for.into_inner().unwrap_or_else(PoisonError::into_inner),
-        )),
+        Err(LeaseError::Stopped) => {
+            Err(deadline_error(cluster, waits_for.into_inner().unwrap_or_else(PoisonError::into_inner)))
+        }
         Err(LeaseError::Held { cluster, held }) if has_ended(&held.holder) => {
             Err(LeaseError::Abandoned { cluster, held }.into())
         }

@@ -54,6 +54,7 @@ mod simulated;
 mod ssh;
 mod status;
 mod table;
+mod terminal;
 mod timeline;
 mod upgrade;
 mod usage_error;

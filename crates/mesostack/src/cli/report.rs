@@ -6,88 +6,13 @@ use std::{
     io::{IsTerminal, Write},
 };
 
+pub(crate) use mesostack::operations::{DeadlinePassed, ErrorContext, Interrupted, UserError};
 use miette::{
     Diagnostic, GraphicalReportHandler, GraphicalTheme, JSONReportHandler, LabeledSpan, Report, Severity,
     SourceCode,
 };
 
 use super::environment;
-
-/// The user stopped the command.
-#[derive(Debug, thiserror::Error, Diagnostic)]
-#[error("interrupted")]
-pub(crate) struct Interrupted {
-    #[help]
-    advice: &'static str,
-    /// Error of the interrupted command.
-    source: Option<Box<dyn Error + Send + Sync>>,
-}
-
-impl Default for Interrupted {
-    fn default() -> Self {
-        Self::with_advice("run the same command again to continue")
-    }
-}
-
-impl Interrupted {
-    /// Says what the next run does.
-    pub(crate) fn with_advice(advice: &'static str) -> Self {
-        Self { advice, source: None }
-    }
-
-    /// Makes the interruption the main error, with the command's own error as its cause.
-    pub(crate) fn with_cause(complaint: Report) -> Self {
-        match complaint.downcast::<Self>() {
-            Ok(interrupted) => interrupted,
-            Err(complaint) => Self { source: Some(complaint.into()), ..Self::default() },
-        }
-    }
-}
-
-/// The deadline passed while the command was reading from the cloud.
-#[derive(Debug, thiserror::Error, Diagnostic)]
-#[error("stopped: the deadline has passed")]
-#[diagnostic(help(
-    "check that the cloud can be reached from here; --deadline 10m waits longer, --verbose shows details"
-))]
-pub(crate) struct DeadlinePassed;
-
-/// An error of the command line, with advice.
-#[derive(Debug, thiserror::Error, Diagnostic)]
-#[error("{message}")]
-pub(crate) struct UserError {
-    message: String,
-    #[help]
-    help: Option<String>,
-    #[source]
-    source: Option<Box<dyn Error + Send + Sync>>,
-}
-
-impl UserError {
-    /// Makes an error with advice.
-    pub(crate) fn new(message: impl Into<String>, help: impl Into<String>) -> Self {
-        Self { message: message.into(), help: Some(help.into()), source: None }
-    }
-
-    /// Adds the cause.
-    pub(crate) fn caused_by(self, source: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
-        Self { source: Some(source.into()), ..self }
-    }
-}
-
-/// Adds a description of the failed action to an error.
-pub(crate) trait ErrorContext<T> {
-    /// The text describes a failure: "could not read …".
-    fn context(self, message: impl Into<String>) -> miette::Result<T>;
-}
-
-impl<T, E: Into<Box<dyn Error + Send + Sync>>> ErrorContext<T> for Result<T, E> {
-    fn context(self, message: impl Into<String>) -> miette::Result<T> {
-        self.map_err(|error| {
-            UserError { message: message.into(), help: None, source: Some(error.into()) }.into()
-        })
-    }
-}
 
 /// Prints an error to standard error.
 pub(crate) fn print_error(error: &Report, json: bool) {

@@ -7,20 +7,15 @@ use std::{
     time::Duration,
 };
 
-use mesostack::{
-    config::Document,
-    events::{Outcome, SCHEMA},
-};
+pub(crate) use mesostack::operations::TimeBudget;
+use mesostack::{config::Document, events::SCHEMA, operations::cancellable};
 use miette::IntoDiagnostic;
 use serde::Serialize;
 use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::{
-    arguments::GlobalOptions,
-    report::{DeadlinePassed, Interrupted},
-};
+use super::{arguments::GlobalOptions, report::Interrupted};
 use crate::progress::Progress;
 
 /// A run of the program.
@@ -44,22 +39,6 @@ pub(crate) struct Connected {
     pub(crate) address: String,
 }
 
-/// The time for a run: one deadline for the whole run, or else a time limit for each step.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct TimeBudget(Option<Instant>);
-
-impl TimeBudget {
-    /// Returns the deadline of the whole run, if there is one.
-    pub(crate) fn run_deadline(self) -> Option<Instant> {
-        self.0
-    }
-
-    /// Returns the deadline of a step that starts now. `usual` is its time limit in a run without a deadline.
-    pub(crate) fn step_deadline(self, usual: Duration) -> Instant {
-        self.0.unwrap_or_else(|| Instant::now() + usual)
-    }
-}
-
 impl Run {
     pub(crate) fn new(options: GlobalOptions, stop: CancellationToken, progress: Progress) -> Self {
         Self { options, stop, progress, document: Arc::default(), connected: Arc::default() }
@@ -77,16 +56,7 @@ impl Run {
 
     /// Returns the time for a command that changes a cluster. It starts now.
     pub(crate) fn time_budget(&self) -> TimeBudget {
-        TimeBudget(self.options.deadline.map(|deadline| Instant::now() + deadline))
-    }
-
-    /// Returns the outcome for the result of a run.
-    pub(crate) fn outcome<T, E>(&self, ended: &Result<T, E>) -> Outcome {
-        match ended {
-            Ok(_) => Outcome::Done,
-            Err(_) if self.stop.is_cancelled() => Outcome::Interrupted,
-            Err(_) => Outcome::Failed,
-        }
+        TimeBudget::start(self.options.deadline)
     }
 
     /// Awaits work that changes nothing. Ctrl-C and the deadline drop it.
@@ -95,11 +65,7 @@ impl Run {
         deadline: Instant,
         work: impl Future<Output = miette::Result<T>>,
     ) -> miette::Result<T> {
-        tokio::select! {
-            () = self.stop.cancelled() => Err(Interrupted::default().into()),
-            () = tokio::time::sleep_until(deadline) => Err(DeadlinePassed.into()),
-            done = work => done,
-        }
+        cancellable(&self.stop, deadline, work).await
     }
 
     /// Waits. Ctrl-C ends that with an error.
@@ -199,7 +165,10 @@ mod tests {
     use clap::Parser as _;
 
     use super::*;
-    use crate::{cli::arguments::Cli, progress::OutputMode};
+    use crate::{
+        cli::{arguments::Cli, report::DeadlinePassed},
+        progress::OutputMode,
+    };
 
     fn run() -> Run {
         let options = Cli::try_parse_from(["mesostack", "keypair", "list"]).unwrap().global;

@@ -23,7 +23,7 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::{
-    agent_ids::AgentIds, firewalls::Firewalls, passwords::Passwords, roles::Roles,
+    agent_ids::AgentIds, firewalls::Firewalls, passwords::Passwords, roles::Roles, services::Machines,
     upgrade_model::UpgradeModel, volumes::Volumes, voters::Voters,
 };
 
@@ -64,6 +64,8 @@ pub(crate) struct FakeNodes {
     pub(crate) volumes: Mutex<Volumes>,
     /// The roles of Marathon and of its applications.
     pub(crate) roles: Mutex<Roles>,
+    /// The state of each virtual machine that only operations ask for.
+    pub(crate) machines: Mutex<Machines>,
     /// Masters that are restarting.
     restarting: Mutex<BTreeSet<String>>,
 }
@@ -97,6 +99,7 @@ impl FakeNodes {
         let passwords = self.passwords.lock().expect("no panic").clone();
         Self {
             roles: Mutex::new(self.roles.lock().expect("no panic").clone()),
+            machines: Mutex::new(self.machines.lock().expect("no panic").clone()),
             passwords: Mutex::new(passwords),
             upgrade: Mutex::new(upgrade),
             configured: Mutex::new(configured),
@@ -155,6 +158,7 @@ impl Nodes for FakeNodes {
         // A node without an SSH port can be reached only through a master.
         assert!(at.node.ssh_port.is_some() || !at.masters.is_empty(), "no way to {}", at.node.name());
         self.firewalls.lock().expect("no panic").set_up(at, configuration);
+        self.machines.lock().expect("no panic").set_up(at);
         if at.node.role == Role::Master {
             self.voters.lock().expect("no panic").configure(at, configuration);
             self.roles.lock().expect("no panic").configure(at, configuration);

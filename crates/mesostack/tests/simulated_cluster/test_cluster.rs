@@ -10,7 +10,7 @@ use std::{
 };
 
 use cloudstack::{
-    Client, ClientBuilder, Credentials, Id, ListCommand, Transport,
+    Client, ClientBuilder, Credentials, Effect, Id, ListCommand, Transport,
     resource::{GetVirtualMachineUserData, ListNetworks, ListVirtualMachines},
 };
 use devcloud::{
@@ -133,7 +133,39 @@ impl TestCluster {
     }
 
     pub(crate) async fn with_simulator(config: ZoneConfig, latencies: Latencies, capacity: Capacity) -> Self {
-        let simulator = Arc::new(Simulator::new(latencies, capacity));
+        Self::open(config, Simulator::new(latencies, capacity)).await
+    }
+
+    /// Opens a zone for operations. It names another hypervisor, since they refuse simulated machines.
+    pub(crate) async fn for_operations(config: ZoneConfig) -> Self {
+        let simulator = Simulator::new(Latencies::default(), Capacity::default());
+        let cluster = Self::open(config, simulator.with_hypervisor("KVM")).await;
+        cluster.register_image().await;
+        cluster
+    }
+
+    /// Registers a template that counts as an image of mesostack's. The simulator fetches nothing.
+    async fn register_image(&self) {
+        let client = self.client();
+        let found = client.raw("listTemplates", Effect::Read, &[("templatefilter", "executable")]).await;
+        let found = found.expect("a list");
+        let text = |field: &str| found["template"][0][field].as_str().expect("a field");
+        let wanted = [
+            ("name", "Debian 12"),
+            ("displaytext", "mesos from Debian 12, by mesostack 0"),
+            ("url", "http://images.invalid/mesos.qcow2"),
+            ("format", "QCOW2"),
+            ("hypervisor", text("hypervisor")),
+            ("ostypeid", text("ostypeid")),
+            ("zoneid", text("zoneid")),
+        ];
+        client.raw("registerTemplate", Effect::Write, &wanted).await.expect("a template");
+        // It is ready after its download.
+        tokio::time::sleep(Duration::from_secs(600)).await;
+    }
+
+    async fn open(config: ZoneConfig, simulator: Simulator) -> Self {
+        let simulator = Arc::new(simulator);
         let records = MemoryRecords::default();
         let zone = Zone::open(config, simulator.clone(), Records::memory(records.clone())).await;
         let zone = zone.expect("a zone");

@@ -1,78 +1,89 @@
 //! `mesostack heal`: repairs the cluster, once or whenever a node breaks.
 
-mod events;
-mod once;
-mod repair;
 mod unit;
-mod watch;
-
-use std::{collections::BTreeMap, time::Duration};
 
 use mesostack::{
-    config::NodeName,
-    heal::{Ailment, Case, History, Next, ailments, next},
-    node::Status,
-};
-use tokio::time::Instant;
-
-use super::{
-    apply::OBSERVE_TIMEOUT,
-    arguments::{Heal, LeaseOptions},
-    cluster::Cluster,
-    exit::Exit,
-    health::HealthReader,
-    run::{Run, TimeBudget},
+    config::Document,
+    heal::{Healer, Overview, given_up_text},
 };
 
-/// Time that a service has to be broken before it is restarted. A change of leader takes some seconds.
-const PATIENCE: Duration = Duration::from_secs(20);
-
-/// A run that repairs the cluster.
-struct Healer<'a> {
-    run: &'a Run,
-    cluster: Cluster,
-    reader: HealthReader<'a>,
-    history: History,
-    lease_options: LeaseOptions,
-    time_budget: TimeBudget,
-}
-
-/// Result of a reading of the cluster.
-struct Finding {
-    status: Status,
-    ailing: BTreeMap<NodeName, Ailment>,
-    next: Next,
-}
+use super::{advice::advice_text, arguments::Heal, exit::Exit, run::Run, terminal::Terminal};
 
 pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
     if arguments.unit {
         return unit::print_unit(run);
     }
-    let time_budget = run.time_budget();
-    let deadline = time_budget.step_deadline(OBSERVE_TIMEOUT);
-    let cluster = run.run_cancellable(deadline, Cluster::open(run)).await?;
-    let healer = Healer {
-        run,
-        reader: HealthReader::new(run, &cluster, false)?,
-        cluster,
-        history: History::with_patience(PATIENCE),
-        lease_options: arguments.lease_options,
-        time_budget,
-    };
-    match arguments.watch {
-        true => watch::watch(healer, arguments.confirmation).await,
-        false => once::heal_once(healer, &arguments).await,
+    let terminal = Terminal::open(run, arguments.confirmation, arguments.lease_options).await?;
+    let operation = terminal.operation("heal");
+    let mut healer = Healer::new(operation.clone())?;
+    if arguments.watch {
+        let question = "Watch the cluster, and repair it without further questions?";
+        if !arguments.confirmation.confirm(run, question).await? {
+            return Ok(Exit::Failed);
+        }
+        healer.watch(&|| Ok(Document::read(&run.options.file)?)).await?;
+        return Ok(Exit::Done);
     }
+    let overview = healer.overview().await?;
+    if arguments.plan {
+        run.print_answer(&overview, || text(&overview))?;
+        return Ok(if overview.repairs.is_empty() { exit(overview.healthy) } else { Exit::Changes });
+    }
+    run.print_event("repairs", &overview, || text(&overview))?;
+    if !overview.repairs.is_empty() && !operation.confirm("Repair the cluster?").await? {
+        return Ok(Exit::Failed);
+    }
+    let healed = healer.repair_all().await?;
+    run.print_result(&healed, || match (healed.healthy, healed.repairs.len()) {
+        (true, 0) => String::new(),
+        (true, count) => format!("the cluster is healthy after {count} repairs"),
+        (false, _) => "the cluster is not healthy: `mesostack status` shows why".to_owned(),
+    })?;
+    Ok(exit(healed.healthy))
 }
 
-impl Healer<'_> {
-    /// Reads the health of the cluster, and chooses what to do next.
-    async fn examine(&mut self) -> miette::Result<Finding> {
-        let (observed, status) = self.reader.read_existing(&self.cluster).await?;
-        let ailing = ailments(&self.cluster.desired.existing(&observed), &observed, &status);
-        let now = Instant::now();
-        self.history.observe(&ailing, now);
-        let next = next(&Case { ailing: &ailing, status: &status }, &self.history, now);
-        Ok(Finding { status, ailing, next })
+fn exit(is_healthy: bool) -> Exit {
+    if is_healthy { Exit::Done } else { Exit::Unhealthy }
+}
+
+fn text(overview: &Overview) -> String {
+    let mut lines = overview.repairs.iter().map(|repair| format!("  {repair}")).collect::<Vec<_>>();
+    if !overview.repairs.is_empty() {
+        lines.push("A node that stays broken gets a new virtual machine.".to_owned());
+    }
+    if !overview.given_up.is_empty() {
+        lines.push(given_up_text(&overview.given_up));
+    }
+    if overview.repairs.is_empty() && !overview.problems.is_empty() {
+        lines.push(advice_text(&overview.problems).trim_end().to_owned());
+    }
+    if lines.is_empty() {
+        lines.push("the cluster is healthy".to_owned());
+    }
+    if overview.differs_from_file {
+        lines.push(
+            "The cluster also differs from the file. That is left as it is: `mesostack plan` shows it, and \
+             `mesostack apply` changes it."
+                .to_owned(),
+        );
+    }
+    lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use mesostack::node::{Cause, Problem};
+
+    use super::*;
+
+    #[test]
+    fn a_next_step_is_shown_once() {
+        let problems = ["master-2", "master-3"].map(|node| Problem::of(node, Cause::MachineMissing));
+        let overview = Overview { problems: problems.into(), ..Overview::default() };
+        assert_eq!(
+            text(&overview),
+            "! master-2 has no virtual machine\n! master-3 has no virtual machine\n  \
+             next: `mesostack heal` creates it again"
+        );
     }
 }

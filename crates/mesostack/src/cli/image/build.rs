@@ -23,7 +23,7 @@ use crate::{
         cluster::allowed_networks_hint,
         confirmation::ask_yes_or_no,
         holder::holder,
-        journal::Journal,
+        journal::start_journal,
         report::{ErrorContext, Interrupted, UserError},
         run::Run,
     },
@@ -56,7 +56,7 @@ pub(in crate::cli) async fn build(run: &Run, on_error: arguments::OnError) -> mi
     let spec = &document.spec;
     let recipe = Recipe::of_spec(spec, None).await.context("the build recipe cannot be created")?;
     let client = connect(run, &document).await?;
-    let journal = Journal::start(run, "image build", spec, &client);
+    let journal = start_journal(run, "image build", spec, &client);
     let builder =
         Builder { client, access: Arc::new(Ssh), listener: journal.listener(), stop: run.stop.clone() };
     let mut options = Options::new(holder());
@@ -68,7 +68,7 @@ pub(in crate::cli) async fn build(run: &Run, on_error: arguments::OnError) -> mi
         arguments::OnError::Ask => OnError::Ask(Arc::new(TerminalPrompt { progress: run.progress.clone() })),
     };
     let built = builder.build(spec, &recipe, &options).await;
-    journal.finish(run.outcome(&built));
+    journal.finish(&built, &run.stop);
     if let (Err(Error::Cancelled { .. }), arguments::OnError::Cleanup | arguments::OnError::Ask) =
         (&built, on_error)
     {

@@ -2,16 +2,21 @@
 //!
 //! `ailments` finds out which nodes do not work and what they lack, and [`next`] chooses the next repair. Both are
 //! pure functions. [`History`] remembers what was tried: a service that fails is restarted, a node that stays broken
-//! gets a new machine, and after that it is given up.
+//! gets a new machine, and after that it is given up. A [`Healer`] reads the cluster and makes the repairs.
 //!
 //! Differences from the file are no ailments: only `apply` changes them.
 
 mod ailments;
 mod choice;
+mod events;
+mod healer;
 mod history;
 mod image;
+mod once;
+mod repair;
 #[cfg(test)]
 mod tests;
+mod watch;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -23,8 +28,11 @@ use serde::{Serialize, Serializer, ser::SerializeStruct};
 pub use self::{
     ailments::{Ailment, ailments},
     choice::{Case, LOST_MASTERS, Next, next, steps},
+    events::given_up_text,
+    healer::Healer,
     history::History,
     image::keep_running_image,
+    once::{Healed, Overview},
 };
 use crate::{config::NodeName, node::Unit};
 

@@ -1,30 +1,29 @@
-//! Events of the steps of a backup or a restore.
+//! Events of steps that are not part of a plan.
 
-use std::sync::Arc;
+use std::{fmt::Display, sync::Arc};
 
 use futures::future::LocalBoxFuture;
 use tokio::time::Instant;
 
-use super::Error;
-use crate::events::{Event, Listener, Work};
+use super::{Event, Listener, Work};
 
 /// Reports steps to a listener.
 #[derive(Clone, Debug)]
-pub(super) struct Steps {
-    pub(super) phase: &'static str,
-    pub(super) listener: Arc<dyn Listener>,
+pub(crate) struct Steps {
+    pub(crate) phase: &'static str,
+    pub(crate) listener: Arc<dyn Listener>,
 }
 
 impl Steps {
     /// Does `work`, and reports its start and its end. `detail` describes the result.
     ///
     /// The box keeps the futures small that contain this one: each would have room for several copies of it.
-    pub(super) async fn run<T>(
+    pub(crate) async fn run<T, E: Display>(
         &self,
         name: &str,
-        work: LocalBoxFuture<'_, Result<T, Error>>,
+        work: LocalBoxFuture<'_, Result<T, E>>,
         detail: impl FnOnce(&T) -> Option<String>,
-    ) -> Result<T, Error> {
+    ) -> Result<T, E> {
         let (name, started) = (Work::new(name), Instant::now());
         self.listener.on_event(Event::Started { phase: self.phase.to_owned(), work: name.clone() });
         let done = work.await;
@@ -36,7 +35,7 @@ impl Steps {
     }
 
     /// Reports what a step waits for, unless it was `reported`.
-    pub(super) fn waiting(&self, name: &str, waits_for: &str, reported: &mut bool) {
+    pub(crate) fn waiting(&self, name: &str, waits_for: &str, reported: &mut bool) {
         if !std::mem::replace(reported, true) {
             let (work, waits_for) = (Work::new(name), waits_for.to_owned());
             self.listener.on_event(Event::Waiting { work, node: None, waits_for });

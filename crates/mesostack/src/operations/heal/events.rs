@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use mesostack::{config::NodeName, heal::Repair};
 use serde::Serialize;
 
-use crate::cli::run::Run;
+use super::Repair;
+use crate::{config::NodeName, operations::Operation};
 
 /// Event of a healing run.
 #[derive(Debug, Serialize)]
@@ -38,19 +38,18 @@ impl HealEvent<'_> {
             Self::Recovered { repair } => format!("not needed any more: {repair}"),
             Self::Refused { repair, reason } => format!("refused: {repair}\n  {reason}"),
             Self::Failed { error } => format!("failed: {error}"),
-            Self::GivenUp { nodes } => given_up(nodes),
+            Self::GivenUp { nodes } => given_up_text(nodes),
             Self::Healthy => "the cluster is healthy".to_owned(),
         }
     }
 
-    /// Prints the event: a JSON line, or text on standard error.
-    pub(super) fn print(&self, run: &Run) -> miette::Result<()> {
-        run.print_event("heal", self, || self.text())
+    pub(super) fn show(&self, operation: &Operation<'_>) -> miette::Result<()> {
+        operation.show("heal", self, &self.text())
     }
 }
 
 /// Lists nodes that are not repaired, with the reasons.
-pub(super) fn given_up(nodes: &BTreeMap<NodeName, String>) -> String {
+pub fn given_up_text(nodes: &BTreeMap<NodeName, String>) -> String {
     let lines = nodes.iter().map(|(node, reason)| format!("{node} is not repaired: {reason}"));
     lines.collect::<Vec<_>>().join("\n")
 }

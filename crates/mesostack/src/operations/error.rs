@@ -1,0 +1,103 @@
+//! Errors of operations. They are parts of a [`Report`], which also carries those of the modules that an operation calls.
+
+use std::error::Error;
+
+use miette::{Diagnostic, Report};
+
+use crate::cluster::Observed;
+
+/// The user stopped the command.
+#[derive(Debug, thiserror::Error, Diagnostic)]
+#[error("interrupted")]
+pub struct Interrupted {
+    #[help]
+    advice: &'static str,
+    /// Error of the interrupted command.
+    source: Option<Box<dyn Error + Send + Sync>>,
+}
+
+impl Default for Interrupted {
+    fn default() -> Self {
+        Self::with_advice("run the same command again to continue")
+    }
+}
+
+impl Interrupted {
+    /// Says what the next run does.
+    pub fn with_advice(advice: &'static str) -> Self {
+        Self { advice, source: None }
+    }
+
+    /// Makes the interruption the main error, with the command's own error as its cause.
+    pub fn with_cause(complaint: Report) -> Self {
+        match complaint.downcast::<Self>() {
+            Ok(interrupted) => interrupted,
+            Err(complaint) => Self { source: Some(complaint.into()), ..Self::default() },
+        }
+    }
+}
+
+/// The deadline passed while the command was reading from the cloud.
+#[derive(Debug, thiserror::Error, Diagnostic)]
+#[error("stopped: the deadline has passed")]
+#[diagnostic(help(
+    "check that the cloud can be reached from here; --deadline 10m waits longer, --verbose shows details"
+))]
+pub struct DeadlinePassed;
+
+/// An error with advice.
+#[derive(Debug, thiserror::Error, Diagnostic)]
+#[error("{message}")]
+pub struct UserError {
+    message: String,
+    #[help]
+    help: Option<String>,
+    #[source]
+    source: Option<Box<dyn Error + Send + Sync>>,
+}
+
+impl UserError {
+    /// Makes an error with advice.
+    pub fn new(message: impl Into<String>, help: impl Into<String>) -> Self {
+        Self { message: message.into(), help: Some(help.into()), source: None }
+    }
+
+    /// Adds the cause.
+    pub fn caused_by(self, source: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
+        Self { source: Some(source.into()), ..self }
+    }
+}
+
+/// Adds a description of the failed action to an error.
+pub trait ErrorContext<T> {
+    /// The text describes a failure: "could not read …".
+    ///
+    /// # Errors
+    /// The error, as the cause of the description.
+    fn context(self, message: impl Into<String>) -> miette::Result<T>;
+}
+
+impl<T, E: Into<Box<dyn Error + Send + Sync>>> ErrorContext<T> for Result<T, E> {
+    fn context(self, message: impl Into<String>) -> miette::Result<T> {
+        self.map_err(|error| {
+            UserError { message: message.into(), help: None, source: Some(error.into()) }.into()
+        })
+    }
+}
+
+/// The command needs virtual machines that run.
+#[derive(Debug, PartialEq, Eq, thiserror::Error, Diagnostic)]
+#[error("this zone's virtual machines are simulated: there is nothing to connect to")]
+#[diagnostic(help(
+    "`mesostack plan`, `output` and `apply --only infrastructure` work here; `mesostack zone up` without `--simulator` starts a \
+     zone with real ones"
+))]
+pub struct SimulatedMachines;
+
+/// Checks that the cluster's virtual machines are real, before the first connection to one of their addresses.
+///
+/// # Errors
+/// The zone simulates them.
+pub fn check_machines_are_real(observed: &Observed) -> Result<(), SimulatedMachines> {
+    if observed.is_simulated { Err(SimulatedMachines) } else { Ok(()) }
+}

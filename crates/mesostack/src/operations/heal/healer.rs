@@ -1,0 +1,71 @@
+//! The state of a run that repairs a cluster, and its readings.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use miette::Result;
+use tokio::time::Instant;
+
+use super::{Ailment, Case, History, Next, ailments, next};
+use crate::{
+    config::NodeName,
+    node::Status,
+    operations::{HEALTH_TIMEOUT, Inventory, KnownCloud, Operation, Services, cancellable},
+};
+
+/// Time that a service has to be broken before it is restarted. A change of leader takes some seconds.
+const PATIENCE: Duration = Duration::from_secs(20);
+
+/// A run that repairs a cluster. It takes the lease for each repair.
+#[derive(Debug)]
+pub struct Healer<'a> {
+    pub(super) operation: Operation<'a>,
+    /// Connections, which are kept from one reading to the next.
+    pub(super) nodes: Arc<dyn Services>,
+    pub(super) cloud: KnownCloud,
+    pub(super) history: History,
+}
+
+/// Result of a reading of the cluster.
+pub(super) struct Finding {
+    pub(super) status: Status,
+    pub(super) ailing: BTreeMap<NodeName, Ailment>,
+}
+
+impl<'a> Healer<'a> {
+    /// Creates a run that has tried nothing yet.
+    ///
+    /// # Errors
+    /// There is no private key.
+    pub fn new(operation: Operation<'a>) -> Result<Self> {
+        let (cloud, history) = (KnownCloud::default(), History::with_patience(PATIENCE));
+        Ok(Self { nodes: operation.nodes()?, operation, cloud, history })
+    }
+
+    /// Reads the health of the cluster, and chooses what to do next.
+    pub(super) async fn examine(&mut self) -> Result<(Finding, Next)> {
+        let found = self.read(&self.operation.clone()).await?;
+        let now = Instant::now();
+        self.history.observe(&found.ailing, now);
+        let next = next(&Case { ailing: &found.ailing, status: &found.status }, &self.history, now);
+        Ok((found, next))
+    }
+
+    /// Reads the health of the nodes that the cluster had, whatever the file says now.
+    pub(super) async fn read(&mut self, operation: &Operation<'_>) -> Result<Finding> {
+        let (stop, deadline) = (&operation.stop, operation.time_budget.reading_deadline(HEALTH_TIMEOUT));
+        let reading =
+            crate::operations::observe_existing(&operation.client, &operation.desired, &operation.source);
+        let observed = self.cloud.observe(Box::pin(cancellable(stop, deadline, reading))).await?;
+        let existing = operation.desired.existing(&observed);
+        let inventory = Inventory { desired: &existing, observed: &observed };
+        let status = cancellable(stop, deadline, inventory.status(&*self.nodes, deadline)).await;
+        self.cloud.note_problems(status.as_ref().ok().map(|status| status.problems.as_slice()));
+        let mut status = status?;
+        if status.leading_master.is_none() {
+            let endpoints = inventory.condition_endpoints(&status, false);
+            let asked = async { Ok(self.nodes.conditions(&endpoints, deadline).await) };
+            status.explain_unfinished_restore(&cancellable(stop, deadline, asked).await?);
+        }
+        Ok(Finding { ailing: ailments(&existing, &observed, &status), status })
+    }
+}

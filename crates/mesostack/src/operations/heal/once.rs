@@ -1,0 +1,123 @@
+//! Repairs the cluster once: until it is healthy, or nothing more can be tried.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use miette::Result;
+use serde::Serialize;
+use tokio::time::Instant;
+
+use super::{Ailment, Case, Healer, Next, Repair, events::HealEvent, repair::Failed, steps};
+use crate::{
+    config::NodeName,
+    node::{Cause, Problem},
+    operations::HEALTH_INTERVAL,
+};
+
+/// The repairs that are needed, as they are shown before they are made.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Overview {
+    pub repairs: Vec<Repair>,
+    /// Nodes that cannot be repaired at present, with the reasons.
+    pub given_up: BTreeMap<NodeName, String>,
+    /// The problems of the status.
+    pub problems: Vec<Problem>,
+    /// True if the cluster differs from the file besides.
+    pub differs_from_file: bool,
+    #[serde(skip)]
+    pub healthy: bool,
+}
+
+/// The end of a run.
+#[derive(Clone, Debug, Serialize)]
+pub struct Healed {
+    /// Name of the cluster.
+    pub cluster: String,
+    pub healthy: bool,
+    /// The repairs that were tried, in their order.
+    pub repairs: Vec<Repair>,
+    /// Nodes that are not repaired, with the reasons.
+    pub given_up: BTreeMap<NodeName, String>,
+    /// The problems that are left.
+    pub problems: Vec<Problem>,
+}
+
+impl Healer<'_> {
+    /// Finds the repairs that are needed. Changes nothing.
+    ///
+    /// # Errors
+    /// The cloud or the nodes cannot be asked.
+    pub async fn overview(&mut self) -> Result<Overview> {
+        let (found, _) = self.examine().await?;
+        let (repairs, given_up) = steps(&Case { ailing: &found.ailing, status: &found.status });
+        let differs_from_file = self.differs_from_file(&found.ailing).await?;
+        let (problems, healthy) = (found.status.problems, found.status.healthy);
+        Ok(Overview { repairs, given_up, problems, differs_from_file, healthy })
+    }
+
+    /// Makes repairs until the cluster is healthy or nothing more can be done.
+    ///
+    /// # Errors
+    /// The cloud or the nodes cannot be asked, another run has the lease, or the run was interrupted.
+    pub async fn repair_all(&mut self) -> Result<Healed> {
+        let (mut repairs, mut shown) = (Vec::new(), String::new());
+        let patience = self.operation.desired.spec.deadlines.health;
+        let mut waits_until = Instant::now() + patience;
+        let (status, given_up) = loop {
+            let (found, next) = self.examine().await?;
+            let reason = match next {
+                Next::Repair(repair) => {
+                    if let Err(Failed { error, is_counted }) = self.repair(&repair).await {
+                        // Neither an interruption nor another run's lease ends by itself.
+                        if self.operation.stop.is_cancelled() || !is_counted {
+                            return Err(error);
+                        }
+                        HealEvent::Failed { error: &error.to_string() }.show(&self.operation)?;
+                    }
+                    repairs.push(repair);
+                    waits_until = Instant::now() + patience;
+                    continue;
+                }
+                Next::GivenUp(reasons) => {
+                    HealEvent::GivenUp { nodes: &reasons }.show(&self.operation)?;
+                    break (found.status, reasons);
+                }
+                Next::Nothing
+                    if found.status.problems.iter().all(|problem| is_on_purpose(&problem.cause)) =>
+                {
+                    break (found.status, BTreeMap::new());
+                }
+                Next::Nothing => "the services need a moment".to_owned(),
+                Next::Wait(reason) => reason,
+            };
+            if Instant::now() + HEALTH_INTERVAL >= waits_until {
+                break (found.status, found.ailing.keys().map(|node| (*node, reason.clone())).collect());
+            }
+            if shown != reason {
+                HealEvent::Waiting { reason: &reason }.show(&self.operation)?;
+                shown = reason;
+            }
+            self.operation.pause(HEALTH_INTERVAL).await?;
+        };
+        let cluster = self.operation.desired.cluster().to_owned();
+        Ok(Healed { cluster, healthy: status.healthy, repairs, given_up, problems: status.problems })
+    }
+
+    /// Finds out whether `apply` would change more than machines that do not run.
+    async fn differs_from_file(&self, ailing: &BTreeMap<NodeName, Ailment>) -> Result<bool> {
+        let observed = self.operation.observe().await?;
+        let nodes =
+            ailing.iter().filter(|(_, ailment)| matches!(ailment, Ailment::Missing | Ailment::Stopped));
+        let nodes = nodes.map(|(name, _)| *name).collect();
+        let limited = self.operation.limited_to(&observed, nodes, None).plan(&observed);
+        let names = limited.steps.iter().map(|step| step.action.name()).collect::<BTreeSet<_>>();
+        Ok(self.operation.plan(&observed).steps.iter().any(|step| !names.contains(&step.action.name())))
+    }
+}
+
+/// Returns true if an operator has caused the problem.
+fn is_on_purpose(cause: &Cause) -> bool {
+    matches!(
+        cause,
+        Cause::AgentDraining | Cause::AgentDrained(_) | Cause::AgentDeactivated(_) | Cause::MachineStopped
+    )
+}

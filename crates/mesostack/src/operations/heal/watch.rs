@@ -1,0 +1,83 @@
+//! Watches the cluster, and repairs it whenever a node breaks.
+
+use std::time::Duration;
+
+use miette::Result;
+use tokio::time::Instant;
+
+use super::{Healer, Next, events::HealEvent};
+use crate::{cluster::Desired, config::Document, operations::SimulatedMachines};
+
+/// Interval between two readings.
+const INTERVAL: Duration = Duration::from_secs(15);
+/// Longest pause after repeated failures.
+const MAX_PAUSE: Duration = Duration::from_secs(10 * 60);
+
+/// Returns the pause after a number of failures in a row.
+fn pause(failures: u32) -> Duration {
+    INTERVAL.saturating_mul(2_u32.saturating_pow(failures)).min(MAX_PAUSE)
+}
+
+impl Healer<'_> {
+    /// Runs until an interruption or the deadline. Errors of the cloud and lost connections only delay it.
+    ///
+    /// `read_file` is called before each repair, since the file may have changed.
+    ///
+    /// # Errors
+    /// The virtual machines are simulated, or the output cannot be written.
+    pub async fn watch(&mut self, read_file: &dyn Fn() -> Result<Document>) -> Result<()> {
+        let (mut failures, mut shown) = (0, String::new());
+        let (stop, until) = (self.operation.stop.clone(), self.operation.time_budget.run_deadline());
+        while !stop.is_cancelled() && until.is_none_or(|until| Instant::now() < until) {
+            match self.round(&mut shown, read_file).await {
+                Ok(()) => failures = 0,
+                Err(_) if stop.is_cancelled() => break,
+                Err(error) if error.is::<SimulatedMachines>() => return Err(error),
+                Err(error) => {
+                    failures += 1;
+                    HealEvent::Failed { error: &error.to_string() }.show(&self.operation)?;
+                    shown.clear();
+                }
+            }
+            if self.operation.pause(pause(failures)).await.is_err() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the health of the cluster, and makes the next repair. Shows a state only if it differs from the one before.
+    async fn round(&mut self, shown: &mut String, read_file: &dyn Fn() -> Result<Document>) -> Result<()> {
+        let (found, next) = self.examine().await?;
+        let event = match &next {
+            Next::Repair(repair) => {
+                shown.clear();
+                let Document { spec, source, .. } = read_file()?;
+                self.operation.desired = Desired::of(&spec, self.operation.desired.key.clone());
+                self.operation.source = source;
+                return self.repair(repair).await.map_err(|failed| failed.error);
+            }
+            Next::Wait(reason) => HealEvent::Waiting { reason },
+            Next::GivenUp(nodes) => HealEvent::GivenUp { nodes },
+            Next::Nothing if found.status.healthy => HealEvent::Healthy,
+            Next::Nothing => HealEvent::Waiting { reason: "the problems that are left need no repair" },
+        };
+        let state = format!("{event:?}");
+        if *shown != state {
+            event.show(&self.operation)?;
+            *shown = state;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pauses_grow_with_the_failures() {
+        assert_eq!([0, 1, 2, 3].map(|failures| pause(failures).as_secs()), [15, 30, 60, 120]);
+        assert_eq!([7, u32::MAX].map(pause), [MAX_PAUSE; 2]);
+    }
+}

@@ -1,0 +1,124 @@
+//! The nodes of an existing cluster: their endpoints and their health.
+
+use std::collections::BTreeMap;
+
+use miette::Result;
+use tokio::time::Instant;
+
+use super::{ErrorContext, Services, UserError, check_machines_are_real};
+use crate::{
+    cluster::{Desired, MachineState, Observed, has_lost_masters, host_key_tag},
+    config::Node,
+    node::{self, Absence, Members, NodeEndpoint, Status},
+};
+
+/// Largest number of agents whose conditions are always read.
+const FEW_AGENTS: usize = 20;
+/// Largest number of broken agents that are asked in a larger cluster.
+const MAX_BROKEN_AGENTS: usize = 5;
+
+/// The nodes of a cluster, with the state of the cloud. No method makes API calls.
+#[derive(Clone, Copy, Debug)]
+pub struct Inventory<'a> {
+    pub desired: &'a Desired,
+    pub observed: &'a Observed,
+}
+
+impl Inventory<'_> {
+    /// Returns the addresses and the host key of a node.
+    ///
+    /// # Errors
+    /// The cloud lacks one of them, or the node is simulated.
+    pub fn endpoint(self, node: Node) -> Result<NodeEndpoint> {
+        let (spec, observed) = (&self.desired.spec, self.observed);
+        check_machines_are_real(observed)?;
+        let missing = |what: &str| {
+            let message = format!("cluster {} has no {what}", spec.cluster.name);
+            UserError::new(message, "`mesostack apply` creates missing resources")
+        };
+        let public_address = observed.public_address().ok_or_else(|| missing("public address"))?.address;
+        let host_name = node::host_name(spec, &node);
+        let host_key = observed
+            .tag(&host_key_tag(&host_name))
+            .ok_or_else(|| missing(&format!("host key for {}", node.name())))?
+            .parse()
+            .context(format!("the host key of {host_name} in the tags of the network is invalid"))?;
+        let masters = match node.ssh_port {
+            Some(_) => Vec::new(),
+            // Connections go only through masters with a known host key.
+            None => spec.masters().into_iter().filter_map(|master| self.endpoint(master).ok()).collect(),
+        };
+        Ok(NodeEndpoint { node, public_address, host_key, masters: masters.into() })
+    }
+
+    /// Returns the endpoints of those of these nodes that have a virtual machine.
+    ///
+    /// # Errors
+    /// None has one, or an endpoint is not known.
+    pub fn existing_endpoints(self, nodes: Vec<Node>) -> Result<Vec<NodeEndpoint>> {
+        let exists =
+            |node: &Node| self.observed.machine(&node::host_name(&self.desired.spec, node)).is_some();
+        let endpoints = nodes.into_iter().filter(exists).map(|node| self.endpoint(node));
+        let endpoints = endpoints.collect::<Result<Vec<_>>>()?;
+        if endpoints.is_empty() {
+            let message = "the cluster has no such nodes yet";
+            return Err(UserError::new(message, "`mesostack apply` creates them").into());
+        }
+        Ok(endpoints)
+    }
+
+    /// Returns the nodes whose machines do not run.
+    pub fn absent_nodes(self) -> BTreeMap<String, Absence> {
+        let all = [self.desired.spec.masters(), self.desired.agents(self.observed)].concat();
+        let absent = all.iter().filter_map(|node| {
+            let machine = self.observed.machine(&node::host_name(&self.desired.spec, node));
+            let absence = match machine.map(|machine| machine.state) {
+                Some(MachineState::Running | MachineState::Changing) => return None,
+                Some(MachineState::Stopped) => Absence::Stopped,
+                _ => Absence::Missing,
+            };
+            Some((node.name(), absence))
+        });
+        absent.collect()
+    }
+
+    /// Reads the health of the cluster from the masters.
+    ///
+    /// # Errors
+    /// The endpoint of a master is not known.
+    pub async fn status(self, nodes: &dyn Services, deadline: Instant) -> Result<Status> {
+        let (spec, observed) = (&self.desired.spec, self.observed);
+        let masters =
+            spec.masters().into_iter().map(|node| self.endpoint(node)).collect::<Result<Vec<_>>>()?;
+        let agents = self.desired.agents(observed);
+        let is_adopted = |master: &NodeEndpoint| {
+            let machine = observed.machine(&node::host_name(spec, &master.node));
+            machine.is_some_and(|machine| observed.is_adopted(machine))
+        };
+        let gateways = !masters.iter().any(is_adopted);
+        let absent = self.absent_nodes();
+        let members = Members { masters: &masters, agents: &agents, absent: &absent, gateways };
+        let mut status = nodes.status_of(members, deadline).await;
+        let all = masters.iter().map(|master| &master.node).chain(&agents);
+        let new = all.filter(|node| observed.lacks_set_up(node.role, &node::host_name(spec, node)));
+        status.explain_unfinished_set_ups(&new.map(Node::name).collect());
+        if has_lost_masters(self.desired, observed) {
+            status.explain_lost_masters();
+        }
+        Ok(status)
+    }
+
+    /// Selects the nodes whose conditions are read: the masters, and all agents if there are few or `deep` is set. Otherwise
+    /// only broken agents are selected.
+    pub fn condition_endpoints(self, status: &Status, deep: bool) -> Vec<NodeEndpoint> {
+        let absent = self.absent_nodes();
+        let agents = self.desired.agents(self.observed);
+        let is_broken =
+            |name: &str| status.agents.iter().any(|agent| agent.node == name && agent.state.is_broken());
+        let limit = if deep || agents.len() <= FEW_AGENTS { usize::MAX } else { MAX_BROKEN_AGENTS };
+        let agents = agents.into_iter().filter(|agent| limit == usize::MAX || is_broken(&agent.name()));
+        let asked = self.desired.spec.masters().into_iter().chain(agents.take(limit));
+        let asked = asked.filter(|node| !absent.contains_key(&node.name()));
+        asked.filter_map(|node| self.endpoint(node).ok()).collect()
+    }
+}
