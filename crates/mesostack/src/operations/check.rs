@@ -2,11 +2,12 @@
 
 use std::fmt;
 
+use cloudstack::resource::ListCapabilities;
 use miette::Result;
 
 use super::{OBSERVE_TIMEOUT, Operation, check_machines_are_real};
 use crate::{
-    cluster::{Observed, Obstacle, Plan, VolumesAtRisk, inspect, obstacles_error},
+    cluster::{self, Observed, Obstacle, Plan, VolumesAtRisk, inspect, obstacles_error},
     config::Source,
 };
 
@@ -35,11 +36,19 @@ impl fmt::Display for Refusal {
 
 impl Operation<'_> {
     /// Checks that a plan can be carried out, and destroys no persistent volume. Returns it with what only the nodes know.
-    pub(super) async fn check(&self, observed: &Observed, mut plan: Plan) -> Result<Result<Plan, Refusal>> {
+    ///
+    /// `replaced` has the nodes whose machines are destroyed, and whose names and addresses are needed again at once.
+    pub(super) async fn check(
+        &self,
+        observed: &Observed,
+        mut plan: Plan,
+        replaced: &[String],
+    ) -> Result<Result<Plan, Refusal>> {
         check_machines_are_real(observed)?;
-        let nodes = self.nodes()?;
+        let nodes = self.any_nodes(observed).ok();
         let checking = async {
-            inspect(&mut plan, (&self.desired, observed), Some(&*nodes), &[]).await;
+            plan.obstacles.extend(self.expunge_obstacle(replaced).await?);
+            inspect(&mut plan, (&self.desired, observed), nodes.as_deref(), &[]).await;
             Ok(())
         };
         self.cancellable(OBSERVE_TIMEOUT, checking).await?;
@@ -48,6 +57,21 @@ impl Operation<'_> {
             Err(at_risk) => Err(Refusal::Volumes(at_risk)),
             Ok(()) => Ok(plan),
         })
+    }
+
+    /// Refuses replacements where the cloud keeps destroyed machines. Makes no call without a replacement.
+    async fn expunge_obstacle(&self, replaced: &[String]) -> Result<Option<Obstacle>, cluster::Error> {
+        if replaced.is_empty()
+            || self.client.call(&ListCapabilities::new()).await?.allow_user_expunge_recover_vm
+        {
+            return Ok(None);
+        }
+        let message = format!(
+            "{} cannot be replaced: this account may not expunge virtual machines, so a destroyed one keeps its name and address",
+            replaced.join(", ")
+        );
+        let help = "ask the cloud's administrator to turn on `allow.user.expunge.recover.vm`";
+        Ok(Some(Obstacle::new("cluster", message).with_help(help)))
     }
 }
 

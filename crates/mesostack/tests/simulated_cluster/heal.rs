@@ -140,3 +140,23 @@ async fn a_watched_cluster_is_repaired_until_the_deadline() {
     assert_eq!((states, &*reasons), (vec!["repairing".to_owned(), "repaired".to_owned()], ""));
     cluster.assert_complete(&file(1, 1)).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_replacement_that_the_cloud_does_not_allow_is_refused_and_not_counted() {
+    let config = ZoneConfig { users_may_expunge: false, ..ZoneConfig::simulated_time() };
+    let cluster = TestCluster::for_operations(config).await;
+    cluster.apply(&file(1, 1)).await;
+    cluster.break_agent("agent-1");
+    let (states, reasons) = cluster.watch(&file(1, 1), 20).await;
+    assert!(reasons.contains("expunge") && !reasons.contains("with a new machine"), "{reasons}");
+    assert_eq!(states, ["repairing", "refused", "repairing", "refused"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn refused_creations_are_not_counted() {
+    let cluster = TestCluster::running(&file(1, 1)).await;
+    cluster.destroy_machine("mesos-agent-1").await;
+    let without_image = file(1, 1).replace("Debian 12", "deleted");
+    let (_, reasons) = cluster.watch(&without_image, 25).await;
+    assert!(reasons.contains("no image") && !reasons.contains("does not start"), "{reasons}");
+}

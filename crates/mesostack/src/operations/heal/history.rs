@@ -85,10 +85,6 @@ impl History {
         for name in repair.nodes() {
             let node = self.nodes.entry(name).or_default();
             (node.refused, node.last) = (Some((reason.to_owned(), now)), None);
-            if matches!(repair, Repair::Replace(_)) {
-                // The node still has its machine.
-                node.replacements = node.replacements.saturating_sub(1);
-            }
         }
     }
 

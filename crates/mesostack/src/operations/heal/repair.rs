@@ -79,14 +79,15 @@ impl Healer<'_> {
         status: &Status,
         is_counted: &mut bool,
     ) -> Result<Ended> {
+        // A repair counts only from its first change on. A refused one is tried again later.
         let mut count = || {
             self.history.note(repair, Instant::now());
             *is_counted = true;
         };
-        count();
         if let Repair::Restart(services) = repair {
             let observed = operation.observe_existing().await?;
             let existing = operation.limited_to(&observed, repair.nodes(), None);
+            count();
             self.restart(&existing, &observed, services).await?;
             return Ok(Ended::Repaired);
         }
@@ -97,7 +98,8 @@ impl Healer<'_> {
         };
         let target = operation.limited_to(&observed, repair.nodes(), replaced);
         keep_running_image(&mut observed, &target.desired, repair, status);
-        let plan = match target.check(&observed, target.plan(&observed)).await? {
+        let destroyed = Vec::from_iter(replaced.map(|node| node.to_string()));
+        let plan = match target.check(&observed, target.plan(&observed), &destroyed).await? {
             Ok(plan) => plan,
             Err(Refusal::Volumes(at_risk)) => {
                 let command = replaced.map_or_else(|| "apply".to_owned(), |node| format!("replace {node}"));
@@ -110,6 +112,7 @@ impl Healer<'_> {
         if plan.is_empty() {
             return Ok(Ended::Recovered);
         }
+        count();
         target.apply(observed, &plan, None).await?;
         Ok(Ended::Repaired)
     }
