@@ -160,3 +160,13 @@ async fn refused_creations_are_not_counted() {
     let (_, reasons) = cluster.watch(&without_image, 25).await;
     assert!(reasons.contains("no image") && !reasons.contains("does not start"), "{reasons}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_repair_without_steps_is_not_repeated_for_ever() {
+    let cluster = TestCluster::running(&file(1, 1)).await;
+    cluster.stop_machine("mesos-agent-1").await;
+    // A machine with another address than the file says is left as it is.
+    let healed = cluster.heal(&(file(1, 1) + "first_agent = 110\n")).await;
+    assert_eq!(repairs(&healed), ["start agent-1: stopped"; 2]);
+    assert!(!healed.given_up.is_empty(), "{healed:?}");
+}

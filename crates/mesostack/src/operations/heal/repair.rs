@@ -79,7 +79,7 @@ impl Healer<'_> {
         status: &Status,
         is_counted: &mut bool,
     ) -> Result<Ended> {
-        // A repair counts only from its first change on. A refused one is tried again later.
+        // A repair counts only after it has passed the check. A refused one is tried again later.
         let mut count = || {
             self.history.note(repair, Instant::now());
             *is_counted = true;
@@ -109,10 +109,11 @@ impl Healer<'_> {
             }
             Err(refusal) => return Ok(Ended::Refused(refusal.to_string())),
         };
+        // A plan without steps counts too: it leaves the nodes as they are, and would be made again at once.
+        count();
         if plan.is_empty() {
             return Ok(Ended::Recovered);
         }
-        count();
         target.apply(observed, &plan, None).await?;
         Ok(Ended::Repaired)
     }
