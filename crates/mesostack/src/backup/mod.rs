@@ -5,24 +5,28 @@
 //! [`restore`](Restore) gives all servers the same data, and [`merge`] finds what Marathon's API has to change.
 
 mod archive;
+mod connections;
 mod definitions;
 mod error;
 mod manifest;
 mod merge;
 mod restore;
 mod servers;
+mod summary;
 mod take;
 mod zookeeper;
 
 use self::archive::MAX_BYTES;
 pub use self::{
     archive::Backup,
+    connections::Masters,
     definitions::Definitions,
     error::Error,
     manifest::{Manifest, MarathonPart, ZooKeeperPart},
     merge::{Change, Comparison, Merge, compare, merge, send},
     restore::{Restore, Restored},
     servers::{Readiness, check_masters},
+    summary::Summary,
     take::{Taken, Taking, default_name},
     zookeeper::Contents,
 };

@@ -14,13 +14,13 @@ use mesos::zookeeper::NodeCounts;
 use tokio::time::{Instant, sleep};
 
 use super::{
-    Backup, Comparison, Contents, Definitions, Error, Readiness, archive, compare,
+    Backup, Comparison, Contents, Definitions, Error, Masters, Readiness, archive, compare,
     error::local,
     servers::{self, Script},
 };
 use crate::{
     events::{Listener, Steps},
-    node::{self, Members, NodeEndpoint, SshNodes},
+    node::{Members, NodeEndpoint},
 };
 
 /// Time limit for one answer of a daemon.
@@ -36,7 +36,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The cluster whose data is replaced.
 #[derive(Clone, Debug)]
 pub struct Restore<'a> {
-    pub nodes: &'a SshNodes,
+    pub nodes: &'a dyn Masters,
     /// All masters.
     pub masters: &'a [NodeEndpoint],
     pub listener: Arc<dyn Listener>,
@@ -128,7 +128,8 @@ impl Restore<'_> {
         let mut serving_since = None;
         let (mut is_complete, mut reported) = (false, false);
         loop {
-            let counts = join_all(self.masters.iter().map(|at| self.node_counts(at))).await;
+            let deadline = Instant::now() + ANSWER_TIMEOUT;
+            let counts = join_all(self.masters.iter().map(|at| self.nodes.node_counts(at, deadline))).await;
             let serving = counts.iter().flatten().copied().collect::<Vec<_>>();
             is_complete |= serving.iter().any(|counts| contents.is_in(*counts));
             if serving.len() == self.masters.len() {
@@ -147,17 +148,12 @@ impl Restore<'_> {
         }
     }
 
-    async fn node_counts(&self, at: &NodeEndpoint) -> Option<NodeCounts> {
-        let deadline = Instant::now() + ANSWER_TIMEOUT;
-        self.nodes.zookeeper(at, deadline).await.ok()?.node_counts(deadline).await.ok()?
-    }
-
     async fn wait_until_healthy(&self, steps: &Steps) -> Result<(), Error> {
         let (started, mut reported) = (Instant::now(), false);
         loop {
             let absent = BTreeMap::new();
             let members = Members { masters: self.masters, agents: &[], absent: &absent, gateways: true };
-            let status = node::status(self.nodes, members, Instant::now() + 2 * ANSWER_TIMEOUT).await;
+            let status = self.nodes.status_of(members, Instant::now() + 2 * ANSWER_TIMEOUT).await;
             let Some(problem) = status.problems.first() else { return Ok(()) };
             if started.elapsed() > HEALTHY_TIMEOUT {
                 let what = format!("the cluster to become healthy: {problem}");
@@ -170,7 +166,7 @@ impl Restore<'_> {
 
     async fn differences_in_marathon(&self, backup: &Definitions) -> Result<Vec<String>, Error> {
         let soon = Instant::now() + 2 * ANSWER_TIMEOUT;
-        let Some(marathon) = self.nodes.leading_marathon(self.masters, soon).await else {
+        let Some(marathon) = self.nodes.marathon(self.masters, soon).await else {
             return Ok(vec![
                 "Marathon does not answer, so its applications could not be compared".to_owned(),
             ]);

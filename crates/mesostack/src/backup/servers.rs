@@ -4,11 +4,10 @@ use std::{io, path::Path, time::Duration};
 
 use flate2::read::GzDecoder;
 use futures::future::try_join_all;
-use remote::Command;
 use tokio::time::Instant;
 
 use super::{
-    Contents, Error,
+    Contents, Error, Masters,
     archive::NewFile,
     error::local,
     zookeeper::{DataFile, Replay, empty_snapshot, transaction_in},
@@ -16,8 +15,8 @@ use super::{
 use crate::{
     config::{NodeName, Role},
     image::recipe::quote,
-    node::{NodeEndpoint, SshNodes},
-    transfer::{self, Count, Upload, script},
+    node::NodeEndpoint,
+    transfer,
 };
 
 /// Time limit for a script. Stopping a service takes up to 90 s.
@@ -90,19 +89,15 @@ pub fn check_masters(wanted: &[NodeName], existing: &[NodeName]) -> Result<(), S
 }
 
 /// Runs a script on one master. Returns its output.
-pub(super) async fn run(nodes: &SshNodes, at: &NodeEndpoint, script: Script) -> Result<String, Error> {
+pub(super) async fn run(nodes: &dyn Masters, at: &NodeEndpoint, script: Script) -> Result<String, Error> {
     let deadline = Instant::now() + SCRIPT_TIMEOUT;
-    let session = nodes.reach(at, deadline).await?;
     let (doing, text) = script.parts();
-    let command = Command::new(format!("{PRELUDE}{text}")).as_root();
-    let output = session.run_checked(doing, &command, deadline, |_, _| ()).await;
-    let output = output.map_err(|source| crate::node::Error::Remote { node: at.node.name(), source })?;
-    Ok(output.stdout_text())
+    nodes.run_script(at, doing, &format!("{PRELUDE}{text}"), deadline).await
 }
 
 /// Runs a script on all masters at the same time.
 pub(super) async fn run_on_all(
-    nodes: &SshNodes,
+    nodes: &dyn Masters,
     masters: &[NodeEndpoint],
     script: Script,
 ) -> Result<Vec<String>, Error> {
@@ -110,7 +105,7 @@ pub(super) async fn run_on_all(
 }
 
 /// Prepares all masters for a restore. Nothing is stopped or replaced yet.
-pub(super) async fn prepare(nodes: &SshNodes, masters: &[NodeEndpoint]) -> Result<Vec<Readiness>, Error> {
+pub(super) async fn prepare(nodes: &dyn Masters, masters: &[NodeEndpoint]) -> Result<Vec<Readiness>, Error> {
     let outputs = run_on_all(nodes, masters, Script::Prepare).await?;
     let parsed = outputs.iter().map(|output| Readiness::parse(output)).collect::<Option<_>>();
     parsed.ok_or_else(|| Error::Incomplete("a master gave no answer about its data".to_owned()))
@@ -118,20 +113,16 @@ pub(super) async fn prepare(nodes: &SshNodes, masters: &[NodeEndpoint]) -> Resul
 
 /// Copies ZooKeeper's new files to a master, beside those that it uses.
 pub(super) async fn send(
-    nodes: &SshNodes,
+    nodes: &dyn Masters,
     at: &NodeEndpoint,
     readiness: &Readiness,
     files: &Path,
 ) -> Result<(), Error> {
-    let deadline = Instant::now() + SCRIPT_TIMEOUT;
-    let session = nodes.reach(at, deadline).await?;
-    let target = format!("{}/restored", readiness.data);
-    let upload = Upload::new(files, true)?;
-    Ok(transfer::upload(&session, &upload, &target, true, &Count::default(), deadline).await?)
+    nodes.upload(at, files, &format!("{}/restored", readiness.data), Instant::now() + SCRIPT_TIMEOUT).await
 }
 
 /// Lists the files in a server's data directory.
-pub(super) async fn list(nodes: &SshNodes, at: &NodeEndpoint) -> Result<Vec<DataFile>, Error> {
+pub(super) async fn list(nodes: &dyn Masters, at: &NodeEndpoint) -> Result<Vec<DataFile>, Error> {
     let output = run(nodes, at, Script::List).await?;
     let files = output.lines().filter_map(|line| {
         let (name, end) = line.split_once(' ')?;
@@ -144,25 +135,25 @@ pub(super) async fn list(nodes: &SshNodes, at: &NodeEndpoint) -> Result<Vec<Data
 ///
 /// Logs without a snapshot get an empty one.
 pub(super) async fn fetch(
-    nodes: &SshNodes,
+    nodes: &dyn Masters,
     at: &NodeEndpoint,
     names: &[&str],
     folder: &Path,
 ) -> Result<(Vec<NewFile>, Contents), Error> {
     let deadline = Instant::now() + SCRIPT_TIMEOUT;
-    let session = nodes.reach(at, deadline).await?;
     let names = names.iter().map(|name| quote(name)).collect::<Vec<_>>().join(" ");
     let text = format!("{PRELUDE}names=({names})\n{}", include_str!("scripts/send.sh"));
     let (reader, writer) = io::pipe().map_err(local(folder))?;
-    let writer = script::writer(writer).map_err(local(folder))?;
     let target = folder.to_owned();
     let reading = tokio::task::spawn_blocking(move || unpack(reader, &target));
-    let sent = script::run(&session, &text, true, tokio::io::empty(), writer, deadline).await;
+    let sent = nodes.stream_script(at, &text, writer, deadline).await;
     let read = reading.await.map_err(|error| Error::Incomplete(error.to_string()))?;
     match (sent, read) {
         // The node only noticed that nobody reads any more.
-        (Ok(()) | Err(transfer::Error::Remote(remote::Error::Terminal { .. })), read) => read,
-        (Err(error), _) => Err(error.into()),
+        (Ok(()) | Err(Error::Transfer(transfer::Error::Remote(remote::Error::Terminal { .. }))), read) => {
+            read
+        }
+        (Err(error), _) => Err(error),
     }
 }
 

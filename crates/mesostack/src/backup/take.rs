@@ -12,7 +12,7 @@ use mesos::{Marathon, zookeeper::Mode};
 use tokio::time::{Instant, sleep};
 
 use super::{
-    Contents, Definitions, Error, Manifest, MarathonPart, ZooKeeperPart,
+    Contents, Definitions, Error, Manifest, MarathonPart, Masters, ZooKeeperPart,
     archive::{self, NewFile},
     error::local,
     servers,
@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     events::{Listener, Steps},
-    node::{NodeEndpoint, SshNodes},
+    node::NodeEndpoint,
     parent_folder,
 };
 
@@ -36,7 +36,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 pub struct Taking<'a> {
     /// Name of the cluster.
     pub cluster: &'a str,
-    pub nodes: &'a SshNodes,
+    pub nodes: &'a dyn Masters,
     pub masters: &'a [NodeEndpoint],
     pub listener: Arc<dyn Listener>,
 }
@@ -73,7 +73,7 @@ impl Taking<'_> {
             steps.run("find ZooKeeper's leader", self.leader().boxed_local(), |(at, _)| Some(at.node.name()));
         let (leader, version) = found.await?;
         let soon = Instant::now() + ANSWER_TIMEOUT;
-        let marathon = self.nodes.leading_marathon(self.masters, soon).boxed_local().await;
+        let marathon = self.nodes.marathon(self.masters, soon).await;
         let folder = parent_folder(target);
         let copying = self.copy(&leader, marathon.as_ref(), folder);
         let detail = |(_, copy, _): &(_, Copy, _)| Some(format!("{} nodes", copy.contents.nodes));
@@ -161,7 +161,7 @@ impl Taking<'_> {
     async fn leader(&self) -> Result<(NodeEndpoint, Option<String>), Error> {
         let asked = self.masters.iter().map(async |at| {
             let deadline = Instant::now() + ANSWER_TIMEOUT;
-            let answer = self.nodes.zookeeper(at, deadline).await.ok()?.srvr(deadline).await.ok()?;
+            let answer = self.nodes.zookeeper_state(at, deadline).await?;
             // Builds of distributions have more after the version.
             let version =
                 answer.version.map(|version| version.split('-').next().unwrap_or_default().to_owned());

@@ -56,11 +56,6 @@ impl<'a> PlanCommand<'a> {
         Self::confirmed("secure", lease, time_budget)
     }
 
-    /// A part of a recovery, which was confirmed before.
-    pub(super) fn recovery(lease: &'a Lease, time_budget: TimeBudget) -> Self {
-        Self::confirmed("recover", lease, time_budget)
-    }
-
     /// A round of an upgrade, which was confirmed before.
     pub(super) fn upgrade(lease: &'a Lease, time_budget: TimeBudget) -> Self {
         Self::confirmed("upgrade", lease, time_budget)

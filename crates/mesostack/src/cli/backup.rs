@@ -9,14 +9,15 @@ use std::{
 
 use jiff::Timestamp;
 use mesostack::{
-    backup::{self, Manifest, MarathonPart, Taking, ZooKeeperPart},
+    backup::{self, Summary, Taking},
     events::Event,
     node::NodeEndpoint,
+    operations::restore::read_backup,
     transfer::NodeSelection,
 };
 use serde::Serialize;
 
-use super::{arguments::Backup, cluster::Cluster, exit::Exit, report::ErrorContext, run::Run};
+use super::{arguments::Backup, cluster::Cluster, exit::Exit, run::Run};
 use crate::progress::size;
 
 /// Time limit without `--deadline`.
@@ -31,16 +32,6 @@ struct Answer<'a> {
     summary: Summary<'a>,
 }
 
-/// Origin of a backup.
-#[derive(Debug, Serialize)]
-pub(super) struct Summary<'a> {
-    cluster: &'a str,
-    created: Timestamp,
-    mesostack: &'a str,
-    zookeeper: &'a ZooKeeperPart,
-    marathon: &'a Option<MarathonPart>,
-}
-
 /// A checked backup with what is in it.
 #[derive(Debug, Serialize)]
 struct Checked<'a> {
@@ -50,46 +41,6 @@ struct Checked<'a> {
     /// Number of nodes below each child of ZooKeeper's root.
     paths: &'a BTreeMap<String, u64>,
     applications: Vec<&'a str>,
-}
-
-impl<'a> Summary<'a> {
-    pub(super) fn of(manifest: &'a Manifest) -> Self {
-        let Manifest { cluster, created, mesostack, zookeeper, marathon, .. } = manifest;
-        Self { cluster, created: *created, mesostack, zookeeper, marathon }
-    }
-
-    pub(super) fn cluster(&self) -> &str {
-        self.cluster
-    }
-
-    /// Returns lines for people.
-    pub(super) fn text(&self) -> String {
-        let mut text = format!(
-            "cluster    {}, {}\n",
-            self.cluster.escape_debug(),
-            self.created.strftime("%Y-%m-%d %H:%M:%S UTC")
-        );
-        let ZooKeeperPart { version, nodes, .. } = self.zookeeper;
-        let _ = writeln!(
-            text,
-            "ZooKeeper  {}: {nodes} nodes",
-            version.as_deref().unwrap_or("unknown version").escape_debug()
-        );
-        let _ = match self.marathon {
-            Some(MarathonPart { version, applications, pods: 0, .. }) => {
-                writeln!(text, "Marathon   {}: {applications} applications", version.escape_debug())
-            }
-            Some(MarathonPart { version, applications, pods, .. }) => {
-                writeln!(
-                    text,
-                    "Marathon   {}: {applications} applications, {pods} pods",
-                    version.escape_debug()
-                )
-            }
-            None => writeln!(text, "Marathon   did not answer: only its state in ZooKeeper is there"),
-        };
-        text
-    }
 }
 
 pub(super) async fn backup(run: &Run, arguments: Backup) -> miette::Result<Exit> {
@@ -123,7 +74,7 @@ async fn take(run: &Run, cluster: &Cluster, masters: &[NodeEndpoint], file: &Pat
     let taking = Taking { cluster: &cluster.spec().cluster.name, nodes: &nodes, masters, listener };
     let taken = Box::pin(taking.take(file)).await?;
     let summary = Summary::of(&taken.manifest);
-    let has_marathon = summary.marathon.is_some();
+    let has_marathon = taken.manifest.marathon.is_some();
     if !has_marathon {
         let message = "Marathon did not answer: the backup has its state, but no list of applications";
         run.progress.listener().on_event(Event::Warning { message: message.to_owned() });
@@ -133,15 +84,8 @@ async fn take(run: &Run, cluster: &Cluster, masters: &[NodeEndpoint], file: &Pat
     Ok(if has_marathon { Exit::Done } else { Exit::Unhealthy })
 }
 
-/// Reads a backup in its own thread.
-pub(super) async fn read(file: &Path) -> miette::Result<backup::Backup> {
-    let file = file.to_owned();
-    let read = tokio::task::spawn_blocking(move || backup::Backup::read(&file)).await;
-    Ok(read.context("the backup could not be read")??)
-}
-
 async fn check(run: &Run, file: &Path) -> miette::Result<Exit> {
-    let backup = run.run_cancellable(run.deadline(LONGEST), read(file)).await?;
+    let backup = run.run_cancellable(run.deadline(LONGEST), read_backup(file)).await?;
     let summary = Summary::of(&backup.manifest);
     let mut text = summary.text();
     let applications =

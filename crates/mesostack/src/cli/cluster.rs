@@ -102,13 +102,6 @@ impl Cluster {
         self
     }
 
-    /// Makes the desired state the one after a recovery.
-    pub(crate) fn recovering(mut self) -> Self {
-        let changes = RequestedChanges { recovers: true, ..RequestedChanges::default() };
-        self.desired = self.desired.with_changes(changes);
-        self
-    }
-
     /// Uses another image than the file names.
     pub(crate) fn with_image(mut self, image: String) -> Self {
         let changes = RequestedChanges { image: Some(image), ..RequestedChanges::default() };

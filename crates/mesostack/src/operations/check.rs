@@ -3,9 +3,9 @@
 use std::fmt;
 
 use cloudstack::resource::ListCapabilities;
-use miette::Result;
+use miette::{Report, Result};
 
-use super::{OBSERVE_TIMEOUT, Operation, check_machines_are_real};
+use super::{OBSERVE_TIMEOUT, Operation, UserError, check_machines_are_real};
 use crate::{
     cluster::{self, Observed, Obstacle, Plan, VolumesAtRisk, inspect, obstacles_error},
     config::Source,
@@ -57,6 +57,17 @@ impl Operation<'_> {
             Err(at_risk) => Err(Refusal::Volumes(at_risk)),
             Ok(()) => Ok(plan),
         })
+    }
+
+    /// Turns a refusal into an error. `volumes_help` says what to do about volumes, without `--destroy-volumes`.
+    pub(super) fn refused(&self, refusal: Refusal, volumes_help: &str) -> Report {
+        match refusal {
+            Refusal::Volumes(at_risk) => UserError::new(at_risk.to_string(), volumes_help).into(),
+            Refusal::Obstacles(obstacles) => {
+                let problems = obstacles.iter().map(|obstacle| obstacle.to_problem(&self.source));
+                self.source.report(problems.collect()).into()
+            }
+        }
     }
 
     /// Refuses replacements where the cloud keeps destroyed machines. Makes no call without a replacement.

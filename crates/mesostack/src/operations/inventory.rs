@@ -67,6 +67,11 @@ impl Inventory<'_> {
         Ok(endpoints)
     }
 
+    /// Returns the endpoints of the masters that have a virtual machine.
+    pub(super) fn masters(self) -> Result<Vec<NodeEndpoint>> {
+        self.existing_endpoints(self.desired.spec.masters())
+    }
+
     /// Returns the nodes whose machines do not run.
     pub fn absent_nodes(self) -> BTreeMap<String, Absence> {
         let all = [self.desired.spec.masters(), self.desired.agents(self.observed)].concat();

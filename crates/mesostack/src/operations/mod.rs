@@ -10,6 +10,8 @@ pub mod heal;
 mod health;
 mod inventory;
 mod journal;
+pub mod recover;
+pub mod restore;
 mod services;
 mod time;
 

@@ -16,6 +16,7 @@ mod heal;
 mod lagging;
 mod lifecycle;
 mod manual_changes;
+mod master_disks;
 mod nodes;
 mod operators;
 mod other_zone;
@@ -26,12 +27,17 @@ mod plan_calls;
 mod projects;
 mod quorum;
 mod random_damage;
+mod recover;
 mod removal_and_replacement;
 mod repair;
 mod repeated_calls;
+mod restore;
 mod rewritten_replies;
 mod roles;
 mod sample;
+#[cfg(test)]
+#[path = "../../src/scripted_http.rs"]
+mod scripted_http;
 mod services;
 mod terraform;
 mod test_cluster;

@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
-        Mutex,
+        Arc, Mutex,
         atomic::{AtomicBool, Ordering},
     },
     time::Duration,
@@ -23,8 +23,15 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::{
-    agent_ids::AgentIds, firewalls::Firewalls, passwords::Passwords, roles::Roles, services::Machines,
-    upgrade_model::UpgradeModel, volumes::Volumes, voters::Voters,
+    agent_ids::AgentIds,
+    firewalls::Firewalls,
+    master_disks::MasterDisks,
+    passwords::Passwords,
+    roles::Roles,
+    services::{Applications, Machines},
+    upgrade_model::UpgradeModel,
+    volumes::Volumes,
+    voters::Voters,
 };
 
 /// Nodes that record their configurations.
@@ -66,6 +73,10 @@ pub(crate) struct FakeNodes {
     pub(crate) roles: Mutex<Roles>,
     /// The state of each virtual machine that only operations ask for.
     pub(crate) machines: Mutex<Machines>,
+    /// The files of the masters. A copy of the nodes starts without any.
+    pub(crate) disks: MasterDisks,
+    /// The applications of Marathon.
+    pub(crate) applications: Arc<Mutex<Applications>>,
     /// Masters that are restarting.
     restarting: Mutex<BTreeSet<String>>,
 }

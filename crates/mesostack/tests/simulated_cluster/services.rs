@@ -1,17 +1,34 @@
 //! The answers of fake nodes to operations.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    io::{PipeWriter, Write},
+    path::Path,
+    sync::Arc,
+    time::Duration,
+};
 
 use async_trait::async_trait;
+use hyper::{Method, Request, Response, body::Bytes};
+use mesos::{
+    Address, Marathon,
+    zookeeper::{Mode, NodeCounts, SrvrReply},
+};
 use mesostack::{
+    backup::{Error, Masters},
     node::{
         Absence, AgentState, AgentStatus, Cause, Condition, Members, NodeEndpoint, Nodes, Problem, Status,
     },
     operations::Services,
 };
-use tokio::time::Instant;
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
 
-use crate::nodes::FakeNodes;
+use crate::{master_disks::Disk, nodes::FakeNodes, scripted_http::scripted};
+
+/// The time that a command on a master takes.
+const ROUND_TRIP: Duration = Duration::from_millis(100);
 
 /// The virtual machines that were set up.
 #[derive(Clone, Debug, Default)]
@@ -20,6 +37,8 @@ pub(crate) struct Machines {
     host_keys: BTreeMap<String, String>,
     /// Host keys of the machines whose agent does not register, also after a restart.
     broken: BTreeSet<String>,
+    /// Set if no ZooKeeper server says that it leads.
+    pub(crate) has_no_leader: bool,
 }
 
 impl Machines {
@@ -37,8 +56,47 @@ impl Machines {
     }
 }
 
+/// The applications of Marathon.
+#[derive(Debug, Default)]
+pub(crate) struct Applications {
+    pub(crate) all: Vec<Value>,
+    /// The number of requests after which Marathon restarts, and answers no more.
+    pub(crate) answers_left: Option<usize>,
+}
+
+impl Applications {
+    fn answer(&mut self, request: &Request<Bytes>) -> Response<String> {
+        let is_away = self.answers_left == Some(0);
+        self.answers_left = self.answers_left.map(|left| left.saturating_sub(1));
+        let (status, body) = match request.uri().path() {
+            _ if is_away => (503, json!({})),
+            "/v2/apps" if request.method() == Method::POST => {
+                self.all.push(serde_json::from_slice(request.body()).expect("JSON"));
+                (201, json!({}))
+            }
+            "/v2/apps" => (200, json!({ "apps": self.all })),
+            "/v2/info" => (200, json!({ "version": "1.11.24" })),
+            _ => (404, json!({})),
+        };
+        Response::builder().status(status).body(body.to_string()).expect("a response")
+    }
+}
+
+impl FakeNodes {
+    fn disk(&self, at: &NodeEndpoint) -> Disk {
+        self.disks.of(&at.host_key.to_string())
+    }
+
+    /// Returns the disks of the masters that were set up last.
+    pub(crate) fn master_disks(&self) -> Vec<Disk> {
+        let machines = self.machines.lock().expect("no panic");
+        let masters = machines.host_keys.iter().filter(|(name, _)| name.starts_with("master-"));
+        masters.map(|(_, key)| self.disks.of(key)).collect()
+    }
+}
+
 #[async_trait(?Send)]
-impl Services for FakeNodes {
+impl Masters for FakeNodes {
     async fn status_of(&self, members: Members<'_>, deadline: Instant) -> Status {
         let mut status = self.status(members.masters, &[], deadline).await;
         let machines = self.machines.lock().expect("no panic");
@@ -70,6 +128,65 @@ impl Services for FakeNodes {
         status
     }
 
+    async fn zookeeper_state(&self, at: &NodeEndpoint, _: Instant) -> Option<SrvrReply> {
+        let leads = at.node.number == 1 && !self.machines.lock().expect("no panic").has_no_leader;
+        let mode = if leads { Mode::Leader } else { Mode::Follower };
+        self.disk(at).runs("zookeeper").then_some(SrvrReply { mode, version: None, node_count: None })
+    }
+
+    async fn node_counts(&self, at: &NodeEndpoint, _: Instant) -> Option<NodeCounts> {
+        let nodes = if self.disk(at).is_filled() { 13 } else { 5 };
+        self.disk(at).runs("zookeeper").then_some(NodeCounts { nodes, ephemeral: 0 })
+    }
+
+    async fn marathon(&self, masters: &[NodeEndpoint], _: Instant) -> Option<Marathon> {
+        sleep(ROUND_TRIP).await;
+        let applications = Arc::clone(&self.applications);
+        let connect = scripted(move |_, request| applications.lock().expect("no panic").answer(&request));
+        let runs = masters.iter().any(|at| self.disk(at).runs("marathon"));
+        runs.then(|| Marathon::new(connect, Address::new("marathon.invalid", 8080)))
+    }
+
+    async fn run_script(
+        &self,
+        at: &NodeEndpoint,
+        _: &str,
+        script: &str,
+        _: Instant,
+    ) -> Result<String, Error> {
+        // The masters run a script one after another, so that a run can be killed in between.
+        sleep(ROUND_TRIP * at.node.number.into()).await;
+        let output = self.disk(at).run(script);
+        let running = self.master_disks().into_iter().filter(|disk| disk.runs("zookeeper"));
+        let kinds = running.map(|disk| disk.is_restored()).collect::<BTreeSet<_>>();
+        assert!(kinds.len() < 2, "ZooKeeper's servers run with different data after\n{script}");
+        Ok(String::from_utf8(output).expect("text"))
+    }
+
+    /// Does not wait: simulated time stands still while the caller's thread reads the pipe.
+    async fn stream_script(
+        &self,
+        at: &NodeEndpoint,
+        script: &str,
+        mut output: PipeWriter,
+        _: Instant,
+    ) -> Result<(), Error> {
+        output.write_all(&self.disk(at).run(script)).expect("a reader");
+        Ok(())
+    }
+
+    async fn upload(&self, at: &NodeEndpoint, folder: &Path, target: &str, _: Instant) -> Result<(), Error> {
+        sleep(ROUND_TRIP * at.node.number.into()).await;
+        fs::create_dir(target).expect("a new folder");
+        for file in fs::read_dir(folder).expect("a folder").map(|file| file.expect("a file")) {
+            fs::copy(file.path(), Path::new(target).join(file.file_name())).expect("a copy");
+        }
+        Ok(())
+    }
+}
+
+#[async_trait(?Send)]
+impl Services for FakeNodes {
     async fn conditions(&self, _: &[NodeEndpoint], _: Instant) -> Vec<Condition> {
         Vec::new()
     }

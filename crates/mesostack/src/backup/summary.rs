@@ -1,0 +1,55 @@
+//! The part of a manifest that commands show.
+
+use std::fmt::Write;
+
+use jiff::Timestamp;
+use serde::Serialize;
+
+use super::{Manifest, MarathonPart, ZooKeeperPart};
+
+/// Origin of a backup.
+#[derive(Debug, Serialize)]
+pub struct Summary<'a> {
+    cluster: &'a str,
+    created: Timestamp,
+    mesostack: &'a str,
+    zookeeper: &'a ZooKeeperPart,
+    marathon: &'a Option<MarathonPart>,
+}
+
+impl<'a> Summary<'a> {
+    /// Summarizes a manifest.
+    pub fn of(manifest: &'a Manifest) -> Self {
+        let Manifest { cluster, created, mesostack, zookeeper, marathon, .. } = manifest;
+        Self { cluster, created: *created, mesostack, zookeeper, marathon }
+    }
+
+    /// Returns lines for people.
+    pub fn text(&self) -> String {
+        let mut text = format!(
+            "cluster    {}, {}\n",
+            self.cluster.escape_debug(),
+            self.created.strftime("%Y-%m-%d %H:%M:%S UTC")
+        );
+        let ZooKeeperPart { version, nodes, .. } = self.zookeeper;
+        let _ = writeln!(
+            text,
+            "ZooKeeper  {}: {nodes} nodes",
+            version.as_deref().unwrap_or("unknown version").escape_debug()
+        );
+        let _ = match self.marathon {
+            Some(MarathonPart { version, applications, pods: 0, .. }) => {
+                writeln!(text, "Marathon   {}: {applications} applications", version.escape_debug())
+            }
+            Some(MarathonPart { version, applications, pods, .. }) => {
+                writeln!(
+                    text,
+                    "Marathon   {}: {applications} applications, {pods} pods",
+                    version.escape_debug()
+                )
+            }
+            None => writeln!(text, "Marathon   did not answer: only its state in ZooKeeper is there"),
+        };
+        text
+    }
+}

@@ -1,0 +1,207 @@
+//! New masters for a cluster that has lost most of them, with the data that is left.
+
+use std::path::{Path, PathBuf};
+
+use jiff::Timestamp;
+use miette::Result;
+use serde::Serialize;
+
+use super::{
+    OBSERVE_TIMEOUT, Operation, UserError, check_machines_are_real, check_obstacles,
+    restore::{self, Prepared, Restored, end_recovery, read_backup},
+};
+use crate::{
+    backup::{self, Taking},
+    cluster::{
+        MachineState, Observed, Plan, RequestedChanges, after_masters_removal, has_lost_masters,
+        plan_masters_removal,
+    },
+};
+
+/// The request for a recovery.
+#[derive(Clone, Copy, Debug)]
+pub struct Request<'a> {
+    /// Folder in which the data of the remaining masters is saved.
+    pub folder: &'a Path,
+    /// True to give that data up.
+    pub without_data: bool,
+}
+
+/// A finished recovery.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Recovered {
+    /// The restore of the remaining data, if there was any.
+    pub restored: Option<Restored>,
+}
+
+/// Effects of a recovery, shown before the confirmation.
+#[derive(Debug, Serialize)]
+struct Overview {
+    /// Masters that still exist. They get new virtual machines too.
+    remaining: Vec<String>,
+    /// Backup of the data that is left on them.
+    backup: Option<PathBuf>,
+    /// True if an earlier recovery was interrupted.
+    continues: bool,
+    #[serde(skip)]
+    has_passwords: bool,
+}
+
+impl Overview {
+    fn text(&self) -> String {
+        let mut text = match self.remaining.as_slice() {
+            [] => "no master is left\n".to_owned(),
+            left => format!("left of the masters: {}\n", left.join(", ")),
+        };
+        text.push_str(match self.continues {
+            true => "an interrupted recovery is continued\n",
+            false => "all masters get new virtual machines\n",
+        });
+        text.push_str(&match &self.backup {
+            Some(file) => format!(
+                "  comes back: ZooKeeper's data with Marathon's applications, as the remaining masters have it. It is saved in \
+                 {}\n  lost: changes to it that only the lost masters had\n",
+                file.display()
+            ),
+            None => "  lost: ZooKeeper's data with Marathon's applications. `mesostack restore FILE` brings back a backup\n"
+                .to_owned(),
+        });
+        text.push_str(
+            "  lost: quotas, weights and maintenance schedules of Mesos\n\
+             \x20 goes on: tasks; agents register again\n",
+        );
+        if self.has_passwords {
+            text.push_str(
+                "  new: password and certificate of the user interfaces. `mesostack credentials` prints them, and \
+                 `mesostack export` the files for Prometheus\n",
+            );
+        }
+        text
+    }
+}
+
+/// Gives all masters new virtual machines, and restores the remaining data. Returns `None` if the user does not want that.
+///
+/// # Errors
+/// The recovery was refused, or did not finish. Another recovery continues it.
+pub async fn recover(operation: &Operation<'_>, request: Request<'_>) -> Result<Option<Recovered>> {
+    let recovering =
+        operation.with_changes(RequestedChanges { recovers: true, ..RequestedChanges::default() });
+    recovering.with_lease(async |operation| recover_with_lease(operation, request).await).await
+}
+
+async fn recover_with_lease(operation: &Operation<'_>, request: Request<'_>) -> Result<Option<Recovered>> {
+    let observed = operation.observe().await?;
+    let is_lost = has_lost_masters(&operation.desired, &observed);
+    check(operation, &observed, is_lost, request).await?;
+    let remaining = masters_in(operation, &observed, MachineState::Running);
+    let interrupted = observed.interrupted_recovery();
+    let backup = match interrupted {
+        _ if request.without_data => None,
+        Some(file) => Some(saved_earlier(file, request.folder)?),
+        None if remaining.is_empty() => None,
+        None => Some(save(operation, &observed, request.folder).await?),
+    };
+    let has_passwords = is_lost && observed.protection().is_some_and(|now| !now.accepted.is_empty());
+    let overview = Overview { remaining, backup, continues: interrupted.is_some(), has_passwords };
+    operation.show("recover", &overview, &overview.text())?;
+    if !operation.confirm(if overview.continues { "Continue?" } else { "Create new masters?" }).await? {
+        return Ok(None);
+    }
+    if is_lost {
+        let noted = overview.backup.as_deref().map(noted_path);
+        let removal = plan_masters_removal(&operation.desired, &observed, noted.as_deref());
+        operation.apply(observed, &removal, None).await?;
+    }
+    let observed = operation.observe().await?;
+    let plan = operation.plan(&observed);
+    check_obstacles(&plan.obstacles, &operation.source)?;
+    let created = operation.apply(observed.clone(), &plan, None).await;
+    let Some(file) = &overview.backup else {
+        created?;
+        end_recovery(operation, observed).await?;
+        return Ok(Some(Recovered { restored: None }));
+    };
+    created.inspect_err(|_| {
+        let file = file.display();
+        operation
+            .command
+            .note(&format!("`mesostack recover` continues, and then brings back the data in {file}"));
+    })?;
+    let backup = operation.cancellable(restore::LONGEST, read_backup(file)).await?;
+    let request = restore::Request { file, backup: &backup, folder: request.folder, destroy_volumes: false };
+    let restored = Prepared::new(operation, request).await?.restore().await?;
+    Ok(Some(Recovered { restored: Some(restored) }))
+}
+
+/// Checks that the cluster needs a recovery, and that it can be finished.
+async fn check(
+    operation: &Operation<'_>,
+    observed: &Observed,
+    is_lost: bool,
+    request: Request<'_>,
+) -> Result<()> {
+    let is_interrupted = observed.interrupted_recovery().is_some();
+    if !is_lost && !is_interrupted {
+        let message = "most masters of this cluster still have their data";
+        return Err(
+            UserError::new(message, "`mesostack heal` or `mesostack apply` repairs the others").into()
+        );
+    }
+    check_machines_are_real(observed)?;
+    let stopped = [MachineState::Stopped, MachineState::Changing]
+        .map(|state| masters_in(operation, observed, state))
+        .concat();
+    if !is_interrupted && !request.without_data && !stopped.is_empty() {
+        let message = format!("{} may have data, and its virtual machine does not run", stopped.join(", "));
+        let help = "start it in CloudStack, and run the command again when it is `Running`; --without-data gives its data up";
+        return Err(UserError::new(message, help).into());
+    }
+    let after = if is_lost { after_masters_removal(&operation.desired, observed) } else { observed.clone() };
+    let creation = Plan { obstacles: Vec::new(), ..operation.plan(&after) };
+    let checked = operation.check(&after, creation, &[]).await?;
+    let help = "nothing was changed. Give the agents their earlier number and flags in the file; `mesostack apply` changes them later";
+    checked.map(drop).map_err(|refusal| operation.refused(refusal, help))
+}
+
+/// Returns the path that the cloud keeps until the data is back. A tag holds 255 characters.
+fn noted_path(file: &Path) -> String {
+    let absolute = std::path::absolute(file).unwrap_or_else(|_| file.to_owned()).display().to_string();
+    let name = || file.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    if absolute.chars().count() <= 255 { absolute } else { name() }
+}
+
+/// Finds the data that an interrupted recovery has saved: where it was, or in `folder`.
+fn saved_earlier(noted: &str, folder: &Path) -> Result<PathBuf> {
+    let noted = Path::new(noted);
+    let here = folder.join(noted.file_name().unwrap_or_default());
+    let found = [noted.to_owned(), here].into_iter().find(|file| file.is_file());
+    found.ok_or_else(|| {
+        let message = format!("an interrupted recovery saved the masters' data in {}, which is not here", noted.display());
+        let help = "copy the file into this folder, or run the command where it is; --without-data gives the data up";
+        UserError::new(message, help).into()
+    })
+}
+
+/// Lists the masters whose virtual machines have this state.
+fn masters_in(operation: &Operation<'_>, observed: &Observed, state: MachineState) -> Vec<String> {
+    let prefix = format!("{}-", operation.desired.cluster());
+    let machines = observed.machines.iter().filter(|machine| machine.state == state);
+    let names = machines.filter_map(|machine| machine.reference.name.strip_prefix(&prefix));
+    names.filter(|name| name.starts_with("master-")).map(str::to_owned).collect()
+}
+
+/// Saves the newest data that a master still has.
+async fn save(operation: &Operation<'_>, observed: &Observed, folder: &Path) -> Result<PathBuf> {
+    let (nodes, cluster) = (operation.nodes()?, operation.desired.cluster());
+    let masters = operation.inventory(observed).masters()?;
+    let file = folder.join(backup::default_name(&format!("{cluster}-before-recovery"), Timestamp::now()));
+    let taking = Taking { cluster, nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
+    let taken =
+        operation.cancellable(OBSERVE_TIMEOUT, async { Ok(taking.take_without_quorum(&file).await) }).await?;
+    Ok(taken.map(|taken| taken.file).map_err(|error| {
+        let help = "start the machines of the remaining masters, or give the data up with --without-data";
+        UserError::new("the data of the remaining masters could not be saved, and nothing was changed", help)
+            .caused_by(error)
+    })?)
+}

@@ -1,0 +1,100 @@
+//! Sends the applications of a backup to the running Marathon. Nothing stops, and nothing is deleted.
+
+use futures::FutureExt;
+use mesos::Marathon;
+use miette::Result;
+use serde::Serialize;
+use tokio::time::Instant;
+
+use super::{LONGEST, MARATHON_TIMEOUT};
+use crate::{
+    backup::{self, Backup, Change, Definitions, Merge, compare, merge},
+    events::Steps,
+    operations::{ErrorContext, Operation, UserError},
+};
+
+/// The ids of the definitions that Marathon gets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Sent {
+    /// Name of the cluster.
+    pub cluster: String,
+    pub created: Vec<String>,
+    pub replaced: Vec<String>,
+    /// Applications and pods that stay as they are, although the backup has another definition.
+    pub kept: Vec<String>,
+}
+
+impl Sent {
+    /// Returns a line for each definition.
+    pub fn text(&self) -> String {
+        let kinds = [("+", &self.created), ("~", &self.replaced)];
+        let lines = kinds.iter().flat_map(|(sign, ids)| ids.iter().map(move |id| format!("{sign} {id}\n")));
+        let kept = self.kept.iter().map(|id| format!("  {id} stays as it is; --replace changes it\n"));
+        lines.chain(kept).collect()
+    }
+}
+
+/// Sends Marathon the definitions that it lacks, and with `replace` those that differ. Returns `None` if the user does not
+/// want that.
+///
+/// # Errors
+/// Marathon does not answer, or refuses a definition. The same restore continues.
+pub async fn restore_applications(
+    operation: &Operation<'_>,
+    backup: &Backup,
+    replace: bool,
+) -> Result<Option<Sent>> {
+    let restoring = operation.with_lease(async |operation| {
+        let observed = operation.observe_existing().await?;
+        let masters = operation.inventory(&observed).masters()?;
+        let nodes = operation.nodes()?;
+        let asking = async {
+            let soon = Instant::now() + MARATHON_TIMEOUT;
+            let marathon = nodes.marathon(&masters, soon).await;
+            let help = "`mesostack status` shows what is wrong";
+            let marathon = marathon.ok_or_else(|| UserError::new("Marathon does not answer", help))?;
+            let present = Definitions::read(&marathon, soon).await;
+            let role = marathon.role(soon).await.context("could not read Marathon's role")?;
+            Ok((marathon, role, present.context("could not read Marathon's applications")?))
+        };
+        let (marathon, role, present) = operation.cancellable(LONGEST, asking).await?;
+        let accepted = role.map(|role| backup.definitions.accepted_by(&role, &present));
+        let wanted = accepted.as_ref().unwrap_or(&backup.definitions);
+        let Merge { changes, kept } = merge(&present, wanted, replace);
+        let ids = |replaces| {
+            let changes = changes.iter().filter(|change| change.replaces == replaces);
+            changes.map(|change| change.id.clone()).collect()
+        };
+        let cluster = operation.desired.cluster().to_owned();
+        let sent = Sent { cluster, created: ids(false), replaced: ids(true), kept };
+        if changes.is_empty() {
+            return Ok(Some(sent));
+        }
+        operation.show("restore", &sent, &sent.text())?;
+        if !operation.confirm("Send these applications to Marathon?").await? {
+            return Ok(None);
+        }
+        let sending = operation.with_journal(async |listener| {
+            let steps = Steps { phase: "restore", listener };
+            operation.cancellable(LONGEST, send(&steps, &marathon, &changes, wanted)).await
+        });
+        sending.await.map(|()| Some(sent))
+    });
+    restoring.await
+}
+
+/// Sends the changes, and checks that Marathon then has all `wanted` definitions.
+async fn send(steps: &Steps, marathon: &Marathon, changes: &[Change], wanted: &Definitions) -> Result<()> {
+    for change in changes {
+        let step = format!("send {}", change.id);
+        let sent = steps.run(&step, backup::send(marathon, change).boxed_local(), |()| None).await;
+        sent.context(format!("Marathon did not take {}; the same command continues", change.id))?;
+    }
+    let present = Definitions::read(marathon, Instant::now() + MARATHON_TIMEOUT).await;
+    let missing = compare(&present.context("could not read Marathon's applications")?, wanted).missing;
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let message = format!("Marathon accepted the applications, and still lacks {}", missing.join(", "));
+    Err(UserError::new(message, "run the same command again").into())
+}

@@ -1,0 +1,260 @@
+//! Brings a cluster back to the state of a backup, or sends the backup's applications to Marathon.
+
+mod applications;
+mod overview;
+
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+
+use futures::FutureExt;
+use jiff::Timestamp;
+use miette::{Report, Result};
+use serde::Serialize;
+use tokio::time::Instant;
+
+pub use self::applications::{Sent, restore_applications};
+use self::overview::Overview;
+use super::{ErrorContext, Operation, Services, UserError};
+use crate::{
+    backup::{self, Backup, Definitions, Readiness, Restore, Summary, Taken, Taking, check_masters, compare},
+    cluster::{MachineState, Observed, PersistentVolume, VolumeLoss, VolumeSearch, plan_recovery_end},
+    config::{Node, NodeName},
+    events::Listener,
+    node::{NodeEndpoint, RoleChange, StoredRoles, marathon_role, move_applications},
+};
+
+/// Time limit for each part of the work in a run without a deadline. Large data takes most of it.
+pub const LONGEST: Duration = Duration::from_secs(2 * 60 * 60);
+/// Time limit for Marathon's first answer.
+const MARATHON_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The request for a restore.
+#[derive(Clone, Copy, Debug)]
+pub struct Request<'a> {
+    pub file: &'a Path,
+    /// Contents of the file.
+    pub backup: &'a Backup,
+    /// Folder in which the present state is saved.
+    pub folder: &'a Path,
+    /// True if persistent volumes that the backup does not know may be destroyed.
+    pub destroy_volumes: bool,
+}
+
+/// A finished restore.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Restored {
+    /// Name of the cluster.
+    pub cluster: String,
+    /// File of the backup.
+    pub restored: PathBuf,
+    /// File with the earlier state, if it could be saved.
+    pub saved: Option<PathBuf>,
+    /// Number of ZooKeeper's nodes.
+    pub nodes: u64,
+    /// Number of applications, if the backup lists them.
+    pub applications: Option<u64>,
+}
+
+/// Reads a backup in its own thread.
+///
+/// # Errors
+/// The file is no intact backup.
+pub async fn read_backup(file: &Path) -> Result<Backup> {
+    let file = file.to_owned();
+    let read = tokio::task::spawn_blocking(move || Backup::read(&file)).await;
+    Ok(read.context("the backup could not be read")??)
+}
+
+/// Replaces ZooKeeper's data on all masters. Returns `None` if the user does not want that.
+///
+/// # Errors
+/// The restore was refused, or did not finish. The same restore continues it.
+pub async fn restore(operation: &Operation<'_>, request: Request<'_>) -> Result<Option<Restored>> {
+    let restoring = operation.with_lease(async |operation| {
+        let prepared = Prepared::new(operation, request).await?;
+        match operation.confirm("Replace ZooKeeper's data?").await? {
+            true => prepared.restore().await.map(Some),
+            false => Ok(None),
+        }
+    });
+    restoring.await
+}
+
+/// A restore that has the lease, and was checked and shown.
+pub(super) struct Prepared<'a> {
+    operation: &'a Operation<'a>,
+    request: Request<'a>,
+    observed: Observed,
+    nodes: Arc<dyn Services>,
+    masters: Vec<NodeEndpoint>,
+    readiness: Vec<Readiness>,
+    /// The role that Marathon has, or that of the file if it does not answer.
+    role: String,
+}
+
+impl<'a> Prepared<'a> {
+    /// Checks a restore, and shows its effects. Changes nothing that is in use.
+    pub(super) async fn new(operation: &'a Operation<'a>, request: Request<'a>) -> Result<Self> {
+        let (desired, backup) = (&operation.desired, request.backup);
+        let observed = operation.observe_existing().await?;
+        let masters = all_masters(operation, &observed)?;
+        let nodes = operation.nodes()?;
+        let asking = async {
+            let restore = Restore { nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
+            let readiness = restore.prepare().await?;
+            let present = present_definitions(&*nodes, &masters).await;
+            let role = nodes.stored_roles(&masters).await.ok().and_then(|stored| stored.role);
+            let role = role.unwrap_or_else(|| marathon_role(&desired.spec).to_owned());
+            let role_change = role_change(backup, &role)?;
+            let found = VolumeSearch::new(desired, &observed, Some(&*nodes)).on_all_agents().await;
+            let volumes =
+                found.loss.volumes.into_iter().filter(|volume| is_unknown_to(backup, volume)).collect();
+            let is_allowed = request.destroy_volumes;
+            let overview = Overview {
+                volume_loss: VolumeLoss { volumes, unchecked_agents: Vec::new(), is_allowed },
+                remark: found.remark,
+                role_change,
+                backup: Summary::of(&backup.manifest),
+                masters: masters.iter().map(|at| at.node.name()).collect(),
+                applications: present.map(|present| compare(&present, &backup.definitions)),
+                continues: readiness.iter().any(|master| master.is_interrupted),
+                is_of_other_cluster: backup.manifest.cluster != desired.cluster(),
+            };
+            Ok((overview, readiness, role))
+        };
+        let (overview, readiness, role) = operation.cancellable(LONGEST, asking).await?;
+        operation.show("restore", &overview, &overview.text())?;
+        overview.volume_loss.check()?;
+        Ok(Self { operation, request, observed, nodes, masters, readiness, role })
+    }
+
+    /// Replaces the data, and ends the recovery that waits for it.
+    pub(super) async fn restore(self) -> Result<Restored> {
+        let operation = self.operation;
+        let restored = operation.with_journal(async |listener| self.replace_data(listener).await).await?;
+        end_recovery(operation, self.observed).await?;
+        Ok(restored)
+    }
+
+    async fn replace_data(&self, listener: Arc<dyn Listener>) -> Result<Restored> {
+        let (operation, nodes, masters) = (self.operation, &*self.nodes, &self.masters[..]);
+        let saved = match self.readiness.iter().any(|master| master.is_interrupted) {
+            true => None,
+            false => operation.cancellable(LONGEST, self.save(listener.clone())).await?,
+        };
+        let restore = Restore { nodes, masters, listener };
+        let sending = async { Ok(restore.send(self.request.file, &self.readiness).await?) };
+        let backup = operation.cancellable(LONGEST, sending).await?;
+        let replacing =
+            async { restore.replace(&backup).await.map_err(|error| interrupted(error, saved.as_deref())) };
+        let restored = operation.cancellable(LONGEST, replacing).await?;
+        let deadline = Instant::now() + operation.desired.spec.deadlines.health;
+        let moving = async {
+            let moved = move_applications(nodes, masters, &self.role, deadline).await;
+            moved.context(
+                "the data is restored, but its applications may still have another role than Marathon",
+            )
+        };
+        operation.cancellable(LONGEST, moving).await?;
+        if !restored.differences.is_empty() {
+            let message =
+                format!("the cluster runs with the restored data, but {}", restored.differences.join("; "));
+            let help = "another program may have written since; `mesostack restore` can be repeated";
+            return Err(UserError::new(message, help).into());
+        }
+        Ok(Restored {
+            cluster: operation.desired.cluster().to_owned(),
+            restored: self.request.file.to_owned(),
+            saved,
+            nodes: backup.contents.nodes,
+            applications: backup.manifest.marathon.as_ref().map(|marathon| marathon.applications),
+        })
+    }
+
+    /// Saves the present state. Returns `None` if ZooKeeper has no quorum that could have one.
+    async fn save(&self, listener: Arc<dyn Listener>) -> Result<Option<PathBuf>> {
+        let (command, cluster) = (self.operation.command, self.operation.desired.cluster());
+        let name = backup::default_name(&format!("{cluster}-before-restore"), Timestamp::now());
+        let taking = Taking { cluster, nodes: &*self.nodes, masters: &self.masters, listener };
+        match taking.take(&self.request.folder.join(name)).boxed_local().await {
+            Ok(Taken { file, .. }) => {
+                command.note(&format!("the present state is saved in {}", file.display()));
+                Ok(Some(file))
+            }
+            Err(backup::Error::NoLeader) => {
+                command.note(
+                    "ZooKeeper has no leader, so the present state cannot be saved; each master keeps its own data in \
+                     /var/lib/zookeeper/before-restore",
+                );
+                Ok(None)
+            }
+            Err(error) => {
+                Err(Report::new(error)
+                    .wrap_err("the present state could not be saved, and nothing was changed"))
+            }
+        }
+    }
+}
+
+/// Ends a recovery in the cloud, if there was one: other commands can change the cluster again.
+pub(super) async fn end_recovery(operation: &Operation<'_>, observed: Observed) -> Result<()> {
+    let end = plan_recovery_end(&operation.desired, &observed);
+    if !end.is_empty() {
+        operation.apply(observed, &end, None).await?;
+    }
+    Ok(())
+}
+
+/// Returns the move of the backup's applications to Marathon's role. Fails if some cannot move.
+fn role_change(backup: &Backup, role: &str) -> Result<Option<RoleChange>> {
+    let Definitions { apps, pods, .. } = backup.definitions.clone();
+    let change = RoleChange::of(&StoredRoles { role: Some(role.to_owned()), apps, pods }, role);
+    change.as_ref().map_or(Ok(()), RoleChange::check).map_err(|conflict| {
+            let help = "give Marathon that role in the file and apply it first, or use --apps-only, which changes the roles";
+            UserError::new(format!("the backup cannot be restored: {conflict}"), help)
+        })?;
+    Ok(change)
+}
+
+/// Returns all masters. Fails if one is missing, or if there are others.
+fn all_masters(operation: &Operation<'_>, observed: &Observed) -> Result<Vec<NodeEndpoint>> {
+    let spec = &operation.desired.spec;
+    let prefix = format!("{}-", spec.cluster.name);
+    let running = observed.machines.iter().filter(|machine| machine.state == MachineState::Running);
+    let existing = running.filter_map(|machine| machine.reference.name.strip_prefix(&prefix)?.parse().ok());
+    let wanted = spec.masters();
+    let names = wanted.iter().map(|Node { role, number, .. }| NodeName { role: *role, number: *number });
+    check_masters(&names.collect::<Vec<_>>(), &existing.collect::<Vec<_>>()).map_err(|problem| {
+        let message = format!("not all ZooKeeper servers can get the restored data: {problem}");
+        UserError::new(message, "`mesostack plan` shows what is missing, and `mesostack apply` creates it")
+    })?;
+    wanted.into_iter().map(|node| operation.inventory(observed).endpoint(node)).collect()
+}
+
+/// Returns true for a volume of Marathon that is newer than the backup, or whose application the backup lacks.
+fn is_unknown_to(backup: &Backup, volume: &PersistentVolume) -> bool {
+    let Some(application) = &volume.application else { return false };
+    let Definitions { apps, pods, .. } = &backup.definitions;
+    let is_listed = apps.iter().chain(pods).any(|definition| definition["id"] == **application);
+    backup.manifest.marathon.is_some() && !is_listed
+        || volume.created().is_none_or(|created| created > backup.manifest.created)
+}
+
+/// Returns what Marathon has now, if it answers.
+async fn present_definitions(nodes: &dyn Services, masters: &[NodeEndpoint]) -> Option<Definitions> {
+    let soon = Instant::now() + MARATHON_TIMEOUT;
+    let marathon = nodes.marathon(masters, soon).await?;
+    Definitions::read(&marathon, soon).await.ok()
+}
+
+/// Returns the error for a restore that has begun to change the cluster.
+fn interrupted(error: backup::Error, saved: Option<&Path>) -> Report {
+    let saved = saved.map(|file| format!("; the earlier state is in {}", file.display())).unwrap_or_default();
+    let help = format!(
+        "run the same command again: ZooKeeper starts only when all masters have the same data{saved}"
+    );
+    UserError::new("the restore is not complete", help).caused_by(error).into()
+}

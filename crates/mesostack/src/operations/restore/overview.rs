@@ -1,0 +1,68 @@
+//! What a restore shows before it asks.
+
+use std::fmt::Write;
+
+use serde::Serialize;
+
+use crate::{
+    backup::{Comparison, Summary},
+    cluster::VolumeLoss,
+    node::RoleChange,
+};
+
+/// Effects of a restore, shown before the confirmation.
+#[derive(Debug, Serialize)]
+pub(super) struct Overview<'a> {
+    pub(super) backup: Summary<'a>,
+    /// Masters whose data is replaced.
+    pub(super) masters: Vec<String>,
+    /// Differences of Marathon's applications, if it answers.
+    pub(super) applications: Option<Comparison>,
+    /// True if an earlier restore was interrupted.
+    pub(super) continues: bool,
+    /// Persistent volumes that the backup does not know. Marathon destroys them.
+    #[serde(flatten)]
+    pub(super) volume_loss: VolumeLoss,
+    /// Agents that could not be checked for persistent volumes, with the reason.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) remark: Option<String>,
+    /// Applications of the backup that move to Marathon's present role.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) role_change: Option<RoleChange>,
+    #[serde(skip)]
+    pub(super) is_of_other_cluster: bool,
+}
+
+impl Overview<'_> {
+    pub(super) fn text(&self) -> String {
+        let mut text = self.backup.text();
+        let _ = writeln!(text, "replaces all data of ZooKeeper on {}", self.masters.join(", "));
+        if self.is_of_other_cluster {
+            let _ = writeln!(
+                text,
+                "! this is a backup of another cluster: its Marathon knows tasks that do not exist here, and not those that do; \
+                 --apps-only only adds the applications"
+            );
+        }
+        for (what, ids) in self.applications.iter().flat_map(|found| {
+            let Comparison { missing, different, newer } = found;
+            [("lost applications", newer), ("returned", missing), ("changed back", different)]
+        }) {
+            if !ids.is_empty() {
+                let _ = writeln!(text, "  {what}: {}", ids.join(", "));
+            }
+        }
+        text.push_str(
+            "  lost: everything else that was written to ZooKeeper since then\n\
+             \x20 stopped meanwhile: ZooKeeper, the Mesos masters, Marathon; tasks go on\n\
+             \x20 ended after it: tasks that Marathon started since then, and those of lost applications\n",
+        );
+        text.extend(self.role_change.iter().map(|change| format!("  ~ {change}\n")));
+        let _ = write!(text, "{}", self.volume_loss);
+        text.extend(self.remark.iter().map(|remark| format!("  {remark}\n")));
+        if self.continues {
+            text.push_str("  an interrupted restore is continued: ZooKeeper is stopped, so there is no present state to save\n");
+        }
+        text
+    }
+}

@@ -1,0 +1,81 @@
+//! Backups and restores, with their real scripts on the files of fake masters.
+
+use std::{fs, path::PathBuf};
+
+use cloudstack::Client;
+use mesostack::{
+    backup::Backup,
+    operations::restore::{Request, Restored, restore, restore_applications},
+};
+
+use crate::{
+    command::TestCommand,
+    master_disks::BACKUP,
+    test_cluster::{TestCluster, file},
+};
+
+impl TestCluster {
+    /// Writes the file of a backup, and returns it with its contents.
+    pub(crate) fn backup(&self) -> (PathBuf, Backup) {
+        let file = self.nodes.disks.folder().join("backup.tar.gz");
+        fs::write(&file, BACKUP).expect("a file");
+        let backup = Backup::read(&file).expect("a backup");
+        (file, backup)
+    }
+
+    /// Restores the backup. Marathon has its applications all the time.
+    pub(crate) async fn restore(
+        &self,
+        command: &TestCommand,
+        client: Client,
+        file: &str,
+    ) -> miette::Result<Restored> {
+        let (path, backup) = self.backup();
+        self.nodes.applications.lock().expect("no panic").all.clone_from(&backup.definitions.apps);
+        let request = Request {
+            file: &path,
+            backup: &backup,
+            folder: self.nodes.disks.folder(),
+            destroy_volumes: false,
+        };
+        Ok(Box::pin(restore(&command.operation(self, client, file), request)).await?.expect("a confirmation"))
+    }
+
+    /// Asserts that all masters run with the data of the backup.
+    pub(crate) fn assert_restored(&self, at: &str) {
+        for disk in self.nodes.master_disks() {
+            assert!(
+                disk.is_restored() && disk.is_filled() && !disk.has_unfinished_restore(),
+                "{at}: {disk:?}"
+            );
+            assert!(
+                ["zookeeper", "mesos-master", "marathon"].iter().all(|unit| disk.runs(unit)),
+                "{at}: {disk:?}"
+            );
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restore_saves_the_present_state_replaces_it_and_writes_a_journal() {
+    let cluster = TestCluster::running(&file(3, 0)).await;
+    let command = TestCommand::of(&cluster);
+    let restored = cluster.restore(&command, cluster.client(), &file(3, 0)).await.expect("a restore");
+    cluster.assert_restored("after one run");
+    assert_eq!((restored.nodes, restored.applications), (11, Some(3)));
+    assert_eq!(Backup::read(&restored.saved.expect("a file")).expect("a backup").contents.nodes, 3);
+    let [journal] = &command.journals()[..] else { panic!("{:?}", command.journals()) };
+    assert!(journal.iter().any(|step| step == "replace ZooKeeper's data"), "{journal:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_applications_that_marathon_lacks_are_sent() {
+    let cluster = TestCluster::running(&file(1, 0)).await;
+    let (command, (_, backup)) = (TestCommand::of(&cluster), cluster.backup());
+    cluster.nodes.applications.lock().expect("no panic").all = backup.definitions.apps[..1].to_vec();
+    let operation = command.operation(&cluster, cluster.client(), &file(1, 0));
+    let sent = Box::pin(restore_applications(&operation, &backup, false)).await.expect("a restore");
+    assert_eq!(sent.expect("a confirmation").created, ["/shop/web-2", "/shop/web-3"]);
+    assert_eq!(cluster.nodes.applications.lock().expect("no panic").all, backup.definitions.apps);
+    assert_eq!(command.journals(), [["send /shop/web-2", "send /shop/web-3"]]);
+}
