@@ -8,14 +8,17 @@ use serde::Serialize;
 
 use super::{
     OBSERVE_TIMEOUT, Operation, UserError, check_machines_are_real, check_obstacles,
+    heal::{Repair, keep_running_image},
     restore::{self, Prepared, Restored, end_recovery, read_backup},
 };
 use crate::{
     backup::{self, Taking},
     cluster::{
-        MachineState, Observed, Plan, RequestedChanges, after_masters_removal, has_lost_masters,
+        MachineState, Observed, RequestedChanges, after_masters_removal, has_lost_masters,
         plan_masters_removal,
     },
+    config::{NodeName, Role},
+    node::Status,
 };
 
 /// The request for a recovery.
@@ -91,7 +94,13 @@ pub async fn recover(operation: &Operation<'_>, request: Request<'_>) -> Result<
 }
 
 async fn recover_with_lease(operation: &Operation<'_>, request: Request<'_>) -> Result<Option<Recovered>> {
-    let observed = operation.observe().await?;
+    let mut observed = operation.observe().await?;
+    // The remaining masters' image has the Marathon that wrote their data. The agents' image counts once they are gone.
+    for role in [Role::Agent, Role::Master] {
+        let creation = Repair::Create([NodeName { role, number: 1 }].into());
+        keep_running_image(&mut observed, &operation.desired, &creation, &Status::default());
+    }
+    let image = observed.catalogue.template.clone();
     let is_lost = has_lost_masters(&operation.desired, &observed);
     check(operation, &observed, is_lost, request).await?;
     let remaining = masters_in(operation, &observed, MachineState::Running);
@@ -113,7 +122,8 @@ async fn recover_with_lease(operation: &Operation<'_>, request: Request<'_>) -> 
         let removal = plan_masters_removal(&operation.desired, &observed, noted.as_deref());
         operation.apply(observed, &removal, None).await?;
     }
-    let observed = operation.observe().await?;
+    let mut observed = operation.observe().await?;
+    observed.catalogue.template = image.or(observed.catalogue.template);
     let plan = operation.plan(&observed);
     check_obstacles(&plan.obstacles, &operation.source)?;
     let created = operation.apply(observed.clone(), &plan, None).await;
@@ -157,9 +167,16 @@ async fn check(
         let help = "start it in CloudStack, and run the command again when it is `Running`; --without-data gives its data up";
         return Err(UserError::new(message, help).into());
     }
-    let after = if is_lost { after_masters_removal(&operation.desired, observed) } else { observed.clone() };
-    let creation = Plan { obstacles: Vec::new(), ..operation.plan(&after) };
-    let checked = operation.check(&after, creation, &[]).await?;
+    let (after, replaced) = match is_lost {
+        true => {
+            let running = masters_in(operation, observed, MachineState::Running);
+            (after_masters_removal(&operation.desired, observed), [running, stopped].concat())
+        }
+        false => (observed.clone(), Vec::new()),
+    };
+    // The new masters need the key too.
+    operation.nodes()?;
+    let checked = operation.check(&after, operation.plan(&after), &replaced).await?;
     let help = "nothing was changed. Give the agents their earlier number and flags in the file; `mesostack apply` changes them later";
     checked.map(drop).map_err(|refusal| operation.refused(refusal, help))
 }

@@ -1,6 +1,7 @@
 //! Recoveries of clusters that have lost most of their masters.
 
 use cloudstack::Client;
+use devcloud::ZoneConfig;
 use mesostack::operations::recover::{Recovered, Request, recover};
 
 use crate::{
@@ -37,4 +38,55 @@ async fn new_masters_get_the_data_of_the_remaining_one() {
     assert_ne!(cluster.machine("mesos-master-1").await, before);
     cluster.assert_restored("after one run");
     cluster.assert_complete(&file(3, 1)).await;
+}
+
+/// Asserts that a recovery is refused for a reason, and leaves the remaining master as it is.
+async fn assert_refused(cluster: &TestCluster, file: &str, reason: &str) {
+    let before = (cluster.machine("mesos-master-1").await, cluster.inventory().await["machines"]);
+    let refused = cluster.recover(cluster.client(), file).await.expect_err("a refusal");
+    assert!(refused.to_string().contains(reason), "{refused:?}");
+    assert_eq!(cluster.inventory().await["machines"], before.1, "a master was destroyed");
+    assert_eq!(cluster.machine("mesos-master-1").await, before.0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_remaining_master_stays_if_new_ones_have_no_image() {
+    let cluster = TestCluster::running(&file(3, 0)).await;
+    cluster.lose_masters().await;
+    assert_refused(&cluster, &file(3, 0).replace("Debian 12", "deleted"), "no image called deleted").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_remaining_master_stays_if_the_account_may_not_expunge() {
+    let cluster = TestCluster::running(&file(3, 0)).await;
+    cluster.lose_masters().await;
+    let cluster = cluster.fork_with(ZoneConfig { users_may_expunge: false, ..cluster.zone.config() }).await;
+    assert_refused(&cluster, &file(3, 0), "may not expunge").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_limits_of_the_account_have_to_suffice_for_the_new_masters_alone() {
+    let cluster = TestCluster::running(&file(3, 0)).await;
+    cluster.lose_masters().await;
+    let limited = async |machines| {
+        let mut config = cluster.zone.config();
+        config.limits.machines = machines;
+        cluster.fork_with(config).await
+    };
+    assert_refused(&limited(2).await, &file(3, 0), "not enough virtual machines").await;
+    let cluster = limited(3).await;
+    cluster.nodes.master_disks()[0].fill();
+    cluster.recover(cluster.client(), &file(3, 0)).await.expect("a recovery");
+    cluster.assert_complete(&file(3, 0)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_recovery_does_not_bring_a_newer_image_into_the_cluster() {
+    let cluster = TestCluster::running(&file(3, 1)).await;
+    let (.., observed) = cluster.plan(&cluster.client(), &file(3, 1)).await;
+    cluster.build_newer_image("mesos-agent-1", "2.0.0").await;
+    cluster.nodes.master_disks()[0].fill();
+    cluster.lose_masters().await;
+    cluster.recover(cluster.client(), &file(3, 1)).await.expect("a recovery");
+    cluster.assert_all_made_from(&observed.catalogue.template.expect("an image").id).await;
 }

@@ -103,6 +103,17 @@ pub(crate) fn is_needed(desired: &Desired, observed: &Observed) -> bool {
         })
 }
 
+/// Returns the limits with the use that is left when the machines of `wanted` are gone, as they are in `after`.
+pub(super) fn after_removal(before: &Observed, after: &Observed, wanted: &[&WantedMachine]) -> Allowance {
+    let (with, without) = (Needs::of(before, wanted), Needs::of(after, wanted));
+    let mut allowance = before.allowance.clone();
+    for Quota { resource, used, .. } in &mut allowance.quotas {
+        *used =
+            used.saturating_sub(without.of_resource(*resource).saturating_sub(with.of_resource(*resource)));
+    }
+    allowance
+}
+
 /// Reports the limits that `needs` would exceed.
 pub(crate) fn check(needs: &Needs, allowance: &Allowance, obstacles: &mut Vec<Obstacle>) {
     let owner = if allowance.is_project { "project" } else { "account" };

@@ -3,12 +3,12 @@
 //! The saved data of the lost masters comes back after new ones were created. A tag names its file until then, so that an
 //! interrupted recovery is continued, and nothing else is changed meanwhile.
 
-use super::{empty_plan, ensemble::EnsembleState};
+use super::{empty_plan, ensemble::EnsembleState, limits};
 use crate::{
     cluster::{
         desired::Desired,
         plan::Plan,
-        state::{MachineState, Observed, Obstacle, identity},
+        state::{MachineState, Observed, Obstacle, VirtualMachine, identity},
         steps::{Destroy, RemoveMasterTags, WriteTags},
     },
     config::Role,
@@ -45,11 +45,10 @@ pub fn plan_masters_removal(desired: &Desired, observed: &Observed, saved: Optio
         let set = vec![(identity::RECOVERING.to_owned(), file.to_owned())];
         plan.add(WriteTags { set, host_keys: Vec::new(), drop: Vec::new() }, [], [])
     });
-    let masters = observed.machines.iter().filter(|machine| {
-        let node = identity::node_of(desired.cluster(), &machine.reference.name);
-        node.is_some_and(|node| node.role == Role::Master) && machine.state != MachineState::BeingDestroyed
-    });
-    let gone = masters
+    let gone = observed
+        .machines
+        .iter()
+        .filter(|machine| is_removed(desired, machine))
         .map(|machine| {
             let (host_name, id) = (machine.reference.name.clone(), machine.reference.id.clone());
             plan.add(Destroy { host_name, machine: id }, written, [])
@@ -61,11 +60,21 @@ pub fn plan_masters_removal(desired: &Desired, observed: &Observed, saved: Optio
     plan
 }
 
+fn is_removed(desired: &Desired, machine: &VirtualMachine) -> bool {
+    desired.role_of(machine) == Some(Role::Master) && machine.state != MachineState::BeingDestroyed
+}
+
 /// Returns the cluster as it is after the steps of [`plan_masters_removal`].
 pub fn after_masters_removal(desired: &Desired, observed: &Observed) -> Observed {
     let mut after = observed.clone();
-    let others = observed.machines.iter().filter(|machine| desired.role_of(machine) != Some(Role::Master));
-    after.machines = others.cloned().collect();
+    let (removed, others): (Vec<_>, Vec<_>) =
+        observed.machines.iter().partition(|machine| is_removed(desired, machine));
+    after.machines = others.into_iter().cloned().collect();
+    // CloudStack removes the rules of an expunged machine.
+    after
+        .port_forwarding_rules
+        .retain(|rule| removed.iter().all(|machine| machine.reference.id != rule.machine));
+    after.allowance = limits::after_removal(observed, &after, &desired.masters().collect::<Vec<_>>());
     if let Some(network) = &mut after.network {
         network.tags.retain(|key, _| !identity::is_tag_of_masters(desired.cluster(), key));
     }
