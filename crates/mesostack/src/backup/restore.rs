@@ -101,8 +101,7 @@ impl Restore<'_> {
         let other_counts = steps.run(START_ZOOKEEPER, starting.boxed_local(), described).await?;
         let starting = async {
             on_all(Script::StartOthers).await?;
-            self.wait_until_healthy(&steps).await?;
-            on_all(Script::Finish).await.map(drop)
+            self.wait_until_healthy(&steps).await
         };
         steps.run(START_OTHERS, starting.boxed_local(), |()| None).await?;
         let mut differences = Vec::new();
@@ -114,6 +113,8 @@ impl Restore<'_> {
         if backup.manifest.marathon.is_some() {
             differences.extend(self.differences_in_marathon(&backup.definitions).await?);
         }
+        // This comes last: a restore that is repeated before it keeps the earlier data.
+        on_all(Script::Finish).await?;
         Ok(Restored { differences })
     }
 

@@ -85,6 +85,11 @@ impl Disk {
         self.live().is_dir() && !self.live().join(FIRST).exists()
     }
 
+    /// Returns true if the data from before the first restore is kept.
+    pub(crate) fn keeps_first_data(&self) -> bool {
+        self.0.join("before-restore").join(FIRST).exists()
+    }
+
     pub(crate) fn has_unfinished_restore(&self) -> bool {
         self.0.join("etc/systemd/system/zookeeper.service.d/mesostack-restore.conf").exists()
     }

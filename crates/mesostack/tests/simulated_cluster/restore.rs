@@ -79,3 +79,22 @@ async fn only_the_applications_that_marathon_lacks_are_sent() {
     assert_eq!(cluster.nodes.applications.lock().expect("no panic").all, backup.definitions.apps);
     assert_eq!(command.journals(), [["send /shop/web-2", "send /shop/web-3"]]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_restore_that_is_repeated_after_a_failed_wait_keeps_the_earlier_data() {
+    let cluster = TestCluster::running(&file(3, 0)).await;
+    let restore = async || cluster.restore(&TestCommand::of(&cluster), cluster.client(), &file(3, 0)).await;
+    // Without a leader, the present state cannot be saved: the masters have the only copy.
+    cluster.nodes.machines.lock().expect("no panic").has_no_leader = true;
+    cluster.nodes.silent.lock().expect("no panic").insert("master-3".to_owned());
+    assert_eq!(restore().await.expect_err("master-3 is silent").to_string(), "the restore is not complete");
+    cluster.nodes.silent.lock().expect("no panic").clear();
+    restore().await.expect("a restore");
+    cluster.assert_restored("after the repetition");
+    assert!(cluster.nodes.master_disks().iter().all(|disk| disk.keeps_first_data()));
+    restore().await.expect("a restore");
+    assert!(
+        !cluster.nodes.master_disks().iter().any(|disk| disk.keeps_first_data()),
+        "this one is another restore"
+    );
+}

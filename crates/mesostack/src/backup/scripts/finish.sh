@@ -1,3 +1,3 @@
-rm -f -- "$drop_in"
+rm -f -- "$id" "$drop_in"
 rmdir --ignore-fail-on-non-empty -- "${drop_in%/*}"
 systemctl daemon-reload

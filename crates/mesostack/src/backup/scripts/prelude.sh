@@ -10,4 +10,6 @@ new=$data/restored
 old=$data/before-restore
 # While this file exists, ZooKeeper does not start: its servers could have different data.
 mark=$data/restore-was-interrupted
+# Names a restore from its first change to its end. A repeated restore has the same name.
+id=$data/restore-id
 drop_in=/etc/systemd/system/zookeeper.service.d/mesostack-restore.conf
