@@ -82,7 +82,7 @@ impl Taking<'_> {
             .run("copy ZooKeeper's data and Marathon's applications", copying.boxed_local(), detail)
             .await?;
         let marathon = match (&marathon, &definitions) {
-            (Some(marathon), Some(definitions)) => Some(marathon_part(marathon, definitions).await?),
+            (Some(marathon), Some(definitions)) => marathon_part(marathon, definitions).await.ok(),
             _ => None,
         };
         self.write(&steps, target, copy, version, marathon.zip(definitions)).await
@@ -177,21 +177,20 @@ impl Taking<'_> {
     }
 
     /// Copies the data and the definitions, until both are of the same moment or the attempts are used up.
+    ///
+    /// A Marathon that stops answering only leaves the copy without definitions.
     async fn copy(
         &self,
         leader: &NodeEndpoint,
         marathon: Option<&Marathon>,
         folder: &Path,
     ) -> Result<(tempfile::TempDir, Copy, Option<Definitions>), Error> {
-        let read = async || match marathon {
-            Some(marathon) => Definitions::read(marathon, Instant::now() + ANSWER_TIMEOUT).await.map(Some),
-            None => Ok(None),
-        };
-        let mut before = read().await?;
+        let read = async || Definitions::read(marathon?, Instant::now() + ANSWER_TIMEOUT).await.ok();
+        let mut before = read().await;
         for attempt in 1.. {
             let stage = stage(folder)?;
             let copied = self.copy_data(leader, stage.path()).await;
-            let after = read().await?;
+            let after = read().await;
             match copied {
                 Ok(copy) if after == before || attempt >= ATTEMPTS => return Ok((stage, copy, after)),
                 Err(error) if attempt >= ATTEMPTS || !matches!(error, Error::Incomplete(_)) => {

@@ -1,11 +1,15 @@
 //! Backups and restores, with their real scripts on the files of fake masters.
 
-use std::{fs, path::PathBuf};
+use std::{fs, path::PathBuf, sync::Arc};
 
 use cloudstack::Client;
 use mesostack::{
-    backup::Backup,
-    operations::restore::{Request, Restored, restore, restore_applications},
+    backup::{Backup, Taking},
+    events::NullListener,
+    operations::{
+        Inventory,
+        restore::{Request, Restored, restore, restore_applications},
+    },
 };
 
 use crate::{
@@ -97,4 +101,30 @@ async fn a_restore_that_is_repeated_after_a_failed_wait_keeps_the_earlier_data()
         !cluster.nodes.master_disks().iter().any(|disk| disk.keeps_first_data()),
         "this one is another restore"
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backup_has_the_data_of_zookeeper_whenever_marathon_restarts() {
+    let cluster = TestCluster::running(&file(1, 0)).await;
+    let (_, desired, observed) = cluster.plan(&cluster.client(), &file(1, 0)).await;
+    let inventory = Inventory { desired: &desired, observed: &observed };
+    let masters = inventory.existing_endpoints(desired.spec.masters()).expect("a master");
+    cluster.nodes.master_disks()[0].fill();
+    let taking = Taking {
+        cluster: "mesos",
+        nodes: &*cluster.nodes,
+        masters: &masters,
+        listener: Arc::new(NullListener),
+    };
+    // Marathon is asked three times before the copy, three times after it, and then for its version.
+    for (answers, has_definitions) in [(0, false), (4, false), (6, false), (7, true)] {
+        cluster.nodes.applications.lock().expect("no panic").answers_left = Some(answers);
+        let taken = Box::pin(taking.take(&cluster.nodes.disks.folder().join("taken.tar.gz"))).await;
+        let manifest = taken.unwrap_or_else(|error| panic!("after {answers} answers: {error}")).manifest;
+        assert_eq!(
+            (manifest.zookeeper.nodes, manifest.marathon.is_some()),
+            (11, has_definitions),
+            "{answers}"
+        );
+    }
 }
