@@ -9,7 +9,7 @@ use mesostack::{
     },
     config::{MARATHON_PORT, MESOS_PORT},
     events::Event,
-    operations::Operation,
+    operations::{Operation, protect::Change},
     protection::Protection,
     timeline::Estimate,
 };
@@ -23,7 +23,7 @@ use super::{
     exit::Exit,
     lease::with_lease,
     protection,
-    report::{ErrorContext, Interrupted, UserError},
+    report::{ErrorContext, Interrupted},
     run::{Run, TimeBudget},
     saved_plan,
     simulated::check_machines_are_real,
@@ -51,20 +51,10 @@ pub(super) struct PlanCommand<'a> {
 }
 
 impl<'a> PlanCommand<'a> {
-    /// A step of a change of the services' protection, which was confirmed before.
-    pub(super) fn protection(lease: &'a Lease, time_budget: TimeBudget) -> Self {
-        Self::confirmed("secure", lease, time_budget)
-    }
-
     /// A round of an upgrade, which was confirmed before.
     pub(super) fn upgrade(lease: &'a Lease, time_budget: TimeBudget) -> Self {
-        Self::confirmed("upgrade", lease, time_budget)
-    }
-
-    /// A part of a command that was confirmed before.
-    pub(super) fn confirmed(name: &'static str, lease: &'a Lease, time_budget: TimeBudget) -> Self {
         let confirmation = Confirmation { yes: true };
-        Self { name, question: "", confirmation, checks_health: false, lease, time_budget }
+        Self { name: "upgrade", question: "", confirmation, checks_health: false, lease, time_budget }
     }
 }
 
@@ -75,13 +65,12 @@ pub(super) async fn apply(run: &Run, arguments: Apply) -> miette::Result<Exit> {
         .run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), open(run))
         .await?
         .with_removals(&arguments.removals)?;
-    let secure = arguments.secure;
+    if arguments.secure {
+        let (confirmation, lease_options) = (arguments.confirmation, arguments.lease_options);
+        let terminal = Terminal { run, cluster, confirmation, lease_options, time_budget };
+        return protection::change(&terminal, Change::ToFile).await;
+    }
     with_lease(run, cluster, (arguments.lease_options, time_budget), async |run, cluster, lease| {
-        if secure {
-            let change = protection::Change::ToFile;
-            return protection::change(run, cluster, (lease, time_budget), arguments.confirmation, change)
-                .await;
-        }
         let (observed, plan) =
             run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), cluster.plan()).await?;
         if observed.network.is_some() {
@@ -174,7 +163,7 @@ async fn open(run: &Run) -> miette::Result<Cluster> {
 }
 
 /// Returns the plan with what only the nodes know. See [`Cluster::inspect`].
-pub(super) async fn inspected(
+async fn inspected(
     run: &Run,
     cluster: &Cluster,
     (observed, plan): (&Observed, Plan),
@@ -183,20 +172,6 @@ pub(super) async fn inspected(
 ) -> miette::Result<Plan> {
     let inspecting = async { Ok(cluster.inspect(observed, plan, destroy_volumes).await) };
     run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), inspecting).await
-}
-
-/// Checks a plan of a command that does not have `--destroy-volumes`. `help` says what to do about volumes.
-pub(super) async fn check_effects(
-    run: &Run,
-    cluster: &Cluster,
-    (observed, plan): (&Observed, Plan),
-    help: &str,
-    time_budget: TimeBudget,
-) -> miette::Result<Plan> {
-    let plan = inspected(run, cluster, (observed, plan), false, time_budget).await?;
-    cluster.check_obstacles(&plan)?;
-    plan.volume_loss.check().map_err(|at_risk| UserError::new(at_risk.to_string(), help))?;
-    Ok(plan)
 }
 
 /// Shows the plan, asks for confirmation and applies it.

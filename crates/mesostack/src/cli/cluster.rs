@@ -12,7 +12,6 @@ use mesostack::{
     config::{Access, Document, InvalidNodeName, Node, NodeName, Spec},
     node::{self, FailingService, NodeEndpoint, Nodes, SimulatedNodes, SshNodes, Status},
     operations::{self, Inventory},
-    protection::Protection,
     timeline::Estimate,
     transfer::NodeSelection,
 };
@@ -92,13 +91,6 @@ impl Cluster {
     /// Makes the desired state the one in which these nodes get new virtual machines.
     pub(crate) fn replacing(mut self, replace: BTreeSet<NodeName>) -> Self {
         self.desired = self.desired.with_changes(RequestedChanges { replace, ..RequestedChanges::default() });
-        self
-    }
-
-    /// Makes the desired state the one in which the services have this protection.
-    pub(crate) fn protecting(mut self, protection: Protection) -> Self {
-        let changes = RequestedChanges { protection: Some(protection), ..RequestedChanges::default() };
-        self.desired = self.desired.with_changes(changes);
         self
     }
 

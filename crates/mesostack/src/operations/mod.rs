@@ -10,6 +10,7 @@ pub mod heal;
 mod health;
 mod inventory;
 mod journal;
+pub mod protect;
 pub mod recover;
 pub mod restore;
 mod services;

@@ -4,8 +4,9 @@ use async_trait::async_trait;
 use tokio::time::Instant;
 
 use crate::{
-    backup::Masters,
+    backup::{Error, Masters},
     node::{self, Condition, NodeEndpoint, SshNodes},
+    protection::DataAccess,
 };
 
 /// The services on the nodes of a running cluster. [`SshNodes`] implements it.
@@ -13,11 +14,32 @@ use crate::{
 pub trait Services: Masters {
     /// Returns the conditions of the nodes that answer by `deadline`.
     async fn conditions(&self, endpoints: &[NodeEndpoint], deadline: Instant) -> Vec<Condition>;
+
+    /// Changes the access rights of the data of Mesos and Marathon, through a master's ZooKeeper server.
+    ///
+    /// # Errors
+    /// The master is not reached by `deadline`, or ZooKeeper refuses.
+    async fn change_data_access(
+        &self,
+        at: &NodeEndpoint,
+        access: DataAccess,
+        deadline: Instant,
+    ) -> Result<(), Error>;
 }
 
 #[async_trait(?Send)]
 impl Services for SshNodes {
     async fn conditions(&self, endpoints: &[NodeEndpoint], deadline: Instant) -> Vec<Condition> {
         node::conditions(self, endpoints, deadline).await
+    }
+
+    async fn change_data_access(
+        &self,
+        at: &NodeEndpoint,
+        access: DataAccess,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        let script = node::access_script(&at.node, access);
+        self.run_script(at, "changing ZooKeeper's access rights", &script, deadline).await.map(drop)
     }
 }

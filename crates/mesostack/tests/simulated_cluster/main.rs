@@ -25,6 +25,7 @@ mod passwords;
 mod permissions;
 mod plan_calls;
 mod projects;
+mod protect;
 mod quorum;
 mod random_damage;
 mod recover;

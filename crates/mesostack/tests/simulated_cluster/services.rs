@@ -21,6 +21,7 @@ use mesostack::{
         Absence, AgentState, AgentStatus, Cause, Condition, Members, NodeEndpoint, Nodes, Problem, Status,
     },
     operations::Services,
+    protection::DataAccess,
 };
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
@@ -39,6 +40,8 @@ pub(crate) struct Machines {
     broken: BTreeSet<String>,
     /// Set if no ZooKeeper server says that it leads.
     pub(crate) has_no_leader: bool,
+    /// The access rights that the data in ZooKeeper got last.
+    pub(crate) data_access: Option<DataAccess>,
 }
 
 impl Machines {
@@ -189,5 +192,16 @@ impl Masters for FakeNodes {
 impl Services for FakeNodes {
     async fn conditions(&self, _: &[NodeEndpoint], _: Instant) -> Vec<Condition> {
         Vec::new()
+    }
+
+    async fn change_data_access(
+        &self,
+        _: &NodeEndpoint,
+        access: DataAccess,
+        _: Instant,
+    ) -> Result<(), Error> {
+        sleep(ROUND_TRIP).await;
+        self.machines.lock().expect("no panic").data_access = Some(access);
+        Ok(())
     }
 }

@@ -1,0 +1,248 @@
+//! Changes the protection of a running cluster, state by state. Each state is a plan of its own, so an interrupted change
+//! continues.
+
+use std::time::Duration;
+
+use futures::FutureExt;
+use miette::{Result, miette};
+
+use super::{
+    DeadlinePassed, Interrupted, OBSERVE_TIMEOUT, Operation, UserError, check_machines_are_real,
+    check_obstacles,
+};
+use crate::{
+    cluster::{Observed, Plan, RequestedChanges},
+    config::Spec,
+    events::Steps,
+    protection::{DataAccess, Goal, Protection, Transition},
+};
+
+/// Time limit for a master to change the access rights of the data in ZooKeeper.
+const ACCESS_TIMEOUT: Duration = Duration::from_secs(120);
+/// Number of rounds after which the cluster counts as one that cannot be repaired.
+const MAX_REPAIRS: u32 = 3;
+
+/// Goal of a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Change {
+    /// The measures of the file.
+    ToFile,
+    /// New passwords and certificates. With `all`, also for ZooKeeper, and for Marathon at the masters.
+    NewPasswords { all: bool },
+}
+
+impl Change {
+    /// Checks that the change can begin, and does not undo what an interrupted command has done.
+    fn check(self, current: Protection, is_marathon_stopped: bool) -> Result<(), UserError> {
+        let (message, help) = match self {
+            _ if is_marathon_stopped => {
+                ("an upgrade of Marathon was interrupted", "`mesostack upgrade` continues it")
+            }
+            Self::NewPasswords { .. } if current.accepted.is_empty() => {
+                ("the services of this cluster have no passwords", "`mesostack apply --secure` protects them")
+            }
+            Self::NewPasswords { .. } if current.accepted != current.required => {
+                ("a change of the protection was interrupted", "`mesostack apply --secure` continues it")
+            }
+            _ => return Ok(()),
+        };
+        Err(UserError::new(message, help))
+    }
+
+    /// Returns the goal for a cluster in its first round. An interrupted change of passwords continues.
+    fn goal(self, current: Protection, spec: &Spec) -> Goal {
+        let goal = Goal {
+            measures: current.used,
+            generation: current.newest_generation(),
+            masters_generation: current.masters_generation,
+        };
+        let continues = |all: bool| current.other_generation.is_some() && (!all || current.changes_owner());
+        match self {
+            Self::ToFile => Goal { measures: spec.security.measures, ..goal },
+            Self::NewPasswords { all } if continues(all) => goal,
+            Self::NewPasswords { all } => {
+                let generation = goal.generation + 1;
+                let masters_generation = if all { generation } else { goal.masters_generation };
+                Goal { generation, masters_generation, ..goal }
+            }
+        }
+    }
+}
+
+/// The end of a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Protected {
+    /// There was nothing to do.
+    Unchanged,
+    /// The cluster has reached this goal.
+    Changed(Goal),
+}
+
+/// Changes the protection of a running cluster. Returns `None` if the user does not want that.
+///
+/// # Errors
+/// The change was refused, or did not finish. The same change continues it.
+pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option<Protected>> {
+    let protecting = operation.with_lease(async |operation| {
+        let (observed, plan, current) = observe(operation, change).await?;
+        let goal = change.goal(current, &operation.desired.spec);
+        let help = "nothing was changed. Run `mesostack apply` first: its plan says what it needs";
+        let checked = operation.check(&observed, plan.clone(), &[]).await?;
+        let checked = checked.map_err(|refusal| operation.refused(refusal, help))?;
+        let Some(question) = question(&checked, current, goal) else { return Ok(Some(Protected::Unchanged)) };
+        if !operation.confirm(&question).await? {
+            return Ok(None);
+        }
+        let (mut state, mut repairs) = ((observed, plan, current), 0);
+        loop {
+            let (observed, plan, current) = state;
+            if !plan.is_empty() {
+                repairs += 1;
+                if repairs > MAX_REPAIRS {
+                    let message = "the cluster still differs from the file after several repairs";
+                    return Err(UserError::new(message, "`mesostack plan` shows the differences").into());
+                }
+                if current.may_have_mixed_clients() && !current.used.authentication {
+                    // An earlier release stopped in this state: servers that were not configured yet refused Mesos and Marathon.
+                    change_data_access(operation, &observed, DataAccess::Everyone).await?.ok();
+                }
+                operation.apply(observed, &plan, None).await?;
+            } else if let Some((transition, next)) = current.next(goal) {
+                repairs = 0;
+                operation.command.note(describe(transition));
+                change_state(operation, observed, current, next).await?;
+            } else {
+                return Ok(Some(Protected::Changed(goal)));
+            }
+            state = observe(operation, change).await?;
+        }
+    });
+    protecting.await
+}
+
+/// Reads the cluster. Returns it with the plan that `apply` would make, and with its protection.
+async fn observe(operation: &Operation<'_>, change: Change) -> Result<(Observed, Plan, Protection)> {
+    let observed = operation.observe().await?;
+    let plan = operation.plan(&observed);
+    check_obstacles(&plan.obstacles, &operation.source)?;
+    check_machines_are_real(&observed)?;
+    if observed.machines.is_empty() {
+        let message = "the cluster has no nodes yet";
+        return Err(UserError::new(message, "`mesostack apply` creates a protected cluster").into());
+    }
+    let current = observed.protection().unwrap_or_else(Protection::none);
+    change.check(current, observed.is_marathon_stopped())?;
+    Ok((observed, plan, current))
+}
+
+/// Brings a cluster that matches the file into the next state.
+async fn change_state(
+    operation: &Operation<'_>,
+    observed: Observed,
+    current: Protection,
+    next: Protection,
+) -> Result<()> {
+    let target =
+        operation.with_changes(RequestedChanges { protection: Some(next), ..RequestedChanges::default() });
+    let plan = target.plan(&observed);
+    check_obstacles(&plan.obstacles, &operation.source)?;
+    if plan.is_empty() {
+        let message = "the change of the protection has no steps";
+        return Err(UserError::new(message, "`mesostack plan` shows the state of the cluster").into());
+    }
+    if current.gives_data_to_owner_before(next)
+        && let Err(reason) = change_data_access(operation, &observed, DataAccess::Owner).await?
+    {
+        // Mesos and Marathon have access to it all the same.
+        operation.command.note(&format!(
+            "data that ZooKeeper had before keeps its access rights: {reason}. Only the cluster's own nodes reach \
+             ZooKeeper; `mesostack rotate --all` tries again"
+        ));
+    }
+    target.apply(observed, &plan, None).await.map(drop)
+}
+
+/// Returns the question before the first change. Returns `None` without a change.
+fn question(plan: &Plan, current: Protection, goal: Goal) -> Option<String> {
+    match plan.is_empty() {
+        true => overview(current, goal),
+        false => Some(format!("First, as `mesostack apply` would do:\n{plan}\n\nContinue?")),
+    }
+}
+
+/// Question that names what changes for users. Returns `None` without a change.
+fn overview(current: Protection, goal: Goal) -> Option<String> {
+    current.next(goal)?;
+    let (added, removed) = (goal.measures.without(current.required), current.required.without(goal.measures));
+    let mut text = "Masters restart one at a time, and agents keep their tasks.".to_owned();
+    if added.tls || added.password {
+        text += " The interfaces of Mesos and Marathon will need https and a password afterwards.";
+    }
+    if !removed.is_empty() {
+        text += &format!(" Without protection afterwards: {}.", removed.names().join(", "));
+    }
+    if goal.generation != current.generation {
+        text += " All passwords change; `mesostack credentials` prints the new ones.";
+    }
+    Some(text + "\nChange the protection of the services?")
+}
+
+fn describe(transition: Transition) -> &'static str {
+    match transition {
+        Transition::Accept => "the services learn the new protection, and still serve without it",
+        Transition::Use => "clients inside the cluster change to it",
+        Transition::Require => "the services require it",
+    }
+}
+
+/// Changes the access rights of the data in ZooKeeper, through the first master that answers. Returns the reason if none could.
+async fn change_data_access(
+    operation: &Operation<'_>,
+    observed: &Observed,
+    access: DataAccess,
+) -> Result<Result<()>> {
+    let (masters, nodes) = (operation.inventory(observed).masters()?, operation.nodes()?);
+    let changing = async {
+        let mut changed = Err(miette!("no master answers"));
+        for master in &masters {
+            let deadline = operation.time_budget.step_deadline(ACCESS_TIMEOUT);
+            let script = async { Ok(nodes.change_data_access(master, access, deadline).await) };
+            changed = operation.cancellable(OBSERVE_TIMEOUT, script).await?.map_err(Into::into);
+            if changed.is_ok() {
+                break;
+            }
+        }
+        changed
+    };
+    let changed = operation.with_journal(async |listener| {
+        let steps = Steps { phase: "nodes", listener };
+        steps.run("change ZooKeeper's access rights", changing.boxed_local(), |()| None).await
+    });
+    match changed.await {
+        Err(stopped) if stopped.is::<Interrupted>() || stopped.is::<DeadlinePassed>() => Err(stopped),
+        changed => Ok(changed),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::Measures;
+
+    #[test]
+    fn rotate_continues_only_its_own_interrupted_change() {
+        let (rotate, mut state) = (Change::NewPasswords { all: false }, Protection::none());
+        let mut allowed = Vec::new();
+        for generation in [1, 2] {
+            while let Some((_, next)) =
+                state.next(Goal { measures: Measures::ALL, generation, masters_generation: 1 })
+            {
+                state = next;
+                allowed.push(rotate.check(state, false).is_ok());
+                assert!(Change::ToFile.check(state, false).is_ok());
+            }
+        }
+        assert_eq!(allowed, [false, false, true, true, true, true]);
+        assert!(rotate.check(state, true).is_err());
+    }
+}

@@ -1,0 +1,58 @@
+//! Changes of the protection of a running cluster.
+
+use cloudstack::Client;
+use mesostack::{
+    config::Measures,
+    operations::protect::{Change, Protected, protect},
+    protection::{DataAccess, Protection},
+};
+
+use crate::{
+    command::TestCommand,
+    test_cluster::{TestCluster, file},
+};
+
+/// Returns the same file for a cluster without any protection.
+pub(crate) fn unprotected(file: &str) -> String {
+    format!("{file}[security]\ntls = false\npassword = false\nauthentication = false\nfirewall = false\n")
+}
+
+impl TestCluster {
+    pub(crate) async fn protect(
+        &self,
+        command: &TestCommand,
+        client: Client,
+        file: &str,
+        change: Change,
+    ) -> Protected {
+        let protected = Box::pin(protect(&command.operation(self, client, file), change)).await;
+        protected.expect("a run without errors").expect("a confirmation")
+    }
+
+    /// Asserts that the cluster is complete, requires all measures, and accepts one generation of passwords.
+    pub(crate) async fn assert_protected(&self, file: &str, at: &str) -> Protection {
+        self.assert_complete(file).await;
+        let (.., observed) = self.plan(&self.client(), file).await;
+        let protection = observed.protection().expect("a protection");
+        assert_eq!((protection.required, protection.other_generation), (Measures::ALL, None), "{at}");
+        assert_eq!(
+            self.nodes.machines.lock().expect("no panic").data_access,
+            Some(DataAccess::Owner),
+            "{at}"
+        );
+        protection
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_open_cluster_gets_the_protection_of_the_file() {
+    let cluster = TestCluster::running(&unprotected(&file(3, 1))).await;
+    let command = TestCommand::of(&cluster);
+    let secure = async || cluster.protect(&command, cluster.client(), &file(3, 1), Change::ToFile).await;
+    assert!(matches!(secure().await, Protected::Changed(goal) if goal.measures == Measures::ALL));
+    cluster.assert_protected(&file(3, 1), "after one run").await;
+    assert_eq!(secure().await, Protected::Unchanged);
+    assert_eq!(command.questions.borrow().len(), 1);
+    let journals = command.journals();
+    assert!(journals.iter().any(|steps| *steps == ["change ZooKeeper's access rights"]), "{journals:?}");
+}
