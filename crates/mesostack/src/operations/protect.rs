@@ -164,10 +164,14 @@ async fn change_state(
 
 /// Returns the question before the first change. Returns `None` without a change.
 fn question(plan: &Plan, current: Protection, goal: Goal) -> Option<String> {
-    match plan.is_empty() {
-        true => overview(current, goal),
-        false => Some(format!("First, as `mesostack apply` would do:\n{plan}\n\nContinue?")),
+    let overview = overview(current, goal);
+    if plan.is_empty() {
+        return overview;
     }
+    Some(format!(
+        "First, as `mesostack apply` would do:\n{plan}\n\n{}",
+        overview.as_deref().unwrap_or("Continue?")
+    ))
 }
 
 /// Question that names what changes for users. Returns `None` without a change.

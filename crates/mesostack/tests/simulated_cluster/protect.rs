@@ -56,3 +56,14 @@ async fn an_open_cluster_gets_the_protection_of_the_file() {
     let journals = command.journals();
     assert!(journals.iter().any(|steps| *steps == ["change ZooKeeper's access rights"]), "{journals:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_question_names_lost_protection_also_if_other_changes_come_first() {
+    let cluster = TestCluster::running(&file(1, 0)).await;
+    let (command, file) = (TestCommand::of(&cluster), file(1, 1) + "[security]\nfirewall = false\n");
+    cluster.protect(&command, cluster.client(), &file, Change::ToFile).await;
+    let questions = command.questions.borrow();
+    let [question] = &questions[..] else { panic!("{questions:?}") };
+    assert!(question.contains("mesos-agent-1"), "{question}");
+    assert!(question.contains("Without protection afterwards: firewall."), "{question}");
+}
