@@ -3,6 +3,7 @@
 mod at_every_poll;
 mod at_random;
 mod kill;
+mod operations;
 mod scenario;
 
 pub(crate) use self::{
