@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     events::{Listener, Steps},
-    node::{Members, NodeEndpoint},
+    node::{Members, NodeEndpoint, Status},
 };
 
 /// Time limit for one answer of a daemon.
@@ -101,7 +101,7 @@ impl Restore<'_> {
         let other_counts = steps.run(START_ZOOKEEPER, starting.boxed_local(), described).await?;
         let starting = async {
             on_all(Script::StartOthers).await?;
-            self.wait_until_healthy(&steps).await
+            self.wait_for_masters(&steps).await
         };
         steps.run(START_OTHERS, starting.boxed_local(), |()| None).await?;
         let mut differences = Vec::new();
@@ -149,20 +149,24 @@ impl Restore<'_> {
         }
     }
 
-    async fn wait_until_healthy(&self, steps: &Steps) -> Result<(), Error> {
+    async fn wait_for_masters(&self, steps: &Steps) -> Result<(), Error> {
         let (started, mut reported) = (Instant::now(), false);
-        loop {
-            let absent = BTreeMap::new();
-            let members = Members { masters: self.masters, agents: &[], absent: &absent, gateways: true };
-            let status = self.nodes.status_of(members, Instant::now() + 2 * ANSWER_TIMEOUT).await;
-            let Some(problem) = status.problems.first() else { return Ok(()) };
-            if started.elapsed() > HEALTHY_TIMEOUT {
-                let what = format!("the cluster to become healthy: {problem}");
-                return Err(Error::Late { what, waited: started.elapsed() });
-            }
+        let members =
+            Members { masters: self.masters, agents: &[], absent: &BTreeMap::new(), gateways: true };
+        let read =
+            async || Ok::<_, Error>(self.nodes.status_of(members, Instant::now() + 2 * ANSWER_TIMEOUT).await);
+        let pause = async |interval| {
             steps.waiting(START_OTHERS, "the masters and Marathon to elect their leaders", &mut reported);
-            sleep(POLL_INTERVAL).await;
-        }
+            sleep(interval).await;
+            Ok(())
+        };
+        let status =
+            Status::wait_until_healthy(started + HEALTHY_TIMEOUT, POLL_INTERVAL, read, pause).await?;
+        let Some(problem) = status.problems.first() else { return Ok(()) };
+        Err(Error::Late {
+            what: format!("the cluster to become healthy: {problem}"),
+            waited: started.elapsed(),
+        })
     }
 
     async fn differences_in_marathon(&self, backup: &Definitions) -> Result<Vec<String>, Error> {

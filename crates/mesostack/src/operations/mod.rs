@@ -12,6 +12,7 @@ mod inventory;
 mod journal;
 pub mod protect;
 pub mod recover;
+mod repairs;
 pub mod restore;
 mod services;
 mod time;
@@ -27,6 +28,7 @@ use serde_json::Value;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::repairs::Repairs;
 pub use self::{
     apply::allowed_networks_hint,
     check::{Refusal, check_obstacles},

@@ -7,7 +7,7 @@ use futures::FutureExt;
 use miette::{Result, miette};
 
 use super::{
-    DeadlinePassed, Interrupted, OBSERVE_TIMEOUT, Operation, UserError, check_machines_are_real,
+    DeadlinePassed, Interrupted, OBSERVE_TIMEOUT, Operation, Repairs, UserError, check_machines_are_real,
     check_obstacles,
 };
 use crate::{
@@ -19,8 +19,6 @@ use crate::{
 
 /// Time limit for a master to change the access rights of the data in ZooKeeper.
 const ACCESS_TIMEOUT: Duration = Duration::from_secs(120);
-/// Number of rounds after which the cluster counts as one that cannot be repaired.
-const MAX_REPAIRS: u32 = 3;
 
 /// Goal of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,22 +91,16 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
         if !operation.confirm(&question).await? {
             return Ok(None);
         }
-        let (mut state, mut repairs) = ((observed, plan, current), 0);
+        let (mut state, mut repairs) = ((observed, plan, current), Repairs::default());
         loop {
             let (observed, plan, current) = state;
-            if !plan.is_empty() {
-                repairs += 1;
-                if repairs > MAX_REPAIRS {
-                    let message = "the cluster still differs from the file after several repairs";
-                    return Err(UserError::new(message, "`mesostack plan` shows the differences").into());
-                }
+            if repairs.needs(&plan)? {
                 if current.may_have_mixed_clients() && !current.used.authentication {
                     // An earlier release stopped in this state: servers that were not configured yet refused Mesos and Marathon.
                     change_data_access(operation, &observed, DataAccess::Everyone).await?.ok();
                 }
                 operation.apply(observed, &plan, None).await?;
             } else if let Some((transition, next)) = current.next(goal) {
-                repairs = 0;
                 operation.command.note(describe(transition));
                 change_state(operation, observed, current, next).await?;
             } else {

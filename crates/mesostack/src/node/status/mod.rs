@@ -11,6 +11,7 @@ mod condition;
 mod evaluate;
 mod images;
 mod problem;
+mod wait;
 
 use std::collections::{BTreeMap, BTreeSet};
 
