@@ -20,6 +20,7 @@ use crate::{
     config::{Node, NodeName, Role, Spec},
     image::{catalogue, manifest::Label},
     node::{self, NodeEndpoint, Nodes, Status},
+    operations::Repairs,
 };
 
 /// Time limit for one answer of the masters.
@@ -28,8 +29,6 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(30);
 const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
 /// Number of failed checks in a row after which the first agents count as failed.
 const MAX_FAILED_CHECKS: u32 = 3;
-/// Number of rounds in a row that only repair. More of them would repeat the same repair.
-const MAX_REPAIRS: u32 = 3;
 
 /// The command that runs an upgrade: it has the connections, asks the user and carries plans out.
 pub trait Command {
@@ -219,7 +218,7 @@ impl<C: Command> Rounds<'_, C> {
     /// # Errors
     /// A node could not be replaced, or the cluster did not stay healthy. Another upgrade continues from there.
     pub async fn run(&self, observe_timeout: Duration) -> Result<Option<Upgraded>, C::Error> {
-        let (mut replaced, mut repairs, mut confirmed) = (Vec::new(), 0, None);
+        let (mut replaced, mut repairs, mut confirmed) = (Vec::new(), Repairs::default(), None);
         let (mut labels, mut switched, mut broken) = (None, Switches::default(), None);
         let (mut is_recorded, mut is_soaked) = (false, false);
         loop {
@@ -259,15 +258,10 @@ impl<C: Command> Rounds<'_, C> {
                 replaced.extend(batch.nodes.iter().copied());
                 continue;
             }
-            if !plan.is_empty() {
-                repairs += 1;
-                if repairs > MAX_REPAIRS {
-                    return Err(Error::StillDiffers.into());
-                }
+            if repairs.needs(&plan)? {
                 self.repair(observed, &upgrade, plan).await?;
                 continue;
             }
-            repairs = 0;
             if let Some(plan) = self.switch_marathon(&observed, &upgrade, &mut switched).await? {
                 self.command.apply(self.desired, observed, &plan).await?;
                 continue;
@@ -390,17 +384,14 @@ impl<C: Command> Rounds<'_, C> {
 
     async fn wait_until_healthy(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Status, C::Error> {
         let deadline = self.command.deadline(self.desired.spec.deadlines.health);
-        loop {
-            let status = self.status(observed, upgrade).await?;
-            if status.healthy {
-                return Ok(status);
-            }
-            if Instant::now() + HEALTH_INTERVAL >= deadline {
-                let what = "no further node is replaced, since the cluster is not healthy";
-                return Err(Error::unhealthy(what, &status).into());
-            }
-            self.command.pause(HEALTH_INTERVAL).await?;
+        let read = async || self.status(observed, upgrade).await;
+        let pause = async |interval| self.command.pause(interval).await;
+        let status = Status::wait_until_healthy(deadline, HEALTH_INTERVAL, read, pause).await?;
+        if !status.healthy {
+            let what = "no further node is replaced, since the cluster is not healthy";
+            return Err(Error::unhealthy(what, &status).into());
         }
+        Ok(status)
     }
 
     /// Watches the cluster for a while after the first agents were replaced.
