@@ -92,9 +92,35 @@ impl Inventory<'_> {
     /// # Errors
     /// The endpoint of a master is not known.
     pub async fn status(self, nodes: &dyn Services, deadline: Instant) -> Result<Status> {
+        self.status_without(&[], nodes, deadline).await
+    }
+
+    /// Lists the masters that have neither a machine nor a host key, while others have one.
+    ///
+    /// A run that was killed while it wrote the key of a master's next machine leaves such a master.
+    pub(super) fn masters_without_key(self) -> Vec<Node> {
+        let (mut without, with): (Vec<_>, Vec<_>) = self
+            .desired
+            .spec
+            .masters()
+            .into_iter()
+            .partition(|master| self.endpoint(master.clone()).is_err());
+        let is_missing =
+            |node: &Node| self.observed.machine(&node::host_name(&self.desired.spec, node)).is_none();
+        without.retain(|master| !with.is_empty() && is_missing(master));
+        without
+    }
+
+    /// Reads the health of the cluster. The `missing` masters need no endpoint.
+    pub(super) async fn status_without(
+        self,
+        missing: &[Node],
+        nodes: &dyn Services,
+        deadline: Instant,
+    ) -> Result<Status> {
         let (spec, observed) = (&self.desired.spec, self.observed);
-        let masters =
-            spec.masters().into_iter().map(|node| self.endpoint(node)).collect::<Result<Vec<_>>>()?;
+        let masters = spec.masters().into_iter().filter(|master| !missing.contains(master));
+        let masters = masters.map(|node| self.endpoint(node)).collect::<Result<Vec<_>>>()?;
         let agents = self.desired.agents(observed);
         let is_adopted = |master: &NodeEndpoint| {
             let machine = observed.machine(&node::host_name(spec, &master.node));
@@ -103,7 +129,8 @@ impl Inventory<'_> {
         let gateways = !masters.iter().any(is_adopted);
         let absent = self.absent_nodes();
         let members = Members { masters: &masters, agents: &agents, absent: &absent, gateways };
-        let mut status = nodes.status_of(members, deadline).await;
+        let status = nodes.status_of(members, deadline).await;
+        let mut status = missing.iter().map(Node::name).fold(status, Status::with_missing_master);
         let all = masters.iter().map(|master| &master.node).chain(&agents);
         let new = all.filter(|node| observed.lacks_set_up(node.role, &node::host_name(spec, node)));
         status.explain_unfinished_set_ups(&new.map(Node::name).collect());

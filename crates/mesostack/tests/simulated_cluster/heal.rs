@@ -2,9 +2,13 @@
 
 use std::time::Duration;
 
-use cloudstack::{Client, JobLength, resource::StopVirtualMachine};
+use cloudstack::{
+    Client, JobLength, TagList,
+    resource::{DeleteTags, StopVirtualMachine},
+};
 use devcloud::ZoneConfig;
 use mesostack::{
+    cluster::host_key_tag,
     heal::{Healed, Healer},
     operations::{Operation, TimeBudget},
 };
@@ -169,4 +173,20 @@ async fn a_repair_without_steps_is_not_repeated_for_ever() {
     let healed = cluster.heal(&(file(1, 1) + "first_agent = 110\n")).await;
     assert_eq!(repairs(&healed), ["start agent-1: stopped"; 2]);
     assert!(!healed.given_up.is_empty(), "{healed:?}");
+}
+
+/// A run that is killed between removing a master's host key and writing the next one leaves this state.
+#[tokio::test(start_paused = true)]
+async fn a_master_without_machine_and_host_key_is_created() {
+    let cluster = TestCluster::running(&file(3, 0)).await;
+    cluster.destroy_machine("mesos-master-2").await;
+    let network = cluster.network().await.expect("a network").id;
+    let (.., observed) = cluster.plan(&cluster.client(), &file(3, 0)).await;
+    let key = host_key_tag("mesos-master-2");
+    let tags = [(key.as_str(), observed.tag(&key).expect("a host key"))].into_iter().collect::<TagList>();
+    let delete = DeleteTags::new(vec![network], "Network").tags(tags);
+    let soon = Instant::now() + Duration::from_secs(60);
+    cluster.client().run(&delete, JobLength::Short, soon).await.expect("deleted");
+    assert_eq!(repairs(&cluster.heal(&file(3, 0)).await), ["create master-2 again: no virtual machine"]);
+    cluster.assert_complete(&file(3, 0)).await;
 }

@@ -58,7 +58,9 @@ impl<'a> Healer<'a> {
         let observed = self.cloud.observe(Box::pin(cancellable(stop, deadline, reading))).await?;
         let existing = operation.desired.existing(&observed);
         let inventory = Inventory { desired: &existing, observed: &observed };
-        let status = cancellable(stop, deadline, inventory.status(&*self.nodes, deadline)).await;
+        let missing = inventory.masters_without_key();
+        let status =
+            cancellable(stop, deadline, inventory.status_without(&missing, &*self.nodes, deadline)).await;
         self.cloud.note_problems(status.as_ref().ok().map(|status| status.problems.as_slice()));
         let mut status = status?;
         if status.leading_master.is_none() {
