@@ -2,7 +2,10 @@
 
 use cloudstack::Client;
 use devcloud::ZoneConfig;
-use mesostack::operations::recover::{Recovered, Request, recover};
+use mesostack::{
+    cluster::after_masters_removal,
+    operations::recover::{Recovered, Request, recover},
+};
 
 use crate::{
     command::TestCommand,
@@ -89,4 +92,15 @@ async fn a_recovery_does_not_bring_a_newer_image_into_the_cluster() {
     cluster.lose_masters().await;
     cluster.recover(cluster.client(), &file(3, 1)).await.expect("a recovery");
     cluster.assert_all_made_from(&observed.catalogue.template.expect("an image").id).await;
+}
+
+/// CloudStack cannot change a tag, so a run that is killed can leave the agents without theirs.
+#[tokio::test(start_paused = true)]
+async fn agents_get_new_passwords_after_a_recovery_that_was_killed_without_their_tags() {
+    let cluster = TestCluster::running(&file(3, 1)).await;
+    cluster.lose_masters().await;
+    let (_, desired, observed) = cluster.plan(&cluster.client(), &file(3, 1)).await;
+    let mut after = after_masters_removal(&desired, &observed);
+    after.network.as_mut().expect("a network").tags.remove("mesostack.node.mesos-agent-1").expect("a tag");
+    assert_eq!(desired.protection(&after).expect("a protection").generation, 2);
 }

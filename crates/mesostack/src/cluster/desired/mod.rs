@@ -163,8 +163,11 @@ impl Desired {
     pub(super) fn has_lost_secrets(&self, observed: &Observed) -> bool {
         let was_set_up =
             observed.tags().any(|(key, _)| identity::node_of_set_up_tag(self.cluster(), key).is_some());
+        // A recovery removes the number of masters. It can be killed while it replaces the tags of the agents.
+        let is_recovering = observed.protection().is_some()
+            && !observed.tags().any(|(key, _)| identity::masters_of_tag(key).is_some());
         let mut usable = observed.machines.iter().filter(|machine| machine.state.is_usable());
-        was_set_up
+        (was_set_up || is_recovering)
             && !usable.any(|machine| {
                 let node = identity::node_of(self.cluster(), &machine.reference.name);
                 node.is_some_and(|node| node.role == Role::Master)
