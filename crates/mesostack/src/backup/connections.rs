@@ -1,4 +1,4 @@
-//! What backups and restores ask of the masters, and its implementation over SSH.
+//! The connections of backups and restores to the masters, and their implementation over SSH.
 
 use std::{io::PipeWriter, path::Path};
 

@@ -70,7 +70,7 @@ impl Change {
 /// The end of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Protected {
-    /// There was nothing to do.
+    /// The cluster needed no change.
     Unchanged,
     /// The cluster has reached this goal.
     Changed(Goal),

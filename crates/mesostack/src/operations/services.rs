@@ -1,4 +1,4 @@
-//! What operations ask of nodes, beyond the steps of plans.
+//! The requests of operations to nodes, beyond the steps of plans.
 
 use async_trait::async_trait;
 use tokio::time::Instant;

@@ -1,4 +1,4 @@
-//! What a restore shows before it asks.
+//! The effects of a restore, as they are shown before its question.
 
 use std::fmt::Write;
 

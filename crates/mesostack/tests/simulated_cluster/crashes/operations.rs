@@ -126,7 +126,7 @@ async fn securing_killed_at_polls() {
     kill_protection("apply --secure", &prepared, Change::ToFile, &[1]).await;
 }
 
-/// A run that was killed in its last state cannot be told from one that has ended. The next run changes the passwords again.
+/// A run that was killed in its last state looks like one that has ended. The next run changes the passwords again.
 #[tokio::test(start_paused = true)]
 async fn rotation_killed_at_polls() {
     let prepared = TestCluster::running(&file(3, 1)).await;
