@@ -22,7 +22,9 @@ pub mod protection;
 mod scripted_http;
 pub mod timeline;
 pub mod transfer;
-pub mod upgrade;
 pub mod verify;
 
-pub use self::{operations::heal, parent_folder::parent_folder};
+pub use self::{
+    operations::{heal, upgrade},
+    parent_folder::parent_folder,
+};

@@ -6,7 +6,7 @@ use mesostack::{
     cluster::{Desired, Observed, Plan, lease::Lease},
     config::Role,
     node::{Nodes, SimulatedNodes},
-    upgrade::{Command, Options, Overview, Rounds, Upgraded, previous_image},
+    operations::upgrade::{Command, Options, Overview, Rounds, Upgraded, previous_image},
 };
 use tokio::time::Instant;
 

@@ -16,6 +16,7 @@ mod repairs;
 pub mod restore;
 mod services;
 mod time;
+pub mod upgrade;
 
 use std::{fmt, sync::Arc, time::Duration};
 
