@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks every script of the repository: shell with shellcheck, Lua with luacheck, and awk by parsing it.
 #
-# An exception has its reason beside it: in the script, in a .shellcheckrc in the script's folder, in .luacheckrc, or below.
+# An exception has its reason beside it: in the script, in a .shellcheckrc in the script's folder, or in .luacheckrc.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -12,10 +12,9 @@ for program in shellcheck luacheck awk; do
     fi
 done
 
-shell=() backup=() lua=() awk=()
+shell=() lua=() awk=()
 while IFS= read -r -d '' file; do
     case $file in
-        */backup/scripts/*.sh) backup+=("$file") ;;
         *.sh) shell+=("$file") ;;
         *.lua) lua+=("$file") ;;
         *.awk) awk+=("$file") ;;
@@ -29,9 +28,6 @@ done < <(
 
 failed=0
 printf '%s\0' "${shell[@]}" | xargs -0 -n 20 -P "$(nproc)" shellcheck --external-sources --format=gcc || failed=1
-# The scripts of backups follow their prelude.sh, which assigns their variables and has `set -e`.
-printf '%s\0' "${backup[@]}" |
-    xargs -0 shellcheck --external-sources --format=gcc --shell=bash --exclude=SC2034,SC2154,SC2164 || failed=1
 luacheck --quiet --no-color --formatter plain "${lua[@]}" || failed=1
 for file in "${awk[@]}"; do
     # The first program ends awk before a rule of the file runs.
@@ -42,4 +38,4 @@ if [ "$failed" = 1 ]; then
     echo "scripts have problems: correct the lines above, or add an exception with its reason" >&2
     exit 1
 fi
-echo "checked $((${#shell[@]} + ${#backup[@]})) shell, ${#lua[@]} Lua and ${#awk[@]} awk files"
+echo "checked ${#shell[@]} shell, ${#lua[@]} Lua and ${#awk[@]} awk files"

@@ -20,6 +20,7 @@ use crate::{
     command::TestCommand,
     counts::note,
     protect::unprotected,
+    sample::{is_long, seed},
     test_cluster::{TestCluster, file},
     transport::NetworkFaults,
 };
@@ -42,10 +43,9 @@ async fn kill_operation(
     })
     .await;
     let mut points = (1..polls).flat_map(|poll| [(poll, false), (poll, true)]).collect::<Vec<_>>();
-    if std::env::var_os("MESOSTACK_TEST_LONG").is_none() {
+    if !is_long() {
         // One point of each part of the run.
-        let seed = std::env::var("MESOSTACK_SEED").map_or(1, |seed| seed.parse().expect("a number"));
-        let mut random = StdRng::seed_from_u64(seed);
+        let mut random = StdRng::seed_from_u64(seed());
         let parts = points.chunks(points.len().div_ceil(sample));
         points = parts.filter_map(|part| part.choose(&mut random).copied()).collect();
     }
