@@ -2,7 +2,7 @@
 //!
 //! A backup has the last snapshot of the leading ZooKeeper server and the transactions after it, which together are an exact
 //! copy. [`zookeeper`] reads both, so that a backup is known to be complete when it is written and when it is used.
-//! [`restore`](Restore) gives all servers the same data, and [`merge`] finds what Marathon's API has to change.
+//! [`restore`](RestoreTarget) gives all servers the same data, and [`merge`] finds what Marathon's API has to change.
 
 mod archive;
 mod connections;
@@ -10,6 +10,7 @@ mod definitions;
 mod error;
 mod manifest;
 mod merge;
+mod over_ssh;
 mod restore;
 mod servers;
 mod summary;
@@ -24,9 +25,10 @@ pub use self::{
     error::Error,
     manifest::{Manifest, MarathonPart, ZooKeeperPart},
     merge::{Change, Comparison, Merge, compare, merge, send},
-    restore::{Restore, Restored},
+    over_ssh::{Restore, Taking},
+    restore::{RestoreTarget, Restored},
     servers::{Readiness, check_masters},
     summary::Summary,
-    take::{Taken, Taking, default_name},
+    take::{BackupSource, Taken, default_name},
     zookeeper::Contents,
 };

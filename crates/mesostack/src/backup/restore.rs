@@ -35,7 +35,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The cluster whose data is replaced.
 #[derive(Clone, Debug)]
-pub struct Restore<'a> {
+pub struct RestoreTarget<'a> {
     pub nodes: &'a dyn Masters,
     /// All masters.
     pub masters: &'a [NodeEndpoint],
@@ -49,7 +49,7 @@ pub struct Restored {
     pub differences: Vec<String>,
 }
 
-impl Restore<'_> {
+impl RestoreTarget<'_> {
     fn steps(&self) -> Steps {
         Steps { phase: "restore", listener: Arc::clone(&self.listener) }
     }

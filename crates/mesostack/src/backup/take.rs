@@ -33,7 +33,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// Source of a backup.
 #[derive(Clone, Debug)]
-pub struct Taking<'a> {
+pub struct BackupSource<'a> {
     /// Name of the cluster.
     pub cluster: &'a str,
     pub nodes: &'a dyn Masters,
@@ -61,7 +61,7 @@ pub fn default_name(cluster: &str, now: Timestamp) -> String {
     format!("{cluster}-{}.tar.gz", now.strftime("%Y%m%dT%H%M%SZ"))
 }
 
-impl Taking<'_> {
+impl BackupSource<'_> {
     /// Writes a backup to `target`, which has it completely or is as it was.
     ///
     /// # Errors

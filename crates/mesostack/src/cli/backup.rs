@@ -9,7 +9,7 @@ use std::{
 
 use jiff::Timestamp;
 use mesostack::{
-    backup::{self, Summary, Taking},
+    backup::{self, BackupSource, Summary},
     events::Event,
     node::NodeEndpoint,
     operations::restore::read_backup,
@@ -71,7 +71,7 @@ fn target(file: Option<PathBuf>, cluster: &str) -> PathBuf {
 
 async fn take(run: &Run, cluster: &Cluster, masters: &[NodeEndpoint], file: &Path) -> miette::Result<Exit> {
     let (nodes, listener) = (cluster.nodes()?, run.progress.listener());
-    let taking = Taking { cluster: &cluster.spec().cluster.name, nodes: &nodes, masters, listener };
+    let taking = BackupSource { cluster: &cluster.spec().cluster.name, nodes: &nodes, masters, listener };
     let taken = Box::pin(taking.take(file)).await?;
     let summary = Summary::of(&taken.manifest);
     let has_marathon = taken.manifest.marathon.is_some();

@@ -12,7 +12,7 @@ use super::{
     restore::{self, Prepared, Restored, end_recovery, read_backup},
 };
 use crate::{
-    backup::{self, Taking},
+    backup::{self, BackupSource},
     cluster::{
         MachineState, Observed, RequestedChanges, after_masters_removal, has_lost_masters,
         plan_masters_removal,
@@ -213,7 +213,8 @@ async fn save(operation: &Operation<'_>, observed: &Observed, folder: &Path) -> 
     let (nodes, cluster) = (operation.nodes()?, operation.desired.cluster());
     let masters = operation.inventory(observed).masters()?;
     let file = folder.join(backup::default_name(&format!("{cluster}-before-recovery"), Timestamp::now()));
-    let taking = Taking { cluster, nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
+    let taking =
+        BackupSource { cluster, nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
     let taken =
         operation.cancellable(OBSERVE_TIMEOUT, async { Ok(taking.take_without_quorum(&file).await) }).await?;
     Ok(taken.map(|taken| taken.file).map_err(|error| {

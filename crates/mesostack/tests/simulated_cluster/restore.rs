@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf, sync::Arc};
 
 use cloudstack::Client;
 use mesostack::{
-    backup::{Backup, Taking},
+    backup::{Backup, BackupSource},
     events::NullListener,
     operations::{
         Inventory,
@@ -110,7 +110,7 @@ async fn a_backup_has_the_data_of_zookeeper_whenever_marathon_restarts() {
     let inventory = Inventory { desired: &desired, observed: &observed };
     let masters = inventory.existing_endpoints(desired.spec.masters()).expect("a master");
     cluster.nodes.master_disks()[0].fill();
-    let taking = Taking {
+    let taking = BackupSource {
         cluster: "mesos",
         nodes: &*cluster.nodes,
         masters: &masters,

@@ -19,7 +19,10 @@ pub use self::applications::{Sent, restore_applications};
 use self::overview::Overview;
 use super::{ErrorContext, Operation, Services, UserError};
 use crate::{
-    backup::{self, Backup, Definitions, Readiness, Restore, Summary, Taken, Taking, check_masters, compare},
+    backup::{
+        self, Backup, BackupSource, Definitions, Readiness, RestoreTarget, Summary, Taken, check_masters,
+        compare,
+    },
     cluster::{MachineState, Observed, PersistentVolume, VolumeLoss, VolumeSearch, plan_recovery_end},
     config::{Node, NodeName},
     events::Listener,
@@ -103,7 +106,8 @@ impl<'a> Prepared<'a> {
         let masters = all_masters(operation, &observed)?;
         let nodes = operation.nodes()?;
         let asking = async {
-            let restore = Restore { nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
+            let restore =
+                RestoreTarget { nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
             let readiness = restore.prepare().await?;
             let present = present_definitions(&*nodes, &masters).await;
             let role = nodes.stored_roles(&masters).await.ok().and_then(|stored| stored.role);
@@ -145,7 +149,7 @@ impl<'a> Prepared<'a> {
             true => None,
             false => operation.cancellable(LONGEST, self.save(listener.clone())).await?,
         };
-        let restore = Restore { nodes, masters, listener };
+        let restore = RestoreTarget { nodes, masters, listener };
         let sending = async { Ok(restore.send(self.request.file, &self.readiness).await?) };
         let backup = operation.cancellable(LONGEST, sending).await?;
         let replacing =
@@ -178,7 +182,7 @@ impl<'a> Prepared<'a> {
     async fn save(&self, listener: Arc<dyn Listener>) -> Result<Option<PathBuf>> {
         let (command, cluster) = (self.operation.command, self.operation.desired.cluster());
         let name = backup::default_name(&format!("{cluster}-before-restore"), Timestamp::now());
-        let taking = Taking { cluster, nodes: &*self.nodes, masters: &self.masters, listener };
+        let taking = BackupSource { cluster, nodes: &*self.nodes, masters: &self.masters, listener };
         match taking.take(&self.request.folder.join(name)).boxed_local().await {
             Ok(Taken { file, .. }) => {
                 command.note(&format!("the present state is saved in {}", file.display()));
