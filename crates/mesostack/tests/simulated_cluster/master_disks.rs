@@ -90,6 +90,16 @@ impl Disk {
         self.0.join("before-restore").join(FIRST).exists()
     }
 
+    /// Returns the number of folders with data that a repeated restore has found.
+    pub(crate) fn later_copies(&self) -> usize {
+        let folders = self.0.read_dir().expect("a folder").map(|entry| entry.expect("an entry").path());
+        folders
+            .filter(|folder| {
+                folder.to_string_lossy().contains("/before-restore.") && folder.join(LOG).exists()
+            })
+            .count()
+    }
+
     pub(crate) fn has_unfinished_restore(&self) -> bool {
         self.0.join("etc/systemd/system/zookeeper.service.d/mesostack-restore.conf").exists()
     }

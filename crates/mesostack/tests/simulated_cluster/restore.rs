@@ -96,11 +96,15 @@ async fn a_restore_that_is_repeated_after_a_failed_wait_keeps_the_earlier_data()
     restore().await.expect("a restore");
     cluster.assert_restored("after the repetition");
     assert!(cluster.nodes.master_disks().iter().all(|disk| disk.keeps_first_data()));
+    let later_copies =
+        || cluster.nodes.master_disks().iter().map(|disk| disk.later_copies()).collect::<Vec<_>>();
+    assert_eq!(later_copies(), [1, 1, 1], "ZooKeeper has run since the first attempt");
     restore().await.expect("a restore");
     assert!(
         !cluster.nodes.master_disks().iter().any(|disk| disk.keeps_first_data()),
         "this one is another restore"
     );
+    assert_eq!(later_copies(), [0, 0, 0]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -2,9 +2,10 @@
 [ -d "$new" ] || { echo "there is no $new" >&2; exit 1; }
 if [ -d "$live" ]; then
     if cmp -s -- "$mark" "$old/restore"; then
-        rm -rf -- "$live"
+        # The cluster may have worked for a long time since the unfinished restore.
+        mv -T -- "$live" "$(mktemp -d "$old.$(date -u +%Y%m%dT%H%M%SZ).XXXX")"
     else
-        rm -rf -- "$old"
+        rm -rf -- "$old" "$old".*
         mv -T -- "$live" "$old"
     fi
 fi

@@ -191,7 +191,7 @@ impl<'a> Prepared<'a> {
             Err(backup::Error::NoLeader) => {
                 command.note(
                     "ZooKeeper has no leader, so the present state cannot be saved; each master keeps its own data in \
-                     /var/lib/zookeeper/before-restore",
+                     /var/lib/zookeeper/before-restore*",
                 );
                 Ok(None)
             }
