@@ -17,10 +17,11 @@ packages=(gcc libc6-dev make curl "${zone_packages[@]}")
 case $purpose in
 demo) ;;
 zone-packages) printf '%s\n' "${zone_packages[@]}" && exit ;;
-# For tests: the library of ZooKeeper without a daemon, podman for the image's scripts, Python for third-party clients, QEMU, and linters.
+# For tests: the library of ZooKeeper without a daemon, podman for the image's scripts, Python for third-party clients, QEMU,
+# linters, and the interpreters of completions and of the web interface.
 test)
     packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv shellcheck lua-check qemu-system-x86 jq
-        gnupg podman procps)
+        gnupg podman procps zsh fish nodejs)
     ;;
 # For tests with real Mesos: registries, images and an archive of packages. QEMU gives an agent its own kernel.
 real) packages+=(apt-utils docker-registry gnupg jq openssl perl python3 qemu-system-x86 skopeo umoci xz-utils) ;;
@@ -38,12 +39,13 @@ missing_packages() {
 
 # Keeps package scripts from starting services during the installation, unless the administrator has set a policy.
 policy=/usr/sbin/policy-rc.d
-units=(haproxy ssh dnsmasq nftables docker-registry)
+units=({haproxy,ssh,dnsmasq,nftables,docker-registry,podman,podman-restart,podman-auto-update,podman-clean-transient}.service
+    {ssh,podman}.socket podman-auto-update.timer netavark-dhcp-proxy.{service,socket} netavark-firewalld-reload.service)
 install_packages() {
     local sudo=() missing=("$@") unit before=()
     [ "$(id -u)" = 0 ] || sudo=(sudo)
     for unit in "${units[@]}"; do
-        systemctl list-unit-files "$unit.service" 2>/dev/null | grep -q "^$unit.service" && before+=("$unit")
+        systemctl list-unit-files "$unit" 2>/dev/null | grep -q "^$unit" && before+=("$unit")
     done
     if [ ! -e "$policy" ]; then
         printf '#!/bin/sh\nexit 101\n' | "${sudo[@]}" tee "$policy" >/dev/null
@@ -57,8 +59,8 @@ install_packages() {
     # Newly installed units must not start at the next boot either.
     for unit in "${units[@]}"; do
         case " ${before[*]-} " in *" $unit "*) continue ;; esac
-        if systemctl list-unit-files "$unit.service" 2>/dev/null | grep -q "^$unit.service"; then
-            "${sudo[@]}" systemctl disable "$unit.service" 2>/dev/null || true
+        if systemctl list-unit-files "$unit" 2>/dev/null | grep -q "^$unit"; then
+            "${sudo[@]}" systemctl disable "$unit" 2>/dev/null || true
         fi
     done
 }

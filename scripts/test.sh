@@ -60,7 +60,7 @@ build() {
 }
 
 # The build has run clippy. Cargo repeats the warnings of crates that it did not compile again.
-no_warnings() { ! grep -A 1 '^warning' "$work/build"; }
+no_warnings() { ! grep -v '^warning: spurious network error' "$work/build" | grep -A 1 '^warning'; }
 
 built=(--cargo-metadata "$work/packages.json" --binaries-metadata "$work/programs.json" --run-ignored all)
 
@@ -108,13 +108,14 @@ if part "build with clippy" build; then
         part "unit tests" run_tests loopback "all()" "${only_loopback[@]}"
     else
         select_tests "all()"
+        ! machines_can_run || uses_machines=yes
         # Machines and daemons wait much of their time, so these parts run side by side.
         part "tests on machines" run_tests machines "$on_machines" &
         part "tests on loopback" run_tests "$loopback_profile" "not ($on_machines)" "${only_loopback[@]}"
         part "documentation tests" recorded timeout 600 "${only_loopback[@]}" cargo test --locked --workspace --doc
         part "third-party clients" clients
         wait
-        if [ "$mode" = long ] && machines_can_run; then
+        if [ "$mode" = long ] && [ -n "${uses_machines:-}" ]; then
             part "third-party clients, machines" recorded scripts/clients.sh machines
         fi
         part "nothing left on the host" nothing_added_to_host "$host_before"

@@ -8,7 +8,7 @@ only_loopback=()
 # Name lookups are refused without a record, since Java and Python look up the host's own name.
 make_loopback_namespace() {
     if ! is_root || ! has ip nft nsenter || ! ip netns add "$namespace"; then
-        left_out "the check that tests connect only to loopback (it needs root, ip and nft)"
+        record_skips netns "no network namespace: it needs root, ip, nft and nsenter" <<<"the check that tests connect only to loopback"
         return
     fi
     only_loopback=(nsenter "--net=/run/netns/$namespace")
@@ -69,7 +69,7 @@ nothing_added_to_host() {
 # Removes the zones of tests that were ended by a signal. Other tests remove their zones themselves.
 remove_test_zones() {
     local folder name
-    [ "$mode" != quick ] && is_root && [ -x target/debug/mesostack ] || return 0
+    [ -n "${uses_machines:-}" ] || return 0
     for folder in /var/lib/mesostack/zones/e2e-{lifecycle,operations} /var/tmp/mesostack-{t-*,conform}; do
         [ -d "$folder" ] || continue
         name=${folder##*/}

@@ -1,5 +1,5 @@
 # The requirements of tests. A test fails without its requirement, so the run leaves it out and counts it as skipped.
-# shellcheck shell=bash disable=SC2034 # test.sh reads the variables
+# shellcheck shell=bash disable=SC2034,SC2154 # test.sh sets and reads the variables
 # The filters are nextest's filtersets.
 on_machines='binary(=end_to_end) or binary(=machines) or test(/^(guests|killed::hosted)::/)'
 # Other tests start these two as processes.
@@ -8,6 +8,7 @@ no_tests='test(=killed::serves_until_it_is_killed) or test(=login::log_in_with_t
 has() { for program; do command -v "$program" >/dev/null || return; done; }
 is_root() { [ "$(uname -s) $(id -u)" = "Linux 0" ]; }
 has_zookeeper() { has java && [ -e /usr/share/java/zookeeper.jar ] && [ -e /usr/share/java/slf4j-simple.jar ]; }
+has_qemu() { [ "$(uname -m)" = x86_64 ] && has qemu-system-x86_64; }
 has_sandbox() { has apt-get curl && unshare --mount --pid --fork true 2>/dev/null; }
 machines_can_run() {
     is_root && has systemd-nspawn mmdebstrap nft haproxy dnsmasq ip ssh && [ -z "${MESOSTACK_TEST_NO_MACHINES:-}" ]
@@ -16,7 +17,7 @@ machines_can_run() {
 # need NAME REASON FILTER COMMAND…: skips the tests of the filter unless the command succeeds.
 need() {
     "${@:4}" && return
-    list "($3) and ($runnable)" | record_skips "$1" "$2"
+    list "($3) and ($runnable)" | record_skips "$1" "$2" || echo "list of skipped tests: FAILED" >>"$work/parts"
     runnable+=" and not ($3)"
 }
 
@@ -26,8 +27,8 @@ select_tests() {
     runnable="($1) and not ($no_tests)"
     need machines "no machines: they need root on Linux, the zone's packages, and MESOSTACK_TEST_NO_MACHINES unset" \
         "$on_machines" machines_can_run
-    need qemu "no QEMU for x86-64; $setup" 'test(/^guests::qemu::/)' has qemu-system-x86_64
-    need root "not root" 'binary(=sshd) and test(/^delivery::/)' is_root
+    need qemu "no QEMU for x86-64; $setup" 'test(/^guests::qemu::/)' has_qemu
+    need root "not root" '(binary(=sshd) and test(/^delivery::/)) or test(/^transfer::tests::a_folder_that_the_user_may_not/)' is_root
     need sshd "no sshd; $setup" \
         'binary(=sshd) or test(/^node::tests::reaching::/) or (binary(=command_line) and test(/^nodes::/))' test -x /usr/sbin/sshd
     need haproxy "no HAProxy; $setup" 'binary(=gateway)' test -x /usr/sbin/haproxy
@@ -35,6 +36,8 @@ select_tests() {
     need gpg "no gpg; $setup" 'test(/^image::recipe::tests::(clusterd::|only_a_single_valid_key)/)' has gpg
     need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^image::recipe::tests::(clusterd|tasks)::/)' has_sandbox
     need podman "no podman; $setup" 'test(/::a_missing_container_image_is_reported_with_advice$/)' has podman
+    need shells "no zsh or no fish; $setup" 'test(=help::each_shell_accepts_its_completions)' has zsh fish
+    need node "no Node.js; $setup" 'test(/::web_interface::agents_pages_/)' has node
     need dpkg "no dpkg-deb" 'test(/^package::/) or (binary(=rehearsal) and test(/^program::.*packages/))' has dpkg-deb
     need chromium "no /usr/bin/chromium; $setup on Debian" 'test(/^browser::/)' test -x /usr/bin/chromium
     need recordings "DEVCLOUD_RECORDINGS names no recordings of a real CloudStack; the repository has none" \

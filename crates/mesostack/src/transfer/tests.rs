@@ -161,9 +161,15 @@ fn a_target_that_cannot_be_written_is_refused_with_the_reason() {
     fs::create_dir(scratch.path().join("folder")).unwrap();
     let (code, errors) = receive(&source, "app", "folder", &archive);
     assert!(code == 1 && errors.ends_with("file is a file\n"), "{errors}");
-    if !is_root() {
-        return;
-    }
+}
+
+#[test]
+fn a_folder_that_the_user_may_not_write_to_is_refused() {
+    assert!(is_root(), "only root can run the script as another user");
+    let scratch = tempfile::tempdir().unwrap();
+    let source = scratch.path().join("file");
+    fs::write(&source, "x").unwrap();
+    let archive = packed(&source);
     let variables = [("TARGET", "/etc/app.conf"), ("NAME", "app.conf"), ("KIND", "file"), ("SIZE", "1")];
     let (code, _, errors) = bash(&script(&variables, include_str!("receive.sh")), &archive, true);
     assert_eq!((code, errors.as_str()), (77, "nobody may not write to /etc\n"));

@@ -78,10 +78,11 @@ fn each_shell_accepts_its_completions() {
         assert!(script.contains("mesostack"), "{shell}: {script}");
         std::fs::write(folder.path().join("script"), script).unwrap();
         let (program, option) = check.split_once(' ').unwrap();
-        // Shells that are not installed are left out.
-        let mut command = std::process::Command::new(program);
-        if let Ok(output) = command.arg(option).arg(folder.path().join("script")).output() {
-            assert!(output.status.success(), "{shell}: {}", String::from_utf8_lossy(&output.stderr));
-        }
+        let output = std::process::Command::new(program)
+            .arg(option)
+            .arg(folder.path().join("script"))
+            .output()
+            .expect(shell);
+        assert!(output.status.success(), "{shell}: {}", String::from_utf8_lossy(&output.stderr));
     }
 }

@@ -44,11 +44,10 @@ fn agents_pages_are_asked_for_at_the_page_s_own_origin() {
             .join("\n");
         let call = "var agent = { pid: 'slave(1)@172.16.0.100:5051' };\n\
                     console.log(agentURLPrefix(agent, false) + ' ' + agentURLPrefix(agent, true));";
-        // Without JavaScript on this host, only the text is checked.
-        if let Ok(output) = Command::new("node").args(["-e", &format!("{function}\n{call}")]).output() {
-            let urls = String::from_utf8(output.stdout).unwrap();
-            assert_eq!(urls.trim(), "/agent/172.16.0.100 /agent/172.16.0.100/slave(1)");
-        }
+        let output =
+            Command::new("node").args(["-e", &format!("{function}\n{call}")]).output().expect("node");
+        let urls = String::from_utf8(output.stdout).unwrap();
+        assert_eq!(urls.trim(), "/agent/172.16.0.100 /agent/172.16.0.100/slave(1)");
     }
 }
 
