@@ -42,7 +42,7 @@ part_tasks() {
     write_file 3 3 "${with_tasks[@]}"
     check "plan says what restarts" ends_with 2 restart mesostack plan
     need "apply with [tasks]" mesostack apply --yes
-    need "image build" build_image "$program"
+    need "image build" mesostack image build
     need "upgrade" mesostack upgrade --yes
     check "the application of before answers" starts_working command
     for name in web pod checks fetch volume; do check "$name" runs "$name"; done

@@ -23,8 +23,13 @@ cloud() {
 }
 
 machine_id() { cloud listVirtualMachines | jq -r --arg name "mesos-$1" '.[].virtualmachine[] | select(.name == $name) | .id'; }
-is_gone() { [ -z "$(machine_id "$1")" ]; }
-destroy_machine() { cloud destroyVirtualMachine "id=$(machine_id "$1")" expunge=true >/dev/null && within 120 is_gone "$1"; }
+has_succeeded() { cloud queryAsyncJobResult "jobid=$1" | jq -e '.[].jobstatus == 1' >/dev/null; }
+
+# The machine leaves the lists at once, but has its rules until the job has ended.
+destroy_machine() {
+    local job
+    job=$(cloud destroyVirtualMachine "id=$(machine_id "$1")" expunge=true | jq -r '.[].jobid') && within 300 has_succeeded "$job"
+}
 
 is_clusterd() { compgen -G "$packages/aventer-mesos*.deb" >/dev/null; }
 
