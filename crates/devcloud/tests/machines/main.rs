@@ -1,8 +1,8 @@
 //! Tests of the `machines` driver on this host, with real machines and packets.
 //!
-//! They need root on Linux and the programs that a zone requires. Every zone
-//! has its own name and public range. Its guard removes it when it is dropped, also after a panic. Packets stay within
-//! the zone and a network namespace on its public bridge, which acts as the external network.
+//! The tests need root on Linux and the programs that a zone requires. Every zone has its own name and public range.
+//! A guard removes the zone when it is dropped, also after a panic. Packets stay within the zone and a network
+//! namespace on its public bridge, which acts as the external network.
 #![cfg(target_os = "linux")]
 #![expect(clippy::print_stdout, reason = "tests print their measurements")]
 
