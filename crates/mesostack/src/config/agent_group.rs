@@ -9,6 +9,7 @@ use super::{
     Node, Spec,
     base_path::BasePath,
     cluster::Cluster,
+    disk_size::DiskSize,
     name_rules::MAX_HOST_NAME_LENGTH,
     problem::Problem,
     program_flags::{FlagValues, entries, read_program},
@@ -29,6 +30,10 @@ pub struct AgentGroup {
     pub agents: u16,
     /// Service offering; `None` for that of the agents without a group.
     pub offering: Option<String>,
+    /// Size of the root disks; `None` for that of the agents without a group.
+    pub root_disk: Option<DiskSize>,
+    /// Size of the data disks; `None` for that of the agents without a group.
+    pub data_disk: Option<DiskSize>,
     /// Flags of these agents, in addition to those of `[mesos.agent]`.
     pub flags: FlagValues,
 }
@@ -76,6 +81,26 @@ impl Cluster {
                 (AgentGroup::path_of(name, "offering").into(), offering)
             }
             _ => ("cluster.agent_offering".into(), &self.agent_offering),
+        }
+    }
+
+    /// Returns the key with the root disk of a group's agents, and its value.
+    pub fn agent_root_disk_of(&self, group: Option<&str>) -> (Cow<'static, str>, Option<DiskSize>) {
+        match group.and_then(|name| self.group(name)) {
+            Some(AgentGroup { name, root_disk: size @ Some(_), .. }) => {
+                (AgentGroup::path_of(name, "root_disk").into(), *size)
+            }
+            _ => ("cluster.agent_root_disk".into(), self.agent_root_disk),
+        }
+    }
+
+    /// Returns the key with the data disk of a group's agents, and its value.
+    pub fn agent_data_disk_of(&self, group: Option<&str>) -> (Cow<'static, str>, Option<DiskSize>) {
+        match group.and_then(|name| self.group(name)) {
+            Some(AgentGroup { name, data_disk: size @ Some(_), .. }) => {
+                (AgentGroup::path_of(name, "data_disk").into(), *size)
+            }
+            _ => ("cluster.agent_data_disk".into(), self.agent_data_disk),
         }
     }
 
@@ -176,6 +201,8 @@ fn read_group(
     });
     let agents = keys.optional_number("agents", 0..=u16::MAX);
     let offering = keys.optional_text("offering").map(|offering| offering.value);
+    let root_disk = DiskSize::read(&mut keys, "root_disk");
+    let data_disk = DiskSize::read(&mut keys, "data_disk");
     let flags = read_program(Program::Agent, keys.section("mesos"), base_path);
     if entries(flags.text("attributes").unwrap_or_default()).any(|(name, _)| name == ATTRIBUTE) {
         let span = keys.found.spans.of(&format!("{path}.mesos.attributes"));
@@ -183,7 +210,14 @@ fn read_group(
         keys.found.add_problem(problem.label("cannot be set").help("it is the name of the group"));
     }
     keys.reject_unknown_keys();
-    Some(AgentGroup { name: name?, agents: agents.unwrap_or_default(), offering, flags })
+    Some(AgentGroup {
+        name: name?,
+        agents: agents.unwrap_or_default(),
+        offering,
+        root_disk,
+        data_disk,
+        flags,
+    })
 }
 
 /// Checks that a name can be the value of an attribute, as a text, and part of the names that other tools get.

@@ -7,6 +7,7 @@ use super::{
     addresses::{AddressBlock, InvalidAddressBlock, check_block, first_shared_offset},
     agent_group::{self, AgentGroup, GROUPS},
     base_path::BasePath,
+    disk_size::DiskSize,
     name_rules::{MAX_HOST_NAME_LENGTH, check_host_label},
     network::{Network, SHORTEST_PREFIX},
     node::Role,
@@ -37,6 +38,14 @@ pub struct Cluster {
     pub master_offering: String,
     /// Service offering of the agents, except for groups with another one.
     pub agent_offering: String,
+    /// Size of the masters' root disks; `None` for that of the offering or the image.
+    pub master_root_disk: Option<DiskSize>,
+    /// Size of the agents' root disks, except for groups with another one; `None` for that of the offering or the image.
+    pub agent_root_disk: Option<DiskSize>,
+    /// Size of the agents' data disks, except for groups with another one; `None` for no data disk.
+    pub agent_data_disk: Option<DiskSize>,
+    /// Name or id of the data disks' disk offering.
+    pub data_disk_offering: Option<String>,
     /// Address of master-1, as an offset from the start of the network's range.
     pub first_master: u32,
     /// Address of agent-1, as an offset from the start of the network's range.
@@ -54,6 +63,10 @@ impl Cluster {
             groups: agent_group::read(&mut keys, base_path),
             master_offering: keys.text("master_offering", "t1.medium"),
             agent_offering: keys.text("agent_offering", "t1.medium"),
+            master_root_disk: DiskSize::read(&mut keys, "master_root_disk"),
+            agent_root_disk: DiskSize::read(&mut keys, "agent_root_disk"),
+            agent_data_disk: DiskSize::read(&mut keys, "agent_data_disk"),
+            data_disk_offering: keys.optional_text("data_disk_offering").map(|offering| offering.value),
             first_master: keys.number("first_master", 0..=65535, 20),
             first_agent: keys.number("first_agent", 0..=65535, 100),
             master_addresses: read_addresses(&mut keys),

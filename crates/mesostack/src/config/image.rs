@@ -1,8 +1,8 @@
 //! The section `[image]`: the template of all nodes, and how it is built.
 
 use super::{
-    access::read_login, additions::Additions, base_path::BasePath, packages::Packages, problem::Problem,
-    section::Section,
+    access::read_login, additions::Additions, base_path::BasePath, disk_size::DiskSize, packages::Packages,
+    problem::Problem, section::Section,
 };
 
 /// The template of all nodes, and how it is built.
@@ -14,6 +14,8 @@ pub struct Image {
     pub base: String,
     /// Service offering of the build machine.
     pub offering: String,
+    /// Size of the build machine's root disk, which becomes the size of the image.
+    pub root_disk: Option<DiskSize>,
     /// Access to the build machine.
     pub access: BuildAccess,
     /// An existing network for the build machine. Without it, the build makes a temporary network.
@@ -49,6 +51,7 @@ impl Image {
             name: keys.text("name", "mesos"),
             base: keys.text("base", "Debian 12"),
             offering: keys.text("offering", "t1.medium"),
+            root_disk: DiskSize::read(&mut keys, "root_disk"),
             access: keys.choice("access", access),
             network: keys.optional_text("network").map(|network| network.value),
             user: read_login(&mut keys, login),

@@ -16,6 +16,7 @@ mod cluster;
 mod container_image;
 mod daemons;
 mod deadlines;
+mod disk_size;
 mod document;
 mod encoding;
 mod file_checks;
@@ -48,6 +49,7 @@ pub use self::{
     container_image::ContainerImage,
     daemons::{Daemons, Variables},
     deadlines::Deadlines,
+    disk_size::{DiskSize, InvalidDiskSize},
     document::{Document, login_of},
     image::{BuildAccess, Image},
     logs::{Logs, SyslogServer},

@@ -3,6 +3,7 @@
 mod additions;
 mod agent_groups;
 mod any_file;
+mod disk_sizes;
 mod documents;
 mod tasks;
 

@@ -67,7 +67,26 @@ pub(super) fn wanted_facts(desired: &Desired) -> Facts {
         let offering = group.offering.is_some().then(|| (path.into_owned(), offering.to_owned()));
         [fact("agents", &group.agents.to_string())].into_iter().chain(offering)
     });
-    file.into_iter().chain(asked).map(|(what, value)| (what.to_owned(), value)).chain(groups).collect()
+    let facts = file.into_iter().chain(asked).map(|(what, value)| (what.to_owned(), value));
+    facts.chain(groups).chain(disk_settings(spec)).collect()
+}
+
+/// Lists the keys about the nodes' disks that the file has, with their values.
+fn disk_settings(spec: &Spec) -> Vec<(String, String)> {
+    let cluster = &spec.cluster;
+    let of_roles = [
+        ("cluster.master_root_disk", cluster.master_root_disk),
+        ("cluster.agent_root_disk", cluster.agent_root_disk),
+        ("cluster.agent_data_disk", cluster.agent_data_disk),
+    ];
+    let of_groups = cluster.groups.iter().flat_map(|group| {
+        [("root_disk", group.root_disk), ("data_disk", group.data_disk)]
+            .map(|(key, size)| (AgentGroup::path_of(&group.name, key), size))
+    });
+    let sizes = of_roles.map(|(path, size)| (path.to_owned(), size)).into_iter().chain(of_groups);
+    let offering =
+        cluster.data_disk_offering.clone().map(|name| ("cluster.data_disk_offering".to_owned(), name));
+    sizes.filter_map(|(path, size)| Some((path, size?.to_string()))).chain(offering).collect()
 }
 
 /// Returns a digest of all settings that matter to the cluster, with those that have no line of their own.
@@ -166,7 +185,7 @@ fn digest(spec: &Spec) -> String {
             security.certificate.as_ref().map(|given| sha256(given.contents().expose_secret().as_bytes()));
         text += &format!("\nsecurity={:?} {certificate:?}", security.measures.names());
     }
-    for AgentGroup { name, agents, offering, flags } in &cluster.groups {
+    for AgentGroup { name, agents, offering, flags, .. } in &cluster.groups {
         text += &format!("\ngroup {name:?}: {agents}, {offering:?}");
         for (flag, value) in flags.iter() {
             text += &format!("\ngroup {name:?} {flag}={:?}", value.text());
@@ -183,6 +202,7 @@ fn digest(spec: &Spec) -> String {
     for (daemon, variables) in daemons.variables() {
         text.extend(variables.iter().map(|(name, value)| format!("\nenvironment.{daemon}.{name}={value:?}")));
     }
+    text.extend(disk_settings(spec).into_iter().map(|(path, value)| format!("\n{path}={value:?}")));
     sha256(text.as_bytes())
 }
 
