@@ -42,6 +42,7 @@ pub const CLUSTER: &[&str] = &[
     ListTags::NAME,
     ListTemplates::NAME,
     ListVirtualMachines::NAME,
+    ListVolumes::NAME,
     ListZones::NAME,
     QueryAsyncJobResult::NAME,
     RegisterSshKeyPair::NAME,
@@ -50,13 +51,8 @@ pub const CLUSTER: &[&str] = &[
 ];
 
 /// Further commands for building images.
-pub const IMAGE: &[&str] = &[
-    CreateTemplate::NAME,
-    DeleteTemplate::NAME,
-    ListVolumes::NAME,
-    StopVirtualMachine::NAME,
-    UpdateTemplate::NAME,
-];
+pub const IMAGE: &[&str] =
+    &[CreateTemplate::NAME, DeleteTemplate::NAME, StopVirtualMachine::NAME, UpdateTemplate::NAME];
 
 #[cfg(test)]
 mod tests {

@@ -25,6 +25,8 @@ reply_struct! {
         "iscustomized" is_customized: bool,
         /// Size of the root disk in GB; 0 means the size of the template.
         "rootdisksize" root_disk_size: Option<u64>,
+        /// True when root disks are encrypted.
+        "encryptroot" encrypts_root: bool,
         /// Host tags that a host needs to run such virtual machines.
         "hosttags" host_tags: Option<String>,
         /// Id of the disk offering of the root disk.

@@ -113,6 +113,11 @@ async fn root_disk_size_of_the_service_offering_takes_precedence() {
     let qemu = &admin.call("createServiceOffering", &tagged("qemu")).await["serviceoffering"];
     assert_eq!(qemu["hosttags"], "qemu");
     assert_eq!(root("qemu", Some(&text(&qemu["id"])), &[]).await, Some(8 * GIB));
+    let small = [("name", "small"), ("cpunumber", "1"), ("memory", "512"), ("rootdisksize", "1")];
+    let mut wanted = user.machine(&network, "small").await;
+    wanted[1].1 = text(&admin.call("createServiceOffering", &small).await["serviceoffering"]["id"]);
+    let (status, _, why) = user.refused("deployVirtualMachine", &borrowed(&wanted, &[])).await;
+    assert!(status == 431 && why.contains("(1 GB) is smaller than template size"), "{why}");
     let wanted = user.machine(&network, "d").await;
     for size in ["0", "-5"] {
         let asked = [("rootdisksize", size)];

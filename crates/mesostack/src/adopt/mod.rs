@@ -9,6 +9,7 @@
 //! Only tags of the network are written. Machines, rules and addresses stay as they are.
 
 mod addresses;
+mod disks;
 mod host_keys;
 mod numbering;
 mod proposal;

@@ -11,6 +11,7 @@ use serde::Serialize;
 
 use super::{
     addresses::{self, wrong_value},
+    disks,
     numbering::{number_agents, number_masters},
     roles::Candidate,
     terraform_state::TerraformState,
@@ -302,6 +303,11 @@ fn differences(desired: &Desired, observed: &Observed, nodes: &[ProposedNode]) -
             others.filter(|offering| !offering.matches(wanted)).map(|offering| offering.name.as_str());
         if let Some(names) = listed(others) {
             add(path, format!("the {role}s have {names}; new ones get {wanted}", role = role_name(role)));
+        }
+        if let Some(Difference { path, message }) =
+            disks::root_disk((desired, observed), role, machines(Some(role)))
+        {
+            add(&path, message);
         }
     }
     let pairs = machines(None).filter(|machine| machine.uses_key_pair(&spec.access.key_pair) == Some(false));

@@ -7,17 +7,20 @@
 //!   requested in the second round.
 //! - The second round reads the network: machines, addresses, three kinds of rules, and the members of the
 //!   two load balancer rules.
-//! - A third round reads the account's limits, only if something is missing.
+//! - A third round reads the account's limits, only if something is missing. The root disks are listed only if the file
+//!   gives them a size.
 //!
 //! A cluster that does not exist takes 8 calls, with the limits. No resource is requested on its own.
 
 mod account;
 mod adoption;
+mod build_disk;
 mod catalogue;
 pub(super) mod convert;
 mod key_pairs;
 mod names;
 mod project;
+mod root_disks;
 pub(crate) mod suitable;
 
 use cloudstack::{
@@ -33,6 +36,7 @@ pub use self::{
     project::in_project,
 };
 pub(crate) use self::{
+    build_disk::BuildDisk,
     catalogue::zone_in_templates,
     names::{find_newest, find_only, resource_ref, unsuitable},
 };
@@ -149,6 +153,7 @@ impl Observed {
             Some(network) => {
                 let zone = network.zone.clone();
                 let mut observed = Self::read_network(client, desired, network, balancers).await?;
+                observed.read_root_disks(client, desired).await?;
                 if limits::is_needed(&desired.with_existing_agents(&observed), &observed) {
                     let needs_address = observed.public_address().is_none();
                     observed.allowance = account::allowance(client, Some(&zone.id), needs_address).await?;

@@ -32,11 +32,11 @@ mod test_model;
 mod volumes;
 
 pub(crate) use self::discovery::{
-    find_newest, find_only, resource_ref,
+    BuildDisk, find_newest, find_only, resource_ref,
     suitable::{CLUSTER_SERVICES, IMAGE_BUILD_SERVICES, network_offering_problem, zone_problem},
     unsuitable, zone_in_templates,
 };
-pub(crate) use self::planner::{plan_upgrade_tags, upgrade_target_remark};
+pub(crate) use self::planner::{plan_upgrade_tags, root_disk_obstacles, upgrade_target_remark};
 pub(crate) use self::state::identity::CLUSTER as CLUSTER_TAG;
 pub(crate) use self::state::{build_id, identity::node_of, templates, upgrade_tags::Soak};
 pub use self::{

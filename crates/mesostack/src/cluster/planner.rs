@@ -27,6 +27,7 @@ mod obsolete_agent_rules;
 mod reasons;
 mod recovery;
 mod removal;
+mod root_disks;
 mod rules;
 mod task_features;
 #[cfg(test)]
@@ -40,6 +41,7 @@ use cloudstack::{Id, is_same_name};
 
 use self::ensemble::EnsembleState;
 pub(super) use self::reasons::new_id_reason;
+pub(crate) use self::root_disks::root_disk_obstacles;
 pub(crate) use self::upgrade_tags::{plan_upgrade_tags, upgrade_target_remark};
 pub use self::{
     adoption::{AdoptedNode, after_adoption, plan_adoption},
@@ -78,6 +80,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     check_key_pair_name(desired, observed, &machines, &mut obstacles);
     key_pairs::check_other_name(desired, observed, &machines, &mut obstacles);
     check_catalogue(observed, &machines, &mut obstacles);
+    root_disks::check(&machines.to_create, &observed.catalogue, &mut obstacles);
     let needs = limits::Needs::of(observed, &machines.to_create);
     limits::check(&needs, &observed.allowance, &mut obstacles);
     let leftovers = obsolete_agent_rules::ObsoleteAgentRules::of(desired, observed);

@@ -1,6 +1,6 @@
 //! The section `[cluster]`: masters and agents, their names and their addresses.
 
-use std::net::Ipv4Addr;
+use std::{borrow::Cow, net::Ipv4Addr};
 
 use super::{
     access::{Access, AgentAccess},
@@ -10,7 +10,7 @@ use super::{
     disk_size::DiskSize,
     name_rules::{MAX_HOST_NAME_LENGTH, check_host_label},
     network::{Network, SHORTEST_PREFIX},
-    node::Role,
+    node::{Node, Role},
     ports::{PortOwner, port_conflicts},
     problem::Problem,
     section::{Findings, Located, Section, defaults},
@@ -73,6 +73,14 @@ impl Cluster {
         };
         keys.reject_unknown_keys();
         cluster
+    }
+
+    /// Returns the key with the root disk of a node, and its value.
+    pub(crate) fn root_disk_of(&self, node: &Node) -> (Cow<'static, str>, Option<DiskSize>) {
+        match node.role {
+            Role::Master => ("cluster.master_root_disk".into(), self.master_root_disk),
+            Role::Agent => self.agent_root_disk_of(node.group.as_deref()),
+        }
     }
 
     /// Checks the section, and that every node gets an address and a port.

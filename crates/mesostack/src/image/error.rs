@@ -95,6 +95,13 @@ impl Error {
         let Self::Machine { source, .. } = self else { return false };
         matches!(source.downcast_ref(), Some(remote::Error::Unreachable { .. }))
     }
+
+    /// Returns true if the build machine's disk was full, as a failed program or apt-get says.
+    pub fn is_disk_full(&self) -> bool {
+        let text = self.to_string().to_lowercase();
+        matches!(self, Self::Step { .. } | Self::Machine { .. })
+            && (text.contains("no space left on device") || text.contains("have enough free space"))
+    }
 }
 
 fn list(problems: &[String]) -> String {
@@ -109,6 +116,15 @@ fn in_a_line(obstacle: &Obstacle) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_full_disk_is_recognised_in_the_output_of_a_step() {
+        let failed =
+            |said: &str| Error::Step { step: "install".into(), status: "1".into(), said: said.into() };
+        assert!(failed("E: You don't have enough free space in /var/cache/apt/archives/.").is_disk_full());
+        assert!(failed("write /var/tmp/1: no space left on device").is_disk_full());
+        assert!(!failed("E: Unable to locate package htpo").is_disk_full());
+    }
 
     #[test]
     fn a_machine_that_never_answered_may_be_behind_a_firewall() {

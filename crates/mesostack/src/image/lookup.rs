@@ -12,8 +12,8 @@ use cloudstack::{
 use super::error::{Error, Result};
 use crate::{
     cluster::{
-        IMAGE_BUILD_SERVICES, Obstacle, ResourceRef, find_newest, find_only, network_offering_problem,
-        resource_ref, unsuitable, zone_in_templates, zone_problem,
+        BuildDisk, IMAGE_BUILD_SERVICES, Obstacle, ResourceRef, find_newest, find_only,
+        network_offering_problem, resource_ref, unsuitable, zone_in_templates, zone_problem,
     },
     config::Spec,
 };
@@ -24,6 +24,7 @@ pub(super) struct BuildInputs {
     pub(super) zone: ResourceRef,
     pub(super) offering: ServiceOffering,
     pub(super) base: Template,
+    pub(super) disk: BuildDisk,
     pub(super) network: BuildNetwork,
 }
 
@@ -74,13 +75,15 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
     };
     let in_zone = |id: &Id| zone.as_ref().is_none_or(|zone| id.is_empty() || *id == zone.id);
     let offering =
-        find_by_id_or_name("image.offering", "service offering", &image.offering, offerings, |it| {
+        find_by_id_or_name("image.offering", "service offering", &image.offering, offerings.clone(), |it| {
             (&it.id, &it.name)
         });
     let offering = obstacles.record(offering.and_then(require_fixed_size));
     // The list also contains templates that are not ready.
     let ready = templates.iter().filter(|it| it.is_ready && in_zone(&it.zone_id));
     let base = obstacles.record(find_newest("image.base", "ready template", &image.base, ready)).cloned();
+    let build = offering.as_ref().zip(base.as_ref());
+    let disk = build.and_then(|build| obstacles.record(BuildDisk::choose(spec, build, &offerings)));
     let network = match networks {
         Networks::Existing(networks) => {
             let wanted = image.network.as_deref().unwrap_or_default();
@@ -107,9 +110,9 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
             obstacles.record(found).map(|it| BuildNetwork::Temporary { offering: it.id })
         }
     };
-    match (zone, offering, base, network) {
-        (Some(zone), Some(offering), Some(base), Some(network)) if obstacles.0.is_empty() => {
-            Ok(BuildInputs { zone, offering, base, network })
+    match (zone, offering, base, disk, network) {
+        (Some(zone), Some(offering), Some(base), Some(disk), Some(network)) if obstacles.0.is_empty() => {
+            Ok(BuildInputs { zone, offering, base, disk, network })
         }
         _ => Err(Error::Obstacles { obstacles: obstacles.0 }),
     }

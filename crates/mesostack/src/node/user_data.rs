@@ -35,6 +35,11 @@ pub fn user_data(spec: &Spec, node: &Node, facts: Option<&Facts>, host_key: &Hos
     // The host name is the machine's name in the cloud. mesostack writes /etc/hosts.
     config.insert("preserve_hostname".to_owned(), json!(false));
     config.insert("manage_etc_hosts".to_owned(), json!(false));
+    // The file system grows with the disk, even if the image's base has turned that off.
+    if spec.cluster.root_disk_of(node).1.is_some() {
+        config.insert("growpart".to_owned(), json!({ "mode": "auto", "devices": ["/"] }));
+        config.insert("resize_rootfs".to_owned(), json!(true));
+    }
     let keys = Value::Object(config.clone()).to_string();
     // Everyone who sees the machine in the cloud can read its user-data. Logins and the user's variables go over SSH.
     let has_secrets = spec.tasks.as_ref().is_some_and(|tasks| tasks.registry_logins.is_some())

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cloudstack::Client;
+use cloudstack::{Client, resource::ListVolumes};
 use mesostack::{
     adopt::{Proposal, TerraformState, propose},
     cluster::{self, NetworkChoice, Observed, host_key_tag, plan_adoption},
@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use crate::{
     census::{census, difference, resources_by_id},
     crashes::{RESTART, kill_after_polls},
-    terraform::{Variant, state_file, terraform_apply},
+    terraform::{Provider, Variant, state_file, terraform_apply},
     test_cluster::{Request, TestCluster, file},
     transport::NetworkFaults,
 };
@@ -129,6 +129,23 @@ async fn cluster_of_terraform_is_adopted_without_a_change_to_it() {
         "{text}"
     );
     assert_eq!(without_tags(&cluster).await, before, "only the network's tags have changed");
+}
+
+#[tokio::test(start_paused = true)]
+async fn adoption_names_the_disks_that_new_nodes_would_not_get() {
+    let cluster = TestCluster::new().await;
+    terraform_apply(&cluster, Variant::FixedAddresses).await;
+    let (provider, agent) = (Provider { client: cluster.client() }, cluster.machine("slave-1").await);
+    let root = provider.client.list(&ListVolumes::new().virtual_machine_id(&agent)).await.expect("a list");
+    provider.create("resizeVolume", &[("id", root[0].id.as_str()), ("size", "100")]).await;
+    let differences = async |lines: &str| {
+        let proposal = read(&cluster, &cluster.client(), &(adopting_file(3, 3) + lines), None).await;
+        let differences = proposal.expect("a proposal").differences.into_iter();
+        differences.map(|it| format!("{}: {}", it.path, it.message)).collect::<Vec<_>>()
+    };
+    let root = "cluster.agent_root_disk: root disks have up to 100GB; new ones get 2GB. `agent_root_disk = \"100GB\"` keeps the size";
+    assert_eq!(differences("").await, [root]);
+    assert_eq!(differences("agent_root_disk = '100GB'").await, [""; 0]);
 }
 
 #[tokio::test(start_paused = true)]

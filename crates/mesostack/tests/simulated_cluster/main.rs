@@ -35,6 +35,7 @@ mod repeated_calls;
 mod restore;
 mod rewritten_replies;
 mod roles;
+mod root_disks;
 mod sample;
 #[cfg(test)]
 #[path = "../../src/scripted_http.rs"]

@@ -39,8 +39,9 @@ pub(super) fn root_disk_size(call: &Call<'_>, offering: Uuid, template: &Templat
             ))
         }
     };
-    match asked {
-        _ if offered > 0 => Ok(offered.saturating_mul(1 << 30).max(template)),
+    let offered =
+        (offered > 0).then(|| (i64::try_from(offered).unwrap_or(i64::MAX), offered.saturating_mul(1 << 30)));
+    match offered.or(asked) {
         None if offering.is_some_and(|offering| offering.qemu) => Ok(template.max(QEMU_ROOT_BYTES)),
         None => Ok(template),
         Some((gigabytes, bytes)) if bytes < template => Err(ApiError::invalid(format!(

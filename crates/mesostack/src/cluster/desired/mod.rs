@@ -15,7 +15,7 @@ pub(super) use self::agents::AgentChoice;
 pub use self::agents::RequestedChanges;
 use crate::{
     cluster::state::{HasName, NameIndex, Observed, OpenPortRange, VirtualMachine, identity},
-    config::{self, Node, NodeName, Role, Spec},
+    config::{self, DiskSize, Node, NodeName, Role, Spec},
     node::{self, AgentInfo, Ensemble, Facts},
     protection::Protection,
 };
@@ -67,6 +67,10 @@ pub struct WantedMachine {
     pub offering: String,
     /// Configuration key that names the service offering.
     pub(crate) offering_path: Cow<'static, str>,
+    /// Size of the root disk; `None` for that of the offering or the image.
+    pub root_disk: Option<DiskSize>,
+    /// Configuration key that sets the size of the root disk.
+    pub(crate) root_disk_path: Cow<'static, str>,
 }
 
 impl HasName for WantedMachine {
@@ -206,7 +210,8 @@ impl Desired {
                 Role::Agent => spec.cluster.agent_offering_of(node.group.as_deref()),
             };
             let (host_name, offering) = (node::host_name(spec, &node), offering.to_owned());
-            WantedMachine { host_name, offering, offering_path, node }
+            let (root_disk_path, root_disk) = spec.cluster.root_disk_of(&node);
+            WantedMachine { host_name, offering, offering_path, root_disk, root_disk_path, node }
         };
         let machines = masters.into_iter().chain(agents).map(wanted).collect();
         Self { open_ports: openings, machines, ..self }

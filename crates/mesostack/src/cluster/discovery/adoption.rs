@@ -50,9 +50,10 @@ impl Observed {
             Err(obstacle) => return Ok(Err(obstacle)),
         };
         let id = network.reference.id.clone();
-        let (forwards, addresses) = try_join!(
+        let (forwards, addresses, volumes) = try_join!(
             list_all(client, ListPortForwardingRules::new().network_id(&id)),
             list_all(client, ListPublicIpAddresses::new().associated_network_id(&id)),
+            list_all(client, ListVolumes::new().zone_id(&network.zone.id)),
         )?;
         // An adopted cluster keeps its address.
         let known = network.tags.contains_key(identity::ADOPTED_CLUSTER);
@@ -74,6 +75,7 @@ impl Observed {
             key_pairs,
         };
         let mut observed = Self::read_details(client, desired, existing, &made_from).await?;
+        observed.set_root_disks(&volumes);
         // The tag was needed only to read the rules of the right address.
         if let Some(network) = &mut observed.network {
             match before {

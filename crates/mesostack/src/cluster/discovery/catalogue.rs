@@ -7,7 +7,7 @@ use crate::{
     cluster::{
         desired::Desired,
         discovery::{
-            ClusterResources, TemplatesAndOfferings, list_all,
+            BuildDisk, ClusterResources, TemplatesAndOfferings, list_all,
             names::{find_newest, find_only, resource_ref, unsuitable},
             suitable::{CLUSTER_SERVICES, network_offering_problem, zone_problem},
         },
@@ -58,7 +58,15 @@ pub async fn validate(client: &Client, desired: &Desired) -> Result<Validation, 
     catalogue.look_up_offering("image.offering", &spec.image.offering, offerings);
     // The plan below checks whether the template is a mesostack image: it knows which templates are in use.
     catalogue.look_up_image(&spec.image.name, templates, |_| true);
-    catalogue.look_up_template("image.base", &spec.image.base, templates);
+    let base = catalogue.look_up_template("image.base", &spec.image.base, templates);
+    let build_offering = catalogue.offerings.get(&spec.image.offering);
+    let build_offering =
+        build_offering.and_then(|found| offerings.iter().find(|offering| offering.id == found.id));
+    if let Some(Err(problem)) =
+        build_offering.zip(base).map(|build| BuildDisk::choose(spec, build, offerings))
+    {
+        catalogue.problems.push(problem);
+    }
     if let Some((name, networks)) = networks {
         let in_zone = |network: &&Network| {
             catalogue
@@ -258,11 +266,15 @@ impl Catalogue {
     }
 
     /// Looks up a template that mesostack did not build.
-    fn look_up_template(&mut self, path: &str, wanted: &str, templates: &[Template]) {
+    fn look_up_template<'a>(
+        &mut self,
+        path: &str,
+        wanted: &str,
+        templates: &'a [Template],
+    ) -> Option<&'a Template> {
         let ready = templates.iter().filter(|template| template.is_ready && self.in_zone(template));
-        if let Err(problem) = find_newest(path, "ready template", wanted, ready) {
-            self.problems.push(problem);
-        }
+        let found = find_newest(path, "ready template", wanted, ready);
+        found.map_err(|problem| self.problems.push(problem)).ok()
     }
 
     fn in_zone(&self, template: &Template) -> bool {
@@ -283,6 +295,6 @@ impl Catalogue {
 }
 
 /// Converts bytes to GiB, rounded up.
-fn bytes_to_gib(bytes: u64) -> u64 {
+pub(super) fn bytes_to_gib(bytes: u64) -> u64 {
     bytes.div_ceil(1 << 30)
 }

@@ -43,6 +43,11 @@ pub(super) fn describe_machines(
                 format!("virtual machine {name}: {} instead of {}", machine.offering.name, wanted.offering);
             plan.add_changed(what, replace_hint(&wanted.node.name()));
         }
+        let gib = machine.size.root_disk_gib;
+        if let Some(size) = wanted.root_disk.filter(|size| gib > 0 && gib != size.gib()) {
+            let what = format!("virtual machine {name}: root disk of {gib}GB instead of {size}");
+            plan.add_changed(what, replace_hint(&wanted.node.name()));
+        }
         // A new machine would change all of the rest too.
         if observed.is_adopted(machine) {
             continue;

@@ -4,7 +4,7 @@
 use crate::cluster::{
     desired::{Desired, WantedMachine},
     plan::Resources,
-    state::{Allowance, Catalogue, LimitedResource, Observed, Obstacle, Quota, Size, VirtualMachine},
+    state::{Allowance, Catalogue, LimitedResource, Observed, Obstacle, Quota, VirtualMachine},
 };
 
 /// Resources that a plan adds.
@@ -33,18 +33,18 @@ impl Needs {
             known.map_or(machine.size, |(_, size)| *size)
         };
         let templates = &observed.catalogue.template_sizes;
-        let image = observed.catalogue.template.as_ref().and_then(|image| templates.get(&image.id)).copied();
-        // The root disk is as large as the template, unless the offering asks for more.
-        let disk = |size: Size, template: Option<u64>| template.map(|gib| gib.max(size.root_disk_gib));
         let more = |wanted: &&WantedMachine| {
             let size = sizes.get(&wanted.offering).copied().unwrap_or_default();
             let before = gives_back(wanted);
             let given_back = before.map(size_of).unwrap_or_default();
             // Unknown sizes do not cause a refusal here; CloudStack checks the limit itself.
-            let needed = disk(size, image).unwrap_or(size.root_disk_gib);
-            let freed = before.map_or(0, |machine| {
-                let template = templates.get(&machine.template.id).copied();
-                disk(given_back, template).unwrap_or(needed)
+            let needed = wanted.new_root_disk_gib(&observed.catalogue).unwrap_or_default();
+            let freed = before.map_or(0, |machine| match machine.size.root_disk_gib {
+                // A root disk that was not listed is at least as large as its template, and as its offering says.
+                0 => templates
+                    .get(&machine.template.id)
+                    .map_or(needed, |gib| given_back.root_disk_gib.max(*gib)),
+                listed => listed,
             });
             (
                 u64::from(size.processors.saturating_sub(given_back.processors)),
@@ -146,7 +146,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::cluster::{RequestedChanges, test_model::*};
+    use crate::cluster::{RequestedChanges, Size, test_model::*};
 
     fn quota(resource: LimitedResource, limit: u64, used: u64) -> Quota {
         Quota { resource, limit, used }

@@ -238,7 +238,7 @@ pub struct VirtualMachine {
     pub key_pairs: Vec<String>,
     /// Name or id of the host; only administrators see it.
     pub host: Option<String>,
-    /// Processors and memory; zero if the cloud does not report them.
+    /// Processors, memory and root disk; zero if the cloud does not report them, or if the root disks were not listed.
     pub size: Size,
 }
 

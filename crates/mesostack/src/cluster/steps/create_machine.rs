@@ -289,7 +289,7 @@ impl RunContext<'_> {
             protection: None,
         });
         let user_data = node::user_data(spec, node, facts.as_ref(), host_key);
-        let command = DeployVirtualMachine::new(zone, offering)
+        let mut command = DeployVirtualMachine::new(zone, offering)
             .template_id(template)
             .name(host_name)
             .display_name(host_name)
@@ -297,6 +297,7 @@ impl RunContext<'_> {
             .key_pair(&spec.access.key_pair)
             .user_data(UserData::from(user_data))
             .network_ids([&network]);
+        command.root_disk_size = spec.cluster.root_disk_of(node).1.map(|size| size.gib());
         if !apart {
             return Ok(command);
         }

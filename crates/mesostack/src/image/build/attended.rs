@@ -6,7 +6,10 @@ use cloudstack::{
 };
 use remote::{HostKeyPair, Target};
 
-use super::{Build, Finished, access::Shell, machine, machine::NewMachine, site::Site, template, user_data};
+use super::{
+    Build, Finished, access::Shell, machine, machine::NewMachine, root_file_system, site::Site, template,
+    user_data,
+};
 use crate::{
     config::BuildAccess,
     events::{Event, Work},
@@ -145,6 +148,7 @@ impl Build<'_> {
     async fn run_recipe(&self, shell: &dyn Shell) -> Result<Manifest> {
         let run = &self.run;
         run.step("deliver files", async {
+            self.check_root_file_system(shell).await?;
             let doing = "deliver the recipe's files";
             run.until_stopped(doing, shell.deliver(self.recipe.files(), run.deadline))
                 .await?
@@ -164,6 +168,18 @@ impl Build<'_> {
             }
         }
         manifest.ok_or_else(|| Error::Invalid { problems: vec!["the recipe writes no manifest".to_owned()] })
+    }
+
+    async fn check_root_file_system(&self, shell: &dyn Shell) -> Result<()> {
+        let (run, doing) = (&self.run, "read the size of the root file system");
+        let answer = run
+            .until_stopped(doing, shell.run(root_file_system::QUESTION, run.deadline, &mut |_| {}))
+            .await?
+            .map_err(|source| Error::Machine { doing: doing.to_owned(), source })?;
+        if let Some(message) = root_file_system::warning(&answer.stdout, self.inputs.disk.gib) {
+            run.listener.on_event(Event::Warning { message });
+        }
+        Ok(())
     }
 
     async fn run_step(&self, shell: &dyn Shell, step: &Step) -> Result<String> {

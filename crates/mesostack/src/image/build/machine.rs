@@ -40,13 +40,16 @@ pub(super) async fn deploy(
     order: NewMachine<'_>,
 ) -> Result<(Id, Started)> {
     let doing = format!("make the machine {}", order.name);
-    let command = DeployVirtualMachine::new(&place.zone.id, &place.offering.id)
+    let mut command = DeployVirtualMachine::new(&place.zone.id, &place.offering.id)
         .template_id(order.template)
         .name(order.name)
         .display_name(order.description)
         .network_ids([&site.network])
         .user_data(order.user_data.clone())
         .start_vm(order.start);
+    // The test machine's template has the size already.
+    command.root_disk_size =
+        (place.disk.is_requested && *order.template == place.base.id).then_some(place.disk.gib);
     let started = run.start_job(&doing, &command).await?;
     let id = started.id.clone().ok_or_else(|| Error::Invalid {
         problems: vec![format!("the cloud returned no id for the machine {}", order.name)],

@@ -15,6 +15,7 @@ mod cleanup;
 mod graph;
 mod machine;
 mod options;
+mod root_file_system;
 mod run;
 mod site;
 mod template;

@@ -5,7 +5,10 @@ use std::{sync::Arc, time::Duration};
 
 use cloudstack::{
     JobLength,
-    resource::{DeployVirtualMachine, ListServiceOfferings, ListVirtualMachines, VirtualMachineState},
+    resource::{
+        DeployVirtualMachine, ListServiceOfferings, ListTemplates, ListVirtualMachines, TemplateFilter,
+        VirtualMachineState,
+    },
 };
 use jiff::ToSpan as _;
 use remote::Identity;
@@ -91,6 +94,24 @@ async fn a_build_takes_22_calls_in_a_fixed_order() {
     assert_eq!(images[0].label.programs["mesos"], "mesos 1.11.0");
 }
 
+#[tokio::test(start_paused = true)]
+async fn the_image_has_the_size_of_the_build_machine_s_root_disk() {
+    let cloud = SimulatedCloud::start().await;
+    let (mut spec, recipe) = (spec(), recipe().await);
+    for (size, gib) in [(None, 8), (Some("30GB"), 30), (Some("2GB"), 2)] {
+        spec.image.root_disk = size.map(|size| size.parse().unwrap());
+        let built = cloud.builder(&FakeMachines::default()).build(&spec, &recipe, &options()).await.unwrap();
+        let image = ListTemplates::new(TemplateFilter::OwnOnly).id(&built.template);
+        assert_eq!(cloud.client.list(&image).await.unwrap()[0].size, Some(gib << 30));
+    }
+    let before = cloud.transport.calls().len();
+    spec.image.root_disk = "1GB".parse().ok();
+    let refused =
+        cloud.builder(&FakeMachines::default()).build(&spec, &recipe, &options()).await.unwrap_err();
+    assert!(refused.to_string().contains("the base Debian 12 needs 2GB"), "{refused}");
+    assert!(cloud.transport.calls()[before..].iter().all(|call| call.starts_with("list")));
+}
+
 /// Steps in the order of their start, and the steps of the graph with their dependencies.
 fn started_and_planned(events: &[Event]) -> (Vec<String>, Vec<(String, Vec<usize>)>) {
     let started = events.iter().filter_map(|event| match event {
@@ -151,11 +172,11 @@ async fn all_recipe_steps_run_and_the_template_is_tested() {
     let recipe = recipe().await;
     cloud.builder(&machines).build(&spec(), &recipe, &options()).await.unwrap();
     let calls = machines.calls();
-    assert_eq!(calls[..2], ["reach debian:2201", "deliver 0"]);
-    assert_eq!(calls[2], "policy-rc.d");
+    assert_eq!(calls[..3], ["reach debian:2201", "other", "deliver 0"]);
+    assert_eq!(calls[3], "policy-rc.d");
     let end = &calls[calls.len() - 4..];
     assert_eq!(end, ["MANIFEST_HEAD", "BUILD_KEY", "reach debian:2202", "EXPECTED_HOST"]);
-    assert_eq!(calls.len(), 2 + recipe.step_count() + 2);
+    assert_eq!(calls.len(), 3 + recipe.step_count() + 2);
 }
 
 #[tokio::test(start_paused = true)]

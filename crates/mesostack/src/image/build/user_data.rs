@@ -54,6 +54,8 @@ pub(super) fn attended(
         "ssh_pwauth": false,
         "package_update": false,
         "package_upgrade": false,
+        "growpart": { "mode": "auto", "devices": ["/"] },
+        "resize_rootfs": true,
         "runcmd": [power_off_timer(lifetime)],
     });
     encode(&config)
@@ -77,6 +79,8 @@ pub(super) fn unattended(files: &[File], steps: &[Step], lifetime: Duration) -> 
         "ssh_pwauth": false,
         "package_update": false,
         "package_upgrade": false,
+        "growpart": { "mode": "auto", "devices": ["/"] },
+        "resize_rootfs": true,
         "write_files": write_files,
         "runcmd": [power_off_timer(lifetime), after_boot("mesostack-build", &format!("{BUILD_DIRECTORY}/run.sh"))],
     }))

@@ -175,6 +175,7 @@ impl<C: Command> Rounds<'_, C> {
             .chain(&upgrade.agents)
             .map(|name| node::host_name_of(&self.desired.spec, *name));
         let later = later.collect::<Vec<_>>();
+        plan.obstacles.extend(cluster::root_disk_obstacles(self.desired, observed, &later));
         let work = async {
             inspect(plan, (self.desired, observed), nodes.as_deref(), &later).await;
             Ok(())

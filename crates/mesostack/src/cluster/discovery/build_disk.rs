@@ -1,0 +1,180 @@
+//! The size of the build machine's root disk. The image gets that size, and no node can have a smaller root disk.
+
+use cloudstack::resource::{ServiceOffering, Template};
+
+use super::{catalogue::bytes_to_gib, names::resource_ref};
+use crate::{
+    cluster::{desired::Desired, state::Obstacle},
+    config::Spec,
+};
+
+/// The size for a smaller base, in GiB. Stock cloud images have 2 to 3.5 GiB, which the packages would fill.
+const DEFAULT_GIB: u64 = 8;
+
+/// The root disk of a build machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct BuildDisk {
+    /// Size in GiB; 0 if it is the base's, and that is not known.
+    pub(crate) gib: u64,
+    /// True if the deployment has to ask for the size. Otherwise the offering or the base gives it.
+    pub(crate) is_requested: bool,
+}
+
+impl BuildDisk {
+    /// Chooses the size for a build with this offering and base. `offerings` are all of the cloud.
+    ///
+    /// # Errors
+    /// CloudStack would refuse the machine or the template, or nodes could not be created from the image.
+    pub(crate) fn choose(
+        spec: &Spec,
+        (offering, base): (&ServiceOffering, &Template),
+        offerings: &[ServiceOffering],
+    ) -> Result<Self, Obstacle> {
+        let refused =
+            |path: &str, message: String, help: &str| Err(Obstacle::new(path, message).with_help(help));
+        let name = &offering.name;
+        if offering.encrypts_root {
+            let message = format!(
+                "the service offering {name} encrypts root disks, and CloudStack makes no template of an encrypted disk"
+            );
+            return refused(
+                "image.offering",
+                message,
+                "build with another offering; nodes can keep this one",
+            );
+        }
+        let base_gib = base.size.map_or(0, bytes_to_gib);
+        let smallest = smallest_node_disk(spec, offerings);
+        let (path, gib) = match (own_gib(offering), spec.image.root_disk) {
+            (Some(offered), Some(size)) if offered != size.gib() => {
+                let message = format!(
+                    "the root disk cannot get {size}: the service offering {name} fixes it at {offered}GB"
+                );
+                let help = "remove `image.root_disk`, or set `image.offering` to an offering without a root disk size";
+                return refused("image.root_disk", message, help);
+            }
+            (Some(offered), _) => ("image.offering", offered),
+            (None, Some(size)) => ("image.root_disk", size.gib()),
+            (None, None) if base_gib == 0 => return Ok(Self { gib: 0, is_requested: false }),
+            (None, None) => {
+                let room = smallest.as_ref().map_or(DEFAULT_GIB, |(gib, _)| DEFAULT_GIB.min(*gib));
+                ("image.base", base_gib.max(room))
+            }
+        };
+        if gib < base_gib {
+            let message =
+                format!("the root disk would have {gib}GB, and the base {} needs {base_gib}GB", base.name);
+            return refused(
+                path,
+                message,
+                &format!("change `{path}`, so that it gives {base_gib}GB or more"),
+            );
+        }
+        if let Some((node_gib, node_path)) = smallest.filter(|(node_gib, _)| *node_gib < gib) {
+            let message =
+                format!("the image would need {gib}GB, and `{node_path}` gives nodes only {node_gib}GB");
+            let help = format!("change `{node_path}` for larger root disks, or `{path}` for a smaller image");
+            return refused(path, message, &help);
+        }
+        Ok(Self { gib, is_requested: own_gib(offering).is_none() && gib > base_gib })
+    }
+}
+
+fn own_gib(offering: &ServiceOffering) -> Option<u64> {
+    offering.root_disk_size.filter(|gib| *gib > 0)
+}
+
+/// Returns the smallest size that the file or an offering gives a node's root disk, with the key that decides it.
+fn smallest_node_disk(spec: &Spec, offerings: &[ServiceOffering]) -> Option<(u64, String)> {
+    let desired = Desired::of(spec, None);
+    let sizes = desired.machines.iter().filter_map(|wanted| {
+        let offering = offerings.iter().find(|it| resource_ref(&it.id, &it.name).matches(&wanted.offering));
+        let offered = offering.and_then(own_gib).map(|gib| (gib, &wanted.offering_path));
+        offered.or_else(|| Some((wanted.root_disk?.gib(), &wanted.root_disk_path)))
+    });
+    sizes.min().map(|(gib, path)| (gib, path.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+    use crate::cluster::test_model::desired_from_toml;
+
+    /// Chooses the disk for a file that continues in `[cluster]` with `lines`.
+    fn choose(lines: &str, base_mib: Option<u64>) -> Result<(u64, bool), String> {
+        let spec = desired_from_toml(lines, "'10.0.0.0/8'").spec;
+        let offerings: Vec<ServiceOffering> = from_value(json!([
+            { "id": "1", "name": "t1.medium", "rootdisksize": 0 },
+            { "id": "2", "name": "five", "rootdisksize": 5 },
+            { "id": "3", "name": "fifty", "rootdisksize": 50 },
+            { "id": "4", "name": "encrypted", "encryptroot": true },
+        ]))
+        .expect("offerings");
+        let base =
+            from_value(json!({ "id": "b", "name": "Debian 12", "size": base_mib.map(|mib| mib << 20) }));
+        let offering = offerings.iter().find(|it| it.name == spec.image.offering).expect("an offering");
+        BuildDisk::choose(&spec, (offering, &base.expect("a template")), &offerings)
+            .map(|disk| (disk.gib, disk.is_requested))
+            .map_err(|obstacle| format!("{}: {}", obstacle.path, obstacle.message))
+    }
+
+    #[test]
+    fn a_small_base_gets_room_but_no_more_than_the_nodes_have() {
+        for (lines, base_mib, disk) in [
+            ("", Some(2048), (8, true)),
+            ("", Some(8192), (8, false)),
+            ("", Some(20_000), (20, false)),
+            ("", None, (0, false)),
+            ("agent_offering = 'five'", Some(2048), (5, true)),
+            ("master_root_disk = '6GB'", Some(3500), (6, true)),
+            ("agent_offering = 'encrypted'", Some(2048), (8, true)),
+            ("[image]\nroot_disk = '30GB'", None, (30, true)),
+            ("[image]\nroot_disk = '2GB'", Some(2048), (2, false)),
+            ("[image]\noffering = 'five'\nroot_disk = '5GB'", Some(2048), (5, false)),
+        ] {
+            assert_eq!(choose(lines, base_mib), Ok(disk), "{lines}");
+        }
+    }
+
+    #[test]
+    fn a_build_that_would_fail_or_give_an_unusable_image_is_refused() {
+        for (lines, base_mib, problem) in [
+            (
+                "[image]\noffering = 'encrypted'",
+                2048,
+                "image.offering: the service offering encrypted encrypts",
+            ),
+            (
+                "[image]\nroot_disk = '2GB'",
+                2049,
+                "image.root_disk: the root disk would have 2GB, and the base",
+            ),
+            (
+                "[image]\noffering = 'five'",
+                8192,
+                "image.offering: the root disk would have 5GB, and the base",
+            ),
+            (
+                "[image]\noffering = 'five'\nroot_disk = '9GB'",
+                2048,
+                "image.root_disk: the root disk cannot get 9GB",
+            ),
+            (
+                "agent_offering = 'five'\n[image]\noffering = 'fifty'",
+                2048,
+                "image.offering: the image would need 50GB",
+            ),
+            (
+                "agent_root_disk = '9GB'\n[image]\nroot_disk = '10GB'",
+                2048,
+                "`cluster.agent_root_disk` gives nodes only 9GB",
+            ),
+            ("master_root_disk = '2GB'", 3500, "image.base: the image would need 4GB"),
+        ] {
+            let refused = choose(lines, Some(base_mib)).expect_err(lines);
+            assert!(refused.contains(problem), "{refused}");
+        }
+    }
+}

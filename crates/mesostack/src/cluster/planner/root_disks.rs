@@ -1,0 +1,147 @@
+//! Root disks that CloudStack would refuse, or would give another size than the file says.
+
+use crate::cluster::{
+    desired::{Desired, WantedMachine},
+    state::{Catalogue, Observed, Obstacle},
+};
+
+impl WantedMachine {
+    /// Returns the size in GiB that a new root disk gets; none if it is the image's and that is not known.
+    pub(crate) fn new_root_disk_gib(&self, catalogue: &Catalogue) -> Option<u64> {
+        let of_file = self.root_disk.map(|size| size.gib());
+        self.offered_root_disk_gib(catalogue).or(of_file).max(catalogue.image_gib())
+    }
+
+    /// Returns the root size of the service offering, if it has one. CloudStack then ignores any other.
+    fn offered_root_disk_gib(&self, catalogue: &Catalogue) -> Option<u64> {
+        catalogue.sizes.get(&self.offering).map(|size| size.root_disk_gib).filter(|gib| *gib > 0)
+    }
+}
+
+impl Catalogue {
+    fn image_gib(&self) -> Option<u64> {
+        self.template_sizes.get(&self.template.as_ref()?.id).copied()
+    }
+}
+
+/// Reports the sizes that new machines cannot get. Machines with the same problem share one obstacle.
+pub(super) fn check(new: &[&WantedMachine], catalogue: &Catalogue, obstacles: &mut Vec<Obstacle>) {
+    for obstacle in new.iter().filter_map(|wanted| obstacle(wanted, catalogue)) {
+        if !obstacles.contains(&obstacle) {
+            obstacles.push(obstacle);
+        }
+    }
+}
+
+/// Lists the obstacles for the root disks of machines that later plans replace.
+pub(crate) fn root_disk_obstacles(
+    desired: &Desired,
+    observed: &Observed,
+    host_names: &[String],
+) -> Vec<Obstacle> {
+    let desired = desired.with_existing_agents(observed);
+    let replaced = host_names.iter().filter_map(|name| desired.machine(name)).collect::<Vec<_>>();
+    let mut obstacles = Vec::new();
+    check(&replaced, &observed.catalogue, &mut obstacles);
+    obstacles
+}
+
+fn obstacle(wanted: &WantedMachine, catalogue: &Catalogue) -> Option<Obstacle> {
+    let WantedMachine { offering, offering_path, root_disk, root_disk_path, .. } = wanted;
+    let smaller_image = "or build a smaller image with `image.root_disk`";
+    let (path, message, help) = match (
+        wanted.offered_root_disk_gib(catalogue),
+        *root_disk,
+        catalogue.image_gib(),
+    ) {
+        (Some(offered), Some(size), _) if offered != size.gib() => (
+            root_disk_path,
+            format!(
+                "root disks cannot get {size}: the service offering {offering} fixes them at {offered}GB"
+            ),
+            format!(
+                "write \"{offered}GB\", or set `{offering_path}` to an offering without a root disk size"
+            ),
+        ),
+        (Some(offered), _, Some(image)) if offered < image => (
+            offering_path,
+            format!(
+                "the service offering {offering} has root disks of {offered}GB, and the image needs {image}GB"
+            ),
+            format!("choose an offering with larger root disks or without a root disk size, {smaller_image}"),
+        ),
+        (None, Some(size), Some(image)) if size.gib() < image => (
+            root_disk_path,
+            format!("root disks cannot get {size}: the image needs {image}GB"),
+            format!("write \"{image}GB\" or more, {smaller_image}"),
+        ),
+        _ => return None,
+    };
+    Some(Obstacle::new(path, message).with_help(help))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::cluster::{LimitedResource, Plan, Quota, Size, plan, test_model::*};
+
+    /// Plans 1 master and 3 agents, from an image of 8 GB and an offering with this root size.
+    fn first_plan(lines: &str, offered: u64, storage_limit: u64) -> Plan {
+        let desired = desired_from_toml(&format!("masters = 1\n{lines}"), "'10.0.0.0/8'");
+        let mut observed = empty_zone(&desired);
+        let size = Size { processors: 1, memory_mib: 1024, root_disk_gib: offered };
+        observed.catalogue.sizes.insert("t1.medium".to_owned(), size);
+        observed.catalogue.template_sizes.insert(named("mesos").id, 8);
+        let quota = Quota { resource: LimitedResource::PrimaryStorage, limit: storage_limit, used: 0 };
+        observed.allowance.quotas.push(quota);
+        plan(&desired, &observed)
+    }
+
+    fn problems(plan: &Plan) -> Vec<String> {
+        plan.obstacles.iter().map(|obstacle| format!("{}: {}", obstacle.path, obstacle.message)).collect()
+    }
+
+    #[test]
+    fn a_size_that_machines_cannot_get_is_refused_once_at_its_key() {
+        for (lines, offered, problem) in [
+            (
+                "agent_root_disk = '7GB'",
+                0,
+                "cluster.agent_root_disk: root disks cannot get 7GB: the image needs 8GB",
+            ),
+            (
+                "[[cluster.group]]\nname = 'a'\nagents = 2\nroot_disk = '7GB'",
+                0,
+                "cluster.group.a.root_disk: ",
+            ),
+            (
+                "master_root_disk = '40GB'",
+                20,
+                "cluster.master_root_disk: root disks cannot get 40GB: the service",
+            ),
+            (
+                "agents = 0",
+                7,
+                "cluster.master_offering: the service offering t1.medium has root disks of 7GB",
+            ),
+        ] {
+            let plan = first_plan(lines, offered, 1000);
+            let problems = problems(&plan);
+            assert!(matches!(&problems[..], [only] if only.starts_with(problem)), "{problems:?}");
+            assert!(plan.is_empty(), "{plan}");
+        }
+    }
+
+    #[test]
+    fn storage_is_counted_with_the_sizes_that_machines_get() {
+        for (lines, offered, gib) in [
+            ("", 0, 32),
+            ("agent_root_disk = '8GB'", 0, 32),
+            ("agent_root_disk = '40GB'", 0, 128),
+            ("agent_root_disk = '20GB'", 20, 80),
+        ] {
+            assert_eq!(problems(&first_plan(lines, offered, gib)), [""; 0], "{lines}");
+            let problems = problems(&first_plan(lines, offered, gib - 1));
+            assert!(problems[0].ends_with(&format!(" {gib} more needed")), "{problems:?}");
+        }
+    }
+}
