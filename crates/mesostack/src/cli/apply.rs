@@ -50,14 +50,6 @@ pub(super) struct PlanCommand<'a> {
     pub(super) time_budget: TimeBudget,
 }
 
-impl<'a> PlanCommand<'a> {
-    /// A round of an upgrade, which was confirmed before.
-    pub(super) fn upgrade(lease: &'a Lease, time_budget: TimeBudget) -> Self {
-        let confirmation = Confirmation { yes: true };
-        Self { name: "upgrade", question: "", confirmation, checks_health: false, lease, time_budget }
-    }
-}
-
 pub(super) async fn apply(run: &Run, arguments: Apply) -> miette::Result<Exit> {
     let time_budget = run.time_budget();
     let saved = arguments.plan.as_deref().map(saved_plan::read).transpose()?;
@@ -300,7 +292,7 @@ fn check_steps_on_nodes(observed: &Observed, plan: &Plan) -> miette::Result<()> 
 }
 
 /// Applies a plan, and writes the journal of the run. Creates the private key if the plan needs one and there is none.
-pub(super) async fn apply_plan(
+async fn apply_plan(
     run: &Run,
     cluster: &Cluster,
     command: &PlanCommand<'_>,

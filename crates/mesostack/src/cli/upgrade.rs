@@ -1,23 +1,17 @@
 //! `mesostack upgrade`: replaces the nodes that were created from another image, and keeps the cluster in service.
 
-use std::{cell::Cell, sync::Arc, time::Duration};
-
 use mesostack::{
-    cluster::{Desired, Observed, Plan, lease::Lease},
     config::Role,
-    node::{Nodes, SimulatedNodes},
-    operations::upgrade::{Command, Options, Overview, Rounds, Upgraded, previous_image},
+    operations::upgrade::{self, Options, Overview, Request, Upgraded, previous_image},
 };
-use tokio::time::Instant;
 
 use super::{
-    apply::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, PlanCommand, apply_plan},
-    arguments::{self, Confirmation, UpgradedNodes},
+    apply::OBSERVE_TIMEOUT,
+    arguments::{self, UpgradedNodes},
     cluster::Cluster,
     exit::Exit,
-    lease::with_lease,
-    run::{Run, TimeBudget},
-    simulated::check_machines_are_real,
+    run::Run,
+    terminal::Terminal,
 };
 
 pub(super) async fn upgrade(run: &Run, arguments: arguments::Upgrade) -> miette::Result<Exit> {
@@ -44,40 +38,19 @@ pub(super) async fn upgrade(run: &Run, arguments: arguments::Upgrade) -> miette:
             })
         })
         .await?;
-    let (confirmation, destroy_volumes) = (arguments.confirmation, arguments.destroy_volumes);
+    let (confirmation, lease_options) = (arguments.confirmation, arguments.lease_options);
+    let terminal = Terminal { run, cluster, confirmation, lease_options, time_budget };
+    let operation = terminal.operation("upgrade");
+    let request = Request { options, destroy_volumes: arguments.destroy_volumes };
     if arguments.plan {
-        let command = UpgradeCommand {
-            run,
-            cluster: &cluster,
-            lease: None,
-            is_simulated: Cell::default(),
-            options,
-            confirmation,
-            destroy_volumes,
-            time_budget,
-        };
-        let (_, plan, upgrade) = command.rounds().observe(command.deadline(OBSERVE_TIMEOUT)).await?;
+        let (plan, upgrade) = upgrade::preview(&operation, request).await?;
         let overview = Overview { upgrade: &upgrade, plan: &plan };
         run.print_answer(&overview, || overview.text(&options))?;
         return Ok(if overview.is_empty() { Exit::Done } else { Exit::Changes });
     }
-    with_lease(run, cluster, (arguments.lease_options, time_budget), async |run, cluster, lease| {
-        lease.expect_leftover_groups();
-        let command = UpgradeCommand {
-            run,
-            cluster,
-            lease: Some(lease),
-            is_simulated: Cell::default(),
-            options,
-            confirmation,
-            destroy_volumes,
-            time_budget,
-        };
-        let Some(upgraded) = command.rounds().run(OBSERVE_TIMEOUT).await? else { return Ok(Exit::Failed) };
-        run.print_result(&upgraded, || text(&upgraded))?;
-        Ok(Exit::Done)
-    })
-    .await
+    let Some(upgraded) = upgrade::upgrade(&operation, request).await? else { return Ok(Exit::Failed) };
+    run.print_result(&upgraded, || text(&upgraded))?;
+    Ok(Exit::Done)
 }
 
 fn text(upgraded: &Upgraded) -> String {
@@ -85,89 +58,5 @@ fn text(upgraded: &Upgraded) -> String {
     match upgraded.replaced.len() {
         0 => format!("all nodes have the image {} ({})", image.name, image.id),
         count => format!("{count} nodes upgraded to the image {} ({})", image.name, image.id),
-    }
-}
-
-/// The command's part of an upgrade.
-#[derive(Debug)]
-struct UpgradeCommand<'a> {
-    run: &'a Run,
-    cluster: &'a Cluster,
-    /// The lease; none if nothing is to be changed.
-    lease: Option<&'a Lease>,
-    options: Options,
-    confirmation: Confirmation,
-    destroy_volumes: bool,
-    /// True after a check has found simulated machines. Whatever answers at their addresses is something else.
-    is_simulated: Cell<bool>,
-    time_budget: TimeBudget,
-}
-
-impl UpgradeCommand<'_> {
-    fn rounds(&self) -> Rounds<'_, Self> {
-        let (client, desired) = (&self.cluster.client, &self.cluster.desired);
-        Rounds { command: self, client, desired, options: self.options }
-    }
-}
-
-impl Command for UpgradeCommand<'_> {
-    type Error = miette::Report;
-
-    fn deadline(&self, usual: Duration) -> Instant {
-        self.time_budget.step_deadline(usual)
-    }
-
-    async fn read<T>(
-        &self,
-        deadline: Instant,
-        work: impl Future<Output = miette::Result<T>>,
-    ) -> miette::Result<T> {
-        self.run.run_cancellable(deadline, work).await
-    }
-
-    async fn pause(&self, duration: Duration) -> miette::Result<()> {
-        self.run.pause(duration).await
-    }
-
-    fn nodes(&self) -> miette::Result<Arc<dyn Nodes>> {
-        if self.is_simulated.get() {
-            return Ok(Arc::new(SimulatedNodes));
-        }
-        Ok(Arc::new(self.cluster.nodes()?))
-    }
-
-    fn may_destroy_volumes(&self) -> bool {
-        self.destroy_volumes
-    }
-
-    async fn confirm(&self, overview: &Overview<'_>) -> miette::Result<bool> {
-        self.run.print_event("upgrade", overview, || overview.text(&self.options))?;
-        overview.plan.volume_loss.check()?;
-        let question = self.confirmation.confirm(self.run, "Upgrade the cluster?");
-        let confirmed = self.run.run_cancellable(self.deadline(CONFIRMATION_TIMEOUT), question).await?;
-        if !confirmed {
-            self.note("nothing was changed");
-        }
-        Ok(confirmed)
-    }
-
-    fn note(&self, text: &str) {
-        self.run.print_note(text);
-    }
-
-    fn check(&self, observed: &Observed, plan: &Plan) -> miette::Result<()> {
-        self.is_simulated.set(observed.is_simulated);
-        // Without a lease, the upgrade is only shown.
-        if self.lease.is_some() {
-            check_machines_are_real(observed)?;
-        }
-        self.cluster.check_obstacles(plan)
-    }
-
-    async fn apply(&self, desired: &Desired, observed: Observed, plan: &Plan) -> miette::Result<()> {
-        let Some(lease) = self.lease else { return Ok(()) };
-        let cluster = Cluster { desired: desired.clone(), ..self.cluster.clone() };
-        let command = PlanCommand::upgrade(lease, self.time_budget);
-        apply_plan(self.run, &cluster, &command, observed, (plan, None)).await.map(drop)
     }
 }

@@ -45,18 +45,30 @@ impl Operation<'_> {
         replaced: &[String],
     ) -> Result<Result<Plan, Refusal>> {
         check_machines_are_real(observed)?;
-        let nodes = self.any_nodes(observed).ok();
-        let checking = async {
-            plan.obstacles.extend(self.expunge_obstacle(replaced).await?);
-            inspect(&mut plan, (&self.desired, observed), nodes.as_deref(), &[]).await;
-            Ok(())
-        };
-        self.cancellable(OBSERVE_TIMEOUT, checking).await?;
+        self.inspect(observed, &mut plan, replaced).await?;
         Ok(match plan.volume_loss.check() {
             _ if !plan.obstacles.is_empty() => Err(Refusal::Obstacles(plan.obstacles)),
             Err(at_risk) => Err(Refusal::Volumes(at_risk)),
             Ok(()) => Ok(plan),
         })
+    }
+
+    /// Adds to a plan the obstacles and the volumes that [`Self::check`] judges. The plan may leave the `replaced` nodes for later.
+    pub(super) async fn inspect(
+        &self,
+        observed: &Observed,
+        plan: &mut Plan,
+        replaced: &[String],
+    ) -> Result<()> {
+        let nodes = self.any_nodes(observed).ok();
+        let later =
+            replaced.iter().map(|node| format!("{}-{node}", self.desired.cluster())).collect::<Vec<_>>();
+        let checking = async {
+            plan.obstacles.extend(self.expunge_obstacle(replaced).await?);
+            inspect(plan, (&self.desired, observed), nodes.as_deref(), &later).await;
+            Ok(())
+        };
+        self.cancellable(OBSERVE_TIMEOUT, checking).await
     }
 
     /// Turns a refusal into an error. `volumes_help` says what to do about volumes, without `--destroy-volumes`.

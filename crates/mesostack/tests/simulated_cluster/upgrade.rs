@@ -1,6 +1,6 @@
 //! Upgrades of all nodes to another image.
 
-use std::{fmt, sync::Arc, time::Duration};
+use std::{fmt, time::Duration};
 
 use cloudstack::{
     Client, Id, JobLength, TagList,
@@ -9,15 +9,18 @@ use cloudstack::{
         StopVirtualMachine, Template, TemplateFilter,
     },
 };
+use devcloud::ZoneConfig;
 use mesostack::{
-    cluster::{self, Desired, Observed, Plan, RequestedChanges, apply, lease::Lease},
+    cluster::{RequestedChanges, Unfinished},
     config::{NodeName, Role},
-    node::Nodes,
-    upgrade::{Command, Error, MaxUnavailable, Options, Overview, Rounds, previous_image},
+    operations::Operation,
+    upgrade::{MaxUnavailable, Options, Request, previous_image, upgrade},
 };
-use tokio::time::{Instant, sleep, timeout_at};
+use miette::Report;
+use tokio::time::{Instant, sleep};
 
 use crate::{
+    command::TestCommand,
     test_cluster::{TestCluster, file},
     upgrade_model::UpgradeModel,
 };
@@ -25,16 +28,7 @@ use crate::{
 pub(crate) const OPTIONS: Options =
     Options { only: None, canary: 1, max_unavailable: MaxUnavailable::Agents(2), soak: None };
 
-/// The time limit for reading the state of the cloud.
-const OBSERVE_TIMEOUT: Duration = Duration::from_secs(600);
-
-/// The command that runs an upgrade with a lease.
-struct TestCommand<'a> {
-    cluster: &'a TestCluster,
-    lease: &'a Lease,
-}
-
-/// The reason why an upgrade has stopped.
+/// The reason why an upgrade has stopped, with the failed steps.
 #[derive(Debug)]
 pub(crate) struct Stopped(String);
 
@@ -44,62 +38,12 @@ impl fmt::Display for Stopped {
     }
 }
 
-impl From<Error> for Stopped {
-    fn from(error: Error) -> Self {
-        Self(error.to_string())
-    }
-}
-
-impl From<cluster::Error> for Stopped {
-    fn from(error: cluster::Error) -> Self {
-        Self(error.to_string())
-    }
-}
-
-impl Command for TestCommand<'_> {
-    type Error = Stopped;
-
-    fn deadline(&self, usual: Duration) -> Instant {
-        Instant::now() + usual
-    }
-
-    async fn read<T>(
-        &self,
-        deadline: Instant,
-        work: impl Future<Output = Result<T, Stopped>>,
-    ) -> Result<T, Stopped> {
-        timeout_at(deadline, work)
-            .await
-            .unwrap_or_else(|_| Err(Stopped("the deadline has passed".to_owned())))
-    }
-
-    async fn pause(&self, duration: Duration) -> Result<(), Stopped> {
-        sleep(duration).await;
-        Ok(())
-    }
-
-    fn nodes(&self) -> Result<Arc<dyn Nodes>, Stopped> {
-        Ok(self.cluster.nodes.clone())
-    }
-
-    fn may_destroy_volumes(&self) -> bool {
-        self.cluster.nodes.volumes.lock().expect("no panic").upgrade_may_destroy
-    }
-
-    async fn confirm(&self, _: &Overview<'_>) -> Result<bool, Stopped> {
-        Ok(true)
-    }
-
-    fn note(&self, _: &str) {}
-
-    fn check(&self, _: &Observed, plan: &Plan) -> Result<(), Stopped> {
-        if plan.obstacles.is_empty() { Ok(()) } else { Err(Stopped(plan.to_string())) }
-    }
-
-    async fn apply(&self, desired: &Desired, observed: Observed, plan: &Plan) -> Result<(), Stopped> {
-        let context = self.cluster.context_of(self.lease, desired.clone(), observed);
-        let applied = apply(plan, &context).await;
-        applied.map(drop).map_err(|unfinished| Stopped(format!("{unfinished}: {:?}", unfinished.failures)))
+impl From<Report> for Stopped {
+    fn from(error: Report) -> Self {
+        Self(match error.downcast_ref::<Unfinished>() {
+            Some(unfinished) => format!("{unfinished}: {:?}", unfinished.failures),
+            None => error.to_string(),
+        })
     }
 }
 
@@ -139,7 +83,7 @@ impl TestCluster {
         file: &str,
         options: &Options,
     ) -> Result<Vec<NodeName>, Stopped> {
-        self.try_upgrade_of(client, self.desired(file), options).await
+        self.try_upgrade_of(client, file, None, options).await
     }
 
     /// Like [`Self::try_upgrade`], with `--image` or `--back`.
@@ -149,26 +93,22 @@ impl TestCluster {
         file: &str,
         options: &Options,
     ) -> Result<Vec<NodeName>, Stopped> {
-        let changes = RequestedChanges { image: Some(image.to_owned()), ..RequestedChanges::default() };
-        let desired = self.desired(file).with_changes(changes);
-        self.try_upgrade_of(self.client(), desired, options).await
+        self.try_upgrade_of(self.client(), file, Some(image.to_owned()), options).await
     }
 
     async fn try_upgrade_of(
         &self,
         client: Client,
-        desired: Desired,
+        file: &str,
+        image: Option<String>,
         options: &Options,
     ) -> Result<Vec<NodeName>, Stopped> {
-        let run = async |lease: &Lease| {
-            lease.expect_leftover_groups();
-            let command = TestCommand { cluster: self, lease };
-            let client = lease.client();
-            let rounds = Rounds { command: &command, client: &client, desired: &desired, options: *options };
-            Box::pin(rounds.run(OBSERVE_TIMEOUT)).await
-        };
-        let upgraded = self.with_lease(&client, &self.lease_request(), run).await;
-        let upgraded = upgraded.map_err(|error| Stopped(error.to_string()))??;
+        let command = TestCommand::of(self);
+        let desired =
+            self.desired(file).with_changes(RequestedChanges { image, ..RequestedChanges::default() });
+        let operation = Operation { desired, ..command.operation(self, client, file) };
+        let destroy_volumes = self.nodes.volumes.lock().expect("no panic").upgrade_may_destroy;
+        let upgraded = Box::pin(upgrade(&operation, Request { options: *options, destroy_volumes })).await?;
         Ok(upgraded.expect("a confirmed upgrade").replaced)
     }
 
@@ -196,7 +136,7 @@ impl TestCluster {
 
     /// Creates a cluster whose agents and instances of Marathon are checked.
     pub(crate) async fn with_upgrade_model(file: &str) -> Self {
-        let cluster = Self::new().await;
+        let cluster = Self::for_operations(ZoneConfig::simulated_time()).await;
         let model = UpgradeModel::with_max_away(2);
         *cluster.nodes.upgrade.lock().expect("no panic") = Some(model);
         cluster.apply(file).await;

@@ -16,7 +16,6 @@ use tokio::time::Instant;
 use crate::{
     test_cluster::{Request, TestCluster, file},
     upgrade::OPTIONS,
-    upgrade_model::UpgradeModel,
 };
 
 const DATABASE: &str = "shop_db#data#95feff6a-005a-11f2-ba20-0200000002ab";
@@ -237,9 +236,8 @@ async fn a_saved_plan_is_out_of_date_with_a_new_volume() {
 
 #[tokio::test(start_paused = true)]
 async fn an_upgrade_is_refused_before_its_first_agent_leaves() {
-    let (cluster, file) = (TestCluster::new().await, file(1, 2));
-    *cluster.nodes.upgrade.lock().expect("no panic") = Some(UpgradeModel::with_max_away(1));
-    cluster.apply(&file).await;
+    let file = file(1, 2);
+    let cluster = TestCluster::with_upgrade_model(&file).await;
     cluster.build_newer_image("mesos-agent-1", "1.11.24").await;
     cluster.create_volume(DATABASE);
     let options = mesostack::upgrade::Options { only: Some(mesostack::config::Role::Agent), ..OPTIONS };

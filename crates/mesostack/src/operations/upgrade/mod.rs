@@ -8,8 +8,10 @@
 //! The order: a few agents first, since they show whether the image works at the lowest risk. Then the masters, because Mesos
 //! expects masters that are at least as new as the agents. Then the other agents.
 
+mod effects;
 mod error;
 mod marathon;
+mod operation;
 mod rounds;
 
 use std::{fmt, net::Ipv4Addr, str::FromStr, time::Duration};
@@ -18,9 +20,11 @@ use mesos::AgentResources;
 use serde::Serialize;
 
 pub use self::{
+    effects::Command,
     error::Error,
     marathon::MarathonChange,
-    rounds::{Command, Overview, Rounds, Upgraded, previous_image},
+    operation::{Request, preview, upgrade},
+    rounds::{Overview, Rounds, Upgraded, previous_image},
 };
 use crate::{
     cluster::{Desired, Observed, ResourceRef, Soak},

@@ -4,81 +4,27 @@
 mod broken_nodes;
 mod marathon_instances;
 
-use std::{collections::BTreeMap, future::Future, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use cloudstack::{Client, Id, is_same_name};
 use serde::Serialize;
 use tokio::time::Instant;
 
 use self::marathon_instances::{Switches, creates_master};
-use super::{Batch, Error, MarathonChange, Options, Upgrade, list};
+use super::{Batch, Command, Error, MarathonChange, Options, Upgrade, list};
 use crate::{
     cluster::{
-        self, Desired, Observed, Plan, RequestedChanges, ResourceRef, VolumeLoss, host_key_tag, inspect,
+        self, Desired, Observed, Plan, RequestedChanges, ResourceRef, VolumeLoss, host_key_tag,
         plan_agent_replacements, plan_upgrade_tags, upgrade_target_remark,
     },
     config::{Node, NodeName, Role, Spec},
     image::{catalogue, manifest::Label},
-    node::{self, NodeEndpoint, Nodes, Status},
-    operations::Repairs,
+    node::{self, NodeEndpoint, Status},
+    operations::{HEALTH_INTERVAL, HEALTH_TIMEOUT, Repairs},
 };
 
-/// Time limit for one answer of the masters.
-const STATUS_TIMEOUT: Duration = Duration::from_secs(30);
-/// Interval between two checks of the cluster's health.
-const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
 /// Number of failed checks in a row after which the first agents count as failed.
 const MAX_FAILED_CHECKS: u32 = 3;
-
-/// The command that runs an upgrade: it has the connections, asks the user and carries plans out.
-pub trait Command {
-    /// Error of the command.
-    type Error: From<Error> + From<cluster::Error>;
-
-    /// Returns the deadline of a wait that starts now and usually has this time limit.
-    fn deadline(&self, usual: Duration) -> Instant;
-
-    /// Awaits work that changes nothing, until the deadline or until the user stops the command.
-    fn read<T>(
-        &self,
-        deadline: Instant,
-        work: impl Future<Output = Result<T, Self::Error>>,
-    ) -> impl Future<Output = Result<T, Self::Error>>;
-
-    /// Waits.
-    fn pause(&self, duration: Duration) -> impl Future<Output = Result<(), Self::Error>>;
-
-    /// Returns new connections to the nodes.
-    ///
-    /// # Errors
-    /// There is no private key.
-    fn nodes(&self) -> Result<Arc<dyn Nodes>, Self::Error>;
-
-    /// Returns true if the user allows the upgrade to destroy the persistent volumes that its overview names.
-    fn may_destroy_volumes(&self) -> bool {
-        false
-    }
-
-    /// Shows the upgrade and asks whether to begin. It is called once, and only if there is something to do.
-    fn confirm(&self, overview: &Overview<'_>) -> impl Future<Output = Result<bool, Self::Error>>;
-
-    /// Tells the user what happens.
-    fn note(&self, text: &str);
-
-    /// Fails with the obstacles of a plan, if it has any, or if the cluster's nodes cannot be reached at all.
-    ///
-    /// # Errors
-    /// The plan cannot be carried out.
-    fn check(&self, observed: &Observed, plan: &Plan) -> Result<(), Self::Error>;
-
-    /// Carries out a plan for this cluster.
-    fn apply(
-        &self,
-        desired: &Desired,
-        observed: Observed,
-        plan: &Plan,
-    ) -> impl Future<Output = Result<(), Self::Error>>;
-}
 
 /// An upgrade with the steps that come first.
 #[derive(Debug, Serialize)]
@@ -168,20 +114,14 @@ impl<C: Command> Rounds<'_, C> {
         if let Some(remark) = upgrade_target_remark(self.desired, observed).filter(|_| plan.is_empty()) {
             self.command.note(&remark);
         }
-        let nodes = self.command.nodes().ok();
-        let later = upgrade
-            .masters
-            .iter()
-            .chain(&upgrade.agents)
-            .map(|name| node::host_name_of(&self.desired.spec, *name));
-        let later = later.collect::<Vec<_>>();
-        plan.obstacles.extend(cluster::root_disk_obstacles(self.desired, observed, &later));
-        let work = async {
-            inspect(plan, (self.desired, observed), nodes.as_deref(), &later).await;
-            Ok(())
-        };
-        self.command.read(deadline, work).await?;
-        plan.volume_loss.is_allowed = self.command.may_destroy_volumes();
+        let replaced = [upgrade.masters.as_slice(), &upgrade.agents].concat();
+        let later = replaced.iter().map(|name| node::host_name_of(&self.desired.spec, *name));
+        plan.obstacles.extend(cluster::root_disk_obstacles(
+            self.desired,
+            observed,
+            &later.collect::<Vec<_>>(),
+        ));
+        self.command.read(deadline, self.command.inspect(plan, (self.desired, observed), &replaced)).await?;
         self.command.check(observed, plan)
     }
 
@@ -344,7 +284,7 @@ impl<C: Command> Rounds<'_, C> {
         let status = self.wait_until_healthy(observed, upgrade).await?;
         let (nodes, masters) = (self.command.nodes()?, self.masters(observed)?);
         let resources = async { Ok(nodes.agent_resources(&masters).await) };
-        let resources = self.command.read(self.command.deadline(STATUS_TIMEOUT), resources).await?;
+        let resources = self.command.read(self.command.deadline(HEALTH_TIMEOUT), resources).await?;
         let batch = upgrade.next_batch(&self.options, &status, resources.as_deref());
         Ok(batch.map_err(Error::from)?)
     }
@@ -372,7 +312,7 @@ impl<C: Command> Rounds<'_, C> {
         observed: &Observed,
         upgrade: &Upgrade,
     ) -> Result<Status, C::Error> {
-        let deadline = self.command.deadline(STATUS_TIMEOUT);
+        let deadline = self.command.deadline(HEALTH_TIMEOUT);
         let nodes = self.command.nodes()?;
         let agents = self.desired.agents(observed);
         let status = async { Ok(nodes.status(masters, &agents, deadline).await) };
