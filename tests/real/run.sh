@@ -26,6 +26,8 @@ cd "$work"
 . "$here/applications.sh"
 # shellcheck source=tests/real/parts.sh
 . "$here/parts.sh"
+# shellcheck source=tests/real/data.sh
+. "$here/data.sh"
 
 finish() {
     local status=$?

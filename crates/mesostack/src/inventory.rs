@@ -4,12 +4,15 @@ use std::collections::BTreeMap;
 
 use cloudstack::{
     Client, Error, Id,
-    resource::{ListNetworks, ListVirtualMachines, Network, VirtualMachine},
+    resource::{ListNetworks, ListVirtualMachines, ListVolumes, Network, VirtualMachine},
 };
 use jiff::Timestamp;
 use serde::Serialize;
 
-use crate::config::{NodeName, Role};
+use crate::{
+    cluster::data_disks::tagged_agent,
+    config::{NodeName, Role},
+};
 
 /// The network's tag with the name of its cluster.
 const CLUSTER: &str = "mesostack.cluster";
@@ -45,6 +48,38 @@ pub async fn clusters(client: &Client) -> Result<Vec<ClusterSummary>, Error> {
     let (networks, machines) = (ListNetworks::new(), ListVirtualMachines::new());
     let (networks, machines) = tokio::try_join!(client.list(&networks), client.list(&machines))?;
     Ok(summarize(&networks, &machines))
+}
+
+/// A data disk that no machine has.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct KeptDisk {
+    /// Host name of the agent that gets it.
+    pub agent: String,
+    /// Name of its zone.
+    pub zone: String,
+    /// Size in GiB.
+    pub size_gib: u64,
+    /// Id of the volume.
+    pub id: Id,
+}
+
+/// Lists the account's data disks that are kept without their agents, in all zones. One call, and one more for each further page.
+///
+/// # Errors
+/// The call that failed.
+pub async fn kept_disks(client: &Client) -> Result<Vec<KeptDisk>, Error> {
+    let volumes = match client.list(&ListVolumes::new().type_("DATADISK")).await {
+        // A role without the command has created no disks.
+        Err(error) if error.is_forbidden() => Vec::new(),
+        listed => listed?,
+    };
+    let kept = volumes.iter().filter(|volume| volume.virtual_machine_id.is_none()).filter_map(|volume| {
+        let (agent, zone) = (tagged_agent(volume)?.to_owned(), volume.zone_name.clone());
+        Some(KeptDisk { agent, zone, size_gib: volume.size.div_ceil(1 << 30), id: volume.id.clone() })
+    });
+    let mut kept = kept.collect::<Vec<_>>();
+    kept.sort();
+    Ok(kept)
 }
 
 fn summarize(networks: &[Network], machines: &[VirtualMachine]) -> Vec<ClusterSummary> {

@@ -34,6 +34,8 @@ reply_struct! {
         "diskofferingid" disk_offering_id: Option<Id>,
         /// Id of the zone.
         "zoneid" zone_id: Id,
+        /// Name of the zone.
+        "zonename" zone_name: String,
         /// Name of the account.
         "account" account: String,
         /// Tags of the volume.
@@ -56,6 +58,10 @@ reply_struct! {
         "disksize" disk_size: u64,
         /// True when the creation of a volume sets the size.
         "iscustomized" is_customized: bool,
+        /// True when the creation of a volume sets its IOPS.
+        "iscustomizediops" has_custom_iops: bool,
+        /// `shared` or `local`.
+        "storagetype" storage_type: String,
     }
 }
 

@@ -3,6 +3,7 @@
 
 mod frameworks;
 mod registration;
+mod removal;
 mod replies;
 mod reservations;
 mod resources;
@@ -226,12 +227,36 @@ impl Master {
     /// - [`Error::Connect`], [`Error::Deadline`] and [`Error::Broken`] when no complete reply arrived
     /// - [`Error::Status`] when the master refuses: the agent is unknown, or part of a maintenance schedule
     pub async fn drain(&self, agent: &str, grace: Duration, deadline: Instant) -> Result<Reply<()>, Error> {
+        self.request_drain(agent, grace, true, deadline).await
+    }
+
+    /// Drains an agent like [`drain`](Self::drain), but leaves it registered. Frameworks keep its persistent volumes.
+    /// [`KnownAgents::drained`] shows when it is done.
+    ///
+    /// # Errors
+    /// The same as [`Master::drain`].
+    pub async fn drain_keeping_volumes(
+        &self,
+        agent: &str,
+        grace: Duration,
+        deadline: Instant,
+    ) -> Result<Reply<()>, Error> {
+        self.request_drain(agent, grace, false, deadline).await
+    }
+
+    async fn request_drain(
+        &self,
+        agent: &str,
+        grace: Duration,
+        mark_gone: bool,
+        deadline: Instant,
+    ) -> Result<Reply<()>, Error> {
         let body = serde_json::json!({
             "type": "DRAIN_AGENT",
             "drain_agent": {
                 "agent_id": { "value": agent },
                 "max_grace_period": { "seconds": grace.as_secs() },
-                "mark_gone": true,
+                "mark_gone": mark_gone,
             },
         });
         let answer = self.daemon.post("/api/v1", &body, "DRAIN_AGENT", deadline).await?;

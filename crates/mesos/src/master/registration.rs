@@ -58,8 +58,8 @@ struct ListedAgent {
 }
 
 #[derive(Deserialize)]
-struct DrainInfo {
-    state: Drain,
+pub(super) struct DrainInfo {
+    pub(super) state: Drain,
 }
 
 #[derive(Deserialize, Default)]

@@ -2,6 +2,7 @@
 
 use serde::Deserialize;
 
+use super::registration::{Drain, DrainInfo};
 use crate::Address;
 use crate::http::from_json;
 
@@ -63,6 +64,8 @@ pub struct KnownAgents {
     pub registered: Vec<RegisteredAgent>,
     /// Agents from the registry. They registered with an earlier leader, and not yet with this one.
     pub recovered: Vec<RecoveredAgent>,
+    /// Ids of the registered agents whose drain has ended.
+    pub drained: Vec<String>,
 }
 
 /// An agent that a new leader knows only from the registry.
@@ -118,6 +121,10 @@ impl KnownAgents {
     /// Decodes the reply to `GET_AGENTS`.
     pub(super) fn parse(body: &[u8]) -> Result<Self, String> {
         let reply = from_json::<GetAgentsReply>(body)?.get_agents;
+        let is_drained =
+            |agent: &&ApiAgent| agent.drain_info.as_ref().is_some_and(|drain| drain.state == Drain::Drained);
+        let drained =
+            reply.agents.iter().filter(is_drained).map(|agent| agent.agent_info.id.value.clone()).collect();
         let registered = reply.agents.into_iter().map(|agent| {
             let RecoveredAgent { id, hostname } = agent.agent_info.agent();
             let address = Address::from_pid(&agent.pid);
@@ -125,7 +132,7 @@ impl KnownAgents {
             RegisteredAgent { id, hostname, address, active, deactivated, version }
         });
         let recovered = reply.recovered_agents.into_iter().map(AgentInfoReply::agent);
-        Ok(Self { registered: registered.collect(), recovered: recovered.collect() })
+        Ok(Self { registered: registered.collect(), recovered: recovered.collect(), drained })
     }
 }
 
@@ -212,6 +219,7 @@ struct ApiAgents {
 #[serde(default)]
 struct ApiAgent {
     agent_info: AgentInfoReply,
+    drain_info: Option<DrainInfo>,
     pid: String,
     active: bool,
     deactivated: bool,

@@ -125,7 +125,8 @@ pub(super) async fn replace(run: &Run, arguments: Replace) -> miette::Result<Exi
 
 pub(super) async fn destroy(run: &Run, arguments: Destroy) -> miette::Result<Exit> {
     let time_budget = run.time_budget();
-    let cluster = run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), open(run)).await?;
+    let mut cluster = run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), open(run)).await?;
+    cluster.desired.changes.delete_data_disks = arguments.delete_data_disks;
     with_lease(run, cluster, (arguments.lease_options, time_budget), async |run, cluster, lease| {
         let observed = run
             .run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), cluster.observe_existing())

@@ -76,6 +76,7 @@ impl Cluster {
         self.desired = self.desired.with_changes(RequestedChanges {
             remove,
             prune: removals.prune,
+            delete_data_disks: removals.delete_data_disks,
             replace_rules: removals.replace_rules,
             ..RequestedChanges::default()
         });

@@ -1,10 +1,10 @@
-//! `mesostack list`: the account's clusters, and its images in the file's zone.
+//! `mesostack list`: the account's clusters and kept data disks, and its images in the file's zone.
 
 use std::time::Duration;
 
 use mesostack::{
     image::catalogue,
-    inventory::{self, ClusterSummary},
+    inventory::{self, ClusterSummary, KeptDisk},
 };
 
 use super::{
@@ -22,17 +22,34 @@ pub(super) async fn list(run: &Run) -> miette::Result<Exit> {
         let clusters = inventory::clusters(&client).await.context("could not list the clusters")?;
         // The JSON is a list of clusters. Programs get the images from `image list`.
         if run.options.json {
-            return Ok((clusters, Vec::new()));
+            return Ok((clusters, Vec::new(), Vec::new()));
         }
+        let disks = inventory::kept_disks(&client).await.context("could not list the data disks")?;
         let images = catalogue::list(&client, &document.spec.cloud.zone).await;
-        Ok((clusters, images.context("could not list the images")?))
+        Ok((clusters, disks, images.context("could not list the images")?))
     };
-    let (clusters, images) = run.run_cancellable(run.deadline(TIMEOUT), read).await?;
-    run.print_answer(&clusters, || match images.is_empty() {
-        true => text(&clusters),
-        false => format!("{}\n\nimages:\n{}", text(&clusters).trim_end(), image_table(&images)),
+    let (clusters, disks, images) = run.run_cancellable(run.deadline(TIMEOUT), read).await?;
+    run.print_answer(&clusters, || {
+        let disks = (!disks.is_empty()).then(|| format!("kept data disks:\n{}", disk_table(&disks)));
+        let images = (!images.is_empty()).then(|| format!("images:\n{}", image_table(&images)));
+        disks
+            .into_iter()
+            .chain(images)
+            .fold(text(&clusters), |text, part| format!("{}\n\n{part}", text.trim_end()))
     })?;
     Ok(Exit::Done)
+}
+
+fn disk_table(disks: &[KeptDisk]) -> String {
+    let row = |disk: &KeptDisk| {
+        [
+            disk.agent.escape_debug().to_string(),
+            disk.zone.clone(),
+            format!("{}GB", disk.size_gib),
+            disk.id.to_string(),
+        ]
+    };
+    table(["AGENT", "ZONE", "SIZE", "ID"], &disks.iter().map(row).collect::<Vec<_>>())
 }
 
 fn text(clusters: &[ClusterSummary]) -> String {

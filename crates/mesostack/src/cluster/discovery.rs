@@ -9,6 +9,7 @@
 //!   two load balancer rules.
 //! - A third round reads the account's limits, only if something is missing. The root disks are listed only if the file
 //!   gives them a size.
+//! - Data disks take one more call, and another one if a disk is missing.
 //!
 //! A cluster that does not exist takes 8 calls, with the limits. No resource is requested on its own.
 
@@ -17,6 +18,7 @@ mod adoption;
 mod build_disk;
 mod catalogue;
 pub(super) mod convert;
+mod data_disks;
 mod key_pairs;
 mod names;
 mod project;
@@ -83,6 +85,7 @@ impl Observed {
             None => Self::read_without_network(client, desired, zone).await?,
         };
         Ok(Self {
+            data_disks: data_disks::read(client, desired, &observed).await?,
             key_pair: key_pairs.fingerprint,
             key_registered_as: key_pairs.other_name,
             duplicate_networks,
@@ -212,6 +215,7 @@ impl Observed {
             observed.is_simulated = candidates.any(|template| is_simulator(&template.hypervisor));
         }
         observed.catalogue = catalogue;
+        observed.data_disks = data_disks::read_with_offerings(client, desired, &observed).await?;
         observed.key_pair = key_pairs.fingerprint;
         observed.key_registered_as = key_pairs.other_name;
         observed.networks_of_same_name = networks_of_same_name;

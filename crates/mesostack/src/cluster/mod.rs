@@ -38,7 +38,7 @@ pub(crate) use self::discovery::{
 };
 pub(crate) use self::planner::{plan_upgrade_tags, root_disk_obstacles, upgrade_target_remark};
 pub(crate) use self::state::identity::CLUSTER as CLUSTER_TAG;
-pub(crate) use self::state::{build_id, identity::node_of, templates, upgrade_tags::Soak};
+pub(crate) use self::state::{build_id, data_disks, identity::node_of, templates, upgrade_tags::Soak};
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{Desired, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},
@@ -56,10 +56,11 @@ pub use self::{
     },
     saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
     state::{
-        AffinityGroup, Allowance, Catalogue, EgressRule, FirewallRule, HasName, LimitedResource,
-        LoadBalancerRule, MachineState, NameIndex, Network, NetworkState, Observed, Obstacle, OpenPortRange,
-        PersistentVolume, PortForwardingRule, PublicAddress, Quota, ResourceRef, RulesBeingRemoved, Size,
-        VirtualMachine, VolumeLoss, VolumesAtRisk, identity::host_key_tag, obstacles_error,
+        AffinityGroup, Allowance, Catalogue, DataDisk, DataDisks, DiskOfferingChoice, EgressRule,
+        FirewallRule, HasName, LimitedResource, LoadBalancerRule, MachineState, NameIndex, Network,
+        NetworkState, Observed, Obstacle, OpenPortRange, PersistentVolume, PortForwardingRule, PublicAddress,
+        Quota, ResourceRef, RulesBeingRemoved, Size, VirtualMachine, VolumeLoss, VolumesAtRisk,
+        identity::host_key_tag, obstacles_error,
     },
     steps::{Action, Phase, RuleKind, Sign, Stage, typical_duration},
     volumes::{FoundVolumes, VolumeSearch},

@@ -13,11 +13,13 @@ mod agent_groups;
 mod agent_replacements;
 mod agents;
 mod blocked_nodes;
+mod data_disks;
 mod destruction;
 mod drift;
 mod ensemble;
 mod former_masters;
 mod image_builds;
+mod insertions;
 mod key_pairs;
 mod limited;
 pub(super) mod limits;
@@ -86,6 +88,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     let leftovers = obsolete_agent_rules::ObsoleteAgentRules::of(desired, observed);
     rules::check(desired, observed, (&machines, &leftovers), &mut obstacles);
     adopted_nodes::check(desired, observed, &ensemble_state, &mut obstacles);
+    data_disks::check(desired, observed, &machines, &mut obstacles);
     plan.obstacles = obstacles;
     plan.remarks.clone_from(&observed.allowance.remarks);
     plan.remarks.extend(observed.masters_on_one_host(desired.cluster()));
@@ -100,6 +103,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     if plan.obstacles.is_empty() {
         plan.resources = needs.resources();
         add_steps(desired, observed, (&machines, &ensemble_state), &leftovers, &unmanaged, &mut plan);
+        data_disks::insert_steps(desired, observed, &mut plan);
     }
     plan
 }
@@ -439,6 +443,7 @@ fn describe_drift(
     machines.blocked.describe(plan);
     let builds = image_builds::ImageBuilds::of(observed);
     drift::describe_machines(desired, observed, machines, &builds, &mut unmanaged, plan);
+    data_disks::describe(desired, observed, machines, plan);
     adopted_nodes::describe(desired, observed, plan);
     adopted_rules::describe(desired, observed, plan);
     rules::add_unmanaged_rules(desired, observed, machines, leftovers, &builds, &mut unmanaged);

@@ -33,11 +33,13 @@ const REREGISTRATION_TIMEOUT: Duration = Duration::from_secs(60);
 /// Interval for repeating a drain request. If no framework has acknowledged an agent's last updates, the
 /// drain ends only after another request.
 const REQUEST_INTERVAL: Duration = Duration::from_secs(30);
+/// Time for executors to exit after their tasks. The next machine of a data disk takes the old id if one has not exited.
+const EXECUTOR_EXIT: Duration = Duration::from_secs(3);
 
 /// Result of draining an agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DrainOutcome {
-    /// No task is left, and the master does not list the agent any more.
+    /// No task is left. The master does not list the agent any more, unless it keeps its volumes.
     Completed,
     /// The master did not know the agent or had no connection to it, so there was nothing to drain.
     NotConnected,
@@ -72,6 +74,8 @@ pub struct DrainedAgent {
     pub node: Node,
     /// Endpoint that is asked for the agent's id. `None` if it is not known.
     pub endpoint: Option<NodeEndpoint>,
+    /// True if the agent's persistent volumes return with its data disk. It is then not marked as gone.
+    pub keeps_volumes: bool,
 }
 
 /// Connects to masters, and asks an agent's node.
@@ -106,6 +110,8 @@ type LeadingMaster = Arc<(Master, KnownAgents)>;
 pub(super) struct DrainState {
     last: Mutex<Option<LeaderPoll>>,
     requests: Semaphore,
+    /// Held while the masters' maintenance schedule is read and replaced.
+    pub(super) maintenance_schedule: Mutex<()>,
 }
 
 /// Result of polling the masters.
@@ -119,14 +125,18 @@ struct LeaderPoll {
 
 impl Default for DrainState {
     fn default() -> Self {
-        Self { last: Mutex::default(), requests: Semaphore::new(MAX_CONCURRENT_REQUESTS) }
+        Self {
+            last: Mutex::default(),
+            requests: Semaphore::new(MAX_CONCURRENT_REQUESTS),
+            maintenance_schedule: Mutex::default(),
+        }
     }
 }
 
 impl DrainState {
     /// Returns the leading master and its agents. Uses the last result if it is recent enough. Concurrent
     /// callers wait for the same poll, so that nobody waits longer than two polls take.
-    async fn poll_leader(
+    pub(super) async fn poll_leader(
         &self,
         way: &impl MasterConnector,
         masters: &[NodeEndpoint],
@@ -196,6 +206,13 @@ pub(super) async fn drain(
             Some((_, AgentRegistration::Unknown | AgentRegistration::Disconnected)) => {
                 return DrainOutcome::NotConnected;
             }
+            Some((_, AgentRegistration::Registered(id)))
+                if agent.keeps_volumes
+                    && agents.is_some_and(|agents| agents.drained.iter().any(|one| one == id)) =>
+            {
+                tokio::time::sleep(EXECUTOR_EXIT).await;
+                return DrainOutcome::Completed;
+            }
             Some((leader, AgentRegistration::Registered(id)))
                 if asked.is_none_or(|asked: Instant| asked.elapsed() >= REQUEST_INTERVAL) =>
             {
@@ -204,7 +221,12 @@ pub(super) async fn drain(
                 // The semaphore is never closed.
                 let _place = drainings.requests.acquire().await.ok();
                 deadline += queued.elapsed();
-                match leader.drain(id, limit / 2, Instant::now() + ANSWER_TIMEOUT).await {
+                let (grace, answer_by) = (limit / 2, Instant::now() + ANSWER_TIMEOUT);
+                let requested = match agent.keeps_volumes {
+                    true => leader.drain_keeping_volumes(id, grace, answer_by).await,
+                    false => leader.drain(id, grace, answer_by).await,
+                };
+                match requested {
                     Ok(Reply::Leading(())) => {
                         if asked.replace(Instant::now()).is_none() {
                             deadline = Instant::now() + limit;
@@ -276,7 +298,7 @@ fn is_maintenance_refusal(error: &mesos::Error) -> bool {
 }
 
 /// Returns true if the master rejected the request itself, and not because of a temporary problem.
-fn is_refusal(error: &mesos::Error) -> bool {
+pub(super) fn is_refusal(error: &mesos::Error) -> bool {
     matches!(error, mesos::Error::Status { status: 400..=499, .. })
 }
 

@@ -13,8 +13,9 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
-    Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, Members, NodeEndpoint, RoleConflict,
-    SetUp, SshNodes, Status, StoredRoles, Unit, connect::read_file_command, health, ports::SECRETS_FILE,
+    Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, LostAgent, Members, NodeEndpoint,
+    RoleConflict, SetUp, SshNodes, Status, StoredRoles, Unit, connect::read_file_command, health,
+    ports::SECRETS_FILE,
 };
 use crate::config::Node;
 
@@ -64,6 +65,14 @@ pub enum Error {
         "the roles of Marathon's applications could not be checked or changed: {why}; run the command again when `mesostack status` is healthy"
     )]
     Marathon {
+        /// The reason.
+        why: String,
+    },
+    /// The leading master could not be told that an agent's machine has ended.
+    #[error("{node} could not be removed from Mesos: {why}; run the command again when a master leads")]
+    NotRemoved {
+        /// Short name of the node.
+        node: String,
         /// The reason.
         why: String,
     },
@@ -117,6 +126,19 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
         limit: Duration,
         report: &ReportWait<'_>,
     ) -> DrainOutcome;
+
+    /// Removes an agent whose machine no longer runs from the leading master. Frameworks keep its persistent volumes. Returns what
+    /// was done, if anything.
+    ///
+    /// # Errors
+    /// Fails if a master leads, and requests to it keep failing.
+    async fn remove_lost_agent(
+        &self,
+        _masters: &[NodeEndpoint],
+        _agent: &LostAgent,
+    ) -> Result<Option<String>, Error> {
+        Ok(None)
+    }
 
     /// Returns the agent's flags from its environment file, and whether a new id is pending.
     ///
@@ -338,6 +360,15 @@ impl Nodes for SshNodes {
         report: &ReportWait<'_>,
     ) -> DrainOutcome {
         super::drain::drain(self, &self.drain_state, masters, agent, limit, report).await
+    }
+
+    async fn remove_lost_agent(
+        &self,
+        masters: &[NodeEndpoint],
+        agent: &LostAgent,
+    ) -> Result<Option<String>, Error> {
+        let removed = super::lost_agent::remove(self, &self.drain_state, masters, agent).await;
+        removed.map_err(|why| Error::NotRemoved { node: agent.node.name(), why })
     }
 
     async fn agent_info(&self, at: &NodeEndpoint, deadline: Instant) -> Result<String, Error> {

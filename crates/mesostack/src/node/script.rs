@@ -53,7 +53,7 @@ pub(super) fn only_firewall_script() -> String {
 /// needs root and bash.
 pub(super) fn apply_script(configuration: &Configuration) -> String {
     let has_firewall = configuration.files.iter().any(|file| file.path == firewall::RULES_PATH);
-    let script = prelude()
+    prelude()
         .then(variables(configuration))
         .array("DISABLE", unit_names(&configuration.disable))
         .array("WANTED", configuration.enable.iter().map(|unit| configuration.restart_digest(*unit)))
@@ -68,10 +68,7 @@ pub(super) fn apply_script(configuration: &Configuration) -> String {
         .then(if has_firewall { firewall_script() } else { Script::default() })
         .then(logs::script(&configuration.files))
         .text(include_str!("scripts/record-digest.sh"))
-        .into_text();
-    // No text in these files spans several lines, so every line is code or a comment.
-    let code = script.lines().map(str::trim_start).filter(|line| !line.starts_with('#'));
-    code.flat_map(|line| [line, "\n"]).collect()
+        .into_code()
 }
 
 /// Script that initializes the master's empty replica of the registry, which gives it a vote. The program

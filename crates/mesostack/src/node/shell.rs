@@ -48,6 +48,12 @@ impl Script {
         self.text(&other.0)
     }
 
+    /// Returns the text without comments and indentation, for user-data. No text in the script may span several lines.
+    pub(crate) fn into_code(self) -> String {
+        let code = self.0.lines().map(str::trim_start).filter(|line| !line.starts_with('#'));
+        code.flat_map(|line| [line, "\n"]).collect()
+    }
+
     pub(crate) fn into_text(self) -> String {
         self.0
     }

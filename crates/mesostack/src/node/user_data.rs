@@ -7,7 +7,7 @@ use remote::HostKeyPair;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Map, Value, json};
 
-use super::{Facts, ports, render, script};
+use super::{DataDiskMount, Facts, File, ports, render, script};
 use crate::config::{Bootstrap, Node, Spec};
 
 /// Largest text for CloudStack's default limit of 32 KiB in base64. A node with larger files gets them over
@@ -20,6 +20,17 @@ const MAX_LENGTH: usize = 24_200;
 /// boot. With `bootstrap = "user-data"` and known `facts`, it also contains the node's files and the script
 /// that applies them.
 pub fn user_data(spec: &Spec, node: &Node, facts: Option<&Facts>, host_key: &HostKeyPair) -> SecretString {
+    user_data_with_disk(spec, node, facts, host_key, None)
+}
+
+/// Creates the user-data like [`user_data`], with the files that mount an agent's data disk.
+pub(crate) fn user_data_with_disk(
+    spec: &Spec,
+    node: &Node,
+    facts: Option<&Facts>,
+    host_key: &HostKeyPair,
+    disk: Option<DataDiskMount<'_>>,
+) -> SecretString {
     let mut config = Map::new();
     config.insert(
         "ssh_keys".to_owned(),
@@ -40,6 +51,9 @@ pub fn user_data(spec: &Spec, node: &Node, facts: Option<&Facts>, host_key: &Hos
         config.insert("growpart".to_owned(), json!({ "mode": "auto", "devices": ["/"] }));
         config.insert("resize_rootfs".to_owned(), json!(true));
     }
+    if let Some(disk) = disk {
+        write_files(&mut config, &disk.files());
+    }
     let keys = Value::Object(config.clone()).to_string();
     // Everyone who sees the machine in the cloud can read its user-data. Logins and the user's variables go over SSH.
     let has_secrets = spec.tasks.as_ref().is_some_and(|tasks| tasks.registry_logins.is_some())
@@ -55,24 +69,23 @@ pub fn user_data(spec: &Spec, node: &Node, facts: Option<&Facts>, host_key: &Hos
 fn configuration(config: &mut Map<String, Value>, spec: &Spec, node: &Node, facts: &Facts) {
     let configuration = render(spec, node, facts);
     let set_up = format!("{}/set-up", ports::CONFIG_DIRECTORY);
-    let mut files: Vec<Value> = configuration
-        .files
-        .iter()
-        .map(|file| {
-            json!({
-                "path": file.path,
-                "permissions": format!("{:04o}", file.mode),
-                "owner": file.owner,
-                "content": file.contents,
-            })
-        })
-        .collect();
-    files.push(json!({
-        "path": set_up,
-        "permissions": "0700",
-        "owner": "root:root",
-        "content": script::apply_script(&configuration),
-    }));
-    config.insert("write_files".to_owned(), Value::Array(files));
+    let script = File { mode: 0o700, ..File::public(&set_up, script::apply_script(&configuration), &[]) };
+    write_files(config, &configuration.files);
+    write_files(config, &[script]);
     config.insert("runcmd".to_owned(), json!([["bash", set_up]]));
+}
+
+/// Adds files to those that cloud-init writes.
+fn write_files(config: &mut Map<String, Value>, files: &[File]) {
+    let files = files.iter().map(|file| {
+        json!({
+            "path": file.path,
+            "permissions": format!("{:04o}", file.mode),
+            "owner": file.owner,
+            "content": file.contents,
+        })
+    });
+    if let Value::Array(written) = config.entry("write_files").or_insert_with(|| json!([])) {
+        written.extend(files);
+    }
 }

@@ -10,6 +10,7 @@ mod census;
 mod command;
 mod counts;
 mod crashes;
+mod data_disks;
 mod failures;
 mod firewalls;
 mod heal;

@@ -14,8 +14,8 @@ use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
 use mesostack::{
     config::{Node, Role},
     node::{
-        self, Cause, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, NodeEndpoint,
-        Nodes, Problem, ReportWait, SetUp, Status, StoredRoles, Unit,
+        self, Cause, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, LostAgent,
+        NodeEndpoint, Nodes, Problem, ReportWait, SetUp, Status, StoredRoles, Unit,
     },
 };
 use secrecy::SecretString;
@@ -49,6 +49,8 @@ pub(crate) struct FakeNodes {
     pub(crate) leaderless: AtomicBool,
     /// The drained agents, in their order.
     pub(crate) drained: Mutex<Vec<String>>,
+    /// The agents that were marked as gone or removed as lost, in their order.
+    pub(crate) removals: Mutex<Vec<String>>,
     /// The nodes whose configurations changed, in their order.
     pub(crate) change_order: Mutex<Vec<String>>,
     /// Masters whose daemons do not answer.
@@ -317,7 +319,7 @@ impl Nodes for FakeNodes {
     async fn drain(
         &self,
         masters: &[NodeEndpoint],
-        DrainedAgent { node: agent, .. }: &DrainedAgent,
+        DrainedAgent { node: agent, keeps_volumes, .. }: &DrainedAgent,
         limit: Duration,
         _: &ReportWait<'_>,
     ) -> DrainOutcome {
@@ -331,12 +333,26 @@ impl Nodes for FakeNodes {
             return DrainOutcome::TimedOut;
         }
         self.drained.lock().expect("no panic").push(agent.name());
+        if !keeps_volumes {
+            self.removals.lock().expect("no panic").push(format!("gone {}", agent.name()));
+        }
         self.volumes.lock().expect("no panic").drain(&agent.name());
         self.agents.lock().expect("no panic").drain(&agent.name());
         if let Some(model) = &mut *self.upgrade.lock().expect("no panic") {
             model.drain(&agent.name());
         }
         DrainOutcome::Completed
+    }
+
+    async fn remove_lost_agent(
+        &self,
+        _: &[NodeEndpoint],
+        agent: &LostAgent,
+    ) -> Result<Option<String>, node::Error> {
+        sleep(Duration::from_millis(100)).await;
+        let disk = if agent.has_data_disk { " with a disk" } else { "" };
+        self.removals.lock().expect("no panic").push(format!("lost {}{disk}", agent.node.name()));
+        Ok(None)
     }
 
     async fn agent_info(&self, at: &NodeEndpoint, _: Instant) -> Result<String, node::Error> {

@@ -93,6 +93,19 @@ impl Request {
         Self { file, changes: RequestedChanges { prune: true, ..RequestedChanges::default() } }
     }
 
+    /// Deletes the data disks of removed agents (`--delete-data-disks`).
+    pub(crate) fn deleting_disks(file: String) -> Self {
+        Self { file, changes: RequestedChanges { delete_data_disks: true, ..RequestedChanges::default() } }
+    }
+
+    /// The same request, which replaces no node.
+    pub(crate) fn without_replacements(&self) -> Self {
+        Self {
+            file: self.file.clone(),
+            changes: RequestedChanges { replace: BTreeSet::new(), ..self.changes.clone() },
+        }
+    }
+
     /// Replaces the rules that others made (`--replace-rules`).
     pub(crate) fn with_own_rules(file: String) -> Self {
         Self { file, changes: RequestedChanges { replace_rules: true, ..RequestedChanges::default() } }

@@ -18,7 +18,7 @@ use crate::{
     upgrade::OPTIONS,
 };
 
-const DATABASE: &str = "shop_db#data#95feff6a-005a-11f2-ba20-0200000002ab";
+pub(crate) const DATABASE: &str = "shop_db#data#95feff6a-005a-11f2-ba20-0200000002ab";
 const NAMED: &str = "  - persistent volume data of /shop/db on mesos-agent-2, with its data\n";
 
 /// The persistent volumes of the simulated agents, and who knows of them.
@@ -89,7 +89,7 @@ impl TestCluster {
         ("agent-2".to_owned(), self.desired(file(1, 2)).spec.agents()[1].address, id)
     }
 
-    fn create_volume(&self, id: &'static str) {
+    pub(crate) fn create_volume(&self, id: &'static str) {
         let volume = self.volume_on_second_agent(id);
         self.volumes().all.push(volume);
     }

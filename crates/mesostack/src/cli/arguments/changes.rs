@@ -13,7 +13,8 @@ impl RemovalOptions {
         let prune = self.prune.then(|| " --prune".to_owned());
         let replace_rules = self.replace_rules.then(|| " --replace-rules".to_owned());
         let destroy_volumes = self.destroy_volumes.then(|| " --destroy-volumes".to_owned());
-        remove.chain(prune).chain(replace_rules).chain(destroy_volumes).collect()
+        let delete_data_disks = self.delete_data_disks.then(|| " --delete-data-disks".to_owned());
+        remove.chain(prune).chain(replace_rules).chain(destroy_volumes).chain(delete_data_disks).collect()
     }
 }
 
@@ -38,6 +39,9 @@ pub(crate) struct RemovalOptions {
     /// Destroy the persistent volumes that the plan names, with their data; --yes does not imply it
     #[arg(long)]
     pub(crate) destroy_volumes: bool,
+    /// Delete the data disks of agents that are removed, or were removed earlier, with their data
+    #[arg(long)]
+    pub(crate) delete_data_disks: bool,
 }
 
 /// `mesostack plan`
@@ -77,7 +81,7 @@ pub(crate) struct Apply {
     ///
     /// New clusters are protected from the beginning. An existing one changes in steps, and serves all the time. Its interfaces
     /// then need https and a password: see `mesostack credentials`.
-    #[arg(long, conflicts_with_all = ["plan", "only", "remove", "prune", "destroy_volumes"])]
+    #[arg(long, conflicts_with_all = ["plan", "only", "remove", "prune", "destroy_volumes", "delete_data_disks"])]
     pub(crate) secure: bool,
     #[command(flatten)]
     pub(crate) lease_options: LeaseOptions,
@@ -115,6 +119,9 @@ pub(crate) struct Destroy {
     /// Destroy the persistent volumes that the plan names, with their data; --yes does not imply it
     #[arg(long)]
     pub(crate) destroy_volumes: bool,
+    /// Delete the cluster's data disks too, with their data
+    #[arg(long)]
+    pub(crate) delete_data_disks: bool,
     #[command(flatten)]
     pub(crate) lease_options: LeaseOptions,
     #[command(flatten)]

@@ -22,6 +22,8 @@ pub struct RequestedChanges {
     pub replace: BTreeSet<NodeName>,
     /// True if unmanaged resources are to be removed from the network.
     pub prune: bool,
+    /// True if the data disks of agents that are removed, or were, are to be deleted.
+    pub delete_data_disks: bool,
     /// Next state of the services' protection.
     pub protection: Option<Protection>,
     /// True if the cluster's own rules are to replace those that others made for an adopted cluster.

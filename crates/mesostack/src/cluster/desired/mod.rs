@@ -2,6 +2,7 @@
 
 pub(super) mod adopted;
 mod agents;
+mod data_disks;
 mod endpoints;
 mod existing;
 mod numbers;

@@ -39,6 +39,7 @@ pub fn plan_agent_replacements(
             add_replacement(wanted, machine, made_from, &mut plan);
         }
     }
+    super::data_disks::insert_steps(&desired, observed, &mut plan);
     plan
 }
 

@@ -69,6 +69,7 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
         let (name, network) = (network.reference.name.clone(), network.reference.id.clone());
         plan.add(DeleteNetwork { name, network }, before, disbanded);
     }
+    super::data_disks::insert_destruction(desired, observed, &mut plan);
     plan
 }
 

@@ -36,6 +36,7 @@ pub(super) fn wanted_facts(desired: &Desired) -> Facts {
         ("cloud.project", spec.cloud.project.clone()),
         ("the option --remove", (!changes.remove.is_empty()).then_some(remove)),
         ("the option --prune", changes.prune.then(|| "given".to_owned())),
+        ("the option --delete-data-disks", changes.delete_data_disks.then(|| "given".to_owned())),
         ("the protection of the services", changes.protection.map(|protection| protection.to_string())),
         ("the option --replace-rules", changes.replace_rules.then(|| "given".to_owned())),
     ];
@@ -229,6 +230,13 @@ pub(super) fn observed_facts(observed: &Observed) -> Facts {
         for (key, value) in &network.tags {
             see(format!("tag {key}"), value.clone());
         }
+    }
+    for disk in observed.data_disks.by_agent.values() {
+        let machine = disk.machine.as_ref().map_or_else(|| "no machine".to_owned(), named);
+        see(
+            format!("data disk {}", named(&disk.reference)),
+            format!("{}GB, attached to {machine}", disk.size_gib),
+        );
     }
     for id in &observed.duplicate_networks {
         see(format!("network {id}"), "made twice, and empty".to_owned());

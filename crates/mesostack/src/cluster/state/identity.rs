@@ -54,6 +54,8 @@ const PROTECTION: &str = "mesostack.security.";
 const HOST_KEY: &str = "mesostack.hostkey.";
 /// Prefix of the tags with agents' groups.
 const GROUP: &str = "mesostack.group.";
+/// Prefix of the tags with the ids of agents' data disks.
+const DATA_DISK: &str = "mesostack.disk.";
 /// Prefix of the tags with set-up marks.
 const SET_UP: &str = "mesostack.node.";
 
@@ -99,6 +101,16 @@ pub fn host_key_tag(host_name: &str) -> String {
 /// stays as long as the agent. An agent without a group has none.
 pub(crate) fn group_tag(host_name: &str) -> String {
     format!("{GROUP}{host_name}")
+}
+
+/// Returns the key of the network tag with the id of the data disk that an agent's machine mounts. It is written with the host
+/// key, before the machine is created.
+pub(crate) fn data_disk_tag(host_name: &str) -> String {
+    format!("{DATA_DISK}{host_name}")
+}
+
+pub(crate) fn is_data_disk_tag(key: &str) -> bool {
+    key.starts_with(DATA_DISK)
 }
 
 /// Returns the agent of this cluster whose group the tag names.
@@ -279,8 +291,9 @@ pub(crate) fn node_of(cluster: &str, name: &str) -> Option<NodeName> {
 
 /// Returns the node of this cluster that a network tag is about.
 pub(crate) fn node_of_tag(cluster: &str, key: &str) -> Option<NodeName> {
-    let name =
-        [HOST_KEY, GROUP, SET_UP, PENDING_REMOVAL].iter().find_map(|prefix| key.strip_prefix(prefix))?;
+    let name = [HOST_KEY, GROUP, DATA_DISK, SET_UP, PENDING_REMOVAL]
+        .iter()
+        .find_map(|prefix| key.strip_prefix(prefix))?;
     node_of(cluster, name)
 }
 

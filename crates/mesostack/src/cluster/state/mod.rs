@@ -2,6 +2,7 @@
 
 mod allowance;
 pub(crate) mod build_id;
+pub(crate) mod data_disks;
 mod first_few;
 pub(in crate::cluster) mod identity;
 pub(in crate::cluster) mod name_index;
@@ -16,6 +17,7 @@ pub(in crate::cluster) use self::first_few::join_first_few;
 pub(crate) use self::observed::PendingRemoval;
 pub use self::{
     allowance::{Allowance, LimitedResource, Quota, Size},
+    data_disks::{DataDisk, DataDisks, DiskOfferingChoice},
     name_index::{HasName, NameIndex},
     observed::{
         AffinityGroup, Catalogue, EgressRule, FirewallRule, LoadBalancerRule, MachineState, Network,

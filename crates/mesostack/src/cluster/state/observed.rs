@@ -9,7 +9,7 @@ use cloudstack::{Id, is_same_name};
 use ipnet::Ipv4Net;
 use serde::{Deserialize, Serialize};
 
-use super::{Allowance, HasName, NameIndex, Obstacle, OpenPortRange, Size, identity};
+use super::{Allowance, DataDisks, HasName, NameIndex, Obstacle, OpenPortRange, Size, identity};
 use crate::{
     config::{NodeName, Role, TaskFeatures},
     protection::Protection,
@@ -47,6 +47,7 @@ pub struct Observed {
     /// Name of another registered key pair with the operator's key.
     pub key_registered_as: Option<String>,
     pub affinity_group: Option<AffinityGroup>,
+    pub data_disks: DataDisks,
     pub catalogue: Catalogue,
     /// Limits of the account; empty if the plan adds nothing, because they are not requested then.
     pub allowance: Allowance,

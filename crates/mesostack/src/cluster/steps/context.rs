@@ -170,6 +170,8 @@ pub(super) struct KnownResources {
     pub(super) affinity_group: Option<Id>,
     /// Machines by host name.
     pub(super) machines: BTreeMap<String, KnownMachine>,
+    /// Ids of the data disks by the host names of their agents.
+    pub(super) data_disks: BTreeMap<String, Id>,
     /// Load balancer rules by public port.
     pub(super) load_balancer_rules: BTreeMap<u16, Id>,
     /// The network's tags.
@@ -206,7 +208,9 @@ impl KnownResources {
         let address = observed.public_address();
         let rules = observed.load_balancer_rules.iter();
         let rules = rules.filter(|rule| address.is_some_and(|address| address.id == rule.address));
+        let disks = observed.data_disks.by_agent.iter().filter(|(_, disk)| disk.is_tagged);
         Self {
+            data_disks: disks.map(|(agent, disk)| (agent.clone(), disk.reference.id.clone())).collect(),
             network: observed.network.as_ref().map(|network| network.reference.id.clone()),
             address: address.map(|address| (address.id.clone(), address.address)),
             affinity_group: observed.affinity_group.as_ref().map(|group| group.id.clone()),

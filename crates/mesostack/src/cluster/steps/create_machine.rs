@@ -276,6 +276,9 @@ impl RunContext<'_> {
     ) -> Result<DeployVirtualMachine, StepError> {
         let spec = &self.desired.spec;
         let (zone, network) = (self.zone_id()?, self.network_id()?);
+        let disk = self.mounted_data_disk(host_name);
+        let disk =
+            disk.as_ref().map(|id| node::DataDiskMount { volume: id.as_str(), network: network.as_str() });
         let known = self.known();
         let host_key = known.host_keys.get(host_name);
         let host_key = host_key.ok_or_else(|| StepError::unknown(format!("the host key of {host_name}")))?;
@@ -288,7 +291,7 @@ impl RunContext<'_> {
             template: Some(template.to_string()),
             protection: None,
         });
-        let user_data = node::user_data(spec, node, facts.as_ref(), host_key);
+        let user_data = node::user_data_with_disk(spec, node, facts.as_ref(), host_key, disk);
         let mut command = DeployVirtualMachine::new(zone, offering)
             .template_id(template)
             .name(host_name)

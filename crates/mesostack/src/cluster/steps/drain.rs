@@ -96,7 +96,9 @@ impl RunContext<'_> {
         let masters = self.reachable_masters();
         let report = |what: &str| self.engine.emit_waiting_for_node(work, node, what);
         let host_name = node::host_name(&self.desired.spec, node);
-        let agent = DrainedAgent { node: node.clone(), endpoint: self.endpoint(&host_name, node).ok() };
+        let (endpoint, keeps_volumes) =
+            (self.endpoint(&host_name, node).ok(), self.keeps_volumes(&host_name));
+        let agent = DrainedAgent { node: node.clone(), endpoint, keeps_volumes };
         match self.nodes()?.drain(&masters, &agent, self.engine.limits.drain, &report).await {
             DrainOutcome::InMaintenance(why) => {
                 let address = self.known().address.as_ref().map(|(_, address)| address.to_string());

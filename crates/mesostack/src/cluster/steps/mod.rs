@@ -11,12 +11,14 @@ mod check_quorum;
 mod configure_masters;
 mod context;
 mod create_machine;
+mod data_disk;
 mod drain;
 mod firewall;
 mod health;
 mod key_pair;
 mod leader_change;
 mod load_balancer;
+mod lost_agent;
 mod marathon;
 mod network;
 mod network_tags;
@@ -198,6 +200,10 @@ steps! {
     remove_machine::Destroy,
     create_machine::Deploy,
     create_machine::Launch,
+    data_disk::CreateDataDisk,
+    data_disk::AttachDataDisk,
+    data_disk::DeleteDataDisk,
+    lost_agent::RemoveLostAgent,
     records_written::RecordsWritten,
     start_machine::Start,
     registry::InitializeRegistry,

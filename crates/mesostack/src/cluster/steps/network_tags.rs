@@ -122,7 +122,7 @@ impl StepKind for RemoveMasterTags {
 }
 
 impl RunContext<'_> {
-    /// Writes the given tags and a new host key for each of the machines, and removes the tags in `drop`.
+    /// Writes the given tags and each machine's new host key and data disk, and removes the tags in `drop`.
     pub(super) async fn write_tags(
         &self,
         work: &Work,
@@ -143,8 +143,11 @@ impl RunContext<'_> {
             }
             _ => (key, value),
         });
-        let tags = set.chain(keys).collect();
-        self.update_tags(work, &tags, drop).await?;
+        let disks = host_keys.iter().filter_map(|name| self.data_disk_tag(name));
+        let tags = set.chain(keys).chain(disks).collect::<BTreeMap<_, _>>();
+        let no_disks = host_keys.iter().map(|name| identity::data_disk_tag(name));
+        let no_disks = no_disks.filter(|key| !tags.contains_key(key) && self.observed.tag(key).is_some());
+        self.update_tags(work, &tags, &no_disks.chain(drop.iter().cloned()).collect::<Vec<_>>()).await?;
         self.known().host_keys.extend(pairs);
         Ok(())
     }

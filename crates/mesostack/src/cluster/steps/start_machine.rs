@@ -207,6 +207,7 @@ impl RunContext<'_> {
             apart: wanted.is_master(),
         };
         deploy.run(self, work).await?;
+        self.attach_data_disk(work, host_name).await?;
         let _lock = self.engine.network_rule_lock.lock().await;
         // Other machines are starting, perhaps the first ones of the network: its router accepts no rules meanwhile.
         self.await_network(work).await?;

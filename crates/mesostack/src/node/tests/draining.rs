@@ -179,12 +179,12 @@ async fn drain_agent_with_id(
     (ended, began.elapsed(), way.asked.load(Ordering::Relaxed))
 }
 
-fn agent(spec: &Spec) -> DrainedAgent {
+pub(super) fn agent(spec: &Spec) -> DrainedAgent {
     let node = spec.node(Role::Agent, 1).expect("agent-1");
-    DrainedAgent { endpoint: endpoints(vec![node.clone()]).pop(), node }
+    DrainedAgent { endpoint: endpoints(vec![node.clone()]).pop(), node, keeps_volumes: false }
 }
 
-fn masters(spec: &Spec) -> Vec<NodeEndpoint> {
+pub(super) fn masters(spec: &Spec) -> Vec<NodeEndpoint> {
     endpoints(spec.masters())
 }
 

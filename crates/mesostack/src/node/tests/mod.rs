@@ -5,6 +5,7 @@ mod digests;
 mod draining;
 mod protection;
 mod reaching;
+mod removing_agents;
 mod status_evaluation;
 mod tasks;
 mod user_data;

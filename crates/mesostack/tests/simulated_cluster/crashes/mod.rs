@@ -2,6 +2,7 @@
 
 mod at_every_poll;
 mod at_random;
+mod data_disks;
 mod kill;
 mod operations;
 mod scenario;

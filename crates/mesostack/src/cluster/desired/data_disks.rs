@@ -1,0 +1,20 @@
+//! The agents that get a data disk.
+
+use super::{Desired, WantedMachine};
+use crate::{
+    cluster::state::Observed,
+    config::{DiskSize, Node, Role},
+};
+
+impl Desired {
+    /// Returns the size in GiB that the file gives for the node's data disk.
+    pub(in crate::cluster) fn data_disk_gib(&self, node: &Node) -> Option<u64> {
+        let (_, size) = self.spec.cluster.agent_data_disk_of(node.group.as_deref());
+        size.filter(|_| node.role == Role::Agent).map(DiskSize::gib)
+    }
+
+    /// Returns true if the node's next machine has a data disk. An agent keeps its disk even if the file no longer asks for one.
+    pub(in crate::cluster) fn gets_data_disk(&self, wanted: &WantedMachine, observed: &Observed) -> bool {
+        self.data_disk_gib(&wanted.node).is_some() || observed.mounted_data_disk(&wanted.host_name).is_some()
+    }
+}

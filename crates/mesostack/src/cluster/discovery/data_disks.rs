@@ -1,0 +1,106 @@
+//! Reads the agents' data disks, and chooses the disk offering of new ones.
+
+use std::collections::BTreeSet;
+
+use cloudstack::{
+    Client,
+    resource::{DiskOffering, ListDiskOfferings, ListVolumes},
+};
+
+use super::{find_only, resource_ref, unsuitable};
+use crate::cluster::{
+    desired::Desired,
+    state::{DataDisks, DiskOfferingChoice, Observed, Obstacle, identity},
+};
+
+const OFFERING_KEY: &str = "cluster.data_disk_offering";
+
+/// Reads the disks in one call. Makes none unless the file, the cluster or the command has to do with data disks.
+pub(super) async fn read(
+    client: &Client,
+    desired: &Desired,
+    observed: &Observed,
+) -> Result<DataDisks, cloudstack::Error> {
+    let cluster = &desired.spec.cluster;
+    let is_needed = cluster.agent_data_disk.is_some()
+        || cluster.groups.iter().any(|group| group.data_disk.is_some())
+        || desired.changes.delete_data_disks
+        || observed.tags().any(|(key, _)| identity::is_data_disk_tag(key));
+    let zone = observed.network.as_ref().map(|network| &network.zone).or(observed.catalogue.zone.as_ref());
+    let Some(zone) = zone.filter(|_| is_needed) else { return Ok(DataDisks::default()) };
+    let volumes = client.list(&ListVolumes::new().type_("DATADISK").zone_id(&zone.id)).await?;
+    Ok(DataDisks::among(desired.cluster(), &volumes))
+}
+
+/// Reads the disks, and in a second call the disk offerings if an agent lacks its disk.
+pub(super) async fn read_with_offerings(
+    client: &Client,
+    desired: &Desired,
+    observed: &Observed,
+) -> Result<DataDisks, cloudstack::Error> {
+    let mut disks = read(client, desired, observed).await?;
+    let desired = desired.with_existing_agents(observed);
+    let lacking = desired.machines.iter().filter(|wanted| !disks.by_agent.contains_key(&wanted.host_name));
+    let sizes = lacking.filter_map(|wanted| desired.data_disk_gib(&wanted.node)).collect::<BTreeSet<_>>();
+    if let Some(zone) = observed.catalogue.zone.as_ref().filter(|_| !sizes.is_empty()) {
+        let offerings = client.list(&ListDiskOfferings::new().zone_id(&zone.id)).await?;
+        let named = desired.spec.cluster.data_disk_offering.as_deref();
+        disks.offerings = sizes.into_iter().map(|gib| (gib, choose(&offerings, named, gib))).collect();
+    }
+    Ok(disks)
+}
+
+/// Returns the named offering. Without a name it chooses one with shared storage, and prefers a custom size.
+fn choose(offerings: &[DiskOffering], named: Option<&str>, gib: u64) -> Result<DiskOfferingChoice, Obstacle> {
+    let reference = |offering: &DiskOffering| resource_ref(&offering.id, &offering.name);
+    let fitting = offerings.iter().filter(|offering| offering.is_customized || offering.disk_size == gib);
+    let choice = |offering: &DiskOffering| DiskOfferingChoice {
+        reference: reference(offering),
+        is_custom: offering.is_customized,
+    };
+    let Some(named) = named else {
+        // A disk on local storage is lost with its host.
+        let shared = fitting.filter(|offering| offering.storage_type != "local");
+        let best = shared.min_by_key(|one| (one.has_custom_iops, !one.is_customized, &one.name, &one.id));
+        return best.map(choice).ok_or_else(|| {
+            let message =
+                format!("the zone has no disk offering with shared storage and a custom size or {gib}GB");
+            let help =
+                "write the size of one of its disk offerings, or name one in cluster.data_disk_offering";
+            Obstacle::new(OFFERING_KEY, message).with_help(help)
+        });
+    };
+    let all = offerings.iter().map(reference).collect::<Vec<_>>();
+    let found = find_only(OFFERING_KEY, "disk offering", named, &all)?;
+    fitting.clone().find(|offering| offering.id == found.id).map(choice).ok_or_else(|| {
+        let why = format!("has another size than {gib}GB");
+        unsuitable(OFFERING_KEY, "disk offering", named, &why, &fitting.map(reference).collect::<Vec<_>>())
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_chosen_offering_has_shared_storage_and_the_size() {
+        let offerings: Vec<DiskOffering> = serde_json::from_value(json!([
+            { "id": "1", "name": "A local", "iscustomized": true, "storagetype": "local" },
+            { "id": "2", "name": "Fixed", "disksize": 20, "storagetype": "shared" },
+            { "id": "3", "name": "Own IOPS", "iscustomized": true, "iscustomizediops": true, "storagetype": "shared" },
+            { "id": "4", "name": "Plain", "iscustomized": true, "storagetype": "shared" },
+        ]))
+        .unwrap();
+        let chosen = |among: usize, named, gib| match choose(&offerings[..among], named, gib) {
+            Ok(choice) => choice.reference.name,
+            Err(obstacle) => obstacle.message,
+        };
+        assert_eq!(chosen(4, None, 20), "Plain");
+        assert_eq!(chosen(2, None, 20), "Fixed");
+        assert!(chosen(2, None, 30).starts_with("the zone has no disk offering"));
+        assert_eq!(chosen(4, Some("a local"), 30), "A local");
+        assert_eq!(chosen(4, Some("Fixed"), 30), "the disk offering Fixed has another size than 30GB");
+    }
+}

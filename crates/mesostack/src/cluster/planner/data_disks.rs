@@ -1,0 +1,287 @@
+//! Data disks of agents, and agents that Mesos has to forget. Their steps are inserted beside those of the agents' machines.
+
+use std::collections::BTreeMap;
+
+use super::{insertions::Insertions, machines::MachineChanges};
+use crate::{
+    cluster::{
+        desired::{Desired, WantedMachine},
+        plan::Plan,
+        state::{DataDisk, MachineState, Observed, Obstacle, identity, join_first_few},
+        steps::{Action, AttachDataDisk, CreateDataDisk, DeleteDataDisk, RemoveLostAgent},
+    },
+    config::{Node, Role},
+};
+
+/// Reports disks that new machines cannot get.
+pub(super) fn check(
+    desired: &Desired,
+    observed: &Observed,
+    machines: &MachineChanges<'_>,
+    obstacles: &mut Vec<Obstacle>,
+) {
+    let disks = &observed.data_disks;
+    obstacles.extend(disks.conflicts.iter().cloned());
+    let mut lacking = BTreeMap::new();
+    for wanted in machines.to_create.iter().filter(|wanted| desired.gets_data_disk(wanted, observed)) {
+        match (disks.by_agent.get(&wanted.host_name), desired.data_disk_gib(&wanted.node)) {
+            (Some(disk), _) => obstacles.extend(in_use_elsewhere(&wanted.host_name, disk, observed)),
+            (None, gib) => lacking.extend(gib.and_then(|gib| disks.offerings.get_key_value(&gib))),
+        }
+    }
+    obstacles.extend(lacking.into_values().filter_map(|offering| offering.clone().err()));
+    let deleted = disks.by_agent.iter().filter(|(agent, _)| is_deleted(agent, desired, observed));
+    obstacles.extend(deleted.filter_map(|(agent, disk)| in_use_elsewhere(agent, disk, observed)));
+}
+
+/// Refuses a disk that somebody has attached to another machine than its agent's.
+fn in_use_elsewhere(agent: &str, disk: &DataDisk, observed: &Observed) -> Option<Obstacle> {
+    let own = observed.machine(agent).map(|machine| &machine.reference.id);
+    let other =
+        disk.machine.as_ref().filter(|machine| Some(&machine.id) != own && !disk.is_machine_destroyed)?;
+    let message = format!("the data disk {} of {agent} is attached to {}", disk.reference.name, other.name);
+    Some(Obstacle::new("cluster", message).with_help("unmount and detach it there"))
+}
+
+/// Returns true if the command deletes the disk, since no agent of the file uses it or is to get it.
+fn is_deleted(agent: &str, desired: &Desired, observed: &Observed) -> bool {
+    desired.changes.delete_data_disks
+        && desired.machine(agent).is_none_or(|wanted| !desired.gets_data_disk(wanted, observed))
+}
+
+/// Reports agents whose disks differ from the file, and the disks that are kept without their agents.
+pub(super) fn describe(
+    desired: &Desired,
+    observed: &Observed,
+    machines: &MachineChanges<'_>,
+    plan: &mut Plan,
+) {
+    let mut differences = BTreeMap::<(String, &str), Vec<String>>::new();
+    for wanted in &desired.machines {
+        let (name, gib) = (&wanted.host_name, desired.data_disk_gib(&wanted.node));
+        let stays = observed.machine(name).is_some() && !machines.destroys(name);
+        let mounted = observed.mounted_data_disk(name);
+        let disk = if stays { mounted } else { mounted.or(gib.and(observed.data_disks.by_agent.get(name))) };
+        let difference = match (disk, gib) {
+            (None, _) if stays && observed.tag(&identity::data_disk_tag(name)).is_some() => {
+                let note =
+                    format!("the agent cannot start; `mesostack replace {}` corrects it", wanted.node.name());
+                plan.add_unresolved(format!("the data disk of {name} is gone"), note);
+                continue;
+            }
+            (None, Some(_)) if stays => (
+                "without a data disk".to_owned(),
+                "`mesostack replace NODE` gives one of them a machine with a disk",
+            ),
+            (Some(_), None) => (
+                "with a data disk that the file does not ask for".to_owned(),
+                "an agent keeps its disk until it is removed",
+            ),
+            (Some(disk), Some(gib)) if disk.size_gib != gib => (
+                format!("with a data disk of {}GB instead of {gib}GB", disk.size_gib),
+                "not changed; after a volume is enlarged in the cloud, its file system grows at the next boot",
+            ),
+            _ => continue,
+        };
+        differences.entry(difference).or_default().push(wanted.node.name());
+    }
+    for ((what, note), agents) in differences {
+        plan.add_changed(format!("{} {what}", agents.join(", ")), note);
+    }
+    let removed = machines.to_remove.iter().filter(|_| !desired.changes.delete_data_disks);
+    let kept = removed.filter_map(|machine| observed.data_disks.by_agent.get(&machine.reference.name));
+    plan.remarks.extend(kept_remark(kept));
+}
+
+fn kept_remark<'a>(disks: impl Iterator<Item = &'a DataDisk>) -> Option<String> {
+    let names = disks.map(|disk| &disk.reference.name).collect::<Vec<_>>();
+    (!names.is_empty()).then(|| {
+        format!(
+            "data disks are kept with their persistent volumes: {}. A later agent of the same name gets its disk again; \
+             --delete-data-disks deletes them",
+            join_first_few(names)
+        )
+    })
+}
+
+/// The steps of a plan that are about one machine.
+#[derive(Debug, Default)]
+struct MachineSteps {
+    all: Vec<usize>,
+    removal: Option<usize>,
+    creation: Option<usize>,
+    start: Option<usize>,
+}
+
+fn steps_by_machine(plan: &Plan) -> BTreeMap<&str, MachineSteps> {
+    let mut found = BTreeMap::<_, MachineSteps>::new();
+    for (index, action) in plan.steps.iter().map(|step| &step.action).enumerate() {
+        let Some(host_name) = action.host_name() else { continue };
+        let steps = found.entry(host_name).or_default();
+        steps.all.push(index);
+        match action {
+            Action::Discard(_) | Action::Destroy(_) => steps.removal = Some(index),
+            Action::Start(_) => steps.start = Some(index),
+            _ if action.creates_machine() => steps.creation = Some(index),
+            _ => {}
+        }
+    }
+    found
+}
+
+/// Inserts the steps for data disks and for lost agents into a plan that is otherwise complete.
+pub(super) fn insert_steps(desired: &Desired, observed: &Observed, plan: &mut Plan) {
+    let (by_machine, no_steps) = (steps_by_machine(plan), MachineSteps::default());
+    let steps_of = |host_name: &str| by_machine.get(host_name).unwrap_or(&no_steps);
+    let write_tags = plan.steps.iter().position(|step| matches!(step.action, Action::WriteTags(_)));
+    let masters_to_ask = desired.masters().any(|wanted| observed.is_in_service(&wanted.host_name));
+    let mut insertions = Insertions::default();
+    let agents = desired.machines.iter().filter(|wanted| !wanted.is_master());
+    for wanted in agents.filter(|wanted| desired.changes.include(&wanted.node)) {
+        let steps = steps_of(&wanted.host_name);
+        if masters_to_ask {
+            insert_removal_from_mesos(wanted, observed, steps, &mut insertions);
+        }
+        if steps.creation.is_some() && desired.gets_data_disk(wanted, observed) {
+            // The tags of a new machine name its disk.
+            if let Some(creation) = creation(desired, wanted, observed) {
+                insertions.first(creation, steps.all.clone(), Vec::from_iter(write_tags));
+            }
+            insert_attachment(wanted, observed, steps, &mut insertions);
+        } else if is_detached(wanted, observed) {
+            insert_attachment(wanted, observed, steps, &mut insertions);
+        }
+    }
+    for (agent, disk) in &observed.data_disks.by_agent {
+        let removal = steps_of(agent).removal;
+        if is_deleted(agent, desired, observed) {
+            insert_deletion(Some(agent), disk, (removal, false), &mut insertions);
+        } else if let Some(removal) = removal.filter(|_| masters_to_ask && desired.machine(agent).is_none()) {
+            let node = identity::node_of(desired.cluster(), agent);
+            let node = node.and_then(|name| desired.spec.node(Role::Agent, name.number));
+            node.into_iter()
+                .for_each(|node| insertions.after(removal, removal_from_mesos(agent, node, observed)));
+        }
+    }
+    for disk in observed.data_disks.duplicates.iter().filter(|_| desired.changes.only.is_none()) {
+        insert_deletion(None, disk, (None, false), &mut insertions);
+    }
+    insertions.insert_into(plan);
+}
+
+/// Inserts the deletion of the disks into the plan that removes the cluster, or says that they are kept.
+pub(super) fn insert_destruction(desired: &Desired, observed: &Observed, plan: &mut Plan) {
+    let (disks, deletes) = (&observed.data_disks, desired.changes.delete_data_disks);
+    let by_machine = steps_by_machine(plan);
+    let (mut insertions, mut obstacles) = (Insertions::default(), Vec::new());
+    for (agent, disk) in disks.by_agent.iter().filter(|(_, disk)| deletes || !disk.is_tagged) {
+        obstacles.extend(in_use_elsewhere(agent, disk, observed));
+        let removal = by_machine.get(agent.as_str()).and_then(|steps| steps.removal);
+        insert_deletion(Some(agent), disk, (removal, true), &mut insertions);
+    }
+    for disk in &disks.duplicates {
+        insert_deletion(None, disk, (None, true), &mut insertions);
+    }
+    insertions.insert_into(plan);
+    plan.remarks.extend(kept_remark(disks.by_agent.values().filter(|disk| !deletes && disk.is_tagged)));
+    if !obstacles.is_empty() {
+        (plan.steps, plan.obstacles) = (Vec::new(), obstacles);
+    }
+}
+
+fn insert_deletion(
+    agent: Option<&String>,
+    disk: &DataDisk,
+    (removal, with_cluster): (Option<usize>, bool),
+    insertions: &mut Insertions,
+) {
+    let deletion = DeleteDataDisk { agent: agent.cloned(), disk: disk.reference.clone(), with_cluster };
+    match removal {
+        Some(removal) => insertions.after(removal, deletion),
+        None => insertions.first(deletion, Vec::new(), Vec::new()),
+    }
+}
+
+/// Returns the step that creates an agent's disk or finishes its creation. Returns `None` if the disk is complete.
+fn creation(desired: &Desired, wanted: &WantedMachine, observed: &Observed) -> Option<CreateDataDisk> {
+    let (disks, host_name) = (&observed.data_disks, wanted.host_name.clone());
+    if let Some(disk) = disks.by_agent.get(&host_name) {
+        let size_gib = disk.size_gib;
+        return (!disk.is_tagged).then_some(CreateDataDisk {
+            host_name,
+            size_gib,
+            offering: None,
+            is_custom: false,
+        });
+    }
+    let size_gib = desired.data_disk_gib(&wanted.node)?;
+    // Without an offering the step fails, and no machine is created without its disk.
+    let choice = disks.offerings.get(&size_gib).and_then(|choice| choice.as_ref().ok());
+    let offering = choice.map(|choice| choice.reference.clone());
+    Some(CreateDataDisk {
+        host_name,
+        size_gib,
+        offering,
+        is_custom: choice.is_some_and(|choice| choice.is_custom),
+    })
+}
+
+/// Returns true if the agent's machine mounts a disk that is attached to no machine.
+fn is_detached(wanted: &WantedMachine, observed: &Observed) -> bool {
+    let name = &wanted.host_name;
+    observed.machine(name).is_some_and(|machine| machine.state.is_usable())
+        && observed
+            .mounted_data_disk(name)
+            .is_some_and(|disk| disk.machine.is_none() || disk.is_machine_destroyed)
+}
+
+/// Attaches the disk before the machine starts. A machine that one job creates and starts gets it afterwards: CloudStack destroys
+/// all volumes of a machine if that job fails.
+fn insert_attachment(
+    wanted: &WantedMachine,
+    observed: &Observed,
+    steps: &MachineSteps,
+    insertions: &mut Insertions,
+) {
+    let disk = observed.data_disks.by_agent.get(&wanted.host_name).filter(|disk| disk.is_tagged);
+    let disk = disk.map(|disk| disk.reference.clone());
+    let attachment = AttachDataDisk { host_name: wanted.host_name.clone(), disk };
+    match (steps.start, steps.creation) {
+        (Some(start), _) => insertions.before(start, attachment),
+        (None, Some(creation)) => insertions.after(creation, attachment),
+        (None, None) => insertions.first(attachment, steps.all.clone(), Vec::new()),
+    }
+}
+
+/// Removes the earlier agent from Mesos: at once if its machine is gone, and otherwise after a drain that has left it registered.
+fn insert_removal_from_mesos(
+    wanted: &WantedMachine,
+    observed: &Observed,
+    steps: &MachineSteps,
+    insertions: &mut Insertions,
+) {
+    let name = &wanted.host_name;
+    let removal = || removal_from_mesos(name, wanted.node.clone(), observed);
+    let is_stopped = observed.machine(name).is_some_and(|machine| machine.state == MachineState::Stopped);
+    match (observed.machine(name), steps.creation) {
+        _ if observed.tag(&identity::host_key_tag(name)).is_none() => {}
+        (None, Some(creation)) => insertions.first(removal(), vec![creation], Vec::new()),
+        _ if observed.mounted_data_disk(name).is_none() => {}
+        (_, Some(creation)) => match (steps.removal, steps.start) {
+            (Some(machine_removal), _) => insertions.after(machine_removal, removal()),
+            (None, Some(start)) => insertions.before(start, removal()),
+            (None, None) => insertions.before(creation, removal()),
+        },
+        // An interrupted run has made the new machine.
+        (_, None) if is_stopped && !observed.was_set_up(name) => {
+            steps.start.into_iter().for_each(|start| insertions.before(start, removal()));
+        }
+        (_, None) => {}
+    }
+}
+
+fn removal_from_mesos(host_name: &str, node: Node, observed: &Observed) -> RemoveLostAgent {
+    // Masters know the agent by its current address, even if the file now says another one.
+    let address = observed.machine(host_name).and_then(|machine| machine.address).unwrap_or(node.address);
+    RemoveLostAgent { host_name: host_name.to_owned(), node: Node { address, ..node } }
+}

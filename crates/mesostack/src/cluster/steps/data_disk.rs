@@ -1,0 +1,244 @@
+//! Data disks of agents that are created, attached and deleted.
+
+use std::time::Duration;
+
+use cloudstack::{Id, JobLength, TagList, resource::*};
+use serde::Serialize;
+
+use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use crate::{
+    cluster::{
+        engine::{ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found, retry_policy},
+        state::{
+            DataDisk, DataDisks, ResourceRef,
+            data_disks::{self, AGENT_TAG},
+            identity,
+        },
+    },
+    events::Work,
+};
+
+/// Creates an agent's data disk, unless an interrupted run has, and gives it its tag.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct CreateDataDisk {
+    pub host_name: String,
+    pub size_gib: u64,
+    /// The disk offering; none if only the tag is missing.
+    pub offering: Option<ResourceRef>,
+    /// True if the offering leaves the size open.
+    #[serde(skip)]
+    pub is_custom: bool,
+}
+
+impl StepKind for CreateDataDisk {
+    const KIND: &'static str = "create_data_disk";
+    const TYPICAL_DURATION: Duration = Duration::from_secs(1);
+
+    fn name(&self) -> String {
+        format!("create the data disk of {}", self.host_name)
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        let offering = self.offering.as_ref().map(|offering| format!(", {}", offering.name));
+        let name = data_disks::name_of(&self.host_name);
+        Some((Sign::Add, format!("data disk {name} ({}GB{})", self.size_gib, offering.unwrap_or_default())))
+    }
+
+    fn concurrency_group(&self) -> ConcurrencyGroup {
+        ConcurrencyGroup::Machines
+    }
+
+    fn host_name(&self) -> Option<&str> {
+        Some(&self.host_name)
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        let disk = match run.observed.data_disks.by_agent.get(&self.host_name) {
+            Some(untagged) => untagged.reference.id.clone(),
+            None => self.create(run, work).await?,
+        };
+        let tags = TagList::from_iter([(AGENT_TAG, self.host_name.as_str())]);
+        let command = CreateTags::new(vec![disk.clone()], "Volume", tags);
+        let find = async || Ok(run.fetch_data_disk(&disk).await?.filter(|disk| disk.is_tagged).map(drop));
+        let engine = &run.engine;
+        let tag = async || {
+            engine.client.run(&command, JobLength::Short, engine.short_job_deadline()).await.map(drop)
+        };
+        engine.create_once(work, find, tag).await?;
+        run.known().data_disks.insert(self.host_name.clone(), disk);
+        Ok(None)
+    }
+}
+
+impl CreateDataDisk {
+    async fn create(&self, run: &RunContext<'_>, work: &Work) -> Result<Id, StepError> {
+        let offering = self.offering.as_ref().ok_or_else(|| StepError::unknown("the disk offering"))?;
+        let zone = run.observed.catalogue.zone.as_ref().ok_or_else(|| StepError::unknown("the zone"))?;
+        let (engine, name) = (&run.engine, data_disks::name_of(&self.host_name));
+        let mut command = CreateVolume::new(&name).zone_id(&zone.id).disk_offering_id(&offering.id);
+        command.size = self.is_custom.then_some(self.size_gib);
+        let find = async || {
+            let volumes = engine.client.list(&ListVolumes::new().name(&name).zone_id(&zone.id)).await?;
+            let found = DataDisks::among(run.desired.cluster(), &volumes).by_agent.remove(&self.host_name);
+            Ok(found.map(|disk| disk.reference.id))
+        };
+        let create =
+            async || Ok(engine.client.run(&command, JobLength::Short, engine.short_job_deadline()).await?.id);
+        engine.create_once_if(work, async || Ok(()), (OnDuplicate::Created, find), create).await
+    }
+}
+
+/// Attaches an agent's data disk to its machine.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct AttachDataDisk {
+    pub host_name: String,
+    /// The disk; none if the same plan creates it.
+    pub disk: Option<ResourceRef>,
+}
+
+impl StepKind for AttachDataDisk {
+    const KIND: &'static str = "attach_data_disk";
+    const TYPICAL_DURATION: Duration = Duration::from_secs(2);
+
+    fn name(&self) -> String {
+        format!("attach the data disk of {}", self.host_name)
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        let name = &self.disk.as_ref()?.name;
+        Some((Sign::Change, format!("data disk {name}: attach to {}, with its data", self.host_name)))
+    }
+
+    fn concurrency_group(&self) -> ConcurrencyGroup {
+        ConcurrencyGroup::Machines
+    }
+
+    fn host_name(&self) -> Option<&str> {
+        Some(&self.host_name)
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        run.attach_data_disk(work, &self.host_name).await.map(|()| None)
+    }
+}
+
+/// Deletes a data disk that no agent uses any more.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct DeleteDataDisk {
+    /// The disk's agent; none for an empty duplicate.
+    pub agent: Option<String>,
+    pub disk: ResourceRef,
+    /// True if the whole cluster is destroyed.
+    #[serde(skip)]
+    pub with_cluster: bool,
+}
+
+impl StepKind for DeleteDataDisk {
+    const KIND: &'static str = "delete_data_disk";
+    const TYPICAL_DURATION: Duration = Duration::from_secs(1);
+
+    fn name(&self) -> String {
+        format!("delete the data disk {}", self.disk.id)
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        let what = if self.agent.is_some() { "with its data" } else { "created twice and empty" };
+        Some((Sign::Remove, format!("data disk {}, {what}", self.disk.name)))
+    }
+
+    fn phase(&self) -> Phase {
+        if self.with_cluster { Phase::Destruction } else { Phase::Infrastructure }
+    }
+
+    fn concurrency_group(&self) -> ConcurrencyGroup {
+        ConcurrencyGroup::Machines
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        let (client, id) = (&run.engine.client, &self.disk.id);
+        if let Some(agent) = &self.agent {
+            run.detach_from_earlier_machine(work, agent, id).await?;
+        }
+        let find = async || {
+            let volumes = client.list(&ListVolumes::new().id(id)).await;
+            absent_as_found(volumes.map(|volumes| volumes.iter().all(data_disks::is_deleted)))
+        };
+        let delete = async || accept_not_found(client.call(&DeleteVolume::new(id)).await);
+        run.engine.create_once(work, find, delete).await.map(|()| None)
+    }
+}
+
+impl RunContext<'_> {
+    /// Returns the tag that says that an agent's next machine mounts its data disk. Returns `None` if it gets none.
+    pub(super) fn data_disk_tag(&self, host_name: &str) -> Option<(String, String)> {
+        let wanted = self.desired.machine(host_name)?;
+        let disk = self.known().data_disks.get(host_name)?.to_string();
+        self.desired.gets_data_disk(wanted, self.observed).then(|| (identity::data_disk_tag(host_name), disk))
+    }
+
+    /// Returns the id of the disk that the agent's machine mounts.
+    pub(super) fn mounted_data_disk(&self, host_name: &str) -> Option<Id> {
+        let known = self.known();
+        let id = known.tags.get(&identity::data_disk_tag(host_name))?;
+        known.data_disks.get(host_name).filter(|disk| disk.as_str() == id).cloned()
+    }
+
+    /// Returns true if the agent's persistent volumes outlast its present machine and its id.
+    pub(super) fn keeps_volumes(&self, host_name: &str) -> bool {
+        let is_deleted = self.desired.changes.delete_data_disks && self.desired.machine(host_name).is_none();
+        self.observed.mounted_data_disk(host_name).is_some() && !is_deleted
+    }
+
+    /// Attaches the disk that the agent's machine mounts, if it has one.
+    pub(super) async fn attach_data_disk(&self, work: &Work, host_name: &str) -> Result<(), StepError> {
+        let Some(disk) = self.mounted_data_disk(host_name) else { return Ok(()) };
+        let (engine, machine) = (&self.engine, self.machine_id(host_name)?);
+        match self.observed.data_disks.by_agent.get(host_name) {
+            Some(observed) if observed.is_attached_to(&machine) => return Ok(()),
+            _ => self.detach_from_earlier_machine(work, host_name, &disk).await?,
+        }
+        let command = AttachVolume::new(&disk, &machine);
+        let attach =
+            async || engine.client.run(&command, JobLength::Long, engine.long_job_deadline()).await.map(drop);
+        self.change_attachment(work, &disk, |now| now.is_attached_to(&machine), attach).await
+    }
+
+    /// Detaches a disk from the machine that the agent had before this run. Most clouds have done that when they destroyed it.
+    async fn detach_from_earlier_machine(
+        &self,
+        work: &Work,
+        host_name: &str,
+        disk: &Id,
+    ) -> Result<(), StepError> {
+        let observed = self.observed.data_disks.by_agent.get(host_name);
+        let Some(earlier) = observed.and_then(|disk| disk.machine.as_ref()) else { return Ok(()) };
+        let is_detached = |now: &DataDisk| !now.is_attached_to(&earlier.id);
+        if self.fetch_data_disk(disk).await?.as_ref().is_none_or(is_detached) {
+            return Ok(());
+        }
+        let (engine, command) = (&self.engine, DetachVolume::new(disk));
+        let detach =
+            async || engine.client.run(&command, JobLength::Long, engine.long_job_deadline()).await.map(drop);
+        self.change_attachment(work, disk, is_detached, detach).await
+    }
+
+    /// Runs a job until `is_done` holds. CloudStack refuses the job as invalid if an earlier one has done its work.
+    async fn change_attachment(
+        &self,
+        work: &Work,
+        disk: &Id,
+        is_done: impl Fn(&DataDisk) -> bool,
+        change: impl AsyncFn() -> Result<(), cloudstack::Error>,
+    ) -> Result<(), StepError> {
+        let find = async || Ok(self.fetch_data_disk(disk).await?.filter(&is_done).map(drop));
+        let Err(error) = self.engine.create_once(work, &find, change).await else { return Ok(()) };
+        match self.engine.find(work, retry_policy::LOOKUP_DELAYS, &find).await {
+            Ok(Some(())) => Ok(()),
+            _ => Err(error),
+        }
+    }
+
+    async fn fetch_data_disk(&self, id: &Id) -> Result<Option<DataDisk>, StepError> {
+        Ok(self.engine.client.list(&ListVolumes::new().id(id)).await?.first().map(DataDisk::of))
+    }
+}

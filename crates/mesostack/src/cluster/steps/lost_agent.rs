@@ -1,0 +1,34 @@
+//! Agents that Mesos may still list after their machines have ended.
+
+use serde::Serialize;
+
+use super::{RunContext, StepKind, StepResult};
+use crate::{config::Node, events::Work, node::LostAgent};
+
+/// Removes an agent whose machine no longer runs from the leading master, so that its tasks start elsewhere at once.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct RemoveLostAgent {
+    pub host_name: String,
+    /// The agent with the address that the masters know.
+    pub node: Node,
+}
+
+impl StepKind for RemoveLostAgent {
+    const KIND: &'static str = "remove_lost_agent";
+
+    fn name(&self) -> String {
+        format!("remove {} from Mesos", self.host_name)
+    }
+
+    fn host_name(&self) -> Option<&str> {
+        Some(&self.host_name)
+    }
+
+    async fn run(&self, run: &RunContext<'_>, _: &Work) -> StepResult {
+        // Without the operator's key, the masters have to notice it themselves.
+        let Ok(nodes) = run.nodes() else { return Ok(None) };
+        let has_data_disk = run.observed.mounted_data_disk(&self.host_name).is_some();
+        let agent = LostAgent { host_name: self.host_name.clone(), node: self.node.clone(), has_data_disk };
+        Ok(nodes.remove_lost_agent(&run.reachable_masters(), &agent).await?)
+    }
+}

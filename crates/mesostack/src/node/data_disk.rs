@@ -1,0 +1,40 @@
+//! The files that mount an agent's data disk as its work directory.
+//!
+//! They belong to the machine and come with its user-data. So a change of the configuration never mounts a disk over an agent's
+//! data, and never removes the mount.
+
+use super::{File, Script, Unit, ports::CONFIG_DIRECTORY};
+
+/// A data disk that a new machine mounts.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct DataDiskMount<'a> {
+    /// Id of the volume.
+    pub(crate) volume: &'a str,
+    /// Id of the cluster's network. The disk records it, to notice another cluster of the same name.
+    pub(crate) network: &'a str,
+}
+
+impl DataDiskMount<'_> {
+    /// Creates the script, and the drop-in that runs it before each start of the agent. The agent does not start if it fails.
+    pub(super) fn files(self) -> [File; 2] {
+        let path = format!("{CONFIG_DIRECTORY}/mount-data-disk");
+        let script = self.functions("/dev", CONFIG_DIRECTORY).command(["mount_data_disk"]);
+        let script = format!("#!/bin/bash\n{}", script.into_code());
+        let drop_in = format!("/etc/systemd/system/{}.d/mesostack-data-disk.conf", Unit::MesosAgent.name());
+        [
+            File::public(drop_in, format!("[Service]\nExecStartPre={path}\nTimeoutStartSec=10min\n"), &[]),
+            File { mode: 0o755, ..File::public(path, script, &[]) },
+        ]
+    }
+
+    fn functions(self, devices: &str, state: &str) -> Script {
+        Script::default()
+            .variables(&[("VOLUME", self.volume), ("NETWORK", self.network)])
+            .variables(&[("DEVICES", devices), ("STATE", state)])
+            .text(include_str!("scripts/inherit-agent-id.sh"))
+            .text(include_str!("scripts/mount-data-disk.sh"))
+    }
+}
+
+#[cfg(test)]
+mod tests;

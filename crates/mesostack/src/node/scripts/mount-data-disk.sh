@@ -1,0 +1,55 @@
+# shellcheck shell=bash
+# Mounts the volume VOLUME as the agent's work directory. DEVICES is /dev, and STATE is a folder on the root disk.
+set -eu
+fail() { echo "the data disk $VOLUME $1" >&2; exit 1; }
+property() { blkid -p -s "$1" -o value "$2" 2>/dev/null || true; }
+
+# Prints the disk's device. KVM names it by the volume's id. XenServer and VMware do not: there it is the disk with the known file
+# system, or at a machine's first start the only one that is not in use.
+find_device() {
+    local serial=${VOLUME//-/} known device unused=()
+    for device in "$DEVICES"/disk/by-id/*"${serial:0:20}"; do
+        if [ -e "$device" ]; then readlink -f "$device" && return; fi
+    done
+    known=$(cat "$STATE/data-disk.uuid" 2>/dev/null) || known=
+    for device in "$DEVICES"/{xvd,sd}[a-z]; do
+        [ -e "$device" ] || continue
+        if [ "$(property UUID "$(file_system_of "$device")")" = "${known:-$VOLUME}" ]; then echo "$device" && return; fi
+        case $(property TYPE "$device") in iso9660 | swap) continue ;; esac
+        lsblk -nro MOUNTPOINT "$device" | grep -q . || unused+=("$device")
+    done
+    [ -z "$known" ] && [ ${#unused[@]} = 1 ] && ! compgen -G "$DEVICES/disk/by-id/*QEMU_HARDDISK*" >/dev/null && echo "${unused[0]}"
+}
+
+# Prints the only partition of a disk that has one, or else the disk.
+file_system_of() { if [ -e "${1}1" ] && [ ! -e "${1}2" ]; then echo "${1}1"; else echo "$1"; fi; }
+
+mount_data_disk() {
+    local work_dir=$MESOS_WORK_DIR device attempt=0
+    until device=$(find_device); do
+        [ $((attempt += 1)) -lt 30 ] || fail "is not attached, or is one of several unused disks: \`mesostack apply\` attaches it"
+        sleep 2
+    done
+    device=$(file_system_of "$device")
+    if [ -z "$(property TYPE "$device")" ]; then
+        if blkid -p "$device" >/dev/null || ! cmp -s -n 64M "$device" /dev/zero; then
+            fail "($device) has data, but no file system, and is not formatted: repair it, or run mkfs.ext4 on it"
+        fi
+        mkfs.ext4 -q -m 0 -E nodiscard -L mesos-data -U "$VOLUME" "$device"
+    fi
+    property UUID "$device" >"$STATE/data-disk.uuid"
+    mkdir -p "$work_dir"
+    if [ "$(mountpoint -d "$work_dir" 2>/dev/null)" != "$(mountpoint -x "$device")" ]; then
+        [ -z "$(ls -A "$work_dir")" ] || fail "would hide the files in $work_dir: move them away"
+        mount "$device" "$work_dir"
+        # The volume may have been enlarged.
+        if [ "$(property TYPE "$device")" = ext4 ]; then resize2fs "$device" >/dev/null 2>&1 || true; fi
+    fi
+    [ "$(cat "$STATE/data-disk.used" 2>/dev/null)" != "$work_dir" ] || return 0
+    # The masters of another cluster do not know the agent's tasks.
+    [ "$(cat "$work_dir/mesostack-network" 2>/dev/null)" = "$NETWORK" ] || rm -f "$work_dir/meta/slaves/latest"
+    inherit_agent_id "$work_dir" "$MESOS_HOSTNAME"
+    echo "$NETWORK" >"$work_dir/mesostack-network"
+    echo "$work_dir" >"$STATE/data-disk.used"
+    sync "$work_dir/mesostack-network" "$STATE/data-disk.used" "$STATE/data-disk.uuid"
+}

@@ -1,0 +1,42 @@
+# The part with a database on a data disk. It needs a zone without a cluster.
+# shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
+
+# write_data_file LINE: writes the file, with a line for the agents' flags.
+write_data_file() {
+    write_file 1 2 'agent_data_disk = "2GB"' '[mesos.agent]' 'resources = { mem = "1GB" }' "$1" '[tasks]' 'limits = false' 'docker = false'
+}
+
+# The database adds a row at each start. Succeeds if it has started again, and has all rows of before.
+has_more_rows() {
+    local now
+    now=$(ask database rows) && [[ $now == "$rows"?* ]] && rows=$now
+}
+
+# keeps_rows NAME COMMAND…: a command after which the database runs again with its rows.
+keeps_rows() { check "$1 keeps the rows" and_has_rows "${@:2}"; }
+and_has_rows() { "$@" && mesostack status --wait-healthy 5m && log_in && within "$patience" has_more_rows; }
+
+is_on_data_disk() { ends_with 0 /var/lib/mesos/agent mesostack ssh "$1" -- findmnt -n /var/lib/mesos/agent </dev/null; }
+restart_machine() { cloud rebootVirtualMachine "id=$(machine_id "$1")" >/dev/null; }
+change_attribute() { write_data_file 'attributes = { rack = "r2" }' && mesostack apply --yes; }
+
+part_data() {
+    local agent rows=
+    write_data_file 'attributes = { rack = "r1" }'
+    need "image build" build_image "$program"
+    need "apply with data disks" mesostack apply --yes
+    log_in
+    need "the database starts" and_has_rows start database
+    agent=$(addresses database | sed 's/^mesos-//; s/[.:].*//')
+    check "the work directory is on the data disk" is_on_data_disk "$agent"
+    keeps_rows "replace" mesostack replace --yes "$agent"
+    keeps_rows "heal of a destroyed machine" heal_without "$agent"
+    keeps_rows "a reboot" restart_machine "$agent"
+    keeps_rows "a new agent id" change_attribute
+    need "image build" mesostack image build
+    keeps_rows "upgrade" mesostack upgrade --yes
+    note "the database has $(wc -l <<<"$rows") rows"
+    check "destroy" mesostack destroy --yes
+    check "list shows the kept disks" ends_with 0 "mesos-$agent" mesostack list
+    check "destroy --delete-data-disks" ends_with 0 "mesos-$agent-data, with its data" mesostack destroy --yes --delete-data-disks
+}
