@@ -1,9 +1,10 @@
 //! Inner blocks: single ones, those that `dynamic` repeats, and those that files write as attributes.
 
-use hcl::{Expression, Value, eval::Context};
+use hcl::{Expression, Value};
 
 use super::{
-    evaluation::{Record, Setting, declare_each, evaluate, repetitions},
+    evaluation::{Record, Setting, declare_each, repetitions},
+    expression::{Context, evaluate},
     syntax::{Attribute, Block, Body},
 };
 
@@ -11,7 +12,7 @@ use super::{
 const AS_ATTRIBUTES: [&str; 2] = ["forward", "rule"];
 
 /// Evaluates the blocks of a body. Also returns the reasons why others cannot be read, by their kind.
-pub(super) fn evaluate_blocks(body: &Body, context: &mut Context<'_>) -> (Vec<Record>, Vec<Setting>) {
+pub(super) fn evaluate_blocks(body: &Body, context: &mut Context) -> (Vec<Record>, Vec<Setting>) {
     let (mut blocks, mut unread) = (Vec::new(), Vec::new());
     for attribute in body.attributes.iter().filter(|one| AS_ATTRIBUTES.contains(&one.name.as_str())) {
         let (name, place) = (attribute.name.clone(), attribute.place.clone());
@@ -43,7 +44,7 @@ pub(super) fn evaluate_blocks(body: &Body, context: &mut Context<'_>) -> (Vec<Re
 }
 
 /// Evaluates the contents of a `dynamic` block for each of its values.
-fn repeat(block: &Block, context: &mut Context<'_>) -> Result<Vec<Record>, String> {
+fn repeat(block: &Block, context: &mut Context) -> Result<Vec<Record>, String> {
     let name = block.label(0);
     let iterator = block.body.value("iterator").map(|iterator| iterator.expression.to_string());
     let iterator = iterator.as_deref().map_or(name, |iterator| iterator.trim_matches('"'));
@@ -62,12 +63,13 @@ fn repeat(block: &Block, context: &mut Context<'_>) -> Result<Vec<Record>, Strin
 /// Returns whether `for_each` has a list, whose keys are numbers. A set has its values as keys.
 fn is_list(body: &Body, values: &[(Value, Value)]) -> bool {
     let each = body.value("for_each").map(|each| each.expression);
-    let is_set = matches!(each, Some(Expression::FuncCall(call)) if call.name.name.starts_with("toset"));
+    let is_set = each
+        .is_some_and(|each| each.to_string().trim_start_matches(['"', '$', '{', ' ']).starts_with("toset"));
     !is_set && values.iter().all(|(key, value)| key == value)
 }
 
 /// Returns the contents of the blocks that an attribute stands for.
-fn bodies(attribute: &Attribute, context: &Context<'_>) -> Result<Vec<Body>, String> {
+fn bodies(attribute: &Attribute, context: &Context) -> Result<Vec<Body>, String> {
     let known = |expression: &Expression| match expression {
         Expression::Object(_) => Ok(expression.clone()),
         other => evaluate(other, context).map(Expression::from),

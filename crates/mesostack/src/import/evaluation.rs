@@ -1,52 +1,13 @@
-//! Evaluates expressions as far as their values are known without the cloud.
+//! Evaluates attributes and blocks as far as their values are known without the cloud.
 
-use hcl::{
-    Expression, Map, Value,
-    eval::{Context, ErrorKind, Evaluate},
-};
+use hcl::{Expression, Map, Value};
 
 use super::{
     blocks::evaluate_blocks,
-    functions::{FILE, MADE, MOMENT, sorted, text, whole},
+    expression::{Context, evaluate},
+    functions::{FILE, MADE, MOMENT, text, whole},
     syntax::{Attribute, Body, Place},
 };
-
-/// The longest text that is used. Scripts and templates are longer.
-const MAX_TEXT: usize = 1_000;
-
-/// Evaluates an expression, or says why its value is not known.
-pub(super) fn evaluate(expression: &Expression, context: &Context<'_>) -> Result<Value, String> {
-    // The library evaluates all arguments before a call, and `try` is there for those that fail.
-    if let Expression::FuncCall(call) = expression
-        && call.name.name.as_str() == "try"
-        && let Some(value) = call.args.iter().find_map(|argument| evaluate(argument, context).ok())
-    {
-        return Ok(value);
-    }
-    match expression.evaluate(context) {
-        Ok(value) if fits(&value) => Ok(sorted(value)),
-        Ok(_) => Err("it is a long text".to_owned()),
-        // The error's own text has values, which can be keys.
-        Err(error) => Err(match error.kind() {
-            ErrorKind::UndefinedVar(name) => format!("`{name}` is not known here"),
-            ErrorKind::NoSuchKey(name) => format!("`{name}` is not known here"),
-            ErrorKind::UndefinedFunc(name) => format!("the function `{name}` is not known here"),
-            ErrorKind::FuncCall(name, _) if !name.name.starts_with("implied_") => {
-                format!("`{name}` has no result here")
-            }
-            _ => "its value is known to Terraform and Packer only".to_owned(),
-        }),
-    }
-}
-
-fn fits(value: &Value) -> bool {
-    match value {
-        Value::String(text) => text.len() <= MAX_TEXT,
-        Value::Array(list) => list.iter().all(fits),
-        Value::Object(object) => object.values().all(fits),
-        _ => true,
-    }
-}
 
 /// Turns a text into the number, truth value, list or object that it says. Old files have numbers in quotes, and calculate
 /// with them; environment variables are always texts.
@@ -76,7 +37,7 @@ pub(super) struct Setting {
 }
 
 impl Setting {
-    pub(super) fn of(attribute: &Attribute, context: &Context<'_>) -> Self {
+    pub(super) fn of(attribute: &Attribute, context: &Context) -> Self {
         Self {
             name: attribute.name.clone(),
             value: evaluate(&attribute.expression, context),
@@ -165,7 +126,7 @@ impl Record {
         labels: &[String],
         place: &Place,
         body: &Body,
-        context: &mut Context<'_>,
+        context: &mut Context,
     ) -> Self {
         let settings = body.attributes.iter().map(|attribute| Setting::of(attribute, context)).collect();
         let (blocks, unread) = evaluate_blocks(body, context);
@@ -197,21 +158,19 @@ impl Record {
 }
 
 /// Lists the keys and values of `for_each`, or says why they are not known. A block without it counts once.
-pub(super) fn repetitions(body: &Body, context: &Context<'_>) -> Result<Vec<(Value, Value)>, String> {
+pub(super) fn repetitions(body: &Body, context: &Context) -> Result<Vec<(Value, Value)>, String> {
     let Some(each) = body.value("for_each") else { return Ok(vec![(Value::Null, Value::Null)]) };
-    match evaluate(&each.expression, context)? {
-        Value::Array(list) => Ok(list.into_iter().map(|value| (value.clone(), value)).collect()),
-        Value::Object(object) => {
-            Ok(object.into_iter().map(|(key, value)| (Value::from(key), value)).collect())
-        }
-        _ => Err("it is neither a list nor a map".to_owned()),
-    }
+    let entries: Vec<_> = match evaluate(&each.expression, context)? {
+        Value::Array(list) => list.into_iter().map(|value| (value.clone(), value)).collect(),
+        Value::Object(object) => object.into_iter().map(|(key, value)| (Value::from(key), value)).collect(),
+        _ => return Err("it is neither a list nor a map".to_owned()),
+    };
+    context.count_records(entries.len());
+    Ok(entries)
 }
 
 /// Declares the `key` and `value` of one repetition.
-pub(super) fn declare_each(context: &mut Context<'_>, name: &str, key: Value, value: Value) {
-    if let Ok(name) = hcl::Identifier::new(name) {
-        let each = Map::from_iter([("key".to_owned(), key), ("value".to_owned(), value)]);
-        context.declare_var(name, Value::Object(each));
-    }
+pub(super) fn declare_each(context: &mut Context, name: &str, key: Value, value: Value) {
+    let each = Map::from_iter([("key".to_owned(), key), ("value".to_owned(), value)]);
+    context.declare_var(name, Value::Object(each));
 }

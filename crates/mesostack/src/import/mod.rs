@@ -15,6 +15,7 @@ mod cmk;
 mod error;
 mod evaluation;
 mod explain;
+mod expression;
 mod files;
 mod functions;
 mod given;

@@ -3,7 +3,8 @@
 use hcl::{Expression, Map, Value, expr::FuncCall};
 
 use super::{
-    evaluation::{evaluate, unquote},
+    evaluation::unquote,
+    expression::{Context, evaluate},
     functions::{number, set, text, truth},
 };
 
@@ -26,7 +27,7 @@ fn name(kind: &Expression) -> Option<&str> {
 }
 
 /// Converts a value to a type. A value that does not fit stays as it is.
-pub(super) fn convert(value: Value, kind: &Expression) -> Value {
+pub(super) fn convert(value: Value, kind: &Expression, context: &Context) -> Value {
     if value.is_null() {
         return value;
     }
@@ -34,30 +35,30 @@ pub(super) fn convert(value: Value, kind: &Expression) -> Value {
         (_, Some("string")) => text(&value).map(Value::from),
         (_, Some("number")) => number(&value),
         (_, Some("bool")) => truth(&value),
-        (Expression::FuncCall(call), _) => return convert_parts(value, call),
+        (Expression::FuncCall(call), _) => return convert_parts(value, call, context),
         _ => None,
     };
     converted.unwrap_or(value)
 }
 
-fn convert_parts(value: Value, kind: &FuncCall) -> Value {
+fn convert_parts(value: Value, kind: &FuncCall, context: &Context) -> Value {
     let Some(part) = kind.args.first() else { return value };
     match (kind.name.name.as_str(), value) {
-        ("list", Value::Array(list)) => list.into_iter().map(|value| convert(value, part)).collect(),
+        ("list", Value::Array(list)) => list.into_iter().map(|value| convert(value, part, context)).collect(),
         ("set", Value::Array(list)) => {
-            let list = list.into_iter().map(|value| convert(value, part)).collect::<Value>();
+            let list = list.into_iter().map(|value| convert(value, part, context)).collect::<Value>();
             set(std::slice::from_ref(&list)).unwrap_or(list)
         }
         ("map", Value::Object(map)) => {
-            map.into_iter().map(|(name, value)| (name, convert(value, part))).collect()
+            map.into_iter().map(|(name, value)| (name, convert(value, part, context))).collect()
         }
-        ("object", Value::Object(given)) => convert_object(given, part),
+        ("object", Value::Object(given)) => convert_object(given, part, context),
         (_, value) => value,
     }
 }
 
 /// Converts the attributes of an object, and adds the defaults of optional ones.
-fn convert_object(mut object: Map<String, Value>, kinds: &Expression) -> Value {
+fn convert_object(mut object: Map<String, Value>, kinds: &Expression, context: &Context) -> Value {
     let Expression::Object(kinds) = kinds else { return Value::Object(object) };
     for (name, kind) in kinds {
         let name = name.to_string().trim_matches('"').to_owned();
@@ -65,10 +66,10 @@ fn convert_object(mut object: Map<String, Value>, kinds: &Expression) -> Value {
         let value = match kind {
             Expression::FuncCall(call) if call.name.name.as_str() == "optional" => {
                 let default = call.args.get(1).filter(|_| given.is_null());
-                let default = default.and_then(|default| evaluate(default, &hcl::eval::Context::new()).ok());
-                call.args.first().map_or(Value::Null, |kind| convert(default.unwrap_or(given), kind))
+                let default = default.and_then(|default| evaluate(default, context).ok());
+                call.args.first().map_or(Value::Null, |kind| convert(default.unwrap_or(given), kind, context))
             }
-            kind => convert(given, kind),
+            kind => convert(given, kind, context),
         };
         object.insert(name, value);
     }

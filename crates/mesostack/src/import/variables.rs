@@ -2,11 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use hcl::{Map, Value, eval::Context};
+use hcl::{Map, Value};
 
 use super::{
     error::Error,
-    evaluation::evaluate,
+    expression::{Context, evaluate},
     files::{Reader, SourceFile, names},
     functions::text,
     proposal::Proposal,
@@ -89,7 +89,7 @@ pub(super) fn parse_values(file: &SourceFile) -> Result<Vec<Attribute>, Error> {
 pub(super) fn variables(
     body: &Body,
     given: &Map<String, Value>,
-    context: &Context<'_>,
+    context: &Context,
     proposal: &mut Proposal,
 ) -> Map<String, Value> {
     let mut values = Map::new();
@@ -103,7 +103,7 @@ pub(super) fn variables(
         let given = given.get(name).filter(|value| is_nullable || !value.is_null());
         let Some(value) = given.cloned().or(default) else { continue };
         let kind = variable.body.value("type");
-        let value = kind.map_or(value.clone(), |kind| convert(value, &kind.expression));
+        let value = kind.map_or(value.clone(), |kind| convert(value, &kind.expression, context));
         values.insert(name.to_owned(), value);
     }
     // Packer has a short form too.

@@ -1,5 +1,7 @@
 //! Functions for lists, sets and maps.
 
+use std::collections::HashSet;
+
 use hcl::Value;
 
 use super::{first, list, number, text, whole};
@@ -16,13 +18,8 @@ pub(super) fn flatten(list: &[Value]) -> Vec<Value> {
 pub(in crate::import) fn distinct(values: &[Value]) -> Option<Value> {
     // A map stays a map in `for_each`.
     let Some(list) = list(values) else { return first(values) };
-    let mut kept = Vec::new();
-    for value in list {
-        if !kept.contains(value) {
-            kept.push(value.clone());
-        }
-    }
-    Some(Value::Array(kept))
+    let mut seen = HashSet::new();
+    Some(list.iter().filter(|value| seen.insert(format!("{value:?}"))).cloned().collect())
 }
 
 /// Returns a set: a list without repeated values, sorted if it has texts.

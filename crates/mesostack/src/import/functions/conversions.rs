@@ -1,16 +1,8 @@
-//! Conversions that Terraform and Packer do by themselves. The syntax tree has calls of these functions for them.
+//! Conversions that Terraform and Packer do by themselves.
 
 use hcl::Value;
 
 use super::{text, whole};
-
-/// Names of the functions. No file calls them.
-pub(in crate::import) const NUMBER: &str = "implied_number";
-pub(in crate::import) const TRUTH: &str = "implied_truth";
-pub(in crate::import) const MAP: &str = "implied_map";
-pub(in crate::import) const AT: &str = "implied_at";
-/// Looks up a variable of the environment in the map with the same name.
-pub(in crate::import) const ENVIRONMENT: &str = "implied_environment";
 
 /// Returns a number, also one that is in quotes.
 pub(in crate::import) fn number(value: &Value) -> Option<Value> {
@@ -42,14 +34,5 @@ pub(in crate::import) fn sorted(value: Value) -> Value {
             object.into_iter().map(|(key, value)| (key, sorted(value))).collect()
         }
         other => other,
-    }
-}
-
-/// Returns the entry of a list or a map.
-pub(super) fn at(values: &[Value]) -> Option<Value> {
-    match values {
-        [Value::Array(list), index] => list.get(usize::try_from(whole(index)?).ok()?).cloned(),
-        [Value::Object(object), key] => object.get(&text(key)?).cloned(),
-        _ => None,
     }
 }

@@ -9,17 +9,13 @@ mod conversions;
 mod tests;
 mod texts;
 
-use hcl::{
-    Map, Value,
-    eval::{Context, FuncArgs, FuncDef, ParamType},
-};
+use hcl::{Map, Value};
 
 pub(super) use self::collections::set;
-pub(super) use self::conversions::{AT, ENVIRONMENT, MAP, NUMBER, TRUTH, number, sorted, truth};
+pub(super) use self::conversions::{number, sorted, truth};
 use self::{
     cidr::{cidrhost, cidrsubnet},
     collections::{distinct, flatten, one, setunion, sum, zipmap},
-    conversions::at,
     texts::{format, formatlist, substr, title},
 };
 
@@ -30,153 +26,147 @@ pub(super) const FILE: &str = "\u{f0001}";
 /// Starts an id that CloudStack gives to a resource when it is created.
 pub(super) const MADE: &str = "\u{f0002}";
 
+/// The variable that has the environment. `env` gets it as its first argument.
+pub(super) const ENVIRONMENT: &str = "the environment";
+
 type Function = fn(&[Value]) -> Option<Value>;
 
-/// Declares `declare_functions`. The library calls plain functions only, so each entry becomes one.
-macro_rules! functions {
-    ($($name:expr => $function:expr;)*) => {
-        /// Makes all functions known to a context.
-        pub(super) fn declare_functions(context: &mut Context<'_>) {
-            $({
-                fn call(arguments: FuncArgs) -> Result<Value, String> {
-                    let function: Function = $function;
-                    function(&arguments).ok_or_else(|| "wrong arguments".to_owned())
-                }
-                context.declare_func($name, FuncDef::builder().variadic_param(ParamType::Any).build(call));
-            })*
+/// Returns the function with this name.
+pub(super) fn named(name: &str) -> Option<Function> {
+    Some(match name {
+        "abs" => |values| whole(values.first()?)?.checked_abs().map(Value::from),
+        "abspath" => first,
+        "chomp" => |values| text_of(values, |text| text.trim_end_matches('\n').to_owned()),
+        "ceil" => |values| values.first()?.as_f64().map(|number| Value::from(number.ceil() as i64)),
+        "cidrhost" => cidrhost,
+        "cidrsubnet" => cidrsubnet,
+        "coalesce" => {
+            |values| values.iter().find(|value| !matches!(text(value).as_deref(), None | Some(""))).cloned()
         }
-    };
-}
-
-functions! {
-    "abs" => |values| whole(values.first()?)?.checked_abs().map(Value::from);
-    "abspath" => first;
-    "chomp" => |values| text_of(values, |text| text.trim_end_matches('\n').to_owned());
-    "ceil" => |values| values.first()?.as_f64().map(|number| Value::from(number.ceil() as i64));
-    "cidrhost" => cidrhost;
-    "cidrsubnet" => cidrsubnet;
-    "coalesce" => |values| values.iter().find(|value| !matches!(text(value).as_deref(), None | Some(""))).cloned();
-    "compact" => |values| {
-        let kept = list(values)?.iter().filter(|value| text(value).is_some_and(|text| !text.is_empty()));
-        Some(Value::Array(kept.cloned().collect()))
-    };
-    "concat" => |values| {
-        let lists = values.iter().map(Value::as_array).collect::<Option<Vec<_>>>()?;
-        Some(Value::Array(lists.into_iter().flatten().cloned().collect()))
-    };
-    "contains" => |values| Some(Value::from(list(values)?.contains(values.get(1)?)));
-    "distinct" => distinct;
-    "element" => |values| {
-        let (list, index) = (list(values)?, whole(values.get(1)?)?);
-        list.get(usize::try_from(index).ok()?.checked_rem(list.len())?).cloned()
-    };
-    "file" => |values| Some(Value::from(format!("{FILE}{}", text(values.first()?)?)));
-    "flatten" => |values| Some(Value::Array(flatten(list(values)?)));
-    "floor" => |values| values.first()?.as_f64().map(|number| Value::from(number.floor() as i64));
-    "format" => |values| format(&text(values.first()?)?, &values[1..]).map(Value::from);
-    "formatdate" => moment;
-    "formatlist" => formatlist;
-    AT => at;
-    ENVIRONMENT => at;
-    MAP => |values| values.first().cloned().map(sorted);
-    NUMBER => |values| number(values.first()?);
-    TRUTH => |values| truth(values.first()?);
-    "join" => |values| {
-        let texts = list(values.get(1..)?)?.iter().map(text).collect::<Option<Vec<_>>>()?;
-        Some(Value::from(texts.join(&text(values.first()?)?)))
-    };
-    "keys" => |values| {
-        let object = sorted(Value::Object(values.first()?.as_object()?.clone()));
-        Some(Value::from_iter(object.as_object()?.keys().map(String::as_str)))
-    };
-    "index" => |values| {
-        let index = list(values)?.iter().position(|value| Some(value) == values.get(1))?;
-        Some(Value::from(index))
-    };
-    "jsondecode" => |values| serde_json::from_str(&text(values.first()?)?).ok();
-    "length" => |values| match values.first()? {
-        Value::Array(list) => Some(Value::from(list.len())),
-        Value::Object(object) => Some(Value::from(object.len())),
-        other => Some(Value::from(text(other)?.chars().count())),
-    };
-    "list" => |values| Some(Value::Array(values.to_vec()));
-    "lookup" => |values| {
-        let found = values.first()?.as_object()?.get(&text(values.get(1)?)?);
-        found.or_else(|| values.get(2)).cloned()
-    };
-    "lower" => |values| text_of(values, |text| text.to_lowercase());
-    "max" => |values| values.iter().map(whole).collect::<Option<Vec<_>>>()?.into_iter().max().map(Value::from);
-    "merge" => |values| {
-        let mut all = Map::new();
-        for value in values {
-            all.extend(value.as_object()?.clone());
+        "compact" => |values| {
+            let kept = list(values)?.iter().filter(|value| text(value).is_some_and(|text| !text.is_empty()));
+            Some(Value::Array(kept.cloned().collect()))
+        },
+        "concat" => |values| {
+            let lists = values.iter().map(Value::as_array).collect::<Option<Vec<_>>>()?;
+            Some(Value::Array(lists.into_iter().flatten().cloned().collect()))
+        },
+        "contains" => |values| Some(Value::from(list(values)?.contains(values.get(1)?))),
+        "distinct" => distinct,
+        "element" => |values| {
+            let (list, index) = (list(values)?, whole(values.get(1)?)?);
+            list.get(usize::try_from(index).ok()?.checked_rem(list.len())?).cloned()
+        },
+        "env" => |values| values.first()?.as_object()?.get(&text(values.get(1)?)?).cloned(),
+        "file" => |values| Some(Value::from(format!("{FILE}{}", text(values.first()?)?))),
+        "flatten" => |values| Some(Value::Array(flatten(list(values)?))),
+        "floor" => |values| values.first()?.as_f64().map(|number| Value::from(number.floor() as i64)),
+        "format" => |values| format(&text(values.first()?)?, &values[1..]).map(Value::from),
+        "formatdate" => moment,
+        "formatlist" => formatlist,
+        "join" => |values| {
+            let texts = list(values.get(1..)?)?.iter().map(text).collect::<Option<Vec<_>>>()?;
+            Some(Value::from(texts.join(&text(values.first()?)?)))
+        },
+        "keys" => |values| {
+            let object = sorted(Value::Object(values.first()?.as_object()?.clone()));
+            Some(Value::from_iter(object.as_object()?.keys().map(String::as_str)))
+        },
+        "index" => |values| {
+            let index = list(values)?.iter().position(|value| Some(value) == values.get(1))?;
+            Some(Value::from(index))
+        },
+        "jsondecode" => |values| serde_json::from_str(&text(values.first()?)?).ok(),
+        "length" => |values| match values.first()? {
+            Value::Array(list) => Some(Value::from(list.len())),
+            Value::Object(object) => Some(Value::from(object.len())),
+            other => Some(Value::from(text(other)?.chars().count())),
+        },
+        "list" => |values| Some(Value::Array(values.to_vec())),
+        "lookup" => |values| {
+            let found = values.first()?.as_object()?.get(&text(values.get(1)?)?);
+            found.or_else(|| values.get(2)).cloned()
+        },
+        "lower" => |values| text_of(values, |text| text.to_lowercase()),
+        "max" => {
+            |values| values.iter().map(whole).collect::<Option<Vec<_>>>()?.into_iter().max().map(Value::from)
         }
-        Some(Value::Object(all))
-    };
-    "min" => |values| values.iter().map(whole).collect::<Option<Vec<_>>>()?.into_iter().min().map(Value::from);
-    "one" => one;
-    "pathexpand" => first;
-    "range" => |values| {
-        let (start, end) = match values {
-            [end] => (0, whole(end)?),
-            [start, end] => (whole(start)?, whole(end)?),
-            _ => return None,
-        };
-        (end.checked_sub(start)? <= 65_536).then(|| (start..end).collect())
-    };
-    "regex_replace" => first;
-    "replace" => |values| {
-        let [value, from, to] = values else { return None };
-        // A pattern in slashes is a regular expression.
-        let from = text(from).filter(|from| !from.is_empty() && !from.starts_with('/'))?;
-        Some(Value::from(text(value)?.replace(&from, &text(to)?)))
-    };
-    "reverse" => |values| Some(Value::Array(list(values)?.iter().rev().cloned().collect()));
-    "setunion" => setunion;
-    "slice" => |values| {
-        let place = |index: usize| usize::try_from(whole(values.get(index)?)?).ok();
-        Some(Value::Array(list(values)?.get(place(1)?..place(2)?)?.to_vec()))
-    };
-    "sort" => |values| {
-        let mut texts = list(values)?.iter().map(text).collect::<Option<Vec<_>>>()?;
-        texts.sort_unstable();
-        Some(Value::from_iter(texts))
-    };
-    "split" => |values| {
-        let (separator, value) = (text(values.first()?)?, text(values.get(1)?)?);
-        Some(Value::from_iter(value.split(separator.as_str())))
-    };
-    "substr" => substr;
-    "sum" => sum;
-    "timestamp" => moment;
-    "title" => |values| text_of(values, title);
-    "tolist" => first;
-    "tomap" => first;
-    "tobool" => |values| truth(values.first()?);
-    "tonumber" => |values| number(values.first()?);
-    "toset" => set;
-    "tostring" => |values| text(values.first()?).map(Value::from);
-    "trim" => |values| {
-        let ends = text(values.get(1)?)?;
-        text_of(values, |text| text.trim_matches(|end| ends.contains(end)).to_owned())
-    };
-    "trimprefix" => |values| {
-        let (value, start) = (text(values.first()?)?, text(values.get(1)?)?);
-        Some(Value::from(value.strip_prefix(&start).unwrap_or(&value)))
-    };
-    "trimsuffix" => |values| {
-        let (value, end) = (text(values.first()?)?, text(values.get(1)?)?);
-        Some(Value::from(value.strip_suffix(&end).unwrap_or(&value)))
-    };
-    "trimspace" => |values| text_of(values, |text| text.trim().to_owned());
-    "upper" => |values| text_of(values, |text| text.to_uppercase());
-    "uuid" => moment;
-    "uuidv4" => moment;
-    "values" => |values| {
-        let object = sorted(Value::Object(values.first()?.as_object()?.clone()));
-        Some(Value::Array(object.as_object()?.values().cloned().collect()))
-    };
-    "zipmap" => zipmap;
+        "merge" => |values| {
+            let mut all = Map::new();
+            for value in values {
+                all.extend(value.as_object()?.clone());
+            }
+            Some(Value::Object(all))
+        },
+        "min" => {
+            |values| values.iter().map(whole).collect::<Option<Vec<_>>>()?.into_iter().min().map(Value::from)
+        }
+        "one" => one,
+        "pathexpand" => first,
+        "range" => |values| {
+            let (start, end) = match values {
+                [end] => (0, whole(end)?),
+                [start, end] => (whole(start)?, whole(end)?),
+                _ => return None,
+            };
+            // Terraform has the same limit.
+            (end.checked_sub(start)? <= 1024).then(|| (start..end).collect())
+        },
+        "regex_replace" => first,
+        "replace" => |values| {
+            let [value, from, to] = values else { return None };
+            // A pattern in slashes is a regular expression.
+            let from = text(from).filter(|from| !from.is_empty() && !from.starts_with('/'))?;
+            Some(Value::from(text(value)?.replace(&from, &text(to)?)))
+        },
+        "reverse" => |values| Some(Value::Array(list(values)?.iter().rev().cloned().collect())),
+        "setunion" => setunion,
+        "slice" => |values| {
+            let place = |index: usize| usize::try_from(whole(values.get(index)?)?).ok();
+            Some(Value::Array(list(values)?.get(place(1)?..place(2)?)?.to_vec()))
+        },
+        "sort" => |values| {
+            let mut texts = list(values)?.iter().map(text).collect::<Option<Vec<_>>>()?;
+            texts.sort_unstable();
+            Some(Value::from_iter(texts))
+        },
+        "split" => |values| {
+            let (separator, value) = (text(values.first()?)?, text(values.get(1)?)?);
+            Some(Value::from_iter(value.split(separator.as_str())))
+        },
+        "substr" => substr,
+        "sum" => sum,
+        "timestamp" => moment,
+        "title" => |values| text_of(values, title),
+        "tolist" => first,
+        "tomap" => first,
+        "tobool" => |values| truth(values.first()?),
+        "tonumber" => |values| number(values.first()?),
+        "toset" => set,
+        "tostring" => |values| text(values.first()?).map(Value::from),
+        "trim" => |values| {
+            let ends = text(values.get(1)?)?;
+            text_of(values, |text| text.trim_matches(|end| ends.contains(end)).to_owned())
+        },
+        "trimprefix" => |values| {
+            let (value, start) = (text(values.first()?)?, text(values.get(1)?)?);
+            Some(Value::from(value.strip_prefix(&start).unwrap_or(&value)))
+        },
+        "trimsuffix" => |values| {
+            let (value, end) = (text(values.first()?)?, text(values.get(1)?)?);
+            Some(Value::from(value.strip_suffix(&end).unwrap_or(&value)))
+        },
+        "trimspace" => |values| text_of(values, |text| text.trim().to_owned()),
+        "upper" => |values| text_of(values, |text| text.to_uppercase()),
+        "uuid" => moment,
+        "uuidv4" => moment,
+        "values" => |values| {
+            let object = sorted(Value::Object(values.first()?.as_object()?.clone()));
+            Some(Value::Array(object.as_object()?.values().cloned().collect()))
+        },
+        "zipmap" => zipmap,
+        _ => return None,
+    })
 }
 
 fn first(values: &[Value]) -> Option<Value> {

@@ -1,14 +1,11 @@
 //! Functions as Terraform has them.
 
-use hcl::{Expression, eval::Evaluate};
-
 use super::*;
+use crate::import::expression::{Context, evaluate};
 
 #[track_caller]
 fn check(expression: &str, expected: impl Into<Value>) {
-    let mut context = Context::new();
-    declare_functions(&mut context);
-    let value = expression.parse::<Expression>().unwrap().evaluate(&context);
+    let value = evaluate(&expression.parse().unwrap(), &Context::new());
     assert_eq!(value.unwrap(), expected.into(), "{expression}");
 }
 
@@ -54,8 +51,6 @@ fn lists_texts_and_maps_are_made_as_in_terraform() {
 
 #[test]
 fn wrong_arguments_are_errors() {
-    let mut context = Context::new();
-    declare_functions(&mut context);
     for wrong in [
         "element([], 0)",
         "element()",
@@ -76,6 +71,6 @@ fn wrong_arguments_are_errors() {
         r#"jsondecode("{")"#,
         r#"substr("a", 0)"#,
     ] {
-        assert!(wrong.parse::<Expression>().unwrap().evaluate(&context).is_err(), "{wrong}");
+        assert!(evaluate(&wrong.parse().unwrap(), &Context::new()).is_err(), "{wrong}");
     }
 }

@@ -2,14 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
-use hcl::{Map, Value, eval::Context};
+use hcl::{Map, Value};
 
 use super::Build;
 use crate::import::{
     error::Error,
-    evaluation::{Record, Setting, evaluate},
+    evaluation::{Record, Setting},
+    expression::{Context, evaluate},
     files::Reader,
-    functions::{ENVIRONMENT, declare_functions},
+    functions::ENVIRONMENT,
     paths::absolute,
     proposal::Proposal,
     syntax::{Attribute, Block, Body, JsonText, parse_hcl, parse_json},
@@ -125,9 +126,8 @@ fn context(
     environment: Map<String, Value>,
     folder: &Path,
     proposal: &mut Proposal,
-) -> Context<'static> {
+) -> Context {
     let mut context = Context::new();
-    declare_functions(&mut context);
     let path = [("root", absolute(".", folder)), ("cwd", absolute(".", Path::new("")))];
     context.declare_var("path", Value::from_iter(path));
     context.declare_var(ENVIRONMENT, Value::Object(environment));

@@ -2,7 +2,7 @@
 
 use hcl::edit::{Span, parser, structure};
 
-use super::{Attribute, Block, Body, Lines, Place, conversions::with_conversions};
+use super::{Attribute, Block, Body, Lines, Place};
 use crate::import::{error::Error, files::SourceFile};
 
 /// Parses the text of a file.
@@ -34,7 +34,7 @@ fn convert(body: structure::Body, lines: &Lines) -> Body {
         match part {
             structure::Structure::Attribute(attribute) => converted.attributes.push(Attribute {
                 name: attribute.key.as_str().to_owned(),
-                expression: with_conversions(attribute.value.into()),
+                expression: attribute.value.into(),
                 place,
             }),
             structure::Structure::Block(block) => converted.blocks.push(Block {

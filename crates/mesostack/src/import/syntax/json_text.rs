@@ -3,7 +3,7 @@
 use hcl::{Expression, Number, expr::TemplateExpr};
 use jsonc_parser::{ast::Value, common::Ranged, parse_to_ast};
 
-use super::{Attribute, Block, Body, Lines, Place, conversions::with_conversions};
+use super::{Attribute, Block, Body, Lines, Place};
 use crate::import::{error::Error, files::SourceFile};
 
 /// The meaning of texts in a JSON file.
@@ -76,7 +76,7 @@ impl JsonReader {
         match value {
             Value::StringLit(text) => match self.texts {
                 JsonText::Template if text.value.contains(['$', '%']) => {
-                    with_conversions(Expression::from(TemplateExpr::from(text.value.into_owned())))
+                    Expression::from(TemplateExpr::from(text.value.into_owned()))
                 }
                 _ => Expression::String(text.value.into_owned()),
             },

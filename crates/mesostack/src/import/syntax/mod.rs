@@ -1,6 +1,5 @@
 //! Files of Packer and Terraform as blocks and attributes, with their lines. HCL and JSON become the same.
 
-mod conversions;
 mod hcl_text;
 mod json_text;
 

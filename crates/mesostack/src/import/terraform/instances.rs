@@ -1,9 +1,10 @@
 //! `count` and `for_each`: how often a resource or a module exists.
 
-use hcl::{Value, eval::Context};
+use hcl::Value;
 
 use crate::import::{
-    evaluation::{declare_each, evaluate, repetitions},
+    evaluation::{declare_each, repetitions},
+    expression::{Context, evaluate},
     functions::{text, whole},
     syntax::Block,
 };
@@ -15,8 +16,8 @@ const MAX_INSTANCES: usize = 300;
 /// one instance stands for all.
 pub(super) fn instances<T>(
     block: &Block,
-    context: &mut Context<'_>,
-    mut make: impl FnMut(&mut Context<'_>, Value) -> T,
+    context: &mut Context,
+    mut make: impl FnMut(&mut Context, Value) -> T,
 ) -> (Vec<T>, Result<usize, String>) {
     if let Some(count) = block.body.value("count") {
         let number = evaluate(&count.expression, context).and_then(|value| {
@@ -24,6 +25,7 @@ pub(super) fn instances<T>(
             number.ok_or_else(|| "it is not a number".to_owned())
         });
         let shown = number.as_ref().map_or(1, |number| (*number).min(MAX_INSTANCES));
+        context.count_records(shown);
         let made = (0..shown).map(|index| {
             context.declare_var("count", Value::from_iter([("index", index)]));
             make(context, Value::from(index))

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use hcl::{Expression, Map, Value, eval::Context};
+use hcl::{Expression, Map, Value};
 
 use super::{
     instances::{instances, seen},
@@ -13,9 +13,9 @@ use super::{
 };
 use crate::import::{
     error::Error,
-    evaluation::{Record, Setting, evaluate},
+    evaluation::{Record, Setting},
+    expression::{Context, TOO_MANY_STEPS, evaluate},
     files::Reader,
-    functions::declare_functions,
     paths::absolute,
     proposal::Proposal,
     syntax::{Block, Body, JsonText, Place, parse_hcl, parse_json},
@@ -111,8 +111,7 @@ impl Module {
         proposal: &mut Proposal,
     ) -> Evaluated {
         scope.count_evaluation();
-        let mut context = Context::new();
-        declare_functions(&mut context);
+        let mut context = scope.new_context();
         let folder = absolute(".", &self.folder);
         let path = [("module", folder.as_str()), ("root", scope.root()), ("cwd", scope.root())];
         context.declare_var("path", Value::from_iter(path));
@@ -128,9 +127,7 @@ impl Module {
                 break;
             }
             for (name, value) in &next {
-                if let Ok(name) = hcl::Identifier::new(name.as_str()) {
-                    context.declare_var(name, value.clone());
-                }
+                context.declare_var(name, value.clone());
             }
             known = next;
         }
@@ -152,15 +149,20 @@ impl Module {
     /// Evaluates local values, names of resources and results of modules with what is known so far.
     fn step(
         &self,
-        context: &mut Context<'_>,
+        context: &mut Context,
         called: &mut [Called],
         scope: &Scope,
         proposal: &mut Proposal,
     ) -> Map<String, Value> {
         let mut known = Map::new();
         let locals = self.body.blocks("locals").flat_map(|block| block.body.values());
-        let locals =
-            locals.filter_map(|local| Some((local.name, evaluate(&local.expression, context).ok()?)));
+        let locals = locals.filter_map(|local| {
+            let value = evaluate(&local.expression, context);
+            if value.as_ref().is_err_and(|reason| reason == TOO_MANY_STEPS) {
+                proposal.remark(Some(&local.place), format!("{}: {TOO_MANY_STEPS}", local.name));
+            }
+            Some((local.name, value.ok()?))
+        });
         known.insert("local".to_owned(), Value::Object(locals.collect()));
         for block in self.body.blocks("resource") {
             let value = resource_value(block, context, scope);
@@ -181,7 +183,7 @@ impl Module {
         known
     }
 
-    fn result(&self, context: &mut Context<'_>, values: &Map<String, Value>, scope: &Scope) -> Evaluated {
+    fn result(&self, context: &mut Context, values: &Map<String, Value>, scope: &Scope) -> Evaluated {
         let mut evaluated = Evaluated::default();
         for variable in self.body.blocks("variable") {
             let Some(value) = values.get(variable.label(0)) else { continue };
@@ -221,11 +223,11 @@ fn repeat(
     call: &Block,
     module: &Module,
     mut known: Called,
-    context: &mut Context<'_>,
+    context: &mut Context,
     scope: &Scope,
     proposal: &mut Proposal,
 ) -> Called {
-    let mut evaluate_with = |context: &mut Context<'_>, key: Value| {
+    let mut evaluate_with = |context: &mut Context, key: Value| {
         let arguments = call
             .body
             .values()

@@ -1,12 +1,16 @@
 //! Values of resources as other resources see them.
 
-use hcl::{Map, Value, eval::Context};
+use hcl::{Map, Value};
 
 use super::{
     instances::{instances, seen},
     scope::Scope,
 };
-use crate::import::{evaluation::evaluate, functions::MADE, syntax::Block};
+use crate::import::{
+    expression::{Context, evaluate},
+    functions::MADE,
+    syntax::Block,
+};
 
 /// Returns what stands for the id that CloudStack gives to an instance of a resource.
 pub(super) fn made_id(block: &Block, key: &Value, scope: &Scope) -> String {
@@ -14,7 +18,7 @@ pub(super) fn made_id(block: &Block, key: &Value, scope: &Scope) -> String {
 }
 
 /// Returns what other resources see of a resource: its attributes, and ids in place of those that CloudStack gives.
-pub(super) fn resource_value(block: &Block, context: &mut Context<'_>, scope: &Scope) -> Value {
+pub(super) fn resource_value(block: &Block, context: &mut Context, scope: &Scope) -> Value {
     let (made, _) = instances(block, context, |context, key| {
         let mut values = Map::new();
         for attribute in &block.body.attributes {

@@ -4,7 +4,7 @@ use std::{cell::Cell, path::Path, rc::Rc};
 
 use hcl::Value;
 
-use crate::import::{paths::absolute, syntax::Block};
+use crate::import::{expression::Context, paths::absolute, syntax::Block};
 
 /// Modules are evaluated anew when their arguments become known. More evaluations than this are not made.
 const MAX_EVALUATIONS: usize = 2_000;
@@ -18,18 +18,24 @@ pub(super) struct Scope {
     /// Calls that lead to the module.
     address: String,
     evaluations_left: Rc<Cell<usize>>,
+    /// The context whose steps all modules share.
+    shared: Rc<Context>,
 }
 
 impl Scope {
     pub(super) fn new(root: &Path, workspace: &str) -> Self {
         let evaluations_left = Rc::new(Cell::new(MAX_EVALUATIONS));
         let (root, workspace) = (absolute(".", root), workspace.to_owned());
-        Self { root, workspace, address: String::new(), evaluations_left }
+        Self { root, workspace, address: String::new(), evaluations_left, shared: Rc::new(Context::new()) }
     }
 
     /// Returns the surroundings of an instance of a called module.
     pub(super) fn inside(&self, call: &Block, key: &Value) -> Self {
         Self { address: format!("{}{}[{key}].", self.address, call.label(0)), ..self.clone() }
+    }
+
+    pub(super) fn new_context(&self) -> Context {
+        self.shared.without_variables()
     }
 
     pub(super) fn root(&self) -> &str {

@@ -1,6 +1,7 @@
 //! Configurations as people have them: modules, conditions, overrides, workspaces, files beside them.
 
 mod access;
+mod any_file;
 mod blocks;
 mod networks;
 mod providers;
