@@ -1,8 +1,8 @@
-//! Parses HCL, of today and of Terraform 0.6.
+//! Parses HCL, of today and of Terraform before 0.12.
 
 use hcl::edit::{Span, parser, structure};
 
-use super::{Attribute, Block, Body, Lines, Place};
+use super::{Attribute, Block, Body, Lines, Place, hcl_1_text::parse_hcl_1};
 use crate::import::{error::Error, files::SourceFile};
 
 /// Parses the text of a file.
@@ -10,21 +10,24 @@ use crate::import::{error::Error, files::SourceFile};
 /// # Errors
 /// [`Error::Syntax`] with the line.
 pub(in crate::import) fn parse_hcl(file: &SourceFile) -> Result<Body, Error> {
-    let repaired;
-    let (text, body) = match parser::parse_body(&file.text) {
-        Ok(body) => (&file.text, body),
-        Err(error) => {
-            repaired = unescape_interpolations(&file.text);
-            let body = parser::parse_body(&repaired).map_err(|_| Error::Syntax {
-                place: Place { file: file.name.as_str().into(), line: error.location().line() },
-                language: "HCL",
-                // The error's own text has the line of the file, which can contain a key.
-                message: format!("{} (column {})", error.message(), error.location().column()),
-            })?;
-            (&repaired, body)
-        }
+    let lines = Lines::new(&file.name, &file.text);
+    let error = match parser::parse_body(&file.text) {
+        Ok(body) => return Ok(convert(body, &lines)),
+        Err(error) => error,
     };
-    Ok(convert(body, &Lines::new(&file.name, text)))
+    parse_hcl_1(&file.text, &lines).map_err(|offset| {
+        // The file is in the version that reads more of it.
+        let (place, message) = match (lines.place(offset), error.location()) {
+            (old, new) if old.line > new.line() => {
+                (old, "no version of Terraform can read this line".to_owned())
+            }
+            // The error's own text has the line of the file, which can contain a key.
+            (old, new) => {
+                (Place { line: new.line(), ..old }, format!("{} (column {})", error.message(), new.column()))
+            }
+        };
+        Error::Syntax { place, language: "HCL", message }
+    })
 }
 
 fn convert(body: structure::Body, lines: &Lines) -> Body {
@@ -48,37 +51,12 @@ fn convert(body: structure::Body, lines: &Lines) -> Body {
     converted
 }
 
-/// Replaces `\"` by `"` within `${…}`. Terraform 0.6 wanted the quotes of an expression escaped; today they must not be.
-fn unescape_interpolations(text: &str) -> String {
-    let mut result = String::with_capacity(text.len());
-    let (mut depth, mut rest) = (0_usize, text);
-    while let Some(next) = rest.chars().next() {
-        let (kept, length) = if rest.starts_with("${") {
-            depth += 1;
-            ("${", 2)
-        } else if depth > 0 && rest.starts_with("\\\"") {
-            ("\"", 2)
-        } else {
-            match next {
-                '{' if depth > 0 => depth += 1,
-                '}' => depth = depth.saturating_sub(1),
-                // No interpolation goes on in the next line, so a brace in a text does no harm there.
-                '\n' => depth = 0,
-                _ => {}
-            }
-            (&rest[..next.len_utf8()], next.len_utf8())
-        };
-        result.push_str(kept);
-        rest = &rest[length..];
-    }
-    result
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::import::expression::{Context, evaluate};
 
     fn file(text: &str) -> SourceFile {
         SourceFile { name: "a.tf".into(), folder: "".into(), text: text.into() }
@@ -97,6 +75,33 @@ mod tests {
     }
 
     #[test]
+    fn files_before_version_0_12_mean_the_same_as_those_of_today() {
+        let values = |text: &str| {
+            let body = parse_hcl(&file(text)).unwrap_or_else(|error| panic!("{error}: {text}"));
+            evaluate(&body.to_object(), &Context::new()).expect(text)
+        };
+        for (old, today) in [
+            ("r { on = [\"a\"]\n on = [\"b\"] }", "r = { on = [\"b\"] }"),
+            ("a =\n{ b = 1 }\nc\n{\n}", "a = { b = 1 }\nc = {}"),
+            (
+                "a { b { c = 1, d = true } e = -1.5 }, f = [{ g = 1 },]",
+                "a = { b = { c = 1, d = true }, e = -1.5 }\nf = [{ g = 1 }]",
+            ),
+            ("m { \"a b\" = 0x1f c.d-e = 010 } // x\n/* y */ # z", "m = { \"a b\" = 31, \"c.d-e\" = 8 }"),
+            ("a = \"${upper(\\\"b\\\")}%{\\u00e4\\\"${\n lower(\"C\") }\",", "a = \"B%%{ä\\\"c\""),
+            ("a = [<<END\n${1 + 1}\n  END\n\"b\"]", "a = [\"2\\n\", \"b\"]"),
+        ] {
+            assert_eq!(values(old), values(today), "{old}");
+        }
+    }
+
+    #[test]
+    fn an_error_in_an_old_file_has_its_own_line() {
+        let error = parse_hcl(&file("a = 1\na = 2\nb = ]\n")).err().unwrap().to_string();
+        assert!(error.starts_with("a.tf:3: "), "{error}");
+    }
+
+    #[test]
     fn an_error_has_the_line_and_not_its_text() {
         let text = "a = 1\nsecret_key = \"QWERTY\" 5\n";
         let error = parse_hcl(&file(text)).err().unwrap().to_string();
@@ -106,7 +111,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_text_causes_a_panic(text in "(\\PC|\n|[ab{}\"$=\\\\ \n]){0,80}") {
+        fn no_text_causes_a_panic(text in "(\\PC|\n|[ab0{}\"$=\\\\ \n]|a=|<<|\\[|\\]|/\\*){0,80}") {
             let _ = parse_hcl(&file(&text));
         }
     }

@@ -1,5 +1,6 @@
 //! Files of Packer and Terraform as blocks and attributes, with their lines. HCL and JSON become the same.
 
+mod hcl_1_text;
 mod hcl_text;
 mod json_text;
 
