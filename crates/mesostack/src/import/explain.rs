@@ -4,6 +4,16 @@ use super::{
     evaluation::{Record, Setting},
     proposal::Proposal,
 };
+use crate::config::DiskSize;
+
+/// Turns a number of gigabytes into a size as the file has it. Zero stands for no size.
+pub(super) fn as_disk_size(setting: &Setting) -> Option<Setting> {
+    let value = setting.value.clone().and_then(|_| {
+        let size = setting.whole().and_then(|gib| DiskSize::from_gib(gib.try_into().ok()?));
+        size.map(|size| size.to_string().into()).ok_or_else(|| "it is no size in gigabytes".to_owned())
+    });
+    (!setting.is_off() && setting.whole() != Some(0)).then(|| Setting { value, ..setting.clone() })
+}
 
 /// Proposes the text of an attribute for a key, or says why it is not known.
 pub(super) fn propose_text(setting: &Setting, key: &str, proposal: &mut Proposal) {

@@ -22,7 +22,14 @@ impl Proposal {
     /// No file can have one of the keys or values. Nothing is set then.
     pub fn set_given(&mut self, given: &[(String, String)]) -> Result<(), UnusableKeys> {
         let values = given.iter().map(|(key, text)| (key.as_str(), typed(key, text)));
-        let file = file_with(values);
+        // Keys of a group change the groups that other files gave.
+        let has_group_key = given.iter().any(|(key, _)| key.starts_with("cluster.group."));
+        let groups =
+            self.get("cluster.group").filter(|_| has_group_key).and_then(|groups| groups.value.as_array());
+        let by_name = |group: &Value| Some((group.get("name")?.as_str()?.to_owned(), group.clone()));
+        let groups =
+            groups.map(|groups| ("cluster.group", Value::Table(groups.iter().filter_map(by_name).collect())));
+        let file = file_with(groups.into_iter().chain(values));
         let problems = check_keys(&file);
         if !problems.is_empty() {
             let messages = problems.iter().map(|problem| problem.message.as_str()).collect::<Vec<_>>();

@@ -17,6 +17,7 @@ mod evaluation;
 mod explain;
 mod expression;
 mod files;
+mod free_places;
 mod functions;
 mod given;
 mod packer;
@@ -48,6 +49,7 @@ pub use self::{
     text::to_toml,
     variables::Environment,
 };
+use crate::image::Release;
 
 /// The files of an import.
 #[derive(Clone, Debug, Default)]
@@ -81,12 +83,29 @@ pub fn import(sources: &Sources, environment: Environment<'_>) -> Result<Proposa
     proposal.take(&mut terraform, |_| true);
     proposal.merge(packer);
     proposal.merge(terraform);
+    proposal.keep_image_apart_from_base();
     proposal.share_login();
     proposal.remove_secrets();
     Ok(proposal)
 }
 
 impl Proposal {
+    /// Removes an `image.name` that names the base, or a stock template, which then becomes the base. An image with its base's
+    /// name would make that name ambiguous.
+    pub fn keep_image_apart_from_base(&mut self) {
+        let Some(name) = self.text("image.name") else { return };
+        let is_base = match self.text("image.base") {
+            Some(base) => cloudstack::is_same_name(base, name),
+            None => Release::of(name).is_some() && !name.to_lowercase().contains("mesos"),
+        };
+        if let Some(template) = is_base.then(|| self.remove("image.name")).flatten() {
+            let text =
+                format!("template {}: it is the base, and the image gets the default name", template.value);
+            self.remark(template.origin.as_ref(), text);
+            self.add_value("image.base", template);
+        }
+    }
+
     /// Changes paths so that they start at the folder of `mesostack.toml`.
     pub fn move_paths(&mut self, folder: &Path) {
         if let Some(path) = self.text("access.private_key") {

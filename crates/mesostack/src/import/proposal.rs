@@ -95,7 +95,7 @@ impl Proposal {
         self.add_value(key, value);
     }
 
-    fn add_value(&mut self, key: &str, value: ProposedValue) {
+    pub(super) fn add_value(&mut self, key: &str, value: ProposedValue) {
         let Some(first) = self.values.get(key) else {
             self.values.insert(key.to_owned(), value);
             return;

@@ -84,6 +84,10 @@ fn the_files_of_2015_keep_their_names_addresses_ports_and_numbers() {
     assert_remark(&proposal, "mesostack.json:25: provisioner \"shell\": ");
     assert_remark(&proposal, "source_cidr: 0.0.0.0/0 is the whole internet, and not carried over");
     assert_remark(&proposal, "provisioner \"remote-exec\"");
+    assert_remark(
+        &proposal,
+        "name: machines are called after `cluster.name`, their role and a number from 1",
+    );
 }
 
 #[test]
@@ -261,9 +265,9 @@ fn packer_in_json_is_read_with_its_variables() {
             ("image.base", Value::from("debian-12")),
             ("image.name", Value::from("mesos")),
             ("image.network", Value::from("builders")),
+            ("image.root_disk", Value::from("20GB")),
         ],
     );
-    assert_remark(&proposal, "image.json:12: disk_size: ");
     assert_remark(&proposal, "image.json:5: API keys are not copied");
     assert!(!format!("{proposal:?}").contains("SECRET-IN"));
 }

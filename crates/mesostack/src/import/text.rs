@@ -82,9 +82,18 @@ fn write_rest(text: &mut String, section: &str, left: &mut BTreeMap<&str, &Propo
     if is_apart {
         text.pop();
     }
+    let groups = if section == "cluster" { left.remove("cluster.group") } else { None };
     for path in here {
         if let (Some(value), Some((_, key))) = (left.remove(path), path.rsplit_once('.')) {
             write_value(text, key, value, None);
+        }
+    }
+    for group in groups.and_then(|groups| groups.value.as_array()).into_iter().flatten() {
+        text.push_str("\n[[cluster.group]]\n");
+        let mut keys = group.as_table().into_iter().flatten().collect::<Vec<_>>();
+        keys.sort_by_key(|(key, _)| *key != "name");
+        for (key, value) in keys {
+            let _ = writeln!(text, "{key} = {}", written(value));
         }
     }
     if is_apart {

@@ -57,6 +57,17 @@ fn the_files_of_2015_become_a_cluster() {
 }
 
 #[test]
+fn a_small_network_gets_addresses_that_fit() {
+    let folder = tempfile::tempdir().unwrap();
+    let text = "resource \"cloudstack_network\" \"a\" {\n  zone = \"z\"\n  cidr = \"10.9.0.0/26\"\n}\n";
+    std::fs::write(folder.path().join("main.tf"), text).unwrap();
+    let arguments = ["init", "--from-terraform", ".", "--set", "access.allow=203.0.113.0/24"];
+    let (code, output, errors) = run(mesostack(folder.path()).args(arguments));
+    assert_eq!(code, 0, "{errors}");
+    assert!(output.contains("cluster.first_agent = 30: the default does not fit"), "{output}");
+}
+
+#[test]
 fn without_a_cloud_the_values_of_files_have_to_be_enough() {
     let folder = tempfile::tempdir().unwrap();
     copy_example(&folder);

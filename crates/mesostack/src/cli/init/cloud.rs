@@ -139,7 +139,10 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client) -> miette::
         }
     }
     name_unusable_base(interview, &templates, &bases);
+    name_image(interview, &templates);
     choose_base(interview, &bases).await?;
+    // The chosen base can be the template of the old machines.
+    name_image(interview, &templates);
     for key in ["cluster.master_offering", "cluster.agent_offering", "image.offering"] {
         // The build needs what a master needs.
         let masters = interview.proposal.text("cluster.master_offering").map(str::to_owned);
@@ -182,6 +185,20 @@ fn name_unusable_base(interview: &mut Interview<'_>, templates: &[Template], bas
     if let Some(template) = template.filter(|template| bases.find(&template.name).is_none()) {
         interview.proposal.set(KEY, template.name.as_str());
     }
+}
+
+/// Gives the image a name that builds can use: no id of an old template, and not the name of the base.
+fn name_image(interview: &mut Interview<'_>, templates: &[Template]) {
+    const KEY: &str = "image.name";
+    if interview.is_fixed(KEY) {
+        return;
+    }
+    let wanted = interview.proposal.text(KEY);
+    if let Some(template) = wanted.and_then(|wanted| templates.iter().find(|template| template.id == *wanted))
+    {
+        interview.proposal.set(KEY, template.name.as_str());
+    }
+    interview.proposal.keep_image_apart_from_base();
 }
 
 /// Chooses the base template, and the login name that it has.

@@ -55,7 +55,9 @@ pub(super) async fn init(run: &Run, arguments: Init) -> miette::Result<Exit> {
         profile::write(&mut interview, name, arguments.force).await?;
     }
     let own = cloud::complete(&mut interview, &path).await?;
-    let Interview { mut proposal, chosen, .. } = interview;
+    let Interview { mut proposal, mut chosen, .. } = interview;
+    let places = proposal.choose_free_places().into_iter();
+    chosen.extend(places.map(|(key, first)| format!("{key} = {first}: the default does not fit")));
     let folder = path.parent().unwrap_or(Path::new(""));
     proposal.move_paths(folder);
     let text = to_toml(&proposal);

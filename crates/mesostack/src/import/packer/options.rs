@@ -5,7 +5,7 @@ use std::path::Path;
 use super::text_template::without_moments;
 use crate::import::{
     evaluation::Record,
-    explain::{explain_others, propose_text},
+    explain::{as_disk_size, explain_others, propose_text},
     paths::absolute,
     proposal::Proposal,
     ranges::propose_ranges,
@@ -31,6 +31,7 @@ const COVERED: &[&str] = &[
     "async_timeout",
     "cidr_list",
     "communicator",
+    "disk_size",
     "expunge",
     "hypervisor",
     "instance_display_name",
@@ -59,7 +60,6 @@ const REASONS: &[(&str, &str)] = &[
     ("create_security_group", "mesostack uses isolated networks, which have no security groups"),
     ("disk_offering", DISK),
     ("disk_offering_id", DISK),
-    ("disk_size", DISK),
     ("http_get_only", "keys and user-data are always sent in the body of a request"),
     ("prevent_firewall_changes", "the build opens SSH for `access.allow` only, and closes it again"),
     ("public_ip_address", ADDRESS),
@@ -76,7 +76,7 @@ const REASONS: &[(&str, &str)] = &[
     ("user_data_file", USER_DATA),
 ];
 const ADDRESS: &str = "the build has a temporary address and port";
-const DISK: &str = "the disk is as large as the template's or the offering's";
+const DISK: &str = "the build machine has only a root disk, of the size in `image.root_disk`";
 const SHARING: &str = "the image belongs to your account; share it in the user interface of CloudStack";
 const USER_DATA: &str = "mesostack writes the user-data of the build machine itself";
 
@@ -88,6 +88,9 @@ pub(super) fn propose(builder: &Record, environment: Environment<'_>, proposal: 
         propose_text(setting, key, proposal);
     }
     propose_name(builder, proposal);
+    if let Some(size) = builder.setting(&["disk_size"]).and_then(as_disk_size) {
+        propose_text(&size, "image.root_disk", proposal);
+    }
     if let Some(local) = builder.setting(&["use_local_ip_address"]).filter(|local| local.is_true()) {
         proposal.add("image.access", "guest", &local.place);
     }

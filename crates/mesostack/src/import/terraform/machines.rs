@@ -4,7 +4,10 @@ use std::net::Ipv4Addr;
 
 use ipnet::Ipv4Net;
 
-use super::module::{Evaluated, Resource};
+use super::{
+    kinds,
+    module::{Evaluated, Resource},
+};
 use crate::import::{
     evaluation::{Record, Setting},
     explain::{explain_missing, propose_text},
@@ -43,26 +46,50 @@ impl Role {
         let name = name.to_lowercase();
         Self::ALL.into_iter().find(|role| role.words().iter().any(|word| name.contains(word)))
     }
+
+    /// Returns the role of a name that has words for only one. `node` does not count, since masters are nodes too.
+    fn only_one_in(name: &str) -> Option<Self> {
+        let name = name.to_lowercase();
+        let mut roles = Self::ALL.into_iter();
+        let has_word = |role: &Self| role.words().iter().any(|word| *word != "node" && name.contains(word));
+        roles.find(has_word).filter(|_| !roles.any(|other| has_word(&other)))
+    }
+
+    /// Returns the role of a machine whose name or resource has a word for one. Where the name is unclear, the key of `for_each`,
+    /// the resource or the modules around it decide.
+    fn of_machine(machine: &Record) -> Option<Self> {
+        let name = machine.text(&["name"]).unwrap_or_default();
+        let possible = Self::in_name(&name).or_else(|| Self::in_name(machine.labels.get(1)?))?;
+        // The id has the modules, the resource and the key, with dots between them.
+        let id = machine.setting(&["id"]).and_then(Setting::reference).unwrap_or_default();
+        Some(
+            [name.as_str()].into_iter().chain(id.rsplit('.')).find_map(Self::only_one_in).unwrap_or(possible),
+        )
+    }
 }
 
 /// The machines with a role.
+#[derive(Default)]
 pub(super) struct Machines<'a> {
     machines: Vec<(Role, &'a Record)>,
     /// Numbers of masters and agents, with the line that says so.
     counts: Vec<(Role, usize, Place)>,
+    /// The machines, with the number that each stands for: 0 if that is not known, more if further instances are left out.
+    counted: Vec<(Role, &'a Record, usize)>,
+    /// Reasons why numbers are not known, with their lines.
+    unknown_counts: Vec<(Role, String, Place)>,
 }
 
 impl<'a> Machines<'a> {
     pub(super) fn of(evaluated: &'a Evaluated, proposal: &mut Proposal) -> Self {
-        let mut found = Self { machines: Vec::new(), counts: Vec::new() };
+        let mut found = Self::default();
         for resource in &evaluated.resources {
             for record in &resource.instances {
                 if record.kind != "cloudstack_instance" {
                     continue;
                 }
-                let name = record.text(&["name"]).unwrap_or_default();
                 let label = record.labels.get(1).map(String::as_str).unwrap_or_default();
-                match Role::in_name(&name).or_else(|| Role::in_name(label)) {
+                match Role::of_machine(record) {
                     Some(role) => found.machines.push((role, record)),
                     None => {
                         let text = format!(
@@ -75,7 +102,7 @@ impl<'a> Machines<'a> {
         }
         found.leave_out_others(proposal);
         for resource in &evaluated.resources {
-            found.count(resource, proposal);
+            found.count(resource);
         }
         found
     }
@@ -109,9 +136,10 @@ impl<'a> Machines<'a> {
         }
     }
 
-    fn count(&mut self, resource: &Resource, proposal: &mut Proposal) {
+    fn count(&mut self, resource: &Resource) {
         let here = self.machines.iter().filter(|(_, record)| resource.has(record));
-        let roles = here.map(|(role, _)| *role).collect::<Vec<_>>();
+        let roles = here.clone().map(|(role, _)| *role).collect::<Vec<_>>();
+        self.counted.extend(here.map(|(role, record)| (*role, *record, usize::from(resource.count.is_ok()))));
         // A resource without instances still says of what there is none.
         let is_off = resource.kind == "cloudstack_instance" && resource.instances.is_empty();
         let Some(last) = roles.last().copied().or_else(|| Role::in_name(&resource.name).filter(|_| is_off))
@@ -121,6 +149,9 @@ impl<'a> Machines<'a> {
         match &resource.count {
             Ok(count) => {
                 let hidden = count.saturating_sub(resource.instances.len());
+                if let Some((_, _, stands_for)) = self.counted.last_mut().filter(|_| !roles.is_empty()) {
+                    *stands_for += hidden;
+                }
                 for role in Role::ALL {
                     let shown = roles.iter().filter(|one| **one == role).count();
                     let all = shown + if role == last { hidden } else { 0 };
@@ -129,11 +160,7 @@ impl<'a> Machines<'a> {
                     }
                 }
             }
-            Err(reason) => {
-                let key = format!("cluster.{}s", last.name());
-                let text = format!("{reason}; --set {key}=… sets it");
-                proposal.remark_missing(&key, &resource.place, text);
-            }
+            Err(reason) => self.unknown_counts.push((last, reason.clone(), resource.place.clone())),
         }
     }
 
@@ -173,16 +200,15 @@ impl<'a> Machines<'a> {
                 })
             };
             let (role, _) = self.machines.iter().find(|(_, record)| is_of_resource(record))?;
-            Some(Role::in_name(key).unwrap_or(*role))
+            Some(Role::only_one_in(key).unwrap_or(*role))
         })
     }
 
-    pub(super) fn propose(&self, proposal: &mut Proposal) {
-        for (role, record) in &self.machines {
-            let offering = format!("cluster.{}_offering", role.name());
+    pub(super) fn propose(&self, evaluated: &Evaluated, proposal: &mut Proposal) {
+        let in_groups = kinds::propose(evaluated, &self.counted, proposal);
+        for (_, record) in &self.machines {
             for (names, key) in [
-                (&["service_offering"][..], offering.as_str()),
-                (&["zone"], "cloud.zone"),
+                (&["zone"][..], "cloud.zone"),
                 (&["project"], "cloud.project"),
                 (&["template"], "image.name"),
                 (&["keypair", "keypairs"], "access.key_pair"),
@@ -194,11 +220,21 @@ impl<'a> Machines<'a> {
         }
         for role in Role::ALL {
             let counts = self.counts.iter().filter(|(one, ..)| *one == role).collect::<Vec<_>>();
-            let all = counts.iter().map(|(_, count, _)| *count).sum::<usize>();
+            let all = counts.iter().fold(0_usize, |sum, (_, count, _)| sum.saturating_add(*count));
+            let all = all.saturating_sub(if role == Role::Agent { in_groups } else { 0 });
+            let key = format!("cluster.{}s", role.name());
+            for (_, reason, place) in self.unknown_counts.iter().filter(|(one, ..)| *one == role) {
+                match counts.is_empty() {
+                    true => proposal.remark_missing(&key, place, format!("{reason}; --set {key}=… sets it")),
+                    false => {
+                        proposal.remark(Some(place), format!("{reason}, so these machines are not counted"))
+                    }
+                }
+            }
             // A cluster without masters is none: then the default is right.
             if let Some((_, _, place)) = counts.first().filter(|_| all > 0 || role == Role::Agent) {
                 let all = i64::try_from(all).unwrap_or(i64::MAX);
-                proposal.add(&format!("cluster.{}s", role.name()), all, place);
+                proposal.add(&key, all, place);
             }
             self.propose_addresses(role, proposal);
         }
@@ -233,14 +269,12 @@ impl<'a> Machines<'a> {
 
     /// Proposes what the names of the machines start with, such as `lab` for `lab-master-0`.
     fn propose_name(&self, proposal: &mut Proposal) {
-        let Some((role, record)) = self.machines.first() else { return };
+        let Some((_, record)) = self.machines.first() else { return };
         let Some(setting) = record.setting(&["name"]) else { return };
         if let Some(name) = host_label(before_role(&setting.text().unwrap_or_default())) {
             proposal.add("cluster.name", name, &setting.place);
         }
-        let cluster = proposal.text("cluster.name").unwrap_or("mesos");
-        let text =
-            format!("name: machines are called after the cluster, such as {cluster}-{}-1", role.name());
+        let text = "name: machines are called after `cluster.name`, their role and a number from 1";
         proposal.remark(Some(&setting.place), text);
     }
 }

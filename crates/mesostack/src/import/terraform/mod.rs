@@ -2,8 +2,10 @@
 
 mod addresses;
 mod connections;
+mod data_sources;
 mod firewall;
 mod instances;
+mod kinds;
 mod machines;
 mod module;
 mod network;
@@ -65,7 +67,7 @@ pub(super) fn import(
     let machines = Machines::of(&evaluated, &mut proposal);
     providers::propose(&evaluated, &machines, environment, &mut proposal);
     network::propose(&evaluated, &machines, &mut proposal);
-    machines.propose(&mut proposal);
+    machines.propose(&evaluated, &mut proposal);
     let ssh = rules::propose(&evaluated, &machines, &mut proposal);
     let addresses = Addresses::of(&evaluated, &machines);
     firewall::propose(&evaluated, &addresses, &ssh, &mut proposal);

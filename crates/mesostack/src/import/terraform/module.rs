@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use hcl::{Expression, Map, Value};
 
 use super::{
+    data_sources::data_value,
     instances::{instances, seen},
     overrides,
     providers::{self, Provider},
@@ -165,12 +166,15 @@ impl Module {
         });
         known.insert("local".to_owned(), Value::Object(locals.collect()));
         for block in self.body.blocks("resource") {
-            let value = resource_value(block, context, scope);
-            let names = known.entry(block.label(0).to_owned()).or_insert_with(|| Value::Object(Map::new()));
-            if let Some(names) = names.as_object_mut() {
-                names.insert(block.label(1).to_owned(), value);
+            insert_by_labels(&mut known, block, resource_value(block, context, scope));
+        }
+        let mut data = Map::new();
+        for block in self.body.blocks("data") {
+            if let Some(value) = data_value(block, context) {
+                insert_by_labels(&mut data, block, value);
             }
         }
+        known.extend((!data.is_empty()).then(|| ("data".to_owned(), Value::Object(data))));
         let mut modules = Map::new();
         for ((call, module), called) in self.calls.iter().zip(called) {
             let Some(module) = module else { continue };
@@ -215,6 +219,14 @@ impl Module {
             evaluated.resources.push(Resource { kind, name, place, provider, instances, count });
         }
         evaluated
+    }
+}
+
+/// Adds the value of a block below its kind and its name.
+fn insert_by_labels(known: &mut Map<String, Value>, block: &Block, value: Value) {
+    let names = known.entry(block.label(0).to_owned()).or_insert_with(|| Value::Object(Map::new()));
+    if let Some(names) = names.as_object_mut() {
+        names.insert(block.label(1).to_owned(), value);
     }
 }
 

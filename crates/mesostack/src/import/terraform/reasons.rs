@@ -9,6 +9,7 @@ const OF_TERRAFORM: &[&str] = &["count", "depends_on", "for_each", "id", "provid
 const MACHINE: &[&str] = &[
     "affinity_group_ids",
     "affinity_group_names",
+    "disk_offering",
     "display_name",
     "expunge",
     "ip_address",
@@ -19,6 +20,7 @@ const MACHINE: &[&str] = &[
     "network",
     "network_id",
     "project",
+    "root_disk_size",
     "service_offering",
     "start_vm",
     "template",
@@ -26,16 +28,16 @@ const MACHINE: &[&str] = &[
 ];
 const MACHINE_REASONS: &[(&str, &str)] = &[
     ("details", "choose a service offering with a fixed size"),
-    ("disk_offering", DISK),
     ("group", "mesostack finds its machines by their network"),
-    ("override_disk_offering", DISK),
-    ("root_disk_size", DISK),
+    (
+        "override_disk_offering",
+        "`cluster.master_root_disk` and `cluster.agent_root_disk` set the size of root disks",
+    ),
     ("security_group_ids", "an isolated network has no security groups"),
     ("security_group_names", "an isolated network has no security groups"),
     ("tags", "mesostack has its own tags on what it makes"),
     ("user_data", "mesostack writes the user-data of the nodes itself"),
 ];
-const DISK: &str = "the disk is as large as the template's or the offering's";
 
 const NETWORK: &[&str] =
     &["cidr", "display_text", "gateway", "name", "network_offering", "project", "source_nat_ip", "zone"];
@@ -51,6 +53,8 @@ const RANGE: &str = "`cluster.first_master` and `cluster.first_agent` set the ad
 /// Resources that mesostack makes itself.
 const COVERED: &[&str] = &[
     "cloudstack_affinity_group",
+    "cloudstack_attach_volume",
+    "cloudstack_disk",
     "cloudstack_egress_firewall",
     "cloudstack_firewall",
     "cloudstack_port_forward",

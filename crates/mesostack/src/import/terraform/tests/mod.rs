@@ -3,6 +3,7 @@
 mod access;
 mod any_file;
 mod blocks;
+mod machines;
 mod networks;
 mod providers;
 mod values;

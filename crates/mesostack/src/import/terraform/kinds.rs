@@ -1,0 +1,151 @@
+//! Offerings and disks of the machines. Agents that differ in them become groups.
+
+use toml::{Table, Value};
+
+use super::{
+    addresses::target,
+    machines::{Role, host_label},
+    module::Evaluated,
+};
+use crate::import::{
+    evaluation::{Record, Setting},
+    explain::{as_disk_size, propose_text},
+    proposal::Proposal,
+};
+
+/// The keys of a group. Those of `[cluster]` start with the role.
+const KEYS: [&str; 3] = ["offering", "root_disk", "data_disk"];
+
+/// Machines of a role with the same offering and disks.
+struct Kind<'a> {
+    first: &'a Record,
+    /// Values for [`KEYS`].
+    settings: [Option<Setting>; 3],
+    count: usize,
+}
+
+impl Kind<'_> {
+    fn texts(&self) -> [Option<String>; 3] {
+        self.settings.each_ref().map(|setting| Some(setting.as_ref()?.text()?.to_lowercase()))
+    }
+}
+
+/// Proposes offerings and disks. `machines` have the number of machines that each stands for. Returns the number of agents in groups.
+pub(super) fn propose(
+    evaluated: &Evaluated,
+    machines: &[(Role, &Record, usize)],
+    proposal: &mut Proposal,
+) -> usize {
+    let mut disks = DataDisks::of(evaluated);
+    let mut agents = Vec::<Kind<'_>>::new();
+    for &(role, first, count) in machines {
+        let offering = first.setting(&["service_offering"]).cloned();
+        let root_disk = first.setting(&["root_disk_size"]).and_then(as_disk_size);
+        let data_disk = disks.take_size(role, first, proposal);
+        let kind = Kind { first, settings: [offering, root_disk, data_disk], count };
+        match agents.iter_mut().find(|other| other.texts() == kind.texts()) {
+            _ if role == Role::Master => propose_for_role(role, &kind, proposal),
+            Some(same) => same.count = same.count.saturating_add(count),
+            None => agents.push(kind),
+        }
+    }
+    for disk in disks.others {
+        let text = "cloudstack_disk: only the first data disk of an agent is carried over; keep this one in Terraform";
+        proposal.remark(Some(&disk.0.place), text);
+    }
+    // A group has the disks of the agents without a group, unless it names others.
+    agents.sort_by_key(|kind| kind.settings[1..].iter().flatten().count());
+    let Some((without_group, others)) = agents.split_first() else { return 0 };
+    propose_for_role(Role::Agent, without_group, proposal);
+    let mut groups = Vec::new();
+    for kind in others {
+        groups.push(group(kind, &groups, proposal));
+    }
+    if let Some(kind) = others.first() {
+        proposal.add("cluster.group", groups, &kind.first.place);
+    }
+    others.iter().fold(0, |sum, kind| sum.saturating_add(kind.count))
+}
+
+fn propose_for_role(role: Role, kind: &Kind<'_>, proposal: &mut Proposal) {
+    for (key, setting) in KEYS.iter().zip(&kind.settings) {
+        if let Some(setting) = setting {
+            propose_text(setting, &format!("cluster.{}_{key}", role.name()), proposal);
+        }
+    }
+}
+
+/// Makes a group that is called after its resource, with a number if one of the `earlier` groups has that name.
+fn group(kind: &Kind<'_>, earlier: &[Table], proposal: &mut Proposal) -> Table {
+    let label = kind.first.labels.get(1).and_then(|label| host_label(label));
+    let mut name = label.filter(|label| label.len() < 50).unwrap_or_else(|| "agents".to_owned());
+    if earlier.iter().any(|group| group["name"].as_str() == Some(&name)) {
+        name = format!("{name}-{}", earlier.len() + 1);
+    }
+    let mut group = Table::new();
+    for (key, setting) in KEYS.into_iter().zip(&kind.settings) {
+        let Some(setting) = setting else { continue };
+        if let Some(reason) = setting.value.clone().err().or_else(|| setting.unwritable()) {
+            let text = format!("{}: {reason}; --set cluster.group.{name}.{key}=… sets it", setting.name);
+            proposal.remark(Some(&setting.place), text);
+        } else {
+            group.extend(setting.text().map(|text| (key.to_owned(), Value::from(text))));
+        }
+    }
+    group.insert("agents".to_owned(), Value::from(i64::try_from(kind.count).unwrap_or(i64::MAX)));
+    group.insert("name".to_owned(), Value::from(name));
+    group
+}
+
+/// The resources `cloudstack_disk` that no agent has taken yet, with the id or name of their machines.
+struct DataDisks<'a> {
+    others: Vec<(&'a Record, Option<String>)>,
+}
+
+impl<'a> DataDisks<'a> {
+    fn of(evaluated: &'a Evaluated) -> Self {
+        let of_kind = |kind: &str| {
+            let records = evaluated.resources.iter().flat_map(|resource| &resource.instances);
+            records.filter(|record| record.kind == kind).collect::<Vec<_>>()
+        };
+        let attachments = of_kind("cloudstack_attach_volume");
+        let with_machine = |disk: &'a Record| {
+            let attachment =
+                attachments.iter().find(|it| reference(it, "volume_id") == reference(disk, "id"));
+            (disk, target(attachment.copied().unwrap_or(disk)))
+        };
+        Self { others: of_kind("cloudstack_disk").into_iter().map(with_machine).collect() }
+    }
+
+    /// Returns the size of an agent's first data disk, and proposes its offering.
+    fn take_size(&mut self, role: Role, machine: &Record, proposal: &mut Proposal) -> Option<Setting> {
+        let own = machine.setting(&["disk_offering"]).filter(|offering| !offering.is_off());
+        if role == Role::Master {
+            proposal.remark(Some(&own?.place), "disk_offering: masters have no data disk");
+            return None;
+        }
+        let names = [reference(machine, "id"), reference(machine, "name")];
+        let disk = match own {
+            Some(_) => machine,
+            None => {
+                self.others
+                    .remove(self.others.iter().position(|(_, to)| to.is_some() && names.contains(to))?)
+                    .0
+            }
+        };
+        let text = "data disk: new agents get an empty one, for Mesos' work directory";
+        proposal.remark(Some(own.map_or(&disk.place, |own| &own.place)), text);
+        let offering = disk.setting(&["disk_offering"]);
+        if let Some(offering) = offering {
+            propose_text(offering, "cluster.data_disk_offering", proposal);
+        }
+        let unknown = Err("the files do not have the size of its disks".to_owned());
+        disk.setting(&["size"])
+            .and_then(as_disk_size)
+            .or_else(|| Some(Setting { value: unknown, ..offering?.clone() }))
+    }
+}
+
+fn reference(record: &Record, name: &str) -> Option<String> {
+    record.setting(&[name])?.reference()
+}
