@@ -1,5 +1,7 @@
 //! Settings of a virtual machine: names, service offering, groups, keys and user data.
 
+use std::net::Ipv4Addr;
+
 use super::virtual_machine::VirtualMachine;
 use crate::command::command;
 use crate::id::Id;
@@ -81,6 +83,19 @@ command! {
     lists {
         /// Ids of the groups.
         affinity_group_ids: Id,
+    }
+}
+
+command! {
+    /// Changes the address of a stopped virtual machine's network interface. Its rules then lead to the new address.
+    UpdateVmNicIp("updateVmNicIp") starts VirtualMachine;
+    required {
+        /// Id of the interface.
+        nic_id: Id,
+    }
+    optional {
+        /// The new address; any free one when left out.
+        ip_address: Ipv4Addr,
     }
 }
 

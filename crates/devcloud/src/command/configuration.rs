@@ -115,7 +115,7 @@ const SETTINGS: &[ConfigurationKey] = &[
         description: "Allows users to expunge and recover their volumes",
         default: "true",
         kind: Kind::Switch,
-        value: |config| Some(config.users_may_expunge.to_string()),
+        value: |_| Some("true".to_owned()),
     },
     ConfigurationKey {
         name: PUBLIC_TEMPLATES,

@@ -14,6 +14,7 @@ mod serve;
 mod served_zone;
 mod snapshot;
 mod status;
+mod stock_settings;
 mod up;
 
 use std::path::PathBuf;
@@ -33,6 +34,7 @@ pub use self::serve::{serve, serve_as};
 pub use self::served_zone::{advance_clock, clock, console, faults, running, set_faults};
 pub use self::snapshot::{InvalidSnapshotName, SnapshotName, reset, snapshot};
 pub use self::status::{Credentials, Status, credentials, log, status};
+pub use self::stock_settings::use_stock_settings;
 pub use self::up::{up, up_as};
 pub use crate::zone_name::{InvalidZoneName, ZoneName};
 

@@ -1,6 +1,6 @@
 //! Prepares a zone for machines under QEMU.
 
-use cloudstack::{Client, Credentials, Effect};
+use cloudstack::Effect;
 
 use super::directories::no_zone;
 use super::{Error, Result, ZoneDirectories, ZoneName, credentials};
@@ -69,8 +69,7 @@ fn prepare(_: &std::path::Path, _: &std::path::Path, _: &dyn Fn(&str)) -> Result
 }
 
 async fn add_offering(admin: super::Credentials) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
-    let keys = Credentials { api_key: admin.api_key, secret_key: admin.secret_key };
-    let client = Client::builder(admin.url.parse()?, keys).build()?;
+    let client = admin.into_client()?;
     let name = ("name", QEMU_OFFERING);
     if client.raw("listServiceOfferings", Effect::Read, &[name]).await?["serviceoffering"][0].is_null() {
         let offering = [name, ("cpunumber", "1"), ("memory", "2048"), ("hosttags", QEMU_HOST_TAG)];

@@ -94,6 +94,14 @@ pub struct Credentials {
     pub secret_key: SecretString,
 }
 
+impl Credentials {
+    /// Creates a client with these keys.
+    pub(super) fn into_client(self) -> Result<cloudstack::Client, Box<dyn std::error::Error + Send + Sync>> {
+        let keys = cloudstack::Credentials { api_key: self.api_key, secret_key: self.secret_key };
+        Ok(cloudstack::Client::builder(self.url.parse()?, keys).build()?)
+    }
+}
+
 /// Returns the credentials of an account of a served zone: `mesostack`, a normal user, or `admin`, the root
 /// admin.
 ///

@@ -337,6 +337,40 @@ impl Model {
         }
     }
 
+    /// Lets the rules that lead to a machine's address in a network lead to its new address.
+    pub(crate) fn readdress_rules_of(
+        &mut self,
+        machine: Uuid,
+        network: Uuid,
+        (before, after): (std::net::Ipv4Addr, std::net::Ipv4Addr),
+    ) {
+        let readdress = |to: Uuid, guest: &mut std::net::Ipv4Addr| {
+            if (to, *guest) == (machine, before) {
+                *guest = after;
+            }
+        };
+        let forwards = self.port_forwarding_rules.iter();
+        let forwards = forwards.filter(|rule| (rule.network, rule.virtual_machine) == (network, machine));
+        for id in forwards.map(|rule| rule.id).collect::<Vec<_>>() {
+            if let Some(rule) = self.port_forwarding_rules.edit(id) {
+                readdress(rule.virtual_machine, &mut rule.guest);
+            }
+        }
+        let balancers = self.load_balancer_rules.iter().filter(|rule| rule.network == network);
+        for id in balancers.map(|rule| rule.id).collect::<Vec<_>>() {
+            for member in self.load_balancer_rules.edit(id).into_iter().flat_map(|rule| &mut rule.members) {
+                readdress(member.virtual_machine, &mut member.guest);
+            }
+        }
+        for id in self.static_nat_addresses_of(machine).map(|address| address.id).collect::<Vec<_>>() {
+            if let Some(nat) =
+                self.public_ip_addresses.edit(id).and_then(|address| address.static_nat.as_mut())
+            {
+                readdress(nat.virtual_machine, &mut nat.guest);
+            }
+        }
+    }
+
     /// Ends the static NAT of a public address, and removes the rules that let traffic in to its machine.
     pub(crate) fn end_static_nat(&mut self, address: Uuid) {
         let forwards = self.ip_forwarding_rules.remove_all(|rule| rule.address == address);

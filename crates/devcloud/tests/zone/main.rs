@@ -10,6 +10,7 @@ mod concurrent_deletion;
 mod consistency;
 mod dashboard;
 mod deployment_parameters;
+mod destroyed_machines;
 mod domains_and_users;
 mod events;
 mod extras;

@@ -44,6 +44,9 @@ pub(super) fn update(call: &mut Call<'_>) -> Result<Value, ApiError> {
     let arguments = call.arguments;
     let id = arguments.required_id("id")?;
     let machine = find(call, id)?;
+    if matches!(machine.state, MachineState::Error | MachineState::Expunging) {
+        return Err(ApiError::invalid(format!("Vm with id {id} is not in the right state")));
+    }
     let networks: Vec<Uuid> = machine.nics.iter().map(|nic| nic.network).collect();
     if let Some(name) = arguments.text("name") {
         if name.parse::<HostName>().is_err() {

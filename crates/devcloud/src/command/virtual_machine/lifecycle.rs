@@ -91,6 +91,13 @@ pub(super) fn destroy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
                         model.mark_removed(disk, Volume::KIND);
                     }
                 }
+                // CloudStack detaches the other data disks at once, so that they can serve another machine.
+                let attached = model.volumes.iter().filter(|disk| disk.is_data_of(id));
+                for disk in attached.map(|disk| disk.id).collect::<Vec<_>>() {
+                    if let Some(disk) = model.volumes.edit(disk) {
+                        disk.detach();
+                    }
+                }
                 Ok(layers)
             })
             .await?;

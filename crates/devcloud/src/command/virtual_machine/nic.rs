@@ -286,10 +286,15 @@ fn set_address(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
             }
             let own = machine.nics.iter().find(|own| own.id == nic).ok_or_else(not_found)?;
             let network = call.model.networks.get(own.network).ok_or_else(not_found)?;
-            let address = guest_address(call, network, wanted)?;
+            let address = guest_address(call, network, wanted).map_err(|_| {
+                ApiError::invalid(format!(
+                    "Allocating ip to guest nic {nic} failed, please choose another ip"
+                ))
+            })?;
             let machine = call.model.virtual_machines.edit(id).ok_or_else(not_found)?;
             let own = machine.nics.iter_mut().find(|own| own.id == nic).ok_or_else(not_found)?;
-            own.address = address;
+            let (network, before) = (own.network, std::mem::replace(&mut own.address, address));
+            call.model.readdress_rules_of(id, network, (before, address));
             Ok(())
         })
     }))

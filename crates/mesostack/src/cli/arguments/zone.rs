@@ -18,6 +18,9 @@ pub(crate) enum Zone {
         /// Add the service offering t1.qemu, whose machines run under QEMU with their own kernel
         #[arg(long, conflicts_with = "simulator")]
         qemu: bool,
+        /// Use CloudStack's stock settings: users may not expunge machines
+        #[arg(long)]
+        stock: bool,
     },
     /// Show the state of the zone, its addresses and its machines
     Status(ZoneName),

@@ -33,8 +33,8 @@ const ACCOUNT: &str = "mesostack";
 
 pub(super) async fn zone(run: &Run, command: arguments::Zone) -> miette::Result<Exit> {
     match command {
-        arguments::Zone::Up { up, qemu } => {
-            let zone = start(run, &up, qemu).await?;
+        arguments::Zone::Up { up, qemu, stock } => {
+            let zone = start(run, &up, qemu, stock).await?;
             run.print_result(&zone, || text(&zone))?;
             Ok(Exit::Done)
         }
@@ -117,11 +117,12 @@ fn text(zone: &Zone) -> String {
 
 /// Starts a zone, unless it is running.
 pub(super) async fn start_zone(run: &Run, up: &ZoneUp) -> miette::Result<Zone> {
-    start(run, up, false).await
+    start(run, up, false, false).await
 }
 
-/// Starts a zone, unless it is running. With `qemu`, also lets it run machines under QEMU.
-async fn start(run: &Run, up: &ZoneUp, qemu: bool) -> miette::Result<Zone> {
+/// Starts a zone, unless it is running. With `qemu`, also lets it run machines under QEMU. With `stock`, its users
+/// may not expunge machines.
+async fn start(run: &Run, up: &ZoneUp, qemu: bool, stock: bool) -> miette::Result<Zone> {
     const PHASE: &str = "zone";
     if qemu {
         host::can_run_qemu().context("--qemu cannot be used")?;
@@ -145,6 +146,10 @@ async fn start(run: &Run, up: &ZoneUp, qemu: bool) -> miette::Result<Zone> {
             if qemu {
                 let enabled = host::enable_qemu(&places, &options.name, progress).await;
                 enabled.context(format!("zone {} runs, but without QEMU", options.name))?;
+            }
+            if stock {
+                let changed = host::use_stock_settings(&places, &options.name).await;
+                changed.context(format!("zone {} runs, but without stock settings", options.name))?;
             }
             Ok(status)
         })
