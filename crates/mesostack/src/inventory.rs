@@ -97,7 +97,8 @@ fn summarize(networks: &[Network], machines: &[VirtualMachine]) -> Vec<ClusterSu
             let prefix = format!("{name}-");
             let (adopted, recorded) = (adopted_names(network), agent_groups(network));
             let nodes = by_network.get(&network.id).into_iter().flatten().filter_map(|machine| {
-                let host_name = adopted.get(machine.id.as_str()).copied().unwrap_or(&machine.name);
+                let host_name = adopted.get(machine.id.as_str()).copied();
+                let host_name = host_name.unwrap_or_else(|| crate::cluster::host_name_of(machine));
                 let node = host_name.strip_prefix(&prefix)?.parse::<NodeName>().ok()?;
                 Some((node.role, machine.state.as_str() == "Running", recorded.get(host_name).copied()))
             });

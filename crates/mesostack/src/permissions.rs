@@ -47,12 +47,16 @@ pub const CLUSTER: &[&str] = &[
     QueryAsyncJobResult::NAME,
     RegisterSshKeyPair::NAME,
     RemoveFromLoadBalancerRule::NAME,
+    RestoreVirtualMachine::NAME,
     StartVirtualMachine::NAME,
+    StopVirtualMachine::NAME,
+    UpdateNetwork::NAME,
+    UpdateVirtualMachine::NAME,
+    UpdateVmNicIp::NAME,
 ];
 
 /// Further commands for building images.
-pub const IMAGE: &[&str] =
-    &[CreateTemplate::NAME, DeleteTemplate::NAME, StopVirtualMachine::NAME, UpdateTemplate::NAME];
+pub const IMAGE: &[&str] = &[CreateTemplate::NAME, DeleteTemplate::NAME, UpdateTemplate::NAME];
 
 #[cfg(test)]
 mod tests {

@@ -22,6 +22,7 @@ mod data_disks;
 mod key_pairs;
 mod names;
 mod project;
+mod removed;
 mod root_disks;
 pub(crate) mod suitable;
 
@@ -48,7 +49,7 @@ use super::{
     planner::limits,
     state::{
         AffinityGroup, Catalogue, LoadBalancerRule, Network, Observed, ResourceRef, RulesBeingRemoved,
-        identity, observed::cluster_address, templates::is_simulator,
+        identity, observed::cluster_address, removed::left_network_description, templates::is_simulator,
     },
 };
 
@@ -79,11 +80,13 @@ impl Observed {
             networks_of_same_name,
             zone_with_same_cluster_name,
             zone,
+            left_networks,
         } = find_network(desired, networks)?;
-        let observed = match network {
+        let mut observed = match network {
             Some(network) => Self::read_machines(client, desired, network).await?,
             None => Self::read_without_network(client, desired, zone).await?,
         };
+        observed.removed.networks = left_networks;
         Ok(Self {
             data_disks: data_disks::read(client, desired, &observed).await?,
             key_pair: key_pairs.fingerprint,
@@ -120,12 +123,13 @@ impl Observed {
     /// Reads the network's machines and addresses, without its rules.
     async fn read_machines(client: &Client, desired: &Desired, network: Network) -> Result<Self, Error> {
         let id = &network.reference.id;
-        let (machines, addresses) = try_join!(
+        let (mut machines, addresses) = try_join!(
             list_all(client, ListVirtualMachines::new().network_id(id)),
             list_all(client, ListPublicIpAddresses::new().associated_network_id(id)),
         )?;
         let affinity_group = find_affinity_group(client, desired, &machines).await?;
         Ok(Self {
+            removed: removed::take(&mut machines, &mut Vec::new(), &network),
             is_simulated: machines.iter().any(|machine| is_simulator(&machine.hypervisor)),
             machines: convert::virtual_machines(machines, &network),
             public_addresses: addresses.into_iter().filter_map(convert::address).collect(),
@@ -237,7 +241,7 @@ impl Observed {
         let forwards = desired.machines.iter().filter(|machine| machine.node.ssh_port.is_some()).count();
         let (on_network, forwarded) =
             (ListVirtualMachines::new().network_id(id), ListPortForwardingRules::new().network_id(id));
-        let (machines, addresses, firewall, egress, forwards, balancers) = try_join!(
+        let (mut machines, addresses, firewall, egress, mut forwards, balancers) = try_join!(
             client.list_with_size_hint(&on_network, desired.machines.len()),
             list_all(client, ListPublicIpAddresses::new().associated_network_id(id)),
             list_all(client, ListFirewallRules::new().network_id(id)),
@@ -246,6 +250,7 @@ impl Observed {
             balancers,
         )?;
         let group = find_affinity_group(client, desired, &machines).await?;
+        let removed = removed::take(&mut machines, &mut forwards, &network);
         let addresses = addresses.into_iter().filter_map(convert::address).collect::<Vec<_>>();
         let adopted = network.tags.get(identity::ADOPTED_ADDRESS).map(String::as_str);
         let replaces_adopted_rules = adopted.is_some() && desired.changes.replace_rules;
@@ -263,6 +268,7 @@ impl Observed {
         };
         Ok(Self {
             replaces_adopted_rules,
+            removed,
             rules_being_removed: going,
             is_simulated: machines.iter().any(|machine| is_simulator(&machine.hypervisor)),
             machines: convert::virtual_machines(machines, &network),
@@ -344,6 +350,8 @@ struct FoundNetworks {
     zone_with_same_cluster_name: Option<ResourceRef>,
     /// The configured zone, as one of the networks in it names it.
     zone: Option<ResourceRef>,
+    /// Networks that destroyed clusters of this name have left in the zone.
+    left_networks: Vec<ResourceRef>,
 }
 
 /// Finds the cluster's network among those of the account.
@@ -357,6 +365,10 @@ fn find_network(desired: &Desired, networks: Vec<resource::Network>) -> Result<F
     let mut described = Vec::new();
     for network in networks {
         let (network, display_text) = (convert::network(&network), network.display_text);
+        if display_text == left_network_description(desired.cluster()) {
+            found.left_networks.extend(network.zone.matches(&spec.cloud.zone).then_some(network.reference));
+            continue;
+        }
         if !network.zone.matches(&spec.cloud.zone) {
             let ours = match identity::cluster_of(&network.tags) {
                 Some(cluster) => cluster == desired.cluster(),

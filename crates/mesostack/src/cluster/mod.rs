@@ -38,7 +38,9 @@ pub(crate) use self::discovery::{
 };
 pub(crate) use self::planner::{plan_upgrade_tags, root_disk_obstacles, upgrade_target_remark};
 pub(crate) use self::state::identity::CLUSTER as CLUSTER_TAG;
-pub(crate) use self::state::{build_id, data_disks, identity::node_of, templates, upgrade_tags::Soak};
+pub(crate) use self::state::{
+    build_id, data_disks, identity::node_of, removed::host_name_of, templates, upgrade_tags::Soak,
+};
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{Desired, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},
@@ -59,7 +61,7 @@ pub use self::{
         AffinityGroup, Allowance, Catalogue, DataDisk, DataDisks, DiskOfferingChoice, EgressRule,
         FirewallRule, HasName, LimitedResource, LoadBalancerRule, MachineState, NameIndex, Network,
         NetworkState, Observed, Obstacle, OpenPortRange, PersistentVolume, PortForwardingRule, PublicAddress,
-        Quota, ResourceRef, RulesBeingRemoved, Size, VirtualMachine, VolumeLoss, VolumesAtRisk,
+        Quota, Removed, ResourceRef, RulesBeingRemoved, Size, VirtualMachine, VolumeLoss, VolumesAtRisk,
         identity::host_key_tag, obstacles_error,
     },
     steps::{Action, Phase, RuleKind, Sign, Stage, typical_duration},

@@ -43,7 +43,8 @@ pub(crate) fn user_data_with_disk(
     // template.
     config.insert("ssh_deletekeys".to_owned(), json!(true));
     config.insert("ssh_pwauth".to_owned(), json!(false));
-    // The host name is the machine's name in the cloud. mesostack writes /etc/hosts.
+    // The machine can have another name in the cloud. mesostack writes /etc/hosts.
+    config.insert("hostname".to_owned(), json!(ports::host_name(spec, node)));
     config.insert("preserve_hostname".to_owned(), json!(false));
     config.insert("manage_etc_hosts".to_owned(), json!(false));
     // The file system grows with the disk, even if the image's base has turned that off.

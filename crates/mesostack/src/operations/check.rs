@@ -2,12 +2,11 @@
 
 use std::fmt;
 
-use cloudstack::resource::ListCapabilities;
 use miette::{Report, Result};
 
 use super::{OBSERVE_TIMEOUT, Operation, UserError, check_machines_are_real};
 use crate::{
-    cluster::{self, Observed, Obstacle, Plan, VolumesAtRisk, inspect, obstacles_error},
+    cluster::{Observed, Obstacle, Plan, VolumesAtRisk, inspect, obstacles_error},
     config::Source,
 };
 
@@ -36,16 +35,9 @@ impl fmt::Display for Refusal {
 
 impl Operation<'_> {
     /// Checks that a plan can be carried out, and destroys no persistent volume. Returns it with what only the nodes know.
-    ///
-    /// `replaced` has the nodes whose machines are destroyed, and whose names and addresses are needed again at once.
-    pub(super) async fn check(
-        &self,
-        observed: &Observed,
-        mut plan: Plan,
-        replaced: &[String],
-    ) -> Result<Result<Plan, Refusal>> {
+    pub(super) async fn check(&self, observed: &Observed, mut plan: Plan) -> Result<Result<Plan, Refusal>> {
         check_machines_are_real(observed)?;
-        self.inspect(observed, &mut plan, replaced).await?;
+        self.inspect(observed, &mut plan, &[]).await?;
         Ok(match plan.volume_loss.check() {
             _ if !plan.obstacles.is_empty() => Err(Refusal::Obstacles(plan.obstacles)),
             Err(at_risk) => Err(Refusal::Volumes(at_risk)),
@@ -64,7 +56,6 @@ impl Operation<'_> {
         let later =
             replaced.iter().map(|node| format!("{}-{node}", self.desired.cluster())).collect::<Vec<_>>();
         let checking = async {
-            plan.obstacles.extend(self.expunge_obstacle(replaced).await?);
             inspect(plan, (&self.desired, observed), nodes.as_deref(), &later).await;
             Ok(())
         };
@@ -80,21 +71,6 @@ impl Operation<'_> {
                 self.source.report(problems.collect()).into()
             }
         }
-    }
-
-    /// Refuses replacements where the cloud keeps destroyed machines. Makes no call without a replacement.
-    async fn expunge_obstacle(&self, replaced: &[String]) -> Result<Option<Obstacle>, cluster::Error> {
-        if replaced.is_empty()
-            || self.client.call(&ListCapabilities::new()).await?.allow_user_expunge_recover_vm
-        {
-            return Ok(None);
-        }
-        let message = format!(
-            "{} cannot be replaced: this account may not expunge virtual machines, so a destroyed one keeps its name and address",
-            replaced.join(", ")
-        );
-        let help = "ask the cloud's administrator to turn on `allow.user.expunge.recover.vm`";
-        Ok(Some(Obstacle::new("cluster", message).with_help(help)))
     }
 }
 

@@ -85,7 +85,7 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
         let (observed, plan, current) = observe(operation, change).await?;
         let goal = change.goal(current, &operation.desired.spec);
         let help = "nothing was changed. Run `mesostack apply` first: its plan says what it needs";
-        let checked = operation.check(&observed, plan.clone(), &[]).await?;
+        let checked = operation.check(&observed, plan.clone()).await?;
         let checked = checked.map_err(|refusal| operation.refused(refusal, help))?;
         let Some(question) = question(&checked, current, goal) else { return Ok(Some(Protected::Unchanged)) };
         if !operation.confirm(&question).await? {

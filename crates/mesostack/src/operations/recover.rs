@@ -167,16 +167,10 @@ async fn check(
         let help = "start it in CloudStack, and run the command again when it is `Running`; --without-data gives its data up";
         return Err(UserError::new(message, help).into());
     }
-    let (after, replaced) = match is_lost {
-        true => {
-            let running = masters_in(operation, observed, MachineState::Running);
-            (after_masters_removal(&operation.desired, observed), [running, stopped].concat())
-        }
-        false => (observed.clone(), Vec::new()),
-    };
+    let after = if is_lost { after_masters_removal(&operation.desired, observed) } else { observed.clone() };
     // The new masters need the key too.
     operation.nodes()?;
-    let checked = operation.check(&after, operation.plan(&after), &replaced).await?;
+    let checked = operation.check(&after, operation.plan(&after)).await?;
     let help = "nothing was changed. Give the agents their earlier number and flags in the file; `mesostack apply` changes them later";
     checked.map(drop).map_err(|refusal| operation.refused(refusal, help))
 }

@@ -126,3 +126,15 @@ fn faults_of_a_running_zone_can_be_changed() {
     let (code, ..) = zone.run("faults", &[]);
     assert_eq!(code, 64, "an action is required");
 }
+
+#[test]
+fn users_of_a_zone_with_stock_settings_may_not_expunge() {
+    let folder = TempDir::new().unwrap();
+    let zone = Zone { folder: &folder, name: format!("test-stock-{}", std::process::id()) };
+    let port = free_port().to_string();
+    for (option, may_expunge) in [(None, true), (Some("--stock"), false), (None, false)] {
+        zone.ok("up", &[&["--simulator", "--port", &port], option.as_slice()].concat());
+        let answer = zone.ask("listCapabilities", &[]).unwrap();
+        assert_eq!(answer["capability"]["allowuserexpungerecovervm"], may_expunge, "{option:?}");
+    }
+}

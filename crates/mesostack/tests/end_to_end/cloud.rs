@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
-use cloudstack::{Client, Credentials, Effect, Id, JobLength, resource::DestroyVirtualMachine};
+use cloudstack::{
+    Client, Credentials, Effect, Id, JobLength,
+    resource::{DestroyVirtualMachine, ExpungeVirtualMachine, ListVirtualMachines, VirtualMachineState},
+};
+use devcloud::host;
 use serde_json::Value;
 use tokio::{runtime::Runtime, time::Instant};
 
@@ -10,6 +14,8 @@ use tokio::{runtime::Runtime, time::Instant};
 #[derive(Debug)]
 pub(crate) struct Cloud {
     client: Client,
+    /// The root admin, who may expunge.
+    admin: Client,
     runtime: Runtime,
 }
 
@@ -31,12 +37,16 @@ pub(crate) const KINDS: &[(&str, &str)] = &[
 ];
 
 impl Cloud {
-    /// Connects with the output of `zone credentials --json`.
-    pub(crate) fn new(credentials: &Value) -> Self {
+    /// Connects to a zone with the output of `zone credentials --json`.
+    pub(crate) fn new(zone: &str, credentials: &Value) -> Self {
         let text = |name: &str| credentials[name].as_str().unwrap_or_else(|| panic!("no {name}")).to_owned();
         let keys = Credentials::new(text("api_key"), text("secret_key"));
         let client = Client::builder(text("api_url").parse().unwrap(), keys).build().unwrap();
-        Self { client, runtime: Runtime::new().unwrap() }
+        let places = host::ZoneDirectories::standard().unwrap();
+        let admin = host::credentials(&places, &zone.parse().unwrap(), "admin").unwrap();
+        let keys = Credentials { api_key: admin.api_key, secret_key: admin.secret_key };
+        let admin = Client::builder(admin.url.parse().unwrap(), keys).build().unwrap();
+        Self { client, admin, runtime: Runtime::new().unwrap() }
     }
 
     /// Lists all resources of a kind.
@@ -76,7 +86,21 @@ impl Cloud {
         let destroy = DestroyVirtualMachine::new(&id).expunge(true);
         self.runtime.block_on(async {
             let deadline = Instant::now() + Duration::from_secs(120);
-            self.client.run(&destroy, JobLength::Long, deadline).await.unwrap();
+            self.admin.run(&destroy, JobLength::Long, deadline).await.unwrap();
+        });
+    }
+
+    /// Expunges the destroyed virtual machines, as the cloud does after a day.
+    pub(crate) fn expunge_destroyed_machines(&self) {
+        let destroyed = ListVirtualMachines::new().list_all(true).state(VirtualMachineState::Destroyed);
+        self.runtime.block_on(async {
+            let deadline = Instant::now() + Duration::from_secs(600);
+            for machine in self.admin.list(&destroyed).await.unwrap() {
+                self.admin
+                    .run(&ExpungeVirtualMachine::new(&machine.id), JobLength::Long, deadline)
+                    .await
+                    .unwrap();
+            }
         });
     }
 }

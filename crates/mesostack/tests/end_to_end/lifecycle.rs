@@ -49,7 +49,7 @@ fn run_all_steps(rehearsal: &mut Rehearsal) {
     let zone = examples.zone.as_str();
     rehearsal.run(&["zone", "credentials", "--name", zone, "--profile", "example"]);
     rehearsal.write_file(&file(&examples, 3));
-    let cloud = Cloud::new(&rehearsal.ask(&["zone", "credentials", "--name", zone]));
+    let cloud = Cloud::new(zone, &rehearsal.ask(&["zone", "credentials", "--name", zone]));
 
     rehearsal.run(&["image", "validate"]);
     first_cluster::run_all_commands(rehearsal, &examples);
@@ -97,8 +97,7 @@ fn run_all_steps(rehearsal: &mut Rehearsal) {
 
     kill_zone_process(rehearsal, &cloud);
 
-    rehearsal.run(&["destroy", "--yes"]);
-    assert_nothing_left(&cloud);
+    destroy_everything(rehearsal, &cloud);
 
     rehearsal.write_file(&file(&examples, 3));
     kill_applies(rehearsal);
@@ -106,8 +105,7 @@ fn run_all_steps(rehearsal: &mut Rehearsal) {
     assert_eq!(rehearsal.ask(&["status"])["healthy"], true, "healthy after killed applies");
     assert_eq!(rehearsal.try_run(&["plan"]).status.code(), Some(0), "and nothing to change");
     assert_eq!(cloud.census(), whole, "nothing twice, nothing lost");
-    rehearsal.run(&["destroy", "--yes"]);
-    assert_nothing_left(&cloud);
+    destroy_everything(rehearsal, &cloud);
 }
 
 /// Runs commands in a virtual machine with `zone exec`, which needs no network, key or rule.
@@ -145,7 +143,11 @@ fn replace_two_nodes(rehearsal: &mut Rehearsal, cloud: &Cloud) {
     }
 }
 
-fn assert_nothing_left(cloud: &Cloud) {
+/// Destroys the cluster, and after the expunge the network that it has left.
+fn destroy_everything(rehearsal: &mut Rehearsal, cloud: &Cloud) {
+    rehearsal.run(&["destroy", "--yes"]);
+    cloud.expunge_destroyed_machines();
+    rehearsal.run(&["destroy", "--yes"]);
     for (command, item) in KINDS {
         // The image and its tags stay.
         let left: Vec<_> =
@@ -182,13 +184,17 @@ fn kill_applies(rehearsal: &Rehearsal) {
     }
 }
 
-/// The ids and states of all virtual machines.
+/// The ids of all virtual machines' root disks, and the machines' states. A reinstalled machine keeps its own id.
 fn machines(cloud: &Cloud) -> Vec<(String, String)> {
+    let volumes = cloud.list("listVolumes", "volume");
     let mut machines: Vec<_> = cloud
         .list("listVirtualMachines", MACHINE)
         .iter()
         .map(|machine| {
-            (machine["id"].as_str().unwrap().to_owned(), machine["state"].as_str().unwrap().to_owned())
+            let is_root =
+                |volume: &&Value| volume["virtualmachineid"] == machine["id"] && volume["type"] == "ROOT";
+            let root = volumes.iter().find(is_root).expect("a root disk");
+            (root["id"].as_str().unwrap().to_owned(), machine["state"].as_str().unwrap().to_owned())
         })
         .collect();
     machines.sort();

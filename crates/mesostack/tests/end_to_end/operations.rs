@@ -37,7 +37,8 @@ fn applications_outlast_protection_restore_upgrade_and_recovery() {
     from_2015::run_all_commands(&rehearsal, &examples);
 
     let address = rehearsal.ask(&["output"])["public_ip"].as_str().unwrap().parse().unwrap();
-    let mut cluster = Cluster { rehearsal, cloud: Cloud::new(&keys), address };
+    let cloud = Cloud::new(&rehearsal.zone, &keys);
+    let mut cluster = Cluster { rehearsal, cloud, address };
     assert!(cluster.applications().is_empty());
     cluster.change("PUT", "/web", web_server::definition());
     cluster.protect();

@@ -23,7 +23,7 @@ pub(crate) struct Rehearsal {
 }
 
 impl Rehearsal {
-    /// Starts a zone with this name and the public range 198.18.`number`.0/24.
+    /// Starts a zone with stock settings, this name and the public range 198.18.`number`.0/24.
     pub(crate) fn start(zone: &str, number: u8) -> Self {
         let mut rehearsal = Self {
             zone: zone.to_owned(),
@@ -40,7 +40,7 @@ impl Rehearsal {
     pub(crate) fn zone_up(&mut self) {
         let (zone, range) = (self.zone.clone(), self.range().to_string());
         let port = (8880 + u16::from(self.number)).to_string();
-        self.run(&["zone", "up", "--name", &zone, "--port", &port, "--public-range", &range]);
+        self.run(&["zone", "up", "--name", &zone, "--port", &port, "--public-range", &range, "--stock"]);
     }
 
     fn range(&self) -> Ipv4Net {

@@ -275,6 +275,8 @@ async fn destroy_removes_an_adopted_cluster() {
     let file = adopting_file(3, 3);
     let cluster = adopted(Variant::FixedAddresses, &file).await;
     cluster.destroy(&file).await;
+    cluster.expunge_destroyed_machines().await;
+    cluster.destroy(&file).await;
     let left = cluster.inventory().await;
     assert_eq!((left["machines"], left["networks"], left["addresses"]), (0, 0, 0));
     assert_eq!(left["key pairs"], 1, "others made it");

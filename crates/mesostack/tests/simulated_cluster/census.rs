@@ -46,8 +46,9 @@ const VOLATILE_FIELDS: [&str; 16] = [
 /// The contents of a zone: rows by list.
 pub(crate) type Census = BTreeMap<&'static str, Vec<Value>>;
 
-/// Reads the contents of a zone.
+/// Reads the contents of a zone, after the cloud has expunged the destroyed machines.
 pub(crate) async fn census(cluster: &TestCluster) -> Census {
+    cluster.expunge_destroyed_machines().await;
     let client = cluster.client_for_account("admin");
     let mut rows = BTreeMap::new();
     for (command, member) in LISTS {

@@ -48,7 +48,9 @@ impl TestCluster {
         let mut disks = BTreeMap::new();
         for volume in self.data_volumes().await {
             if let Some(machine) = &volume.virtual_machine_id {
-                assert_eq!(volume.vm_name.as_deref(), volume.name.strip_suffix("-data"));
+                // A substitute's name has a suffix.
+                let host_name = volume.vm_name.as_deref().and_then(|name| name.split("-r").next());
+                assert_eq!(host_name, volume.name.strip_suffix("-data"));
                 let data =
                     self.client().call(&GetVirtualMachineUserData::new(machine)).await.expect("user-data");
                 let data = BASE64_STANDARD.decode(data.user_data.expect("user-data").0.expose_secret());

@@ -6,7 +6,6 @@ use cloudstack::{
     Client, JobLength, TagList,
     resource::{DeleteTags, StopVirtualMachine},
 };
-use devcloud::ZoneConfig;
 use mesostack::{
     cluster::host_key_tag,
     heal::{Healed, Healer},
@@ -16,7 +15,7 @@ use tokio::time::Instant;
 
 use crate::{
     command::{TestCommand, document},
-    test_cluster::{TestCluster, file},
+    test_cluster::{TestCluster, file, stock_settings},
 };
 
 impl TestCluster {
@@ -28,7 +27,7 @@ impl TestCluster {
 
     /// Creates the cluster of a file, in a zone for operations.
     pub(crate) async fn running(file: &str) -> Self {
-        let cluster = Self::for_operations(ZoneConfig::simulated_time()).await;
+        let cluster = Self::for_operations(stock_settings()).await;
         cluster.apply(file).await;
         cluster
     }
@@ -42,7 +41,7 @@ impl TestCluster {
         Box::pin(healer.repair_all()).await.expect("a run without errors")
     }
 
-    async fn heal(&self, file: &str) -> Healed {
+    pub(crate) async fn heal(&self, file: &str) -> Healed {
         self.heal_with(&TestCommand::of(self), self.client(), file).await
     }
 
@@ -89,7 +88,7 @@ async fn a_destroyed_master_and_agent_are_made_again_and_a_stopped_one_is_starte
 #[tokio::test(start_paused = true)]
 async fn an_agent_that_stays_broken_is_drained_and_replaced() {
     let cluster = TestCluster::running(&file(3, 2)).await;
-    let before = cluster.machine("mesos-agent-2").await;
+    let before = cluster.root_disk("mesos-agent-2").await;
     cluster.break_agent("agent-2");
     let command = TestCommand::of(&cluster);
     let healed = cluster.heal_with(&command, cluster.client(), &file(3, 2)).await;
@@ -98,7 +97,7 @@ async fn an_agent_that_stays_broken_is_drained_and_replaced() {
     assert_eq!(command.journals()[..2], [["restart services on agent-2"]; 2]);
     assert!(healed.healthy, "{healed:?}");
     assert_eq!(*cluster.nodes.drained.lock().expect("no panic"), ["agent-2"]);
-    assert_ne!(cluster.machine("mesos-agent-2").await, before);
+    assert_ne!(cluster.root_disk("mesos-agent-2").await, before);
     cluster.assert_complete(&file(3, 2)).await;
 }
 
@@ -143,17 +142,6 @@ async fn a_watched_cluster_is_repaired_until_the_deadline() {
     let (states, reasons) = cluster.watch(&file(1, 1), 10).await;
     assert_eq!((states, &*reasons), (vec!["repairing".to_owned(), "repaired".to_owned()], ""));
     cluster.assert_complete(&file(1, 1)).await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_replacement_that_the_cloud_does_not_allow_is_refused_and_not_counted() {
-    let config = ZoneConfig { users_may_expunge: false, ..ZoneConfig::simulated_time() };
-    let cluster = TestCluster::for_operations(config).await;
-    cluster.apply(&file(1, 1)).await;
-    cluster.break_agent("agent-1");
-    let (states, reasons) = cluster.watch(&file(1, 1), 20).await;
-    assert!(reasons.contains("expunge") && !reasons.contains("with a new machine"), "{reasons}");
-    assert_eq!(states, ["repairing", "refused", "repairing", "refused"]);
 }
 
 #[tokio::test(start_paused = true)]

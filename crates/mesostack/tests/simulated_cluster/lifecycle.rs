@@ -74,7 +74,7 @@ async fn growing_from_three_agents_to_five_touches_nothing_else() {
 
 #[tokio::test(start_paused = true)]
 async fn destroying_leaves_nothing_behind() {
-    let cluster = TestCluster::new().await;
+    let cluster = TestCluster::with_expunge().await;
     cluster.apply(&file(3, 3)).await;
     let applied = cluster.destroy(&file(3, 3)).await;
     cluster.assert_empty().await;
@@ -191,7 +191,7 @@ async fn create_unmanaged_network(client: &Client, name: &str) {
 
 #[tokio::test(start_paused = true)]
 async fn unmanaged_resources_in_the_account_are_left_alone() {
-    let cluster = TestCluster::new().await;
+    let cluster = TestCluster::with_expunge().await;
     let client = cluster.client();
     create_unmanaged_network(&client, "theirs").await;
     client.call(&RegisterSshKeyPair::new("mesostack", &cluster.key.public)).await.unwrap();

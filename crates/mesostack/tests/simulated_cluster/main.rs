@@ -42,6 +42,7 @@ mod sample;
 #[path = "../../src/scripted_http.rs"]
 mod scripted_http;
 mod services;
+mod stock_accounts;
 mod terraform;
 mod test_cluster;
 mod timeouts;

@@ -3,8 +3,11 @@
 use std::time::Duration;
 
 use cloudstack::{
-    JobLength,
-    resource::{AssignToLoadBalancerRule, DestroyVirtualMachine, ListLoadBalancerRules},
+    Id, JobLength,
+    resource::{
+        AssignToLoadBalancerRule, DeleteNetwork, DestroyVirtualMachine, ExpungeVirtualMachine,
+        ListLoadBalancerRules, ListNetworks, ListVirtualMachines, VirtualMachineState,
+    },
 };
 use tokio::time::Instant;
 
@@ -15,10 +18,39 @@ fn soon() -> Instant {
 }
 
 impl TestCluster {
-    /// Destroys and expunges a virtual machine.
+    /// Destroys and expunges a virtual machine, as the root admin.
     pub(crate) async fn destroy_machine(&self, host_name: &str) {
         let destroy = DestroyVirtualMachine::new(&self.machine(host_name).await).expunge(true);
-        self.client().run(&destroy, JobLength::Long, soon()).await.expect("destroyed");
+        self.client_for_account("admin").run(&destroy, JobLength::Long, soon()).await.expect("destroyed");
+    }
+
+    /// Destroys a virtual machine without expunging it, as its user.
+    pub(crate) async fn destroy_without_expunge(&self, id: &Id) {
+        self.client().run(&DestroyVirtualMachine::new(id), JobLength::Long, soon()).await.expect("destroyed");
+    }
+
+    /// Expunges the destroyed virtual machines, as the cloud does after a day.
+    pub(crate) async fn expunge_destroyed_machines(&self) {
+        let admin = self.client_for_account("admin");
+        let destroyed = ListVirtualMachines::new().list_all(true).state(VirtualMachineState::Destroyed);
+        for machine in admin.list(&destroyed).await.expect("a list") {
+            admin
+                .run(&ExpungeVirtualMachine::new(&machine.id), JobLength::Long, soon())
+                .await
+                .expect("expunged");
+        }
+    }
+
+    /// Deletes the networks that destructions have left, if users may not expunge.
+    pub(crate) async fn delete_left_networks(&self) {
+        let client = self.client();
+        for network in client.list(&ListNetworks::new()).await.expect("a list") {
+            if !self.zone.config().users_may_expunge
+                && network.display_text.starts_with("Left by the destroyed")
+            {
+                client.run(&DeleteNetwork::new(&network.id), JobLength::Long, soon()).await.expect("deleted");
+            }
+        }
     }
 
     /// Assigns a virtual machine to all load balancer rules.

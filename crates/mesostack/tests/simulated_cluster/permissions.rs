@@ -13,6 +13,10 @@ async fn a_cluster_needs_no_other_commands() {
         .apply_over(client.clone(), Request::without(file(3, 2), &["agent-1"]))
         .await
         .expect("an agent less");
+    cluster
+        .apply_over(client.clone(), Request::replacing(file(3, 2), "agent-2"))
+        .await
+        .expect("a replacement");
     cluster.destroy_over(client.clone(), &file(3, 2)).await.expect("nothing is left of it");
     for command in client.counts().by_command.keys() {
         assert!(permissions::CLUSTER.contains(&command.as_str()), "{command}");

@@ -1,7 +1,6 @@
 //! Recoveries of clusters that have lost most of their masters.
 
 use cloudstack::Client;
-use devcloud::ZoneConfig;
 use mesostack::{
     cluster::after_masters_removal,
     operations::recover::{Recovered, Request, recover},
@@ -17,7 +16,11 @@ impl TestCluster {
     pub(crate) async fn lose_masters(&self) {
         self.destroy_machine("mesos-master-2").await;
         self.destroy_machine("mesos-master-3").await;
-        // The new masters are another ensemble.
+        self.give_up_ensemble();
+    }
+
+    /// Lets the new masters be another ensemble.
+    fn give_up_ensemble(&self) {
         let mut voters = self.nodes.voters.lock().expect("no panic");
         voters.give_up();
         voters.forget();
@@ -33,12 +36,12 @@ impl TestCluster {
 #[tokio::test(start_paused = true)]
 async fn new_masters_get_the_data_of_the_remaining_one() {
     let cluster = TestCluster::running(&file(3, 1)).await;
-    let before = cluster.machine("mesos-master-1").await;
+    let before = cluster.root_disk("mesos-master-1").await;
     cluster.nodes.master_disks()[0].fill();
     cluster.lose_masters().await;
     let recovered = cluster.recover(cluster.client(), &file(3, 1)).await.expect("a recovery");
     assert_eq!(recovered.restored.expect("a restore").nodes, 11);
-    assert_ne!(cluster.machine("mesos-master-1").await, before);
+    assert_ne!(cluster.root_disk("mesos-master-1").await, before);
     cluster.assert_restored("after one run");
     cluster.assert_complete(&file(3, 1)).await;
 }
@@ -60,11 +63,20 @@ async fn the_remaining_master_stays_if_new_ones_have_no_image() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_remaining_master_stays_if_the_account_may_not_expunge() {
-    let cluster = TestCluster::running(&file(3, 0)).await;
-    cluster.lose_masters().await;
-    let cluster = cluster.fork_with(ZoneConfig { users_may_expunge: false, ..cluster.zone.config() }).await;
-    assert_refused(&cluster, &file(3, 0), "may not expunge").await;
+async fn masters_whose_addresses_destroyed_machines_keep_are_recovered_at_other_addresses() {
+    let cluster = TestCluster::running(&file(3, 1)).await;
+    cluster.nodes.master_disks()[0].fill();
+    for name in ["mesos-master-2", "mesos-master-3"] {
+        cluster.destroy_without_expunge(&cluster.machine(name).await).await;
+    }
+    cluster.give_up_ensemble();
+    assert_refused(&cluster, &file(3, 1), "2 problems").await;
+    let (plan, ..) = cluster.plan(&cluster.client(), &file(3, 1)).await;
+    assert!(plan.to_string().contains("a destroyed one keeps its address 172.16.0.21"), "{plan}");
+    let moved = file(3, 1) + "first_master = 30\n";
+    cluster.recover(cluster.client(), &moved).await.expect("a recovery");
+    cluster.assert_restored("at other addresses");
+    cluster.assert_complete(&moved).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -10,7 +10,6 @@ use cloudstack::{
         StopVirtualMachine,
     },
 };
-use devcloud::ZoneConfig;
 use mesostack::cluster::{Observed, apply, host_key_tag, output};
 use tokio::time::{Instant, sleep};
 
@@ -34,6 +33,7 @@ async fn fewer_agents_remove_those_with_the_highest_numbers() {
     drained.sort();
     assert_eq!(drained, ["agent-4", "agent-5"]);
     cluster.assert_complete(&file(3, 3)).await;
+    cluster.expunge_destroyed_machines().await;
     assert_eq!(cluster.inventory().await, small);
     assert!(
         cluster.nodes.change_counts().values().all(|times| *times == 1),
@@ -89,7 +89,7 @@ async fn an_agent_that_does_not_run_is_not_drained() {
 
 #[tokio::test(start_paused = true)]
 async fn a_replaced_agent_has_another_machine_and_key_and_the_same_address() {
-    let cluster = TestCluster::new().await;
+    let cluster = TestCluster::with_expunge().await;
     cluster.apply(&file(3, 3)).await;
     let key = |observed: &Observed| observed.tag(&host_key_tag("mesos-agent-2")).expect("a key").to_owned();
     let (.., before) = cluster.plan(&cluster.client(), &file(3, 3)).await;
@@ -110,7 +110,7 @@ async fn a_replaced_agent_has_another_machine_and_key_and_the_same_address() {
 async fn a_master_is_replaced_only_if_the_others_are_a_quorum() {
     let cluster = TestCluster::new().await;
     cluster.apply(&file(3, 1)).await;
-    let before = cluster.machine("mesos-master-1").await;
+    let before = cluster.root_disk("mesos-master-1").await;
     cluster.nodes.silent.lock().expect("no panic").insert("master-3".to_owned());
     let refused = cluster.apply_over(cluster.client(), Request::replacing(file(3, 1), "master-1")).await;
     let refused = refused.expect_err("it is needed");
@@ -121,27 +121,12 @@ async fn a_master_is_replaced_only_if_the_others_are_a_quorum() {
          would be left, but 2 are needed (unavailable: master-3); see `mesostack status`"
     );
     cluster.assert_complete(&file(3, 1)).await;
-    assert_eq!(cluster.machine("mesos-master-1").await, before, "nothing was done to it");
+    assert_eq!(cluster.root_disk("mesos-master-1").await, before, "nothing was done to it");
 
     cluster.nodes.silent.lock().expect("no panic").clear();
     cluster.apply(Request::replacing(file(3, 1), "master-1")).await;
     cluster.assert_complete(&file(3, 1)).await;
-    assert_ne!(cluster.machine("mesos-master-1").await, before);
-}
-
-#[tokio::test(start_paused = true)]
-async fn without_expunge_nothing_is_replaced() {
-    let config = ZoneConfig { users_may_expunge: false, ..ZoneConfig::simulated_time() };
-    let cluster = TestCluster::with(config).await;
-    cluster.apply(&file(3, 1)).await;
-    for node in ["agent-1", "master-1"] {
-        let refused = cluster.apply_over(cluster.client(), Request::replacing(file(3, 1), node)).await;
-        assert!(
-            refused.expect_err("it cannot be replaced").failures[0].to_string().contains("is left as it is")
-        );
-        cluster.assert_complete(&file(3, 1)).await;
-    }
-    assert!(cluster.nodes.drained.lock().expect("no panic").is_empty());
+    assert_ne!(cluster.root_disk("mesos-master-1").await, before);
 }
 
 #[tokio::test(start_paused = true)]
@@ -220,6 +205,7 @@ async fn prune_removes_unmanaged_resources_and_nothing_else() {
     assert!(plan.is_empty() && plan.drift.len() == 4, "{plan}");
     cluster.apply(Request::pruned(file(3, 1))).await;
     cluster.assert_complete(&file(3, 1)).await;
+    cluster.expunge_destroyed_machines().await;
     assert_eq!(cluster.inventory().await, before);
 }
 
@@ -284,7 +270,7 @@ async fn prune_restores_ports_that_an_unmanaged_rule_had_opened() {
 /// A reduced plan has other step numbers, and its dependencies must still be right.
 #[tokio::test(start_paused = true)]
 async fn prune_works_on_a_plan_reduced_to_the_infrastructure() {
-    let cluster = TestCluster::new().await;
+    let cluster = TestCluster::with_expunge().await;
     cluster.apply(&file(3, 1)).await;
     let (client, soon) = (cluster.client(), Instant::now() + Duration::from_secs(600));
     let before = cluster.inventory().await;

@@ -126,7 +126,7 @@ async fn a_failed_deployment_is_repeated_in_the_same_run() {
 /// deployment.
 #[tokio::test(start_paused = true)]
 async fn a_refused_deployment_leaves_no_machine_in_error() {
-    let cluster = TestCluster::new().await;
+    let cluster = TestCluster::with_expunge().await;
     cluster.apply(&file(1, 1)).await;
     let (client, soon) = (cluster.client(), Instant::now() + Duration::from_secs(600));
     let (plan, desired, observed) = cluster.plan(&client, &file(1, 2)).await;

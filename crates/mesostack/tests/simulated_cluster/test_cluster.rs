@@ -136,8 +136,18 @@ impl From<&Request> for Request {
     }
 }
 
+/// CloudStack's stock settings: users may not expunge virtual machines.
+pub(crate) fn stock_settings() -> ZoneConfig {
+    ZoneConfig { users_may_expunge: false, ..ZoneConfig::simulated_time() }
+}
+
 impl TestCluster {
     pub(crate) async fn new() -> Self {
+        Self::with(stock_settings()).await
+    }
+
+    /// Opens a zone whose users may expunge virtual machines.
+    pub(crate) async fn with_expunge() -> Self {
         Self::with(ZoneConfig::simulated_time()).await
     }
 
@@ -460,7 +470,10 @@ impl TestCluster {
         ])
     }
 
+    /// Asserts that the account has nothing, apart from what a destruction has to leave where users may not expunge.
     pub(crate) async fn assert_empty(&self) {
+        self.expunge_destroyed_machines().await;
+        self.delete_left_networks().await;
         let left = self.inventory().await.into_iter().filter(|(_, count)| *count > 0).collect::<Vec<_>>();
         assert!(left.is_empty(), "left behind: {left:?}");
     }
@@ -468,6 +481,14 @@ impl TestCluster {
     pub(crate) async fn machine(&self, host_name: &str) -> Id {
         let machines = self.client().list(&ListVirtualMachines::new().name(host_name)).await.expect("a list");
         machines.into_iter().next().expect("a machine").id
+    }
+
+    /// Returns the id of a virtual machine's root disk. A replacement changes it, also if the machine is reinstalled.
+    pub(crate) async fn root_disk(&self, host_name: &str) -> Id {
+        let machine = self.machine(host_name).await;
+        let wanted = [("virtualmachineid", machine.as_str()), ("type", "ROOT")];
+        let found = self.client().raw("listVolumes", Effect::Read, &wanted).await.expect("a list");
+        Id::from(found["volume"][0]["id"].as_str().expect("a root disk"))
     }
 
     pub(crate) async fn network(&self) -> Option<cloudstack::resource::Network> {

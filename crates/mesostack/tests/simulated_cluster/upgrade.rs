@@ -120,7 +120,10 @@ impl TestCluster {
     /// Waits until the node's machine is gone. All nodes work from then on.
     pub(crate) async fn work_after_replacement_of(&self, node: &str) {
         let (broken, all) = (self.machine(&format!("mesos-{node}")).await, ListVirtualMachines::new());
-        while self.client().list(&all).await.expect("a list").iter().any(|machine| machine.id == broken) {
+        let runs = |machine: &cloudstack::resource::VirtualMachine| {
+            machine.id == broken && machine.state.as_str() == "Running"
+        };
+        while self.client().list(&all).await.expect("a list").iter().any(runs) {
             sleep(Duration::from_secs(1)).await;
         }
         self.nodes.unhealthy.lock().expect("no panic").clear();

@@ -176,19 +176,19 @@ async fn a_volume_that_appears_after_the_plan_keeps_its_agent_in_service() {
 #[tokio::test(start_paused = true)]
 async fn a_volume_that_appears_during_the_drain_keeps_its_machine_until_it_is_given_up() {
     let (cluster, file) = TestCluster::of_two_agents("").await;
-    let machine = cluster.machine("mesos-agent-2").await;
+    let machine = cluster.root_disk("mesos-agent-2").await;
     let volume = cluster.volume_on_second_agent(DATABASE);
     cluster.volumes().created_during_drain = Some(volume);
     assert_refused(
         cluster.carry_out(cluster.inspected(Request::replacing(file.clone(), "agent-2")).await).await,
     );
-    assert_eq!(cluster.machine("mesos-agent-2").await, machine);
+    assert_eq!(cluster.root_disk("mesos-agent-2").await, machine);
 
     let mut planned = cluster.inspected(&file).await;
     assert!(planned.0.to_string().contains(NAMED), "{}", planned.0);
     planned.0.volume_loss.is_allowed = true;
     cluster.carry_out(planned).await.expect("allowed");
-    assert_ne!(cluster.machine("mesos-agent-2").await, machine);
+    assert_ne!(cluster.root_disk("mesos-agent-2").await, machine);
 }
 
 #[tokio::test(start_paused = true)]

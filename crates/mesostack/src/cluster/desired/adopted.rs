@@ -22,10 +22,12 @@ pub(in crate::cluster) fn machine<'a>(
     (stays && observed.is_adopted(machine)).then_some(machine)
 }
 
-/// Gives an agent that others set up its real address. The file cannot say it: the cloud chose it.
+/// Gives an agent its real address if others set it up, or if its machine is a substitute. The file cannot say that address.
 pub(super) fn at_its_address(desired: &Desired, observed: &Observed, node: Node) -> Node {
     let address = match node.role {
-        Role::Agent => machine(desired, observed, &node).and_then(|machine| machine.address),
+        Role::Agent => machine(desired, observed, &node)
+            .and_then(|machine| machine.address)
+            .or_else(|| observed.substitute_address(&node::host_name(&desired.spec, &node))),
         Role::Master => None,
     };
     Node { address: address.unwrap_or(node.address), ..node }

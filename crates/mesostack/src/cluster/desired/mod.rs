@@ -6,6 +6,7 @@ mod data_disks;
 mod endpoints;
 mod existing;
 mod numbers;
+mod spare_addresses;
 
 use std::{borrow::Cow, net::Ipv4Addr};
 

@@ -13,7 +13,7 @@ use crate::cluster::{
     state::{
         AffinityGroup, EgressRule, FirewallRule, LoadBalancerRule, MachineState, NameIndex, Network,
         NetworkState, OpenPortRange, PortForwardingRule, PublicAddress, ResourceRef, Size, VirtualMachine,
-        identity, observed,
+        identity, observed, removed,
     },
 };
 
@@ -46,14 +46,15 @@ pub(in crate::cluster) fn virtual_machines(
     observed::with_node_names(machines, &network.tags)
 }
 
-fn virtual_machine(machine: resource::VirtualMachine, network: &Id) -> VirtualMachine {
+pub(in crate::cluster) fn virtual_machine(machine: resource::VirtualMachine, network: &Id) -> VirtualMachine {
+    let name = removed::host_name_of(&machine).to_owned();
     let nic = machine.nic.iter().find(|nic| nic.network_id == *network);
     VirtualMachine {
         address: nic.and_then(|nic| nic.ip_address),
         in_other_networks: machine.nic.iter().any(|nic| nic.network_id != *network),
         state: MachineState::of(machine.state.as_str()),
-        reference: ResourceRef { id: machine.id, name: machine.name },
-        name_in_cloud: None,
+        name_in_cloud: (machine.name != name).then_some(machine.name),
+        reference: ResourceRef { id: machine.id, name },
         offering: ResourceRef { id: machine.service_offering_id, name: machine.service_offering_name },
         template: ResourceRef { id: machine.template_id, name: machine.template_name },
         affinity_groups: machine.affinity_group.into_iter().map(|group| group.name).collect(),
@@ -208,7 +209,9 @@ pub(in crate::cluster) fn affinity_group_of(
     machines: &[resource::VirtualMachine],
     desired: &Desired,
 ) -> Option<AffinityGroup> {
-    let mut ours = machines.iter().filter(|machine| identity::is_node_name(desired.cluster(), &machine.name));
+    let mut ours = machines
+        .iter()
+        .filter(|machine| identity::is_node_name(desired.cluster(), removed::host_name_of(machine)));
     let group = ours.find_map(|machine| {
         machine.affinity_group.iter().find(|group| group.name == desired.affinity_group)
     })?;

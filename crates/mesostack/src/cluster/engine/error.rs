@@ -5,7 +5,7 @@ use std::fmt;
 use serde::Serialize;
 
 use crate::{
-    cluster::state::{VolumesAtRisk, join_first_few},
+    cluster::state::{VolumesAtRisk, join_first_few, removed::KEPT_UNTIL},
     node,
 };
 
@@ -134,11 +134,10 @@ pub enum StepError {
         /// The reason why it cannot be reached.
         source: Box<node::Error>,
     },
-    /// Users may not expunge machines, so a destroyed machine keeps its name and address for some time.
+    /// Users may not expunge machines, and a destroyed one keeps what a new one needs.
     #[error(
-        "{host_name} is left as it is: this cloud does not let its users remove machines for good, and keeps their names \
-         and addresses until it does so itself (`allow.user.expunge.recover.vm`, `expunge.delay`); destroy it in the cloud \
-         at a time when it can be missed, and apply again when it is gone"
+        "{host_name} was not created: the cloud refuses its address. A destroyed machine keeps its address {KEPT_UNTIL}; ask \
+         the cloud's administrator to expunge it, or wait; then run the command again"
     )]
     CannotExpunge {
         /// The machine.

@@ -36,7 +36,7 @@ pub fn plan_agent_replacements(
     for wanted in desired.machines.iter().filter(|wanted| desired.changes.replaces(&wanted.node)) {
         let machine = observed.machine(&wanted.host_name);
         if let (Some(machine), Some(made_from)) = (machine, offering_and_template(wanted, observed)) {
-            add_replacement(wanted, machine, made_from, &mut plan);
+            add_replacement(wanted, (machine, observed.replacement_mark(machine)), made_from, &mut plan);
         }
     }
     super::data_disks::insert_steps(&desired, observed, &mut plan);
@@ -45,7 +45,7 @@ pub fn plan_agent_replacements(
 
 fn add_replacement(
     wanted: &WantedMachine,
-    machine: &VirtualMachine,
+    (machine, mark): (&VirtualMachine, String),
     (offering, template): (ResourceRef, ResourceRef),
     plan: &mut Plan,
 ) {
@@ -53,7 +53,7 @@ fn add_replacement(
     // Masters know the agent by its current address, even if the file now says another one.
     let old_node = Node { address: machine.address.unwrap_or(node.address), ..node.clone() };
     let id = machine.reference.id.clone();
-    let tag = (identity::pending_removal_tag(&host_name), identity::pending_removal_mark(id.as_str(), true));
+    let tag = (identity::pending_removal_tag(&host_name), mark);
     let leave = Leave { host_name: host_name.clone(), node: old_node.clone(), tag };
     let mut last = plan.add(leave, [], []);
     if machine.state == MachineState::Running {

@@ -9,7 +9,7 @@ use crate::{
     cluster::{
         desired::{Desired, WantedMachine},
         plan::Plan,
-        state::{Observed, Obstacle, VirtualMachine, identity},
+        state::{Observed, Obstacle, VirtualMachine, identity, removed::KEPT_UNTIL},
     },
     config::{NodeName, majority},
 };
@@ -19,7 +19,7 @@ use crate::{
 pub(super) struct BlockedNodes<'a> {
     nodes: BTreeMap<&'a str, Vec<Problem>>,
     blocked_masters: u16,
-    /// Masters with another address than the file says, as obstacles.
+    /// Masters that cannot have the address that the file says, as obstacles.
     moved_masters: Vec<Obstacle>,
 }
 
@@ -110,6 +110,32 @@ impl<'a> BlockedNodes<'a> {
         };
         let what = format!("virtual machine {name}: {taken_by} has its address {address}");
         self.add(wanted, Problem { what, remedy: format!("not created; {frees}") });
+    }
+
+    /// Adds a master whose address a destroyed machine keeps. It is an obstacle unless the other masters can serve meanwhile.
+    pub(super) fn add_kept_address(
+        &mut self,
+        (desired, observed): (&Desired, &Observed),
+        wanted: &'a WantedMachine,
+        obstacles: &mut Vec<Obstacle>,
+    ) {
+        let (name, address, changes) = (&wanted.host_name, wanted.node.address, &desired.changes);
+        let what =
+            format!("virtual machine {name}: a destroyed one keeps its address {address} {KEPT_UNTIL}");
+        let remedy = "ask the cloud's administrator to expunge it, or wait; then run the command again";
+        let has_served = observed.tag(&identity::set_up_tag(name)).is_some();
+        let help = match changes.recovers || !has_served && observed.machines.is_empty() {
+            true => format!("{remedy}. Or give all masters unused addresses with `cluster.first_master`"),
+            false => remedy.to_owned(),
+        };
+        let obstacle = Obstacle::new("cluster.first_master", what.clone()).with_help(help);
+        let is_requested =
+            changes.replaces(&wanted.node) || changes.only.is_some() && changes.include(&wanted.node);
+        match is_requested || changes.recovers || !has_served && changes.only.is_none() {
+            true => obstacles.push(obstacle),
+            false => self.moved_masters.push(obstacle),
+        }
+        self.add(wanted, Problem { what, remedy: format!("not created; {remedy}") });
     }
 
     fn add(&mut self, wanted: &'a WantedMachine, why: Problem) {

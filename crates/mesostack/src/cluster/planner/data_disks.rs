@@ -36,7 +36,8 @@ pub(super) fn check(
 
 /// Refuses a disk that somebody has attached to another machine than its agent's.
 fn in_use_elsewhere(agent: &str, disk: &DataDisk, observed: &Observed) -> Option<Obstacle> {
-    let own = observed.machine(agent).map(|machine| &machine.reference.id);
+    let own =
+        observed.machine(agent).or(observed.removed.retired.get(agent)).map(|machine| &machine.reference.id);
     let other =
         disk.machine.as_ref().filter(|machine| Some(&machine.id) != own && !disk.is_machine_destroyed)?;
     let message = format!("the data disk {} of {agent} is attached to {}", disk.reference.name, other.name);

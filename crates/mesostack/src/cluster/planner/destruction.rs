@@ -36,12 +36,17 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
         return plan;
     }
     delete_duplicate_networks(desired, observed, &mut plan);
+    for network in &observed.removed.networks {
+        let name = format!("{} ({})", network.name, network.id);
+        plan.add(DeleteNetwork { name, network: network.id.clone() }, [], []);
+    }
     let tags = observed.tags().map(|(key, _)| key);
     let tags = tags.filter(|key| identity::is_tag_of_masters(desired.cluster(), key)).cloned();
     let tags = tags.collect::<Vec<_>>();
     let disbanded = (!tags.is_empty()).then(|| plan.add(RemoveMasterTags { tags }, [], []));
     let gone = ours
         .into_iter()
+        .chain(observed.removed.retired.values())
         .filter(|machine| machine.state != MachineState::BeingDestroyed)
         .map(|machine| {
             let (host_name, id) = (machine.reference.name.clone(), machine.reference.id.clone());

@@ -27,7 +27,10 @@ impl Needs {
         let sizes = &observed.catalogue.sizes;
         // CloudStack no longer counts a machine whose first start failed.
         let counts = |machine: &&VirtualMachine| machine.state.is_usable();
-        let gives_back = |wanted: &WantedMachine| observed.machine(&wanted.host_name).filter(counts);
+        let gives_back = |wanted: &WantedMachine| {
+            let retired = observed.removed.retired.get(&wanted.host_name);
+            observed.machine(&wanted.host_name).or(retired).filter(counts)
+        };
         let size_of = |machine: &VirtualMachine| {
             let known = sizes.iter().find(|(offering, _)| machine.offering.matches(offering));
             known.map_or(machine.size, |(_, size)| *size)

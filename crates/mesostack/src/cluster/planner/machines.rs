@@ -78,6 +78,14 @@ pub(super) fn classify<'a>(
             sorted.blocked.add_taken_address(desired, wanted, holder, obstacles);
             continue;
         }
+        // An agent gets another address instead.
+        if machine.is_none()
+            && wanted.is_master()
+            && observed.removed.kept_addresses.contains(&wanted.node.address)
+        {
+            sorted.blocked.add_kept_address((desired, observed), wanted, obstacles);
+            continue;
+        }
         let Some(machine) = machine else {
             sorted.to_create.push(wanted);
             continue;

@@ -39,10 +39,11 @@ pub(super) fn discard_steps(
     for (machine, _, replaced) in &leaving {
         let name = &machine.reference.name;
         let agent = identity::node_of(desired.cluster(), name).is_some_and(|node| node.role == Role::Agent);
-        let tag = (
-            identity::pending_removal_tag(name),
-            identity::pending_removal_mark(machine.reference.id.as_str(), *replaced),
-        );
+        let mark = match replaced {
+            true => observed.replacement_mark(machine),
+            false => identity::pending_removal_mark(machine.reference.id.as_str(), false),
+        };
+        let tag = (identity::pending_removal_tag(name), mark);
         // A removal that an earlier run has marked keeps its kind.
         let known = observed.pending_removal(machine).is_some();
         if agent && !known && (*replaced || machine.state == MachineState::Running) {
@@ -81,6 +82,16 @@ pub(super) fn discard_steps(
             why,
         });
         steps.insert(host_name, plan.add(discard, after, []));
+    }
+    // A retired machine of a wanted node is reinstalled or removed by the step that creates the node's machine.
+    let retired = observed.removed.retired.iter().filter(|_| desired.changes.only.is_none());
+    for (host_name, machine) in retired {
+        if desired.machine(host_name).is_none() && observed.machine(host_name).is_none() {
+            let why = "an earlier run began to remove it".to_owned();
+            let discard =
+                Discard { host_name: host_name.clone(), machine: machine.reference.id.clone(), why };
+            steps.insert(host_name.clone(), plan.add(discard, before.network.clone(), []));
+        }
     }
     steps
 }

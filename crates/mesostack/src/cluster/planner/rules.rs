@@ -21,8 +21,8 @@ use crate::cluster::{
         ResourceRef, VirtualMachine, open_ports,
     },
     steps::{
-        AssignLoadBalancerRule, ClosePorts, CreateLoadBalancerRule, CreatePortForwardingRule, OpenEgress,
-        OpenPorts, RuleKind, SSH,
+        AssignLoadBalancerRule, ClosePorts, CreateLoadBalancerRule, CreatePortForwardingRule,
+        DeletePortForwardingRule, OpenEgress, OpenPorts, RuleKind, SSH,
     },
 };
 
@@ -40,7 +40,9 @@ pub(super) fn check(
             let elsewhere = machine != Some(&forward.machine)
                 || forward.public_ports.0 != port
                 || forward.private_port != SSH;
-            elsewhere && !leftovers.has_port_forwarding_rule(&forward.id)
+            elsewhere
+                && !leftovers.has_port_forwarding_rule(&forward.id)
+                && !is_stale(observed, wanted, forward)
         });
         let rule = match (forward, load_balancer_rule_at(observed, port)) {
             (Some(forward), _) => format!("port forwarding rule {}", forward.id),
@@ -74,6 +76,15 @@ pub(super) fn check(
             obstacles.push(Obstacle::new("network.name", message).with_help(format!("remove rule {id}")));
         }
     }
+}
+
+/// Returns true if the rule led from the node's port to a machine that is destroyed. It stays until that is expunged.
+fn is_stale(observed: &Observed, wanted: &WantedMachine, forward: &PortForwardingRule) -> bool {
+    let own = observed.machine(&wanted.host_name).map(|machine| &machine.reference.id);
+    own != Some(&forward.machine)
+        && wanted.node.ssh_port.is_some_and(|port| forward.public_ports == (port, port))
+        && forward.private_port == SSH
+        && machine_name(observed, &forward.machine).is_none()
 }
 
 /// Returns the port forwarding rule on a TCP port of the cluster's address.
@@ -258,14 +269,21 @@ pub(super) fn port_forwarding_steps(
     for wanted in included.filter(|wanted| !blocked.contains(&wanted.host_name)) {
         let Some(public_port) = wanted.node.ssh_port else { continue };
         let deploy = deployed.get(&wanted.host_name).copied();
-        // The old machine's rule was removed with it, so a new machine always needs one.
-        if deploy.is_none() && port_forwarding_rule_at(observed, public_port).is_some() {
+        let existing = port_forwarding_rule_at(observed, public_port);
+        let stale = existing.filter(|forward| is_stale(observed, wanted, forward));
+        // The old machine's rule is removed with it. The step finds the rule of a reinstalled machine.
+        if deploy.is_none() && existing.is_some() && stale.is_none() {
             continue;
         }
         let host_name = wanted.host_name.clone();
+        let freed = stale.map(|forward| {
+            let (rule, why) = (forward.id.clone(), "its machine is destroyed".to_owned());
+            let action = DeletePortForwardingRule { host_name: host_name.clone(), public_port, rule, why };
+            plan.add(action, before.network.clone(), [])
+        });
         let action =
             CreatePortForwardingRule { host_name: host_name.clone(), public_port, private_port: SSH };
-        let after = before.address.iter().copied().chain(deploy).collect::<Vec<_>>();
+        let after = before.address.iter().copied().chain(deploy).chain(freed).collect::<Vec<_>>();
         steps.insert(host_name, plan.add(action, after, []));
     }
     steps

@@ -9,6 +9,7 @@ pub(in crate::cluster) mod name_index;
 pub(in crate::cluster) mod observed;
 mod obstacle;
 pub(in crate::cluster) mod open_ports;
+pub(crate) mod removed;
 pub(crate) mod templates;
 pub(in crate::cluster) mod upgrade_tags;
 mod volumes;
@@ -26,5 +27,6 @@ pub use self::{
     },
     obstacle::{Obstacle, obstacles_error},
     open_ports::OpenPortRange,
+    removed::Removed,
     volumes::{PersistentVolume, VolumeLoss, VolumesAtRisk},
 };

@@ -9,7 +9,7 @@ use cloudstack::{Id, is_same_name};
 use ipnet::Ipv4Net;
 use serde::{Deserialize, Serialize};
 
-use super::{Allowance, DataDisks, HasName, NameIndex, Obstacle, OpenPortRange, Size, identity};
+use super::{Allowance, DataDisks, HasName, NameIndex, Obstacle, OpenPortRange, Removed, Size, identity};
 use crate::{
     config::{NodeName, Role, TaskFeatures},
     protection::Protection,
@@ -39,6 +39,8 @@ pub struct Observed {
     pub load_balancer_rules: Vec<LoadBalancerRule>,
     /// Virtual machines in the network.
     pub machines: NameIndex<VirtualMachine>,
+    /// What removed machines and clusters have left. It is not among the machines and their rules.
+    pub removed: Removed,
     /// True if the virtual machines are simulated, or would be. What answers at the cluster's addresses is then
     /// something else.
     pub is_simulated: bool,
@@ -223,7 +225,7 @@ pub struct LoadBalancerRule {
 pub struct VirtualMachine {
     /// Id and host name. An adopted machine has the host name of its node here.
     pub reference: ResourceRef,
-    /// The machine's name in the cloud, if it was adopted under another one.
+    /// The machine's name in the cloud, if it was adopted under another one or is a substitute.
     pub name_in_cloud: Option<String>,
     pub state: MachineState,
     /// Address in the cluster's network.
@@ -418,7 +420,7 @@ impl Observed {
     pub(crate) fn pending_removal(&self, machine: &VirtualMachine) -> Option<PendingRemoval> {
         let mark = self.tag(&identity::pending_removal_tag(&machine.reference.name))?;
         let this = |replaced| mark == identity::pending_removal_mark(machine.reference.id.as_str(), replaced);
-        match (this(false), this(true)) {
+        match (this(false), this(true) || mark == self.replacement_mark(machine)) {
             (true, _) => Some(PendingRemoval::Permanent),
             (_, true) => Some(PendingRemoval::Replacement),
             _ => None,

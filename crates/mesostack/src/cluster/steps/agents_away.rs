@@ -9,7 +9,7 @@ use std::{
 
 use mesos::AgentResources;
 use tokio::{
-    sync::{Mutex as AsyncMutex, Notify, OnceCell},
+    sync::{Mutex as AsyncMutex, Notify},
     time::{Instant, sleep},
 };
 
@@ -36,8 +36,6 @@ pub(super) struct AgentsAway {
     returned: Notify,
     /// The masters' last answer. Locked by the agent that is next to leave.
     last: AsyncMutex<Option<Answer>>,
-    /// Set if users may remove machines for good.
-    can_expunge: OnceCell<()>,
 }
 
 /// The masters' answer about the cluster.
@@ -90,12 +88,7 @@ fn missing_agent<'a>(
 impl RunContext<'_> {
     /// Waits until the cluster is healthy and the other agents have room for the tasks of this one, and counts it as away.
     /// `agent` has the address that the masters know.
-    pub(super) async fn wait_for_departure(
-        &self,
-        work: &Work,
-        (host_name, agent): (&str, &Node),
-    ) -> Result<(), StepError> {
-        self.agents_away.can_expunge.get_or_try_init(|| self.check_expunge_allowed(host_name)).await?;
+    pub(super) async fn wait_for_departure(&self, work: &Work, agent: &Node) -> Result<(), StepError> {
         let mut last = self.agents_away.last.lock().await;
         let (mut reported, mut may_reuse, mut unhealthy_since) = (String::new(), true, None);
         loop {

@@ -46,7 +46,6 @@ impl StepKind for CheckQuorum {
     }
 
     async fn run(&self, run: &RunContext<'_>, _: &Work) -> StepResult {
-        run.check_expunge_allowed(&self.host_name).await?;
         run.check_quorum_survives_without(&self.node).await.map(|()| None)
     }
 

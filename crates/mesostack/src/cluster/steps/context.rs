@@ -130,7 +130,13 @@ impl<'a> RunContext<'a> {
             Some(_) => Vec::new(),
             None => self.reachable_masters(),
         };
-        Ok(NodeEndpoint { node: node.clone(), public_address, host_key, masters: masters.into() })
+        let node = self.at_its_address(host_name, node);
+        Ok(NodeEndpoint { node, public_address, host_key, masters: masters.into() })
+    }
+
+    /// Returns the node with the address of its machine, if this run has created that. A substitute's is not in the plan.
+    pub(super) fn at_its_address(&self, host_name: &str, node: &Node) -> Node {
+        Node { address: self.known().created.get(host_name).copied().unwrap_or(node.address), ..node.clone() }
     }
 
     /// Returns the endpoints of the masters that exist.
@@ -139,10 +145,10 @@ impl<'a> RunContext<'a> {
         self.desired.masters().filter_map(endpoint).collect()
     }
 
-    /// Returns the state that a machine had before this run. Returns `None` if the run has created or destroyed it.
+    /// Returns the state that a machine had before this run. Returns `None` if the run has created, reinstalled or destroyed it.
     pub(super) fn state_before(&self, host_name: &str) -> Option<&MachineState> {
         let (before, now) = (self.observed.machine(host_name)?, self.machine_id(host_name).ok()?);
-        (before.reference.id == now).then_some(&before.state)
+        (before.reference.id == now && !self.known().created.contains_key(host_name)).then_some(&before.state)
     }
 
     /// Returns whether a machine that served before this run still exists.
@@ -158,7 +164,7 @@ impl<'a> RunContext<'a> {
         ensemble: Ensemble,
     ) -> Result<String, StepError> {
         let (machine, facts) = (self.machine_id(host_name)?, self.facts(host_name)?);
-        Ok(self.desired.set_up_mark(node, ensemble, &machine, &facts))
+        Ok(self.desired.set_up_mark(&self.at_its_address(host_name, node), ensemble, &machine, &facts))
     }
 }
 
@@ -172,6 +178,10 @@ pub(super) struct KnownResources {
     pub(super) machines: BTreeMap<String, KnownMachine>,
     /// Ids of the data disks by the host names of their agents.
     pub(super) data_disks: BTreeMap<String, Id>,
+    /// Addresses of the machines that this run has created or reinstalled, by host name.
+    pub(super) created: BTreeMap<String, Ipv4Addr>,
+    /// Retired machines by the host names of their former nodes.
+    pub(super) retired: BTreeMap<String, Id>,
     /// Load balancer rules by public port.
     pub(super) load_balancer_rules: BTreeMap<u16, Id>,
     /// The network's tags.
@@ -205,6 +215,7 @@ impl KnownResources {
                 KnownMachine { id: machine.reference.id.clone(), template: machine.template.id.clone() };
             (machine.reference.name.clone(), known)
         });
+        let retired = observed.removed.retired.iter();
         let address = observed.public_address();
         let rules = observed.load_balancer_rules.iter();
         let rules = rules.filter(|rule| address.is_some_and(|address| address.id == rule.address));
@@ -215,10 +226,17 @@ impl KnownResources {
             address: address.map(|address| (address.id.clone(), address.address)),
             affinity_group: observed.affinity_group.as_ref().map(|group| group.id.clone()),
             machines: machines.collect(),
+            retired: retired.map(|(name, machine)| (name.clone(), machine.reference.id.clone())).collect(),
             load_balancer_rules: rules.map(|rule| (rule.public_port, rule.id.clone())).collect(),
             tags: observed.network.as_ref().map(|network| network.tags.clone()).unwrap_or_default(),
             ..Self::default()
         }
+    }
+
+    /// Records a machine that this run has created or reinstalled.
+    pub(super) fn add_created(&mut self, host_name: &str, machine: KnownMachine, address: Ipv4Addr) {
+        self.machines.insert(host_name.to_owned(), machine);
+        self.created.insert(host_name.to_owned(), address);
     }
 
     /// Returns a machine's host key: the one that this run generated, or the one in the network's tags.

@@ -18,9 +18,9 @@ use crate::{
             ConcurrencyGroup, StepError,
             retry_policy::{self, Verdict},
         },
-        state::{MachineState, ResourceRef},
+        state::{MachineState, ResourceRef, removed},
     },
-    config::Node,
+    config::{Node, Role},
     events::Work,
     node,
 };
@@ -29,8 +29,12 @@ use crate::{
 const MAX_WRONG_ADDRESSES: u32 = 3;
 /// The pause before a name that is still in use is requested again.
 const NAME_RETRY_DELAY: Duration = Duration::from_secs(2);
+/// The time in which lists show a new machine. A name that is in use without one belongs to a destroyed machine.
+const LIST_DELAY: Duration = Duration::from_secs(6);
+/// The most substitutes that are tried for a node.
+const MAX_SUBSTITUTES: usize = 16;
 
-/// Deploys a machine without starting it.
+/// Deploys a machine without starting it, or reinstalls the node's retired one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Deploy {
     pub host_name: String,
@@ -67,12 +71,17 @@ impl StepKind for Deploy {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let made_from = (&self.offering.id, &self.template.id);
-        let command = run.deploy_command(&self.host_name, &self.node, made_from, self.apart)?.start_vm(false);
+        if run.reinstall(work, &self.host_name, &self.node, made_from).await? {
+            return Ok(Some(run.address_text(&self.host_name, &self.node) + ", reinstalled"));
+        }
+        let command = |node: &Node| {
+            Ok(run.deploy_command(&self.host_name, node, made_from, self.apart)?.start_vm(false))
+        };
         let is_created = |state| !matches!(state, MachineState::Failed | MachineState::BeingDestroyed);
         let command = (&command, &self.template.id);
         run.create_machine(work, &self.host_name, &self.node, command, (JobLength::Short, is_created))
             .await?;
-        Ok(Some(self.node.address.to_string()))
+        Ok(Some(run.address_text(&self.host_name, &self.node)))
     }
 
     #[cfg(test)]
@@ -120,7 +129,11 @@ impl StepKind for Launch {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let made_from = (&self.offering.id, &self.template.id);
-        let command = run.deploy_command(&self.host_name, &self.node, made_from, false)?;
+        if run.reinstall(work, &self.host_name, &self.node, made_from).await? {
+            run.start_machine(work, &self.host_name).await?;
+            return Ok(Some(run.address_text(&self.host_name, &self.node) + ", reinstalled"));
+        }
+        let command = |node: &Node| run.deploy_command(&self.host_name, node, made_from, false);
         let is_running = |state| state == MachineState::Running;
         let (command, job) = ((&command, &self.template.id), (JobLength::Long, is_running));
         let state = run.create_machine(work, &self.host_name, &self.node, command, job).await?;
@@ -128,7 +141,7 @@ impl StepKind for Launch {
         if state != MachineState::Running {
             run.start_machine(work, &self.host_name).await?;
         }
-        Ok(Some(self.node.address.to_string()))
+        Ok(Some(run.address_text(&self.host_name, &self.node)))
     }
 
     #[cfg(test)]
@@ -152,8 +165,23 @@ struct DeployProgress {
     /// True if an attempt of this run may have created a machine. Then the machine with the name is ours. It is ours too if it
     /// has the host key that this run generated.
     may_be_created: bool,
-    /// The time until which an earlier machine may keep the name.
-    name_free_deadline: Instant,
+    /// The time of the first attempt.
+    began: Instant,
+    /// The name that is requested: the node's host name, or a substitute's.
+    name: String,
+    /// The node with the address that is requested.
+    node: Node,
+    /// The number of the substitute; 0 while the node's own name is requested.
+    substitute: usize,
+}
+
+impl DeployProgress {
+    /// Continues with the next substitute's name.
+    fn rename(&mut self, host_name: &str) {
+        self.substitute += 1;
+        self.name = format!("{}{}", removed::substitute_prefix(host_name), self.substitute);
+        (self.attempt, self.may_be_created) = (1, false);
+    }
 }
 
 /// The result of looking for a machine's name.
@@ -173,15 +201,22 @@ impl RunContext<'_> {
         work: &Work,
         host_name: &str,
         node: &Node,
-        (command, template): (&DeployVirtualMachine, &Id),
+        (command, template): (&impl Fn(&Node) -> Result<DeployVirtualMachine, StepError>, &Id),
         (length, is_done): (JobLength, impl Fn(MachineState) -> bool),
     ) -> Result<MachineState, StepError> {
         let network = self.network_id()?;
-        let name_free_deadline = self.engine.short_job_deadline();
-        let mut progress = DeployProgress { attempt: 1, may_be_created: false, name_free_deadline };
+        let (name, node, began) = (host_name.to_owned(), node.clone(), Instant::now());
+        let in_file = self.desired.spec.node(node.role, node.number).map(|node| node.address);
+        let mut progress =
+            DeployProgress { attempt: 1, may_be_created: false, began, name, node, substitute: 0 };
+        if in_file != Some(progress.node.address) {
+            // Only its name tells later runs why a machine has another address than the file says.
+            progress.rename(host_name);
+        }
         let mut wrong_addresses = 1;
         let machine = loop {
-            let machine = match self.engine.run_machine_job(command, length, &is_done, None).await {
+            let command = command(&progress.node)?.name(&progress.name);
+            let machine = match self.engine.run_machine_job(&command, length, &is_done, None).await {
                 Ok(machine) => machine,
                 Err(error) => {
                     // A job that failed had started: the name was free, and the machine is its own.
@@ -192,12 +227,12 @@ impl RunContext<'_> {
                     machine
                 }
             };
-            let Some(error) = wrong_address(&machine, &network, node) else { break machine };
+            let Some(error) = wrong_address(&machine, &network, &progress.node) else { break machine };
             self.remove_with_wrong_address(work, host_name, &machine.id, error, wrong_addresses).await?;
             wrong_addresses += 1;
         };
         let known = KnownMachine { id: machine.id, template: template.clone() };
-        self.known().machines.insert(host_name.to_owned(), known);
+        self.known().add_created(host_name, known, progress.node.address);
         Ok(MachineState::of(machine.state.as_str()))
     }
 
@@ -217,9 +252,17 @@ impl RunContext<'_> {
             return Err(error.into());
         }
         if matches!(&error, cloudstack::Error::Api(error) if error.code == 530) {
-            self.remove_rejected_record(work, host_name).await?;
+            // CloudStack does not tell users that an address is in use. It only leaves such a record.
+            let is_rejected = self.remove_rejected_record(work, host_name, &progress.name).await?;
+            let is_last = progress.substitute > 0 || verdict == Verdict::FailStep;
+            if is_rejected && is_last && !self.may_expunge().await? {
+                if progress.node.role == Role::Master {
+                    return Err(StepError::CannotExpunge { host_name: host_name.to_owned() });
+                }
+                return self.try_substitute(host_name, progress, error).map(|()| None);
+            }
         }
-        let verdict = match self.find_deploy_record(work, network, host_name).await? {
+        let verdict = match self.find_deploy_record(work, network, (host_name, &progress.name)).await? {
             DeployRecord::Machine(machine) => {
                 if progress.may_be_created || self.has_our_key(host_name, &machine.id).await? {
                     return Ok(Some(*machine));
@@ -229,18 +272,29 @@ impl RunContext<'_> {
             }
             // A machine that is being expunged is not listed, and keeps its name until it is gone.
             DeployRecord::Nothing if verdict == Verdict::Adopt => {
-                if Instant::now() >= progress.name_free_deadline {
+                let limit = match progress.may_be_created || self.may_expunge().await? {
+                    true => self.engine.limits.short_job,
+                    false => LIST_DELAY,
+                };
+                if progress.began.elapsed() >= limit {
                     self.check_name_in_other_networks(network, host_name).await?;
-                    return Err(error.into());
+                    return match progress.may_be_created {
+                        true => Err(error.into()),
+                        false => self.try_substitute(host_name, progress, error).map(|()| None),
+                    };
                 }
                 self.engine.emit_waiting(work, "an earlier machine to release the name");
                 sleep(NAME_RETRY_DELAY).await;
                 return Ok(None);
             }
-            DeployRecord::FailedAndRemoved if verdict == Verdict::Adopt => {
-                retry_policy::after_removing_failed_machine(progress.attempt)
+            DeployRecord::FailedAndRemoved => {
+                progress.may_be_created = false;
+                match verdict {
+                    Verdict::Adopt => retry_policy::after_removing_failed_machine(progress.attempt),
+                    other => other,
+                }
             }
-            DeployRecord::FailedAndRemoved | DeployRecord::Nothing => verdict,
+            DeployRecord::Nothing => verdict,
         };
         match verdict {
             Verdict::CheckThenRetry(pause) | Verdict::Retry(pause) => {
@@ -250,6 +304,32 @@ impl RunContext<'_> {
                 Ok(None)
             }
             Verdict::Adopt | Verdict::FailStep | Verdict::StopRun => Err(error.into()),
+        }
+    }
+
+    /// Continues with the next substitute, since a destroyed machine keeps the name or the address. Fails after the last one.
+    ///
+    /// A master keeps its address, which is in every node's configuration.
+    fn try_substitute(
+        &self,
+        host_name: &str,
+        progress: &mut DeployProgress,
+        error: cloudstack::Error,
+    ) -> Result<(), StepError> {
+        let address = match progress.node.role {
+            Role::Master => Some(progress.node.address).filter(|_| progress.substitute < MAX_SUBSTITUTES),
+            Role::Agent => self.desired.spare_addresses(host_name).get(progress.substitute).copied(),
+        };
+        progress.node.address = address.ok_or(error)?;
+        progress.rename(host_name);
+        Ok(())
+    }
+
+    /// Returns the address of a node's new machine, as the detail of a step.
+    fn address_text(&self, host_name: &str, node: &Node) -> String {
+        match self.at_its_address(host_name, node).address {
+            address if address == node.address => address.to_string(),
+            address => format!("{address}, since another machine still has {}", node.address),
         }
     }
 
@@ -267,15 +347,14 @@ impl RunContext<'_> {
         Err(StepError::Conflict { what: format!("the host name {host_name}"), problem })
     }
 
-    fn deploy_command(
+    /// Returns the user-data of a node's new machine, with the host key that this run has generated.
+    pub(super) fn user_data(
         &self,
         host_name: &str,
         node: &Node,
-        (offering, template): (&Id, &Id),
-        apart: bool,
-    ) -> Result<DeployVirtualMachine, StepError> {
-        let spec = &self.desired.spec;
-        let (zone, network) = (self.zone_id()?, self.network_id()?);
+        template: &Id,
+    ) -> Result<UserData, StepError> {
+        let network = self.network_id()?;
         let disk = self.mounted_data_disk(host_name);
         let disk =
             disk.as_ref().map(|id| node::DataDiskMount { volume: id.as_str(), network: network.as_str() });
@@ -291,14 +370,33 @@ impl RunContext<'_> {
             template: Some(template.to_string()),
             protection: None,
         });
-        let user_data = node::user_data_with_disk(spec, node, facts.as_ref(), host_key, disk);
+        Ok(UserData::from(node::user_data_with_disk(
+            &self.desired.spec,
+            node,
+            facts.as_ref(),
+            host_key,
+            disk,
+        )))
+    }
+
+    fn deploy_command(
+        &self,
+        host_name: &str,
+        node: &Node,
+        (offering, template): (&Id, &Id),
+        apart: bool,
+    ) -> Result<DeployVirtualMachine, StepError> {
+        let spec = &self.desired.spec;
+        let (zone, network) = (self.zone_id()?, self.network_id()?);
+        let user_data = self.user_data(host_name, node, template)?;
+        let known = self.known();
         let mut command = DeployVirtualMachine::new(zone, offering)
             .template_id(template)
             .name(host_name)
             .display_name(host_name)
             .ip_address(node.address)
             .key_pair(&spec.access.key_pair)
-            .user_data(UserData::from(user_data))
+            .user_data(user_data)
             .network_ids([&network]);
         command.root_disk_size = spec.cluster.root_disk_of(node).1.map(|size| size.gib());
         if !apart {
@@ -326,15 +424,22 @@ impl RunContext<'_> {
     }
 
     /// Removes the machine that CloudStack may keep after it has refused a deployment: it is in the state `Error` and in no
-    /// network, and it keeps the template in use. It is ours if it has our host key.
-    async fn remove_rejected_record(&self, work: &Work, host_name: &str) -> Result<(), StepError> {
-        let command = ListVirtualMachines::new().name(host_name).state(VirtualMachineState::Error);
+    /// network, and it keeps the template in use. It is ours if it has our host key. Returns whether there was one.
+    async fn remove_rejected_record(
+        &self,
+        work: &Work,
+        host_name: &str,
+        name: &str,
+    ) -> Result<bool, StepError> {
+        let command = ListVirtualMachines::new().name(name).state(VirtualMachineState::Error);
+        let mut is_found = false;
         for machine in self.engine.client.list(&command).await? {
             if machine.nic.is_empty() && self.has_our_key(host_name, &machine.id).await? {
-                self.destroy(work, host_name, &machine.id).await?;
+                self.destroy(work, &machine.id).await?;
+                is_found = true;
             }
         }
-        Ok(())
+        Ok(is_found)
     }
 
     /// Removes a machine that got a wrong address, so that it can be deployed again. A machine keeps its address.
@@ -347,7 +452,7 @@ impl RunContext<'_> {
         attempt: u32,
     ) -> Result<(), StepError> {
         self.engine.machine_concurrency.decrease();
-        self.destroy(work, host_name, machine).await?;
+        self.remove_machine(work, host_name, machine).await?;
         if attempt >= MAX_WRONG_ADDRESSES {
             return Err(error);
         }
@@ -360,25 +465,21 @@ impl RunContext<'_> {
         &self,
         work: &Work,
         network: &Id,
-        host_name: &str,
+        (host_name, name): (&str, &str),
     ) -> Result<DeployRecord, StepError> {
-        let command = ListVirtualMachines::new().network_id(network).name(host_name);
+        let command = ListVirtualMachines::new().network_id(network).name(name);
         let find = async || {
             let machines = self.engine.client.list(&command).await?;
-            Ok(machines.into_iter().find(|machine| machine.name.eq_ignore_ascii_case(host_name)))
+            Ok(machines.into_iter().find(|machine| machine.name.eq_ignore_ascii_case(name)))
         };
         let machine = self.engine.find(work, &retry_policy::LOOKUP_DELAYS[..1], &find).await?;
         let Some(machine) = machine else { return Ok(DeployRecord::Nothing) };
         match MachineState::of(machine.state.as_str()) {
             MachineState::Failed => {
-                self.destroy(work, host_name, &machine.id).await?;
+                self.remove_machine(work, host_name, &machine.id).await?;
                 Ok(DeployRecord::FailedAndRemoved)
             }
-            MachineState::BeingDestroyed => Err(StepError::Conflict {
-                what: format!("the machine {host_name}"),
-                problem: "it is destroyed, and the cloud keeps its name until it has removed it for good"
-                    .to_owned(),
-            }),
+            MachineState::BeingDestroyed => Ok(DeployRecord::Nothing),
             _ => Ok(DeployRecord::Machine(Box::new(machine))),
         }
     }

@@ -8,10 +8,7 @@ use super::{RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::cluster::test_model::TestCloud;
 use crate::{
-    cluster::{
-        engine::{ConcurrencyGroup, StepError},
-        state::identity,
-    },
+    cluster::engine::{ConcurrencyGroup, StepError},
     config::Node,
     events::Work,
     node::{self, DrainOutcome, DrainedAgent},
@@ -33,10 +30,6 @@ impl StepKind for MarkPendingRemoval {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let mut marks = self.host_names.iter().zip(&self.tags);
-        if let Some((host_name, _)) = marks.find(|(_, (_, mark))| identity::marks_replacement(mark)) {
-            run.check_expunge_allowed(host_name).await?;
-        }
         run.check_volumes(self.host_names.iter().map(String::as_str).collect()).await?;
         run.update_tags(work, &self.tags.iter().cloned().collect(), &[]).await.map(|()| None)
     }

@@ -175,13 +175,7 @@ impl StepKind for RemoveMember {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let find = async || {
-            let members = run.engine.client.list(&ListLoadBalancerRuleInstances::new(&self.rule)).await;
-            absent_as_found(members.map(|members| members.iter().all(|member| member.id != self.machine)))
-        };
-        let command = RemoveFromLoadBalancerRule::new(&self.rule, vec![self.machine.clone()]);
-        let remove = async || accept_not_found(run.engine.run_network_job(&command).await);
-        run.engine.create_once(work, find, remove).await.map(|()| None)
+        run.remove_member(work, &self.rule, &self.machine).await.map(|()| None)
     }
 
     #[cfg(test)]
@@ -193,6 +187,17 @@ impl StepKind for RemoveMember {
 }
 
 impl RunContext<'_> {
+    /// Removes a machine from a load balancer rule.
+    pub(super) async fn remove_member(&self, work: &Work, rule: &Id, machine: &Id) -> Result<(), StepError> {
+        let find = async || {
+            let members = self.engine.client.list(&ListLoadBalancerRuleInstances::new(rule)).await;
+            absent_as_found(members.map(|members| members.iter().all(|member| member.id != *machine)))
+        };
+        let command = RemoveFromLoadBalancerRule::new(rule, vec![machine.clone()]);
+        let remove = async || accept_not_found(self.engine.run_network_job(&command).await);
+        self.engine.create_once(work, find, remove).await
+    }
+
     /// Assigns machines to the load balancer rule of a public port.
     pub(super) async fn assign_members(
         &self,

@@ -22,9 +22,9 @@ use crate::{
             OnDuplicate, StepError,
             retry_policy::{self, Verdict},
         },
-        state::{MachineState, NetworkState, ResourceRef, identity},
+        state::{MachineState, NetworkState, ResourceRef, identity, removed},
     },
-    events::Work,
+    events::{Event, Work},
 };
 
 /// Waits until the network's router runs or is gone.
@@ -109,7 +109,8 @@ impl StepKind for CreateNetwork {
     }
 }
 
-/// Deletes the network, and with it its rules and addresses.
+/// Deletes the network, and with it its rules and addresses. Leaves it under another name if destroyed machines prevent that
+/// and users may not expunge them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct DeleteNetwork {
     pub name: String,
@@ -154,23 +155,26 @@ impl StepKind for DeleteNetwork {
                 return Ok(None);
             }
             let machines = client.list(&ListVirtualMachines::new().network_id(&self.network)).await?;
+            let mut is_empty = true;
             for machine in &machines {
-                if !identity::is_node_name(run.desired.cluster(), &machine.name) {
+                let is_retired = removed::retired_host_name(&machine.display_name).is_some();
+                if !is_retired
+                    && !identity::is_node_name(run.desired.cluster(), removed::host_name_of(machine))
+                {
                     let problem = format!("{} is in it, and is not this cluster's", machine.name);
                     return Err(StepError::Conflict { what: "the network".to_owned(), problem });
                 }
                 if MachineState::of(machine.state.as_str()) != MachineState::BeingDestroyed {
-                    run.destroy(work, &machine.name, &machine.id).await?;
+                    is_empty = false;
+                    run.destroy(work, &machine.id).await?;
                 }
             }
-            let cannot_expunge = run.known().cannot_expunge;
+            let is_refused = matches!(error, cloudstack::Error::Job { .. });
+            if is_empty && is_refused && (self.is_left(run) || !run.may_expunge().await?) {
+                return self.leave(run, work).await;
+            }
             if Instant::now() + pause >= deadline {
-                let what = match cannot_expunge {
-                    true => "the cloud did not remove the destroyed machines for good (its delay for that may be a day; \
-                             destroy again then), and the network with them"
-                        .to_owned(),
-                    false => format!("the network was not removed ({error})"),
-                };
+                let what = format!("the network was not removed ({error})");
                 return Err(StepError::Timeout { what, seconds: limit.as_secs() });
             }
             run.engine.emit_waiting(work, "the network's machines to be expunged");
@@ -188,6 +192,39 @@ impl StepKind for DeleteNetwork {
             affinity_group: cloud.observed.affinity_group.take(),
             ..Observed::default()
         };
+    }
+}
+
+impl DeleteNetwork {
+    /// Returns true if an earlier destruction has left the network.
+    fn is_left(&self, run: &RunContext<'_>) -> bool {
+        run.observed.removed.networks.iter().any(|network| network.id == self.network)
+    }
+
+    /// Takes the network from the cluster, so that the next apply creates another one, and tells the user what stays.
+    async fn leave(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        let (engine, id) = (&run.engine, &self.network);
+        if !self.is_left(run) {
+            // The display text decides, whatever tags an interrupted run leaves.
+            let command = resource::UpdateNetwork::new(id)
+                .name(format!("{}-destroyed", self.name))
+                .display_text(removed::left_network_description(run.desired.cluster()));
+            engine
+                .create_once(work, async || Ok(None), async || engine.run_network_job(&command).await)
+                .await?;
+        }
+        if run.network_id().is_ok_and(|own| own == *id) {
+            let tags =
+                run.known().tags.keys().filter(|key| identity::is_own_tag(key)).cloned().collect::<Vec<_>>();
+            run.update_tags(work, &Default::default(), &tags).await?;
+        }
+        let message = format!(
+            "the cloud keeps the destroyed machines with their root disks, by default for one or two days, since this account \
+             may not expunge them. So the network {id} and its public address stay. Delete that network afterwards: in \
+             CloudStack, or with `mesostack destroy`, which would also destroy a new cluster of this name"
+        );
+        engine.emit(Event::Warning { message });
+        Ok(Some("kept until the cloud has expunged its machines".to_owned()))
     }
 }
 

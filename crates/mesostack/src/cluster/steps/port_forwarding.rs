@@ -8,11 +8,12 @@ use serde::Serialize;
 
 use super::{RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::{state::PortForwardingRule, test_model::TestCloud};
+use crate::cluster::test_model::TestCloud;
 use crate::{
     cluster::{
         discovery::convert,
         engine::{ConcurrencyGroup, StepError},
+        state::PortForwardingRule,
     },
     events::Work,
 };
@@ -158,6 +159,15 @@ impl RunContext<'_> {
                 found => Ok(found.map(|_| ())),
             }
         };
+        // A reinstalled machine has kept its rule.
+        let is_kept = |rule: &PortForwardingRule| {
+            (&rule.machine, &rule.address, rule.public_ports.0) == (&machine, &address, public_port)
+        };
+        if self.known().created.contains_key(host_name)
+            && self.observed.port_forwarding_rules.iter().any(is_kept)
+        {
+            return Ok(());
+        }
         let create = async || self.engine.run_network_job(&command).await.map(drop);
         self.engine.create_once(work, find, create).await
     }

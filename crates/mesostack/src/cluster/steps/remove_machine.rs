@@ -16,7 +16,8 @@ use crate::{
     events::Work,
 };
 
-/// Removes a machine from a cluster that continues to exist.
+/// Removes a machine from a cluster that continues to exist. Where users may not expunge, a machine that is replaced is
+/// only retired, and then reinstalled.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Discard {
     pub host_name: String,
@@ -53,17 +54,8 @@ impl StepKind for Discard {
         run.change_leaders(work, &self.host_name).await?;
         // The step may have waited for a slot, and waits between attempts: the quorum is checked right before each one.
         let check = async || run.check_removable(&self.host_name).await;
-        run.destroy_if(work, &self.host_name, &self.machine, check).await?;
-        if !run.known().cannot_expunge {
-            // CloudStack removes the rules of an expunged machine.
-            return Ok(None);
-        }
-        let network = run.network_id()?;
-        let rules = run.engine.client.list(&ListPortForwardingRules::new().network_id(&network)).await?;
-        for rule in rules.into_iter().filter(|rule| rule.virtual_machine_id == self.machine) {
-            run.delete_port_forwarding_rule(work, &rule.id).await?;
-        }
-        Ok(None)
+        let is_kept = run.is_kept_for_reinstall(&self.host_name);
+        run.remove_machine_if(work, (&self.host_name, &self.machine), is_kept, check).await
     }
 
     #[cfg(test)]
@@ -72,7 +64,7 @@ impl StepKind for Discard {
     }
 }
 
-/// Destroys and expunges a machine together with the whole cluster.
+/// Destroys a machine together with the whole cluster, or together with all masters in a recovery.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Destroy {
     pub host_name: String,
@@ -104,7 +96,11 @@ impl StepKind for Destroy {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.destroy(work, &self.host_name, &self.machine).await.map(|()| None)
+        if !run.desired.changes.recovers {
+            return run.destroy(work, &self.machine).await.map(|()| None);
+        }
+        let is_kept = run.is_kept_for_reinstall(&self.host_name);
+        run.remove_machine_if(work, (&self.host_name, &self.machine), is_kept, async || Ok(())).await
     }
 
     #[cfg(test)]
@@ -114,54 +110,89 @@ impl StepKind for Destroy {
 }
 
 impl RunContext<'_> {
-    /// Checks that a machine's name and address are free again as soon as it is destroyed.
-    pub(super) async fn check_expunge_allowed(&self, host_name: &str) -> Result<(), StepError> {
-        let capabilities = self.engine.client.call(&ListCapabilities::new()).await?;
-        match capabilities.allow_user_expunge_recover_vm {
-            true => Ok(()),
-            false => Err(StepError::CannotExpunge { host_name: host_name.to_owned() }),
+    /// Returns whether the account may expunge machines. Makes no call after the cloud has refused that.
+    pub(super) async fn may_expunge(&self) -> Result<bool, StepError> {
+        if self.known().cannot_expunge {
+            return Ok(false);
         }
+        let allowed = self.engine.client.call(&ListCapabilities::new()).await?.allow_user_expunge_recover_vm;
+        self.known().cannot_expunge |= !allowed;
+        Ok(allowed)
     }
 
-    /// Destroys a machine and expunges it. Where users may not expunge, CloudStack does so after its own delay.
-    pub(super) async fn destroy(&self, work: &Work, host_name: &str, id: &Id) -> Result<(), StepError> {
-        self.destroy_if(work, host_name, id, async || Ok(())).await
-    }
-
-    /// Destroys a machine if `check` succeeds right before each attempt.
-    async fn destroy_if(
+    /// Removes a machine, and frees its name, address and ports as far as the cloud allows.
+    pub(super) async fn remove_machine(
         &self,
         work: &Work,
         host_name: &str,
         id: &Id,
-        check: impl AsyncFn() -> Result<(), StepError>,
     ) -> Result<(), StepError> {
+        self.remove_machine_if(work, (host_name, id), false, async || Ok(())).await.map(drop)
+    }
+
+    /// Removes a machine if `check` succeeds right before each attempt to end it. With `is_kept`, one that cannot be expunged is
+    /// only retired.
+    async fn remove_machine_if(
+        &self,
+        work: &Work,
+        (host_name, id): (&str, &Id),
+        is_kept: bool,
+        check: impl AsyncFn() -> Result<(), StepError>,
+    ) -> StepResult {
+        let is_expunged = self.destroy_if(work, id, true, &check).await?;
+        let is_retired = !is_expunged && self.retire_if(work, (host_name, id), &check).await?;
+        self.known().machines.remove(host_name);
+        if is_expunged {
+            return Ok(None);
+        }
+        if is_retired && is_kept {
+            self.known().retired.insert(host_name.to_owned(), id.clone());
+            return Ok(Some("stopped, to be reinstalled".to_owned()));
+        }
+        self.free_and_destroy(work, id).await?;
+        Ok(Some("its root disk counts against the account's limits until the cloud expunges it".to_owned()))
+    }
+
+    /// Destroys a machine and expunges it. Where users may not expunge, CloudStack does so after its own delay.
+    pub(super) async fn destroy(&self, work: &Work, id: &Id) -> Result<(), StepError> {
+        let check = async || Ok(());
+        if !self.destroy_if(work, id, true, &check).await? {
+            self.destroy_if(work, id, false, &check).await?;
+        }
+        Ok(())
+    }
+
+    /// Destroys a machine if `check` succeeds right before each attempt. Returns false, and leaves the machine as it is, if the
+    /// cloud refuses to expunge it.
+    async fn destroy_if(
+        &self,
+        work: &Work,
+        id: &Id,
+        expunge: bool,
+        check: &impl AsyncFn() -> Result<(), StepError>,
+    ) -> Result<bool, StepError> {
+        if expunge && self.known().cannot_expunge {
+            return Ok(false);
+        }
         let client = &self.engine.client;
         let is_destroyed = |machine: &VirtualMachine| {
             MachineState::of(machine.state.as_str()) == MachineState::BeingDestroyed
         };
         let find = async || {
             let machines = client.list(&ListVirtualMachines::new().id(id)).await;
-            absent_as_found(machines.map(|machines| machines.iter().all(is_destroyed)))
+            Ok(absent_as_found(machines.map(|machines| machines.iter().all(is_destroyed)))?.map(|()| true))
         };
-        let destroy = async |expunge: bool| {
-            let command = DestroyVirtualMachine::new(id).expunge(expunge);
-            client.run(&command, JobLength::Long, self.engine.long_job_deadline()).await.map(drop)
-        };
-        let delete = async || {
-            let expunge = !self.known().cannot_expunge;
-            match destroy(expunge).await {
+        let command = DestroyVirtualMachine::new(id).expunge(expunge);
+        let delete =
+            async || match client.run(&command, JobLength::Long, self.engine.long_job_deadline()).await {
                 // The result of a machine that is expunged has no machine in it, and cannot be decoded.
-                Err(cloudstack::Error::Decode { .. }) if expunge => Ok(()),
+                Err(cloudstack::Error::Decode { .. }) if expunge => Ok(true),
                 Err(error) if expunge && !error.is_not_found() && error.is_expunge_refused() => {
                     self.known().cannot_expunge = true;
-                    destroy(false).await
+                    Ok(false)
                 }
-                other => accept_not_found(other),
-            }
-        };
-        self.engine.create_once_if(work, check, (OnDuplicate::Refused, find), delete).await?;
-        self.known().machines.remove(host_name);
-        Ok(())
+                other => accept_not_found(other).map(|()| true),
+            };
+        self.engine.create_once_if(work, check, (OnDuplicate::Refused, find), delete).await
     }
 }

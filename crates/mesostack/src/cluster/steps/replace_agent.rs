@@ -50,7 +50,7 @@ impl StepKind for Leave {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.wait_for_departure(work, (&self.host_name, &self.node)).await?;
+        run.wait_for_departure(work, &self.node).await?;
         run.check_volumes(vec![&self.host_name]).await?;
         run.update_tags(work, &[self.tag.clone()].into(), &[]).await?;
         run.engine.departures.keep();

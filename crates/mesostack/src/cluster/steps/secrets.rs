@@ -30,7 +30,7 @@ impl RunContext<'_> {
         node: &Node,
         ensemble: Ensemble,
     ) -> Result<Configuration, StepError> {
-        let facts = self.facts(host_name)?;
+        let (facts, node) = (self.facts(host_name)?, &self.at_its_address(host_name, node));
         let mut configuration = node::render_with_ensemble(&self.desired.spec, ensemble, node, &facts);
         configuration.initializes_registry = self.initializes_registry(host_name);
         self.with_secrets(configuration).await

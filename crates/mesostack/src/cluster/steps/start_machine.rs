@@ -103,7 +103,7 @@ impl RunContext<'_> {
             self.engine.machine_concurrency.decrease();
             let failed = self.machine_id(host_name)?;
             self.known().recreating.insert(host_name.to_owned());
-            self.destroy(work, host_name, &failed).await?;
+            self.remove_machine(work, host_name, &failed).await?;
             recreated += 1;
             if recreated > MAX_RECREATIONS {
                 return Err(error);
@@ -152,6 +152,15 @@ impl RunContext<'_> {
         Ok(self.engine.client.list(&ListVirtualMachines::new().id(id)).await?.pop())
     }
 
+    /// Looks for a machine until it is listed, for some seconds.
+    pub(super) async fn find_machine(
+        &self,
+        work: &Work,
+        id: &Id,
+    ) -> Result<Option<VirtualMachine>, StepError> {
+        self.engine.find(work, retry_policy::LOOKUP_DELAYS, &async || self.fetch_machine(id).await).await
+    }
+
     async fn poll_until_running(&self, work: &Work, id: &Id) -> Result<bool, StepError> {
         let is_running =
             |machine: &VirtualMachine| MachineState::of(machine.state.as_str()) == MachineState::Running;
@@ -160,12 +169,15 @@ impl RunContext<'_> {
     }
 
     /// Waits until a machine is neither starting nor stopping, and returns its state.
-    async fn wait_for_stable_state(&self, work: &Work, id: &Id) -> Result<MachineState, StepError> {
+    pub(super) async fn wait_for_stable_state(
+        &self,
+        work: &Work,
+        id: &Id,
+    ) -> Result<MachineState, StepError> {
         let limit = self.engine.limits.long_job;
         let deadline = Instant::now() + limit;
-        let find = async || self.fetch_machine(id).await;
         loop {
-            let machine = self.engine.find(work, retry_policy::LOOKUP_DELAYS, &find).await?;
+            let machine = self.find_machine(work, id).await?;
             let Some(machine) = machine else { return Ok(MachineState::BeingDestroyed) };
             let state = machine.state.as_str();
             match MachineState::of(state) {

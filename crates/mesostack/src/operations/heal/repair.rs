@@ -98,8 +98,7 @@ impl Healer<'_> {
         };
         let target = operation.limited_to(&observed, repair.nodes(), replaced);
         keep_running_image(&mut observed, &target.desired, repair, status);
-        let destroyed = Vec::from_iter(replaced.map(|node| node.to_string()));
-        let plan = match target.check(&observed, target.plan(&observed), &destroyed).await? {
+        let plan = match target.check(&observed, target.plan(&observed)).await? {
             Ok(plan) => plan,
             Err(Refusal::Volumes(at_risk)) => {
                 let command = replaced.map_or_else(|| "apply".to_owned(), |node| format!("replace {node}"));

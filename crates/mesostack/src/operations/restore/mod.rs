@@ -103,7 +103,7 @@ impl<'a> Prepared<'a> {
     pub(super) async fn new(operation: &'a Operation<'a>, request: Request<'a>) -> Result<Self> {
         let (desired, backup) = (&operation.desired, request.backup);
         let observed = operation.observe_existing().await?;
-        let checked = operation.check(&observed, plan_recovery_end(desired, &observed), &[]).await?;
+        let checked = operation.check(&observed, plan_recovery_end(desired, &observed)).await?;
         checked.map_err(|refusal| operation.refused(refusal, "nothing was changed"))?;
         let masters = all_masters(operation, &observed)?;
         let nodes = operation.nodes()?;

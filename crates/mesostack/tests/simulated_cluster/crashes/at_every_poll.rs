@@ -130,6 +130,37 @@ async fn agent_replacement_killed_at_every_poll_is_finished_by_apply() {
     assert!(kill_replacement(scenario, file(3, 3)).await > 20);
 }
 
+#[tokio::test(start_paused = true)]
+async fn replacement_with_expunge_killed_at_every_poll_is_finished_by_apply() {
+    let target = Request::replacing(file(1, 1), "agent-1");
+    let scenario = Scenario::change("replacement of agent-1 with expunge", file(1, 1), target);
+    assert!(kill_replacement(scenario.with_expunge(), file(1, 1)).await > 20);
+}
+
+#[tokio::test(start_paused = true)]
+async fn creation_of_a_substitute_killed_at_every_poll() {
+    let scenario = Scenario::change("a substitute for agent-1", file(1, 1), file(1, 1));
+    assert!(kill_at_every_poll(scenario.after_destruction_of("mesos-agent-1")).await > 20);
+}
+
+/// The file asks for the agent again, whatever is left of it.
+#[tokio::test(start_paused = true)]
+async fn shrinking_that_is_killed_can_be_taken_back() {
+    let shrinking = Scenario::change("shrinking from 1 + 2 to 1 + 1", file(1, 2), file(1, 1));
+    let prepared = shrinking.prepare().await;
+    for polls in sample(shrinking.name, 1..) {
+        let cluster = prepared.fork().await;
+        if kill_after_polls(polls, shrinking.run(&cluster, NetworkFaults::default())).await.is_some() {
+            assert!(polls > 20);
+            break;
+        }
+        sleep(RESTART).await;
+        cluster.apply(&file(1, 2)).await;
+        cluster.assert_complete(&file(1, 2)).await;
+        cluster.machine("mesos-agent-2").await;
+    }
+}
+
 /// The replaced agent keeps its number, although lower numbers are free.
 #[tokio::test(start_paused = true)]
 async fn replacement_of_agent_with_free_numbers_below_killed_at_every_poll() {
@@ -201,6 +232,12 @@ async fn masters_growing_and_shrinking_again_killed_repeatedly() {
 #[tokio::test(start_paused = true)]
 async fn destruction_killed_at_every_poll_leaves_nothing() {
     assert!(kill_at_every_poll(Scenario::destruction("destruction of 3 + 3", file(3, 3))).await > 20);
+}
+
+#[tokio::test(start_paused = true)]
+async fn destruction_with_expunge_killed_at_every_poll_leaves_nothing() {
+    let scenario = Scenario::destruction("destruction of 1 + 1 with expunge", file(1, 1));
+    assert!(kill_at_every_poll(scenario.with_expunge()).await > 20);
 }
 
 #[tokio::test(start_paused = true)]

@@ -38,6 +38,6 @@ async fn creation_and_deletion_of_a_data_disk_killed_at_polls() {
 async fn new_machine_for_a_data_disk_killed_at_polls() {
     let prepared = TestCluster::running(&file_with_disks(1)).await;
     kill_request("a replacement", &prepared, Request::replacing(file_with_disks(1), "agent-1"), 1).await;
-    prepared.destroy_machine("mesos-agent-1").await;
+    prepared.destroy_without_expunge(&prepared.machine("mesos-agent-1").await).await;
     kill_request("a lost machine", &prepared, file_with_disks(1).into(), 1).await;
 }

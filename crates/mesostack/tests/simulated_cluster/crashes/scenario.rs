@@ -24,6 +24,10 @@ pub(crate) struct Scenario {
     damaged: bool,
     /// Set if ZooKeeper's server with the highest number leads.
     highest_leads: bool,
+    /// Set if users may expunge virtual machines.
+    may_expunge: bool,
+    /// A virtual machine that its user destroys before that run, without expunging it.
+    destroyed: Option<&'static str>,
     /// The request of the run that is killed; none for a destruction.
     target: Option<Request>,
 }
@@ -31,7 +35,15 @@ pub(crate) struct Scenario {
 impl Scenario {
     /// The first apply in an empty zone.
     pub(super) fn first_apply(name: &'static str, target: impl Into<Request>) -> Self {
-        Self { name, before: Vec::new(), damaged: false, highest_leads: false, target: Some(target.into()) }
+        Self {
+            name,
+            before: Vec::new(),
+            damaged: false,
+            highest_leads: false,
+            may_expunge: false,
+            destroyed: None,
+            target: Some(target.into()),
+        }
     }
 
     /// An apply to a cluster that exists.
@@ -55,6 +67,16 @@ impl Scenario {
         Self { damaged: true, ..self }
     }
 
+    /// Destroys a virtual machine before the run that is killed. It keeps its name, address and rules.
+    pub(super) fn after_destruction_of(self, host_name: &'static str) -> Self {
+        Self { destroyed: Some(host_name), ..self }
+    }
+
+    /// Lets users expunge virtual machines.
+    pub(super) fn with_expunge(self) -> Self {
+        Self { may_expunge: true, ..self }
+    }
+
     /// Lets the ZooKeeper server with the highest number lead.
     pub(super) fn where_the_highest_leads(self) -> Self {
         Self { highest_leads: true, ..self }
@@ -71,10 +93,14 @@ impl Scenario {
 
     /// Creates the cluster before the run that is killed.
     pub(super) async fn prepare(&self) -> TestCluster {
-        let cluster = TestCluster::new().await;
+        let cluster =
+            if self.may_expunge { TestCluster::with_expunge().await } else { TestCluster::new().await };
         cluster.nodes.voters.lock().expect("no panic").highest_leads_zookeeper = self.highest_leads;
         for before in &self.before {
             cluster.apply(before).await;
+        }
+        if let Some(host_name) = self.destroyed {
+            cluster.destroy_without_expunge(&cluster.machine(host_name).await).await;
         }
         if self.damaged {
             damage_cluster(&cluster).await;

@@ -25,7 +25,9 @@ fn obstacles_are_reported_and_no_step_is_planned() {
     );
     blocked(&with(&|observed| network(observed).reference = named("other")), "is in network other");
     blocked(
-        &with(&|observed| observed.port_forwarding_rules[0].machine = Id::from("x")),
+        &with(&|observed| {
+            observed.port_forwarding_rules[0].machine = observed.machines[1].reference.id.clone()
+        }),
         "public port 1222 does not lead to",
     );
     blocked(

@@ -1,0 +1,38 @@
+//! Separates retired and destroyed machines, and their rules, from those of the cluster.
+
+use std::collections::BTreeSet;
+
+use cloudstack::resource::{PortForwardingRule, VirtualMachine, VirtualMachineState};
+
+use super::convert;
+use crate::cluster::state::{MachineState, Network, Removed, removed};
+
+/// Takes the retired and the destroyed machines out of a network's machines, and the rules of retired ones out of `forwards`.
+///
+/// Users do not see a destroyed machine. A rule that still leads to it shows the address that it keeps.
+pub(super) fn take(
+    machines: &mut Vec<VirtualMachine>,
+    forwards: &mut Vec<PortForwardingRule>,
+    network: &Network,
+) -> Removed {
+    let mut found = Removed::default();
+    let is_retired = |machine: &VirtualMachine| removed::retired_host_name(&machine.display_name).is_some();
+    let is_destroyed = |machine: &VirtualMachine| machine.state == VirtualMachineState::Destroyed;
+    let (gone, others): (Vec<_>, Vec<_>) = std::mem::take(machines)
+        .into_iter()
+        .partition(|machine| is_retired(machine) || is_destroyed(machine));
+    *machines = others;
+    for machine in gone {
+        let machine = convert::virtual_machine(machine, &network.reference.id);
+        if machine.state == MachineState::BeingDestroyed {
+            found.kept_addresses.extend(machine.address);
+        } else {
+            forwards.retain(|rule| rule.virtual_machine_id != machine.reference.id);
+            found.retired.insert(machine.reference.name.clone(), machine);
+        }
+    }
+    let listed = machines.iter().map(|machine| &machine.id).collect::<BTreeSet<_>>();
+    let stale = forwards.iter().filter(|rule| !listed.contains(&rule.virtual_machine_id));
+    found.kept_addresses.extend(stale.filter_map(|rule| rule.vm_guest_ip));
+    found
+}

@@ -1,0 +1,93 @@
+//! A retired machine that becomes its node's new one. It keeps its id, address, rules and data disks.
+
+use cloudstack::{Id, JobLength, resource::*};
+
+use super::{RunContext, context::KnownMachine};
+use crate::{
+    cluster::{
+        discovery::convert,
+        engine::StepError,
+        state::{self, MachineState, removed},
+    },
+    config::{Node, Role},
+    events::Work,
+};
+
+impl RunContext<'_> {
+    /// Returns true if the node gets a new machine, and its present one may be reinstalled for that.
+    ///
+    /// Plans count on the end of the rules that others made for an adopted machine, and of those on a load balancer's port.
+    pub(super) fn is_kept_for_reinstall(&self, host_name: &str) -> bool {
+        let Some(machine) = self.observed.machine(host_name) else { return false };
+        let is_in_the_way = |rule: &state::PortForwardingRule| {
+            let (ports, mut wanted) =
+                (rule.public_ports.0..=rule.public_ports.1, self.desired.load_balancer_rules.iter());
+            rule.machine == machine.reference.id && wanted.any(|wanted| ports.contains(&wanted.public_port))
+        };
+        self.desired.machine(host_name).is_some()
+            && !self.observed.is_adopted(machine)
+            && !self.observed.port_forwarding_rules.iter().any(is_in_the_way)
+    }
+
+    /// Gives the node's retired machine a new root disk and new user-data, and leaves it stopped.
+    ///
+    /// Returns false if the node has none. One that cannot be reinstalled is destroyed first.
+    pub(super) async fn reinstall(
+        &self,
+        work: &Work,
+        host_name: &str,
+        node: &Node,
+        (offering, template): (&Id, &Id),
+    ) -> Result<bool, StepError> {
+        let Some(id) = self.known().retired.remove(host_name) else { return Ok(false) };
+        let Some(listed) = self.find_machine(work, &id).await? else { return Ok(false) };
+        let is_substitute = listed.name.starts_with(&removed::substitute_prefix(host_name));
+        let has_name = is_substitute || listed.name == host_name;
+        let machine = convert::virtual_machine(listed, &self.network_id()?);
+        if machine.state != MachineState::Stopped {
+            // Somebody has started it. A restore would start it again, with the old user-data.
+            self.stop_if(work, &id, &async || Ok(())).await?;
+        }
+        let keeps_address = is_substitute && node.role == Role::Agent;
+        let node = Node {
+            address: machine.address.filter(|_| keeps_address).unwrap_or(node.address),
+            ..node.clone()
+        };
+        if !(has_name
+            && self.can_become(&machine, &node, offering)
+            && self.restore(work, &id, template).await?)
+        {
+            return self.free_and_destroy(work, &id).await.map(|()| false);
+        }
+        // The display name makes it the node's machine, so it changes last, and together with the host key.
+        let user_data = self.user_data(host_name, &node, template)?;
+        let command = UpdateVirtualMachine::new(&id).display_name(host_name).user_data(user_data);
+        self.update_machine(work, &command).await?;
+        self.known().add_created(host_name, KnownMachine { id, template: template.clone() }, node.address);
+        Ok(true)
+    }
+
+    /// Returns true if the machine has everything that a new one would get and that a restore does not change.
+    fn can_become(&self, machine: &state::VirtualMachine, node: &Node, offering: &Id) -> bool {
+        // Such a tag says that the machine leaves for good, or may initialize the registry. Neither holds for the new one.
+        let is_named_by_tag = self.known().tags.values().any(|value| value == machine.reference.id.as_str());
+        machine.offering.id == *offering
+            && machine.address == Some(node.address)
+            && !machine.in_other_networks
+            && machine.uses_key_pair(&self.desired.spec.access.key_pair) != Some(false)
+            && (node.role == Role::Agent || machine.affinity_groups.contains(&self.desired.affinity_group))
+            && !is_named_by_tag
+    }
+
+    /// Replaces the root disk of a stopped machine. Returns false if the cloud refuses, as for a machine with snapshots.
+    async fn restore(&self, work: &Work, id: &Id, template: &Id) -> Result<bool, StepError> {
+        let (engine, command) = (&self.engine, RestoreVirtualMachine::new(id).template_id(template));
+        let restore = async || engine.client.run(&command, JobLength::Long, engine.long_job_deadline()).await;
+        // No list shows whether a restore from the same template has happened, so it is repeated after a lost reply.
+        match engine.create_once(work, async || Ok(None), restore).await {
+            Ok(_) => Ok(true),
+            Err(StepError::Cloud(error)) if error.code() == Some(431) => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! What is special about accounts that may not expunge: destroyed machines keep their names, addresses and rules.
+
+use std::time::Duration;
+
+use cloudstack::{Effect, JobLength, resource::*};
+use devcloud::faults::{Faults, JobFault, When};
+use tokio::time::Instant;
+
+use crate::{
+    data_disks::file_with_disks,
+    test_cluster::{Request, TestCluster, file, file_with_bastion},
+};
+
+impl TestCluster {
+    /// Returns the machine that stands for a node, whatever its name.
+    async fn machine_shown_as(&self, host_name: &str) -> VirtualMachine {
+        let machines = self.client().list(&ListVirtualMachines::new()).await.expect("a list");
+        machines.into_iter().find(|machine| machine.display_name == host_name).expect("a machine")
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replacement_reinstalls_the_machine_and_keeps_its_rules() {
+    for file in [file(3, 1), file_with_bastion(3, 1)] {
+        let cluster = TestCluster::new().await;
+        cluster.apply(&file).await;
+        let before = cluster.inventory().await;
+        for node in ["agent-1", "master-2"] {
+            let (name, client) = (format!("mesos-{node}"), cluster.client());
+            let (machine, disk) = (cluster.machine(&name).await, cluster.root_disk(&name).await);
+            cluster
+                .apply_over(client.clone(), Request::replacing(file.clone(), node))
+                .await
+                .expect("replaced");
+            cluster.assert_complete(&file).await;
+            assert_eq!(cluster.machine(&name).await, machine);
+            assert_ne!(cluster.root_disk(&name).await, disk);
+            assert!(!client.counts().by_command.contains_key("createPortForwardingRule"));
+        }
+        assert_eq!(cluster.inventory().await["volumes"], before["volumes"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replacement_with_another_offering_gets_a_new_machine_with_the_same_name_and_address() {
+    let cluster = TestCluster::new().await;
+    cluster.apply(&file(3, 1)).await;
+    let smaller = file(3, 1) + "agent_offering = \"t1.small\"\n";
+    let before = cluster.machine("mesos-agent-1").await;
+    cluster.apply(Request::replacing(smaller.clone(), "agent-1")).await;
+    cluster.assert_complete(&smaller).await;
+    assert_ne!(cluster.machine("mesos-agent-1").await, before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_that_the_cloud_does_not_restore_is_removed_and_created_again() {
+    let cluster = TestCluster::new().await;
+    cluster.apply(&file(1, 1)).await;
+    let before = cluster.machine("mesos-agent-1").await;
+    let fault = JobFault::fail(431, "Unable to restore VM, please remove VM snapshots before restoring VM");
+    cluster.zone.set_faults(&Faults::seeded(1).job("restoreVirtualMachine", When::nth(1), fault));
+    cluster.apply(Request::replacing(file(1, 1), "agent-1")).await;
+    cluster.assert_complete(&file(1, 1)).await;
+    assert_ne!(cluster.machine("mesos-agent-1").await, before);
+}
+
+/// The mark of the replacement is still there, and names the machine's id.
+#[tokio::test(start_paused = true)]
+async fn a_reinstalled_agent_whose_set_up_failed_is_not_reinstalled_again() {
+    let cluster = TestCluster::new().await;
+    cluster.apply(&file(1, 1)).await;
+    let first = cluster.root_disk("mesos-agent-1").await;
+    cluster.nodes.unhealthy.lock().expect("no panic").insert("agent-1".to_owned());
+    let replacing = Request::replacing(file(1, 1), "agent-1");
+    cluster.apply_over(cluster.client(), replacing).await.expect_err("it is not healthy");
+    let second = cluster.root_disk("mesos-agent-1").await;
+    assert_ne!(second, first);
+    cluster.nodes.unhealthy.lock().expect("no panic").clear();
+    cluster.apply(&file(1, 1)).await;
+    cluster.assert_complete(&file(1, 1)).await;
+    assert_eq!(cluster.root_disk("mesos-agent-1").await, second);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cluster_shrinks_and_grows_again_at_once() {
+    let cluster = TestCluster::new().await;
+    cluster.apply(&file(3, 2)).await;
+    let before = cluster.machine_shown_as("mesos-agent-2").await.nic[0].ip_address;
+    for (masters, agents) in [(1, 1), (3, 2), (3, 1), (3, 2)] {
+        cluster.apply(&file(masters, agents)).await;
+        cluster.assert_complete(&file(masters, agents)).await;
+    }
+    let agent = cluster.machine_shown_as("mesos-agent-2").await;
+    assert_eq!((agent.name.as_str(), agent.nic[0].ip_address), ("mesos-agent-2", before));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_agent_that_its_user_destroyed_gets_a_substitute_each_time() {
+    for file in [file_with_disks(1), file_with_bastion(1, 1)] {
+        let cluster = TestCluster::running(&file).await;
+        let disks = cluster.data_disks().await;
+        for name in ["mesos-agent-1-r1", "mesos-agent-1-r2"] {
+            cluster.destroy_without_expunge(&cluster.machine_shown_as("mesos-agent-1").await.id).await;
+            let healed = cluster.heal(&file).await;
+            assert!(healed.healthy, "{healed:?}");
+            cluster.assert_complete(&file).await;
+            assert_eq!(cluster.machine_shown_as("mesos-agent-1").await.name, name);
+            assert_eq!((cluster.data_disks().await, cluster.kept().await), (disks.clone(), vec![]));
+        }
+        let substitute = cluster.machine_shown_as("mesos-agent-1").await.id;
+        cluster.expunge_destroyed_machines().await;
+        cluster.apply(Request::replacing(file.clone(), "agent-1")).await;
+        cluster.assert_complete(&file).await;
+        assert_eq!(cluster.machine_shown_as("mesos-agent-1").await.id, substitute);
+        cluster.try_run(cluster.client(), None, &Request::deleting_disks(file)).await.expect("destroyed");
+        cluster.assert_empty().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_master_that_its_user_destroyed_waits_for_the_expunge_and_holds_up_nothing_else() {
+    let cluster = TestCluster::running(&file(3, 1)).await;
+    cluster.destroy_without_expunge(&cluster.machine("mesos-master-2").await).await;
+    let healed = cluster.heal(&file(3, 1)).await;
+    let says_why =
+        |reason: &String| reason.contains("keeps its address") && reason.contains("one or two days");
+    assert!(healed.given_up.values().any(says_why), "{healed:?}");
+    cluster.apply(&file(3, 2)).await;
+    cluster.machine("mesos-agent-2").await;
+    cluster.expunge_destroyed_machines().await;
+    assert!(cluster.heal(&file(3, 2)).await.healthy);
+    cluster.assert_complete(&file(3, 2)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_destroyed_master_without_rules_is_reported_after_its_address_was_refused() {
+    let (cluster, soon) = (TestCluster::new().await, Instant::now() + Duration::from_secs(3_600));
+    cluster.apply(&file(3, 0)).await;
+    let (client, master) = (cluster.client(), cluster.machine("mesos-master-2").await);
+    cluster.destroy_without_expunge(&master).await;
+    let rules = client.list(&ListPortForwardingRules::new()).await.expect("a list");
+    let rule = rules.iter().find(|rule| rule.virtual_machine_id == master).expect("a rule");
+    client.run(&DeletePortForwardingRule::new(&rule.id), JobLength::Short, soon).await.expect("deleted");
+    let began = Instant::now();
+    let failed = cluster.apply_over(client, &file(3, 0)).await.expect_err("no address");
+    assert!(failed.failures[0].to_string().contains("keeps its address"), "{:?}", failed.failures);
+    assert!(began.elapsed() < Duration::from_secs(30), "{:?}", began.elapsed());
+    assert_eq!(cluster.inventory().await["machines"], 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_destroyed_cluster_is_created_again_at_once_and_a_later_destruction_removes_its_network() {
+    let cluster = TestCluster::new().await;
+    for _ in 0..2 {
+        cluster.apply(&file(3, 1)).await;
+        cluster.assert_complete(&file(3, 1)).await;
+        let destroyed = cluster.destroy(&file(3, 1)).await;
+        assert!(destroyed.seconds < 60.0, "{destroyed:?}");
+    }
+    let networks = cluster.client().raw("listNetworks", Effect::Read, &[]).await.expect("a list");
+    assert_eq!(networks["count"], 2);
+    assert_eq!(cluster.inventory().await["tags"], 0);
+    cluster.expunge_destroyed_machines().await;
+    cluster.destroy(&file(3, 1)).await;
+    assert!(cluster.inventory().await.values().all(|count| *count == 0));
+}
