@@ -87,6 +87,17 @@ impl Daemon {
         self.ask(request, body.to_string().into(), format!("PUT {path}"), deadline).await
     }
 
+    /// Sends `body` as JSON with `PATCH` to `path`.
+    pub(crate) async fn patch(
+        &self,
+        path: &str,
+        body: &serde_json::Value,
+        deadline: Instant,
+    ) -> Result<Answer, Error> {
+        let request = Request::patch(path).header(CONTENT_TYPE, "application/json");
+        self.ask(request, body.to_string().into(), format!("PATCH {path}"), deadline).await
+    }
+
     /// Sends `DELETE path`; `path` may include a query.
     pub(crate) async fn delete(&self, path: &str, deadline: Instant) -> Result<Answer, Error> {
         self.ask(Request::delete(path), Bytes::new(), format!("DELETE {path}"), deadline).await

@@ -24,6 +24,7 @@
 
 mod address;
 mod agent;
+mod amounts;
 mod connect;
 mod credentials;
 mod error;
@@ -37,16 +38,18 @@ pub mod zookeeper;
 
 pub use address::Address;
 pub use agent::{Agent, Executor};
+pub use amounts::Amounts;
 pub use connect::{Connect, Stream, TcpConnect};
 pub use credentials::BasicCredentials;
 pub use error::{Error, Peer, Service};
 pub use marathon::{
-    ChangeReply, Constraint, DefinitionKind, Health, Instance, LocalVolume, Marathon, MarathonInfo, Ping,
-    Queue, QueueEntry, RunSpec, TaskFailure,
+    ChangeReply, Constraint, DefinitionKind, Health, Instance, LocalVolume, Marathon, MarathonInfo, Needs,
+    Ping, Queue, QueueEntry, RunSpec, TaskFailure,
 };
 pub use master::{
-    AgentList, AgentResources, AgentVolumes, Drain, Framework, FrameworkInfo, KnownAgents, LeaderInfo,
-    Master, MasterState, RecoveredAgent, RegisteredAgent, Registry, Reply, Reservation,
+    AgentCapacity, AgentList, AgentResources, AgentVolumes, Capacity, Drain, Framework, FrameworkInfo,
+    KnownAgents, LeaderInfo, Master, MasterState, RecoveredAgent, RegisteredAgent, Registry, Reply,
+    Reservation,
 };
 pub use metrics::Metrics;
 #[allow(deprecated, reason = "programs written for earlier releases use them")]

@@ -2,8 +2,10 @@
 //! `X-Marathon-Via` shows that, so every result here says who answered.
 
 mod definitions;
+mod needs;
 mod queue;
 mod run_specs;
+mod scaling;
 mod volumes;
 
 use std::sync::Arc;
@@ -16,6 +18,7 @@ use crate::http::{Answer, Daemon};
 use crate::{Address, BasicCredentials, Connect, Error, Service};
 
 pub use self::definitions::{ChangeReply, DefinitionKind};
+pub use self::needs::Needs;
 pub use self::queue::{Constraint, Queue, QueueEntry};
 pub use self::run_specs::{Health, Instance, RunSpec, TaskFailure};
 pub use self::volumes::LocalVolume;

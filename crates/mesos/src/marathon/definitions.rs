@@ -158,7 +158,7 @@ pub(super) fn is_unknown_path(answer: &Answer) -> bool {
         || answer.status == StatusCode::INTERNAL_SERVER_ERROR && text().contains("URI not found")
 }
 
-fn change_reply(answer: Answer) -> Result<ChangeReply, Error> {
+pub(super) fn change_reply(answer: Answer) -> Result<ChangeReply, Error> {
     if answer.status.is_success() {
         return Ok(ChangeReply::Accepted);
     }

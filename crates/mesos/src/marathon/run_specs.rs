@@ -9,7 +9,8 @@ use serde::de::IgnoredAny;
 use tokio::time::Instant;
 
 use super::definitions::is_unknown_path;
-use super::{DefinitionKind, Marathon};
+use super::needs::{AppNeedsReply, PodNeedsReply};
+use super::{DefinitionKind, Marathon, Needs};
 use crate::Error;
 
 /// State of an application or a pod.
@@ -31,17 +32,27 @@ pub struct RunSpec {
     pub changed_at: Option<Timestamp>,
     /// Last failure of a task. Failures of earlier definitions are left out.
     pub last_failure: Option<TaskFailure>,
+    /// The conditions on which an instance is placed.
+    pub needs: Needs,
 }
 
 /// An application's task, or the tasks of a pod on one agent.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Instance {
+    /// Id of an application's task, or of a pod's instance.
+    pub id: String,
+    /// Id of the agent.
+    pub agent_id: String,
     /// Host name of the agent.
     pub host: String,
     /// Ports of an application's task on the agent.
     pub ports: Vec<u16>,
     /// True if all its tasks run.
     pub is_running: bool,
+    /// True if all its tasks start or run. Marathon also lists those that have ended, until it launches them again.
+    pub is_active: bool,
+    /// True if it runs, and each health check has passed since its start. `health` can be that of the previous launch.
+    pub is_ready: bool,
     /// Result of its health checks; `None` without a result.
     pub health: Option<Health>,
     /// Number of times that Marathon has launched it. Releases before 1.8 do not count.
@@ -127,6 +138,9 @@ struct AppReply {
     version: Option<Timestamp>,
     version_info: VersionInfoReply,
     last_task_failure: Option<FailureReply>,
+    health_checks: Vec<IgnoredAny>,
+    #[serde(flatten)]
+    needs: AppNeedsReply,
 }
 
 #[derive(Default, Deserialize)]
@@ -143,6 +157,19 @@ struct TaskReply {
     ports: Vec<u16>,
     state: String,
     health_check_results: Vec<HealthReply>,
+    slave_id: String,
+    started_at: Option<Timestamp>,
+}
+
+impl TaskReply {
+    fn is_ready(&self, checks: usize) -> bool {
+        let passes = |result: &&HealthReply| result.alive && result.last_success >= self.started_at;
+        self.state == "TASK_RUNNING" && self.health_check_results.iter().filter(passes).count() >= checks
+    }
+}
+
+fn is_active(state: &str) -> bool {
+    matches!(state, "TASK_STAGING" | "TASK_STARTING" | "TASK_RUNNING")
 }
 
 #[derive(Default, Deserialize)]
@@ -150,6 +177,7 @@ struct TaskReply {
 struct HealthReply {
     alive: bool,
     consecutive_failures: u32,
+    last_success: Option<Timestamp>,
 }
 
 impl HealthReply {
@@ -178,14 +206,19 @@ impl From<AppReply> for RunSpec {
         let failure = app.last_task_failure.filter(|failure| failure.version >= configured_at);
         let instances = app.tasks.into_iter().map(|task| Instance {
             is_running: task.state == "TASK_RUNNING",
+            is_active: is_active(&task.state),
+            is_ready: task.is_ready(app.health_checks.len()),
             health: task.health_check_results.iter().map(HealthReply::health).max(),
             launches: launches(&task.id),
+            id: task.id,
+            agent_id: task.slave_id,
             host: task.host,
             ports: task.ports,
         });
         Self {
             kind: DefinitionKind::App,
             id: app.id,
+            needs: app.needs.needs(&app.labels),
             labels: app.labels,
             wanted: app.instances,
             instances: instances.collect(),
@@ -215,6 +248,8 @@ struct PodSpecReply {
     labels: BTreeMap<String, String>,
     scaling: Option<ScalingReply>,
     version: Option<Timestamp>,
+    #[serde(flatten)]
+    needs: PodNeedsReply,
 }
 
 #[derive(Deserialize)]
@@ -226,6 +261,8 @@ struct ScalingReply {
 #[serde(default, rename_all = "camelCase")]
 struct PodInstanceReply {
     id: String,
+    status: String,
+    agent_id: String,
     agent_hostname: String,
     containers: Vec<ContainerReply>,
 }
@@ -262,13 +299,17 @@ impl From<PodReply> for RunSpec {
             let host = instance.map(|instance| instance.agent_hostname.clone());
             TaskFailure { at: ended.terminated_at, host, message: ended.message }
         });
-        let instances =
-            pod.instances.into_iter().map(|PodInstanceReply { agent_hostname, containers, .. }| {
+        let instances = pod.instances.into_iter().map(
+            |PodInstanceReply { id, status, agent_id, agent_hostname, containers }| {
                 let conditions = containers.iter().flat_map(|container| &container.conditions);
                 // Without a report the value is "false" too.
                 let reported = conditions.filter(|one| one.reason == "health-reported-by-mesos");
                 Instance {
+                    id,
+                    agent_id,
                     host: agent_hostname,
+                    is_active: !containers.is_empty() && containers.iter().all(|one| is_active(&one.status)),
+                    is_ready: status == "STABLE",
                     ports: Vec::new(),
                     is_running: !containers.is_empty()
                         && containers.iter().all(|one| one.status == "TASK_RUNNING"),
@@ -277,10 +318,12 @@ impl From<PodReply> for RunSpec {
                         .max(),
                     launches: containers.iter().map(|one| launches(&one.container_id)).max().unwrap_or(1),
                 }
-            });
+            },
+        );
         Self {
             kind: DefinitionKind::Pod,
             id: pod.id,
+            needs: pod.spec.needs.into(),
             labels: pod.spec.labels,
             wanted: pod.spec.scaling.map_or(1, |scaling| scaling.instances),
             instances: instances.collect(),
@@ -294,4 +337,50 @@ impl From<PodReply> for RunSpec {
 /// Returns the number at the end of a task's id, such as `web.instance-9b25827b._app.3`.
 fn launches(task: &str) -> u32 {
     task.rsplit('.').next().and_then(|number| number.parse().ok()).unwrap_or(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::Amounts;
+
+    fn app(definition: Value) -> RunSpec {
+        serde_json::from_value::<AppReply>(definition).unwrap().into()
+    }
+
+    /// The times are those of a killed task's successor in Marathon 1.11.24.
+    #[test]
+    fn a_task_is_not_ready_with_the_health_of_its_predecessor() {
+        let is_ready = |results: Value| {
+            let task = json!({ "state": "TASK_RUNNING", "startedAt": "2026-12-26T02:12:09.161Z", "healthCheckResults": results });
+            app(json!({ "healthChecks": [{}], "tasks": [task] })).instances[0].is_ready
+        };
+        assert!(!is_ready(json!([])));
+        assert!(!is_ready(json!([{ "alive": true, "lastSuccess": "2026-12-26T02:11:54.646Z" }])));
+        assert!(is_ready(json!([{ "alive": true, "lastSuccess": "2026-12-26T02:12:14.685Z" }])));
+    }
+
+    #[test]
+    fn needs_are_read_from_applications_and_pods() {
+        let needs = app(json!({
+            "cpus": 0.5, "mem": 64, "role": "web", "constraints": [["hostname", "UNIQUE"]], "portDefinitions": [{ "port": 10000 }],
+            "container": { "portMappings": [{ "hostPort": 31080 }, { "hostPort": 0 }, {}], "volumes": [{ "persistent": {} }] },
+            "upgradeStrategy": { "maximumOverCapacity": 0 },
+        }))
+        .needs;
+        assert_eq!(needs.amounts, Amounts::of("cpus", 0.5) + Amounts::of("mem", 64.0));
+        assert_eq!((needs.host_ports, needs.roles), (vec![31080], vec!["web".to_owned(), "*".to_owned()]));
+        assert!(
+            needs.is_resident && needs.forbids_extra_instances && needs.constraints[0].operator == "UNIQUE"
+        );
+        let container = json!({ "resources": { "cpus": 0.2 }, "endpoints": [{ "hostPort": 31090 }] });
+        let pod = json!({ "spec": { "containers": [container], "executorResources": { "cpus": 0.1 } } });
+        let needs = RunSpec::from(serde_json::from_value::<PodReply>(pod).unwrap()).needs;
+        assert_eq!(
+            (needs.amounts.get("cpus"), needs.host_ports, needs.is_resident),
+            (0.3, vec![31090], false)
+        );
+    }
 }

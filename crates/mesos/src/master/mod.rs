@@ -1,6 +1,7 @@
 //! Client for a Mesos master. Every master answers some requests itself (health, metrics, version, leader). Only the
 //! leading master answers the others, and the followers redirect to it; see [`Reply`].
 
+mod capacity;
 mod frameworks;
 mod registration;
 mod removal;
@@ -15,6 +16,7 @@ use std::time::Duration;
 use hyper::StatusCode;
 use tokio::time::Instant;
 
+pub use self::capacity::{AgentCapacity, Capacity};
 pub use self::frameworks::FrameworkInfo;
 pub use self::registration::{AgentList, Drain, Registry};
 pub use self::replies::{Framework, KnownAgents, LeaderInfo, MasterState, RecoveredAgent, RegisteredAgent};

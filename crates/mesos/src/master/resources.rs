@@ -51,7 +51,7 @@ pub(super) fn parse(body: &[u8]) -> Result<Vec<AgentResources>, String> {
     Ok(agents.collect())
 }
 
-fn texts(values: BTreeMap<String, Value>) -> BTreeMap<String, String> {
+pub(super) fn texts(values: BTreeMap<String, Value>) -> BTreeMap<String, String> {
     let text = |value| match value {
         Value::String(text) => text,
         Value::Number(number) => {

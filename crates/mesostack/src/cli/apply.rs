@@ -103,7 +103,8 @@ pub(super) async fn replace(run: &Run, arguments: Replace) -> miette::Result<Exi
     let cluster = run
         .run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), open(run))
         .await?
-        .with_replacement(&arguments.node)?;
+        .with_replacement(&arguments.node)?
+        .with_moves(arguments.moves);
     let lease_options = (arguments.lease_options, time_budget);
     with_lease(run, cluster, lease_options, async |run, cluster, lease| {
         let (observed, plan) =
@@ -314,7 +315,9 @@ async fn apply_plan(
     let PlanCommand { name, confirmation, lease, time_budget, .. } = *command;
     let terminal =
         Terminal { run, cluster, confirmation, lease_options: LeaseOptions::default(), time_budget };
-    Operation { lease: Some(lease), ..terminal.operation(name) }.apply(observed, plan, estimate).await
+    Operation { lease: Some(lease), ..terminal.operation(name) }
+        .apply_with_extra_agents(observed, plan, estimate)
+        .await
 }
 
 /// Names the interfaces of a cluster that was applied as a whole.

@@ -7,6 +7,7 @@ mod image;
 mod init;
 mod lease;
 mod machines;
+mod moves;
 mod nodes;
 mod protection;
 mod verify;
@@ -24,6 +25,7 @@ pub(crate) use self::{
     init::Init,
     lease::LeaseOptions,
     machines::{Adopt, Replace, Upgrade, UpgradedNodes},
+    moves::Moves,
     nodes::{CopyFiles, ExportFormat, Logs, Open, Service, Ssh, Status},
     protection::{Credentials, Rotate},
     verify::Verify,

@@ -80,7 +80,13 @@ impl Cluster {
             replace_rules: removals.replace_rules,
             ..RequestedChanges::default()
         });
-        Ok(self)
+        Ok(self.with_moves(removals.moves))
+    }
+
+    /// Adds the options for the tasks of agents that leave.
+    pub(crate) fn with_moves(mut self, moves: arguments::Moves) -> Self {
+        self.desired = self.desired.with_moves(moves.into());
+        self
     }
 
     /// Adds the replacement of a node to the desired state.

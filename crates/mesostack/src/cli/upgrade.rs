@@ -27,7 +27,7 @@ pub(super) async fn upgrade(run: &Run, arguments: arguments::Upgrade) -> miette:
     };
     let cluster = run
         .run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), async {
-            let cluster = Cluster::open(run).await?;
+            let cluster = Cluster::open(run).await?.with_moves(arguments.moves);
             Ok(match (&arguments.image, arguments.back) {
                 (Some(image), _) => cluster.with_image(image.clone()),
                 (None, true) => {

@@ -9,6 +9,7 @@ use serde::{Serialize, Serializer};
 
 use super::{
     plan::{Drift, Plan, Resources, Totals},
+    service::ServiceEffects,
     state::{Obstacle, VolumeLoss},
     steps::{Action, Sign},
 };
@@ -32,6 +33,8 @@ struct Document<'a> {
     volume_loss: &'a VolumeLoss,
     #[serde(skip_serializing_if = "Option::is_none")]
     role_change: Option<&'a RoleChange>,
+    #[serde(flatten)]
+    service: &'a ServiceEffects,
 }
 
 #[derive(Serialize)]
@@ -73,6 +76,7 @@ impl Serialize for Plan {
             resources: self.resources,
             volume_loss: &self.volume_loss,
             role_change: self.role_change.as_ref(),
+            service: &self.service,
         };
         document.serialize(serializer)
     }

@@ -6,6 +6,7 @@ use super::{
     desired::{Desired, WantedMachine},
     plan::Plan,
     planner::new_id_reason,
+    service::inspect_service,
     state::{MachineState, Observed, Obstacle},
     steps::Action,
     volumes::VolumeSearch,
@@ -43,9 +44,12 @@ pub async fn inspect(
         let frameworks = nodes.frameworks(&desired.running_masters(observed)).await.unwrap_or_default();
         plan.obstacles.extend(user_obstacle(&desired.spec, &frameworks));
         add_role_change(plan, (desired, observed), nodes).await;
-        if !plan.obstacles.is_empty() {
-            plan.steps.clear();
-        }
+    }
+    if let Some(nodes) = nodes {
+        inspect_service(plan, (desired, observed), nodes, later).await;
+    }
+    if !plan.obstacles.is_empty() {
+        plan.steps.clear();
     }
 }
 

@@ -20,11 +20,13 @@ mod error;
 mod graph;
 mod inspection;
 pub mod lease;
+mod moves;
 mod operator_key;
 mod output;
 mod plan;
 mod planner;
 mod saved_plan;
+mod service;
 mod state;
 mod steps;
 #[cfg(test)]
@@ -37,18 +39,20 @@ pub(crate) use self::discovery::{
     unsuitable, zone_in_templates,
 };
 pub(crate) use self::planner::{plan_upgrade_tags, root_disk_obstacles, upgrade_target_remark};
+pub(crate) use self::service::resources_of_other_frameworks;
 pub(crate) use self::state::identity::CLUSTER as CLUSTER_TAG;
 pub(crate) use self::state::{
     build_id, data_disks, identity::node_of, removed::host_name_of, templates, upgrade_tags::Soak,
 };
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
-    desired::{Desired, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},
+    desired::{Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},
     discovery::{NetworkChoice, Validation, find_zone, in_project, validate},
     document::VERSION as PLAN_VERSION,
     engine::{DetachedJob, Limits, StepError},
     error::Error,
     inspection::inspect,
+    moves::{InstanceLoss, LossCause},
     operator_key::{find_key, find_or_make_key},
     output::{Endpoint, Output, interface_url, output},
     plan::{Drift, Plan, Resources, Step, Totals},
@@ -57,6 +61,7 @@ pub use self::{
         plan_agent_replacements, plan_destruction, plan_marathon, plan_masters_removal, plan_recovery_end,
     },
     saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
+    service::ServiceEffects,
     state::{
         AffinityGroup, Allowance, Catalogue, DataDisk, DataDisks, DiskOfferingChoice, EgressRule,
         FirewallRule, HasName, LimitedResource, LoadBalancerRule, MachineState, NameIndex, Network,

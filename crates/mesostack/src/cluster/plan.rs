@@ -5,6 +5,7 @@ use std::{fmt, net::Ipv4Addr};
 use serde::Serialize;
 
 use super::{
+    service::ServiceEffects,
     state::{Obstacle, VolumeLoss},
     steps::{Action, Phase, Sign},
 };
@@ -33,6 +34,8 @@ pub struct Plan {
     pub volume_loss: VolumeLoss,
     /// The change of Marathon's role. [`inspect`](super::inspect) finds it.
     pub role_change: Option<RoleChange>,
+    /// The effects of agents that leave on applications. [`inspect`](super::inspect) finds them.
+    pub service: ServiceEffects,
 }
 
 /// Virtual machines, and what they take together.
@@ -143,10 +146,10 @@ impl Plan {
         self.steps.iter().filter_map(Step::line).collect()
     }
 
-    /// Returns the lines about Marathon's role and about persistent volumes.
+    /// Returns the lines about Marathon's role, its applications and persistent volumes.
     pub(crate) fn effects(&self) -> String {
         let role = self.role_change.iter().map(|change| format!("  ~ {change}\n"));
-        role.chain([self.volume_loss.to_string()]).collect()
+        role.chain([self.service.to_string(), self.volume_loss.to_string()]).collect()
     }
 
     /// Counts the resources that are added, changed and removed.

@@ -25,6 +25,7 @@ mod limited;
 pub(super) mod limits;
 mod machines;
 mod marathon;
+mod moves;
 mod obsolete_agent_rules;
 mod reasons;
 mod recovery;
@@ -185,6 +186,7 @@ fn add_steps(
     let over = ports.closed.into_iter().chain(unforwarded).chain(discarded.into_values());
     let over = over.chain(removed.discarded).chain(range.closed);
     removal::forget_step(desired, observed, machines, over.collect(), plan);
+    moves::restore_instances(desired, observed, plan);
 }
 
 /// Adds steps that delete networks which a repeated API call has created.

@@ -50,6 +50,7 @@ mod tunnel;
 mod unit;
 mod user_data;
 mod volumes;
+mod workloads;
 mod zookeeper;
 
 pub(crate) use agent_info::{AgentInfo, RestartEffect, keeps_id, restart_effect};
@@ -94,6 +95,7 @@ pub(crate) use unit::{ZOOKEEPER_CLASSES, image_files};
 pub use user_data::user_data;
 pub(crate) use user_data::user_data_with_disk;
 pub use volumes::FrameworkVolumes;
+pub use workloads::{ChangeOutcome, WorkloadChange, Workloads};
 pub use zookeeper::{access_script, protect_election_script};
 
 #[cfg(test)]

@@ -13,9 +13,9 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
-    Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, LostAgent, Members, NodeEndpoint,
-    RoleConflict, SetUp, SshNodes, Status, StoredRoles, Unit, connect::read_file_command, health,
-    ports::SECRETS_FILE,
+    ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, LostAgent, Members,
+    NodeEndpoint, RoleConflict, SetUp, SshNodes, Status, StoredRoles, Unit, WorkloadChange, Workloads,
+    connect::read_file_command, health, ports::SECRETS_FILE,
 };
 use crate::config::Node;
 
@@ -230,6 +230,20 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
         None
     }
 
+    /// Returns the agents' unused resources, and Marathon's applications. Returns `None` if no master is leading.
+    async fn workloads(&self, _masters: &[NodeEndpoint]) -> Option<Workloads> {
+        Some(Workloads { capacity: mesos::Capacity::default(), run_specs: Some(Vec::new()) })
+    }
+
+    /// Sends requests that move tasks, and returns the answer to each.
+    async fn change_workloads(
+        &self,
+        _masters: &[NodeEndpoint],
+        changes: &[WorkloadChange],
+    ) -> Vec<ChangeOutcome> {
+        vec![ChangeOutcome::Refused("these nodes move no tasks".to_owned()); changes.len()]
+    }
+
     /// Returns the agents that the leading master knows, with their persistent volumes. Returns `None` if no master is
     /// leading.
     async fn registered_volumes(&self, _masters: &[NodeEndpoint]) -> Option<Vec<AgentVolumes>> {
@@ -439,6 +453,18 @@ impl Nodes for SshNodes {
 
     async fn agent_resources(&self, masters: &[NodeEndpoint]) -> Option<Vec<AgentResources>> {
         self.fetch_agent_resources(masters).await
+    }
+
+    async fn workloads(&self, masters: &[NodeEndpoint]) -> Option<Workloads> {
+        self.fetch_workloads(masters).await
+    }
+
+    async fn change_workloads(
+        &self,
+        masters: &[NodeEndpoint],
+        changes: &[WorkloadChange],
+    ) -> Vec<ChangeOutcome> {
+        self.send_changes(masters, changes).await
     }
 
     async fn registered_volumes(&self, masters: &[NodeEndpoint]) -> Option<Vec<AgentVolumes>> {

@@ -44,6 +44,6 @@ impl Nodes for SimulatedNodes {
         _: Duration,
         _: &ReportWait<'_>,
     ) -> DrainOutcome {
-        DrainOutcome::NoLeader
+        DrainOutcome::NotConnected
     }
 }

@@ -15,6 +15,7 @@ pub mod recover;
 mod repairs;
 pub mod restore;
 mod services;
+mod surge;
 mod time;
 pub mod upgrade;
 

@@ -113,7 +113,7 @@ async fn an_agent_whose_tasks_cannot_move_keeps_them_until_a_master_leads() {
         .apply_over(cluster.client(), &file_with_attributes("rack:r2"))
         .await
         .expect_err("no master leads");
-    let tasks_remain = |failure: &Failure| matches!(failure.error, StepError::TasksNotMoved { .. });
+    let tasks_remain = |failure: &Failure| matches!(failure.error, StepError::MoveFailed { .. });
     assert!(unfinished.failures.iter().any(tasks_remain), "{:?}", unfinished.failures);
     cluster.nodes.leaderless.store(false, Ordering::Relaxed);
     cluster.apply(&file_with_attributes("rack:r2")).await;

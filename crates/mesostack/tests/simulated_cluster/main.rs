@@ -18,6 +18,7 @@ mod lagging;
 mod lifecycle;
 mod manual_changes;
 mod master_disks;
+mod moves;
 mod nodes;
 mod operators;
 mod other_zone;
@@ -38,6 +39,7 @@ mod rewritten_replies;
 mod roles;
 mod root_disks;
 mod sample;
+mod scheduler;
 #[cfg(test)]
 #[path = "../../src/scripted_http.rs"]
 mod scripted_http;

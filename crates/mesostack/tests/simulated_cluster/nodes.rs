@@ -14,8 +14,9 @@ use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
 use mesostack::{
     config::{Node, Role},
     node::{
-        self, Cause, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, LostAgent,
-        NodeEndpoint, Nodes, Problem, ReportWait, SetUp, Status, StoredRoles, Unit,
+        self, Cause, ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health,
+        LostAgent, NodeEndpoint, Nodes, Problem, ReportWait, SetUp, Status, StoredRoles, Unit,
+        WorkloadChange, Workloads,
     },
 };
 use secrecy::SecretString;
@@ -28,6 +29,7 @@ use crate::{
     master_disks::MasterDisks,
     passwords::Passwords,
     roles::Roles,
+    scheduler::Scheduler,
     services::{Applications, Machines},
     upgrade_model::UpgradeModel,
     volumes::Volumes,
@@ -47,6 +49,10 @@ pub(crate) struct FakeNodes {
     pub(crate) busy: Mutex<BTreeSet<String>>,
     /// Set if no master leads, so that agents cannot be drained.
     pub(crate) leaderless: AtomicBool,
+    /// Set if the leading master refuses to drain agents.
+    pub(crate) refuses_drains: AtomicBool,
+    /// Marathon's applications on the agents.
+    pub(crate) scheduler: Mutex<Scheduler>,
     /// The drained agents, in their order.
     pub(crate) drained: Mutex<Vec<String>>,
     /// The agents that were marked as gone or removed as lost, in their order.
@@ -114,6 +120,7 @@ impl FakeNodes {
             roles: Mutex::new(self.roles.lock().expect("no panic").clone()),
             machines: Mutex::new(self.machines.lock().expect("no panic").clone()),
             passwords: Mutex::new(passwords),
+            scheduler: Mutex::new(self.scheduler.lock().expect("no panic").clone()),
             upgrade: Mutex::new(upgrade),
             configured: Mutex::new(configured),
             voters: Mutex::new(voters),
@@ -177,6 +184,7 @@ impl Nodes for FakeNodes {
             self.roles.lock().expect("no panic").configure(at, configuration);
         } else {
             self.agents.lock().expect("no panic").start(at, configuration);
+            self.scheduler.lock().expect("no panic").set_up(at);
         }
         if let Some(model) = &mut *self.upgrade.lock().expect("no panic") {
             model.set_up(at);
@@ -280,6 +288,19 @@ impl Nodes for FakeNodes {
         self.upgrade.lock().expect("no panic").as_ref().map(UpgradeModel::agent_resources)
     }
 
+    async fn workloads(&self, _: &[NodeEndpoint]) -> Option<Workloads> {
+        sleep(Duration::from_millis(100)).await;
+        (!self.leaderless.load(Ordering::Relaxed))
+            .then(|| self.scheduler.lock().expect("no panic").workloads())
+    }
+
+    async fn change_workloads(&self, _: &[NodeEndpoint], changes: &[WorkloadChange]) -> Vec<ChangeOutcome> {
+        let outcomes = changes.iter().map(|change| self.scheduler.lock().expect("no panic").change(change));
+        let outcomes = outcomes.collect();
+        sleep(Duration::from_millis(100)).await;
+        outcomes
+    }
+
     async fn registered_volumes(&self, _: &[NodeEndpoint]) -> Option<Vec<AgentVolumes>> {
         Some(self.volumes.lock().expect("no panic").registered())
     }
@@ -328,6 +349,9 @@ impl Nodes for FakeNodes {
         if self.leaderless.load(Ordering::Relaxed) {
             return DrainOutcome::NoLeader;
         }
+        if self.refuses_drains.load(Ordering::Relaxed) {
+            return DrainOutcome::Refused("forbidden".to_owned());
+        }
         if self.busy.lock().expect("no panic").contains(&agent.name()) {
             sleep(limit).await;
             return DrainOutcome::TimedOut;
@@ -336,6 +360,7 @@ impl Nodes for FakeNodes {
         if !keeps_volumes {
             self.removals.lock().expect("no panic").push(format!("gone {}", agent.name()));
         }
+        self.scheduler.lock().expect("no panic").drain(&agent.name());
         self.volumes.lock().expect("no panic").drain(&agent.name());
         self.agents.lock().expect("no panic").drain(&agent.name());
         if let Some(model) = &mut *self.upgrade.lock().expect("no panic") {

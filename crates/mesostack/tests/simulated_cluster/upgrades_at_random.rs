@@ -9,6 +9,7 @@ use cloudstack::{
     resource::{ListVirtualMachines, VirtualMachineState},
 };
 use devcloud::{ZoneConfig, faults::Faults};
+use mesos::DefinitionKind;
 use mesostack::upgrade::previous_image;
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tokio::time::{sleep, timeout};
@@ -16,6 +17,7 @@ use tokio::time::{sleep, timeout};
 use crate::{
     counts::note,
     crashes::{CRASHES_NOTICED, RESTART, ZoneFaults, seeds},
+    scheduler::Application,
     test_cluster::{TestCluster, file},
     transport::NetworkFaults,
     upgrade::OPTIONS,
@@ -46,12 +48,14 @@ struct Prepared {
 
 impl Prepared {
     async fn new(marathon: [&str; 2]) -> Self {
-        let newest = file(3, 6);
+        let newest = file(3, 6) + "agent_data_disk = \"10GB\"\n";
         let cluster = TestCluster::with_upgrade_model(&newest).await;
         let earlier = cluster.build_newer_image("mesos-agent-6", marathon[0]).await;
         cluster.model(|model| model.new_version = 1);
         Box::pin(cluster.try_upgrade(cluster.client(), &newest, &OPTIONS)).await.expect("an upgrade");
         let image = cluster.build_newer_image("mesos-agent-6", marathon[1]).await;
+        cluster.start_application("/web", Application::new(DefinitionKind::App, 8)).await;
+        cluster.start_application("/pod", Application::new(DefinitionKind::Pod, 2)).await;
         let spec = cluster.desired(&newest).spec;
         let previous = previous_image(&cluster.client(), &spec).await.expect("an earlier image");
         assert_eq!(previous, earlier);
@@ -62,6 +66,9 @@ impl Prepared {
 
 /// Kills upgrades up to three times in a row. The last one has no faults, and returns to the earlier image in every third case.
 async fn kill_upgrades(prepared: &Prepared, seeds: impl Iterator<Item = u64>) {
+    let disks = prepared.cluster.data_disks().await;
+    // Marathon gives up the volumes of an agent that is marked as gone.
+    let keeps_volumes = |cluster: &TestCluster| cluster.removals().iter().all(|how| !how.starts_with("gone"));
     let (mut runs, mut with_faults, mut kills, mut failures, mut returns) = (0, 0, 0, 0, 0);
     for seed in seeds {
         let mut random = StdRng::seed_from_u64(seed);
@@ -70,6 +77,7 @@ async fn kill_upgrades(prepared: &Prepared, seeds: impl Iterator<Item = u64>) {
         let config = ZoneConfig { throttle, ..prepared.cluster.zone.config() };
         let cluster = prepared.cluster.fork_with(config).await;
         cluster.zone.set_faults(&faults);
+        cluster.scheduler(|scheduler| scheduler.failing_requests = if faulty { 7 } else { 0 });
         cluster.model(|model| (model.new_version, model.led) = (2, Vec::new()));
         for _ in 0..random.random_range(1..=3) {
             let faults = NetworkFaults {
@@ -97,6 +105,7 @@ async fn kill_upgrades(prepared: &Prepared, seeds: impl Iterator<Item = u64>) {
             }
             sleep(lag + RESTART).await;
         }
+        assert!(keeps_volumes(&cluster), "seed {seed}");
         cluster.zone.set_faults(&Faults::default());
         sleep(CRASHES_NOTICED).await;
         // Hanging jobs end only when the server restarts. It gets another seed, because ids are drawn from it.
@@ -115,6 +124,11 @@ async fn kill_upgrades(prepared: &Prepared, seeds: impl Iterator<Item = u64>) {
         check_order("after");
         cluster.assert_all_made_from(&prepared.images[target]).await;
         cluster.assert_complete(file).await;
+        assert!(keeps_volumes(&cluster), "seed {seed}");
+        assert_eq!(cluster.data_disks().await, disks, "seed {seed}");
+        // A machine that crashes takes its instances along.
+        cluster.assert_instances("/web", 8, if faulty { 0 } else { 8 });
+        cluster.assert_instances("/pod", 2, if faulty { 0 } else { 2 });
         let agents = cluster.nodes.agents.lock().expect("no panic").clone();
         assert_eq!(agents.drained(), Vec::<&str>::new(), "seed {seed}: left draining");
         (runs, with_faults, returns) =

@@ -170,6 +170,32 @@ impl Apps {
         Ok(())
     }
 
+    /// Kills tasks, and returns them. With `scaling`, they are not launched again.
+    pub(super) fn kill(&mut self, tasks: &[String], scaling: Option<&Change>) -> Result<Vec<Value>, Refused> {
+        let mut killed = Vec::new();
+        let mut changed = self.clone();
+        for (id, app) in
+            self.apps.iter().filter(|(_, app)| app.tasks.iter().any(|task| tasks.contains(&task.id)))
+        {
+            let own = app
+                .shown_tasks(id)
+                .into_iter()
+                .filter(|task| tasks.iter().any(|id| task["id"] == id.as_str()));
+            let own = own.collect::<Vec<_>>();
+            if let Some(change) = scaling {
+                let instances = Map::from_iter([(
+                    "instances".to_owned(),
+                    app.instances.saturating_sub(own.len()).into(),
+                )]);
+                changed.update(id, instances, change)?;
+            }
+            killed.extend(own);
+        }
+        changed.apps.values_mut().for_each(|app| app.tasks.retain(|task| !tasks.contains(&task.id)));
+        *self = Self { unsaved: true, ..changed };
+        Ok(killed)
+    }
+
     fn put(
         &mut self,
         id: String,

@@ -38,7 +38,7 @@ pub(super) fn router(marathon: &Arc<Marathon>) -> Router {
         .route("/v2/leader", get(leader).delete(abdicate))
         .route("/v2/apps", post(create).get(list).put(update_several))
         .route("/v2/apps/", get(list))
-        .route("/v2/apps/{*id}", get(show).put(update).delete(delete))
+        .route("/v2/apps/{*id}", get(show).put(update).patch(patch).delete(delete))
         .route("/v2/groups", get(|State(marathon): Shared| async move { Json(marathon.apps().groups()) }))
         .route("/v2/pods", get(no_pods).post(refuse_pod))
         .route("/v2/pods/", get(no_pods).post(refuse_pod))
@@ -46,6 +46,7 @@ pub(super) fn router(marathon: &Arc<Marathon>) -> Router {
         .route("/v2/queue", get(|State(marathon): Shared| async move { Json(marathon.apps().queue(now())) }))
         .route("/v2/deployments", get(deployments))
         .route("/v2/tasks", get(|State(marathon): Shared| async move { Json(marathon.apps().all_tasks()) }))
+        .route("/v2/tasks/delete", post(kill_tasks))
         .route("/v2/events", get(events))
         .fallback(|| async { refused(StatusCode::INTERNAL_SERVER_ERROR, "URI not found") })
         // Only ZooKeeper limits the size of an application.
@@ -189,6 +190,45 @@ async fn update(
         Ok(is_new) => {
             let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
             deployed(&marathon, status, &change, receipt(&change))
+        }
+        Err(refused) => refusal(&refused),
+    }
+}
+
+/// Changes an application that exists.
+async fn patch(
+    state: Shared,
+    id: Path<String>,
+    parameters: Parameters,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Response {
+    let known = state.apps().show(&absolute(&id), Embed::default());
+    match known {
+        Ok(_) => update(state, id, parameters, headers, body).await,
+        Err(refused) => refusal(&refused),
+    }
+}
+
+/// Kills tasks. With `scale=true`, their applications get as many fewer instances.
+async fn kill_tasks(
+    State(marathon): Shared,
+    Query(parameters): Parameters,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Response {
+    let mut lists: HashMap<String, Vec<String>> = match definition(&headers, &body) {
+        Ok(lists) => lists,
+        Err(refused) => return refused.into_response(),
+    };
+    let (ids, change) = (lists.remove("ids").unwrap_or_default(), change(&marathon, &parameters));
+    let scales = parameters.get("scale").is_some_and(|scale| scale == "true");
+    let killed = marathon.apps().kill(&ids, scales.then_some(&change));
+    match killed {
+        Ok(_) if scales => deployed(&marathon, StatusCode::OK, &change, receipt(&change)),
+        Ok(tasks) => {
+            marathon.resubscribe.notify_one();
+            Json(json!({ "tasks": tasks })).into_response()
         }
         Err(refused) => refusal(&refused),
     }

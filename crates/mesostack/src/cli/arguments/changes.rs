@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 
-use super::{Confirmation, LeaseOptions, names};
+use super::{Confirmation, LeaseOptions, Moves, names};
 
 impl RemovalOptions {
     /// Returns the options for a command line, each with a space before it.
@@ -14,7 +14,15 @@ impl RemovalOptions {
         let replace_rules = self.replace_rules.then(|| " --replace-rules".to_owned());
         let destroy_volumes = self.destroy_volumes.then(|| " --destroy-volumes".to_owned());
         let delete_data_disks = self.delete_data_disks.then(|| " --delete-data-disks".to_owned());
-        remove.chain(prune).chain(replace_rules).chain(destroy_volumes).chain(delete_data_disks).collect()
+        let moves = [(self.moves.surge, " --surge"), (self.moves.allow_outage, " --allow-outage")];
+        let moves = moves.into_iter().filter(|(is_given, _)| *is_given).map(|(_, option)| option.to_owned());
+        remove
+            .chain(moves)
+            .chain(prune)
+            .chain(replace_rules)
+            .chain(destroy_volumes)
+            .chain(delete_data_disks)
+            .collect()
     }
 }
 
@@ -42,6 +50,8 @@ pub(crate) struct RemovalOptions {
     /// Delete the data disks of agents that are removed, or were removed earlier, with their data
     #[arg(long)]
     pub(crate) delete_data_disks: bool,
+    #[command(flatten)]
+    pub(crate) moves: Moves,
 }
 
 /// `mesostack plan`
@@ -81,7 +91,7 @@ pub(crate) struct Apply {
     ///
     /// New clusters are protected from the beginning. An existing one changes in steps, and serves all the time. Its interfaces
     /// then need https and a password: see `mesostack credentials`.
-    #[arg(long, conflicts_with_all = ["plan", "only", "remove", "prune", "destroy_volumes", "delete_data_disks"])]
+    #[arg(long, conflicts_with_all = ["plan", "only", "remove", "prune", "destroy_volumes", "delete_data_disks", "surge", "allow_outage"])]
     pub(crate) secure: bool,
     #[command(flatten)]
     pub(crate) lease_options: LeaseOptions,

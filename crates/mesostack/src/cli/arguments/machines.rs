@@ -9,7 +9,7 @@ use mesostack::{
     upgrade::MaxUnavailable,
 };
 
-use super::{Confirmation, LeaseOptions, duration, names};
+use super::{Confirmation, LeaseOptions, Moves, duration, names};
 
 /// `mesostack replace`
 #[derive(Args, Debug)]
@@ -20,6 +20,8 @@ pub(crate) struct Replace {
     /// Destroy the persistent volumes that the plan names, with their data; --yes does not imply it
     #[arg(long)]
     pub(crate) destroy_volumes: bool,
+    #[command(flatten)]
+    pub(crate) moves: Moves,
     #[command(flatten)]
     pub(crate) lease_options: LeaseOptions,
     #[command(flatten)]
@@ -53,6 +55,8 @@ pub(crate) struct Upgrade {
     /// Destroy the persistent volumes that the plan names, with their data; --yes does not imply it
     #[arg(long)]
     pub(crate) destroy_volumes: bool,
+    #[command(flatten)]
+    pub(crate) moves: Moves,
     #[command(flatten)]
     pub(crate) lease_options: LeaseOptions,
     #[command(flatten)]

@@ -5,7 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use super::numbers::{Groups, KnownNumbers, choose_numbers};
+use super::{
+    MoveOptions,
+    numbers::{Groups, KnownNumbers, choose_numbers},
+};
 use crate::{
     cluster::state::{MachineState, Observed, PendingRemoval, identity},
     config::{Node, NodeName, Role, Spec},
@@ -54,6 +57,7 @@ impl RequestedChanges {
 pub(in crate::cluster) struct AgentChoice<'a> {
     pub(super) spec: &'a Spec,
     pub(super) changes: &'a RequestedChanges,
+    pub(super) moves: &'a MoveOptions,
     pub(super) observed: &'a Observed,
 }
 
@@ -72,6 +76,7 @@ impl<'a> AgentChoice<'a> {
         let recorded = tags.filter_map(|key| identity::node_of_group_tag(&self.spec.cluster.name, key));
         let lost = recorded.map(|node| node.number).filter(|number| {
             !kept.contains_key(number)
+                && !self.moves.is_extra(agent(*number))
                 && !self.changes.remove.contains(&agent(*number))
                 && self.observed.machine(&self.host_name(*number)).is_none()
         });
@@ -80,13 +85,16 @@ impl<'a> AgentChoice<'a> {
             machines: self.with_groups(self.machines().map(|(number, _)| number)),
             kept,
         };
-        choose_numbers(&self.spec.cluster.agent_counts().collect::<Vec<_>>(), &known)
+        let mut chosen = choose_numbers(&self.spec.cluster.agent_counts().collect::<Vec<_>>(), &known);
+        chosen.extend(self.moves.extra_agents());
+        chosen
     }
 
-    /// Returns the agents that exist or are being replaced, without those that the command removes.
+    /// Returns the agents that exist or are being replaced, without extra ones and those that the command removes.
     pub(in crate::cluster) fn kept(self) -> Groups<'a> {
         let existing = self.existing().filter(|number| !self.is_being_removed(*number));
-        let numbers = existing.chain(self.being_replaced());
+        let numbers =
+            existing.chain(self.being_replaced()).filter(|number| !self.moves.is_extra(agent(*number)));
         self.with_groups(numbers.filter(|number| !self.changes.remove.contains(&agent(*number))))
     }
 

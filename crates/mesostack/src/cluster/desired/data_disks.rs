@@ -3,14 +3,15 @@
 use super::{Desired, WantedMachine};
 use crate::{
     cluster::state::Observed,
-    config::{DiskSize, Node, Role},
+    config::{DiskSize, Node, NodeName, Role},
 };
 
 impl Desired {
-    /// Returns the size in GiB that the file gives for the node's data disk.
+    /// Returns the size in GiB that the file gives for the node's data disk. An extra agent has none.
     pub(in crate::cluster) fn data_disk_gib(&self, node: &Node) -> Option<u64> {
         let (_, size) = self.spec.cluster.agent_data_disk_of(node.group.as_deref());
-        size.filter(|_| node.role == Role::Agent).map(DiskSize::gib)
+        let is_extra = self.moves.is_extra(NodeName { role: node.role, number: node.number });
+        size.filter(|_| node.role == Role::Agent && !is_extra).map(DiskSize::gib)
     }
 
     /// Returns true if the node's next machine has a data disk. An agent keeps its disk even if the file no longer asks for one.

@@ -33,6 +33,7 @@ impl Desired {
         for group in &mut spec.cluster.groups {
             group.agents = count(Some(group.name.as_str()), group.agents);
         }
-        Self::of(&spec, self.key.clone()).with_changes(self.changes.clone()).with_existing_agents(observed)
+        let desired = Self::of(&spec, self.key.clone()).with_changes(self.changes.clone());
+        desired.with_moves(self.moves.clone()).with_existing_agents(observed)
     }
 }

@@ -5,6 +5,7 @@ mod agents;
 mod data_disks;
 mod endpoints;
 mod existing;
+mod moves;
 mod numbers;
 mod spare_addresses;
 
@@ -14,7 +15,7 @@ use cloudstack::Id;
 use ipnet::Ipv4Net;
 
 pub(super) use self::agents::AgentChoice;
-pub use self::agents::RequestedChanges;
+pub use self::{agents::RequestedChanges, moves::MoveOptions};
 use crate::{
     cluster::state::{HasName, NameIndex, Observed, OpenPortRange, VirtualMachine, identity},
     config::{self, DiskSize, Node, NodeName, Role, Spec},
@@ -31,6 +32,8 @@ pub struct Desired {
     pub key: Option<OperatorKey>,
     /// Changes that the command requests in addition to the file.
     pub changes: RequestedChanges,
+    /// Options for the tasks of agents that leave.
+    pub moves: MoveOptions,
     /// Name of the masters' anti-affinity group.
     pub affinity_group: String,
     /// TCP ports that must be open.
@@ -87,6 +90,7 @@ impl Desired {
         let desired = Self {
             key,
             changes: RequestedChanges::default(),
+            moves: MoveOptions::default(),
             affinity_group: identity::affinity_group(&spec.cluster.name),
             open_ports: Vec::new(),
             load_balancer_rules: vec![
@@ -187,7 +191,7 @@ impl Desired {
     }
 
     pub(super) fn agent_choice<'a>(&'a self, observed: &'a Observed) -> AgentChoice<'a> {
-        AgentChoice { spec: &self.spec, changes: &self.changes, observed }
+        AgentChoice { spec: &self.spec, changes: &self.changes, moves: &self.moves, observed }
     }
 
     fn with_agents(self, agents: Vec<Node>) -> Self {

@@ -101,6 +101,43 @@ pub enum StepError {
         /// The agent, by its short name.
         node: String,
     },
+    /// The tasks of an application have no place on the other agents.
+    #[error(
+        "{node} stays in service: the other agents have no room for the tasks of {application}; add --surge or an agent, or \
+         lower the number of instances. --allow-outage ends the tasks all the same"
+    )]
+    NoRoomForApplication {
+        /// The agent, by its short name.
+        node: String,
+        /// The id of the application.
+        application: String,
+    },
+    /// Marathon's tasks did not move, or Mesos did not drain the agent.
+    #[error(
+        "{node} stays in service, since {why}; see `mesostack status`, and run the command again. --allow-outage removes the \
+         agent all the same"
+    )]
+    MoveFailed {
+        /// The agent, by its short name.
+        node: String,
+        /// The reason.
+        why: String,
+    },
+    /// An application lacks instances although the agent that they ran on is back.
+    #[error("an application has not recovered: {why}; see `mesostack status`")]
+    NotRecovered {
+        /// The application and its state.
+        why: String,
+    },
+    /// The changes of an interrupted move could not be taken back.
+    #[error(
+        "an application still has extra instances, or an agent is still deactivated: the run has waited in vain for {waits_for}; \
+         see `mesostack status`, and apply again"
+    )]
+    InstancesNotRestored {
+        /// The last condition that was awaited.
+        waits_for: String,
+    },
     /// The cluster did not become healthy in time for another agent to leave.
     #[error("{node} is left as it is, since the cluster is not healthy: {why}; see `mesostack status`")]
     ClusterUnhealthy {

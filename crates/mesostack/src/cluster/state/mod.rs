@@ -5,6 +5,7 @@ pub(crate) mod build_id;
 pub(crate) mod data_disks;
 mod first_few;
 pub(in crate::cluster) mod identity;
+pub(in crate::cluster) mod move_tags;
 pub(in crate::cluster) mod name_index;
 pub(in crate::cluster) mod observed;
 mod obstacle;

@@ -15,7 +15,7 @@ use tokio::{
 
 use super::RunContext;
 use crate::{
-    cluster::engine::StepError,
+    cluster::{engine::StepError, service::resources_of_other_frameworks},
     config::{Node, Role},
     events::Work,
     node::{TaskUse, agent_address},
@@ -86,7 +86,7 @@ fn missing_agent<'a>(
 }
 
 impl RunContext<'_> {
-    /// Waits until the cluster is healthy and the other agents have room for the tasks of this one, and counts it as away.
+    /// Waits until the cluster is healthy and the other agents have room for other frameworks' tasks of this one, and counts it as away.
     /// `agent` has the address that the masters know.
     pub(super) async fn wait_for_departure(&self, work: &Work, agent: &Node) -> Result<(), StepError> {
         let mut last = self.agents_away.last.lock().await;
@@ -103,6 +103,10 @@ impl RunContext<'_> {
             let waits_for = match answer.problem.clone() {
                 None if self.agents_away.try_leave(agent.address, answer) => return Ok(()),
                 None if answer.all_there && self.agents_away.lock().is_empty() => {
+                    if self.desired.moves.allows_outage {
+                        self.agents_away.lock().insert(agent.address);
+                        return Ok(());
+                    }
                     return Err(StepError::NoRoomForTasks { node: agent.name() });
                 }
                 None => {
@@ -135,7 +139,7 @@ impl RunContext<'_> {
         let (nodes, masters) = (self.nodes()?, self.reachable_masters());
         let away = self.agents_away.lock().clone();
         let (agents, status) = tokio::join!(
-            nodes.agent_resources(&masters),
+            resources_of_other_frameworks(nodes, &masters),
             nodes.status(&masters, &[], Instant::now() + STATUS_TIMEOUT)
         );
         // Agents at another address than the file says are not expected to stay as they are.

@@ -10,7 +10,9 @@ use cloudstack::Id;
 use remote::{HostKey, HostKeyPair};
 use tokio::sync::{OnceCell, Semaphore};
 
-use super::{Action, agents_away::AgentsAway, new_id::AgentsChangingId, tag_queue::TagQueue};
+use super::{
+    Action, agents_away::AgentsAway, move_tasks::Moves, new_id::AgentsChangingId, tag_queue::TagQueue,
+};
 use crate::{
     cluster::{
         desired::{Desired, WantedMachine},
@@ -38,6 +40,8 @@ pub(in crate::cluster) struct RunContext<'a> {
     pub(super) agents_changing_id: AgentsChangingId,
     /// Agents that are being replaced by an upgrade.
     pub(super) agents_away: AgentsAway,
+    /// The moves of Marathon's tasks from agents that leave.
+    pub(super) moves: Moves,
     /// Changes of the network's tags that are not written yet.
     pub(super) tag_queue: TagQueue,
     /// Masters that join others in this run.
@@ -59,12 +63,14 @@ impl<'a> RunContext<'a> {
         actions: impl Iterator<Item = &'a Action>,
         volume_loss: &'a VolumeLoss,
     ) -> Self {
-        let joining_masters = actions.filter_map(|action| match action {
+        let (actions, with_agents) = (actions.collect::<Vec<_>>(), desired.with_existing_agents(observed));
+        let joining_masters = actions.iter().filter_map(|action| match action {
             Action::RollOut(step) => Some(&step.stages),
             _ => None,
         });
         Self {
-            desired: desired.with_existing_agents(observed),
+            moves: Moves::new(&with_agents, observed, &actions, &engine.limits),
+            desired: with_agents,
             observed,
             nodes,
             known: Mutex::new(KnownResources::of(observed)),

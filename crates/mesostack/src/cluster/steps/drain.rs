@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::{RunContext, Sign, StepKind, StepResult};
+use super::{RunContext, Sign, StepKind, StepResult, move_tasks::marked_departure};
 #[cfg(test)]
 use crate::cluster::test_model::TestCloud;
 use crate::{
@@ -40,7 +40,7 @@ impl StepKind for MarkPendingRemoval {
     }
 }
 
-/// Drains an agent: its tasks end in order and start on other agents.
+/// Drains an agent, after Marathon's tasks have moved. Other tasks end in order, and their frameworks start them elsewhere.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Drain {
     pub host_name: String,
@@ -73,7 +73,22 @@ impl StepKind for Drain {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         run.check_volumes(vec![&self.host_name]).await?;
-        run.drain(work, &self.node).await.map(|outcome| Some(outcome.to_string()))
+        let drained = async {
+            run.move_tasks(work, &self.node, marked_departure(&run.desired, &self.host_name)).await?;
+            match run.drain(work, &self.node).await? {
+                failed @ (DrainOutcome::NoLeader | DrainOutcome::Refused(_))
+                    if run.protects_applications() =>
+                {
+                    Err(StepError::MoveFailed { node: self.node.name(), why: format!("it was {failed}") })
+                }
+                outcome => Ok(Some(outcome.to_string())),
+            }
+        };
+        let drained = drained.await;
+        if matches!(drained, Err(StepError::MoveFailed { .. } | StepError::NoRoomForApplication { .. })) {
+            run.cancel_removal(work, &self.host_name, &self.node).await?;
+        }
+        drained
     }
 
     #[cfg(test)]
@@ -94,11 +109,15 @@ impl RunContext<'_> {
         let agent = DrainedAgent { node: node.clone(), endpoint, keeps_volumes };
         match self.nodes()?.drain(&masters, &agent, self.engine.limits.drain, &report).await {
             DrainOutcome::InMaintenance(why) => {
+                self.keep_agent(work, node).await?;
                 let address = self.known().address.as_ref().map(|(_, address)| address.to_string());
                 let address = address.unwrap_or_default();
                 Err(StepError::InMaintenanceSchedule { node: node.name(), why, address })
             }
-            outcome => Ok(outcome),
+            failed @ (DrainOutcome::NoLeader | DrainOutcome::Refused(_)) => {
+                self.keep_agent(work, node).await.map(|()| failed)
+            }
+            outcome => self.note_drained(work, node.address).await.map(|()| outcome),
         }
     }
 }

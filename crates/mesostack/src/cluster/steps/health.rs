@@ -73,7 +73,11 @@ impl StepKind for AwaitHealth {
         let all = waits.collect::<FuturesUnordered<_>>();
         let mut lacking = all.filter_map(std::future::ready).collect::<Vec<_>>().await;
         lacking.sort();
-        if lacking.is_empty() { Ok(None) } else { Err(StepError::Unhealthy { lacking, of }) }
+        if !lacking.is_empty() {
+            return Err(StepError::Unhealthy { lacking, of });
+        }
+        run.moves.mover().keep_drained();
+        run.await_applications(work).await.map(|()| None)
     }
 }
 

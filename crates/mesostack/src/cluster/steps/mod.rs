@@ -20,6 +20,7 @@ mod leader_change;
 mod load_balancer;
 mod lost_agent;
 mod marathon;
+mod move_tasks;
 mod network;
 mod network_tags;
 mod new_id;
@@ -216,6 +217,7 @@ steps! {
     replace_agent::Leave,
     replace_agent::RenewHostKey,
     replace_agent::Return,
+    move_tasks::RestoreInstances,
     marathon::SwitchMarathon,
 }
 

@@ -18,7 +18,7 @@ use tokio::{
 
 use super::RunContext;
 use crate::{
-    cluster::engine::StepError,
+    cluster::{engine::StepError, moves::Departure},
     config::{Node, Role},
     events::Work,
     node::{
@@ -120,6 +120,7 @@ impl RunContext<'_> {
             node,
             &format!("its tasks to move, since it needs a new id: {why}"),
         );
+        self.move_tasks(work, node, Departure { returns: true, is_marked: false }).await?;
         nodes.note_new_id(at, deadline()).await?;
         let drained = self.drain(work, node).await?;
         if matches!(drained, DrainOutcome::NoLeader | DrainOutcome::Refused(_)) {
@@ -186,8 +187,9 @@ impl RunContext<'_> {
     ) -> Result<(), StepError> {
         let report = |lacks: &str| self.engine.emit_waiting_for_node(work, &at.node, lacks);
         self.wait_until_healthy(at, Instant::now() + self.engine.limits.health, &report).await?;
+        self.moves.mover().keep(at.node.address);
         drop(guard);
-        Ok(())
+        self.await_applications(work).await
     }
 }
 

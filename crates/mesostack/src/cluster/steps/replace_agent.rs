@@ -12,6 +12,7 @@ use crate::cluster::test_model::TestCloud;
 use crate::{
     cluster::{
         engine::{ConcurrencyGroup, StepError},
+        moves::Departure,
         state::identity,
     },
     config::Node,
@@ -19,7 +20,7 @@ use crate::{
     node::Ensemble,
 };
 
-/// Lets an agent leave when the cluster can do without it, and writes the tag that says so. A drained agent cannot return to
+/// Moves an agent's tasks when the cluster can do without it, and writes the tag that it leaves. A drained agent cannot return to
 /// service, so the next run has to continue from there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Leave {
@@ -52,6 +53,7 @@ impl StepKind for Leave {
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         run.wait_for_departure(work, &self.node).await?;
         run.check_volumes(vec![&self.host_name]).await?;
+        run.move_tasks(work, &self.node, Departure { returns: true, is_marked: false }).await?;
         run.update_tags(work, &[self.tag.clone()].into(), &[]).await?;
         run.engine.departures.keep();
         Ok(None)
@@ -136,12 +138,13 @@ impl StepKind for Return {
         let report = |lacks: &str| run.engine.emit_waiting_for_node(work, &self.node, lacks);
         run.wait_until_healthy(&at, Instant::now() + run.engine.limits.health, &report).await?;
         run.agents_away.come_back(self.old_node.address);
+        run.moves.mover().keep(self.old_node.address);
         run.engine.departures.give_back();
         run.engine.slots_added.notify_one();
         run.engine.emit(Event::NodeReady { work: work.clone(), node: self.node.name() });
         let mark = self.mark(run)?;
         run.update_tags_later(work, &mark, &[identity::pending_removal_tag(&self.host_name)]).await?;
-        Ok(None)
+        run.await_applications(work).await.map(|()| None)
     }
 
     #[cfg(test)]

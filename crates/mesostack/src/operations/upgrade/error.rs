@@ -39,8 +39,8 @@ pub enum Error {
     /// Tasks would have to wait.
     #[error("the upgrade has stopped: {0}")]
     #[diagnostic(help(
-        "add an agent (`agents` in the file, `mesostack apply`) or stop tasks, and run `mesostack upgrade` again. `mesostack \
-         replace NODE` replaces an agent all the same"
+        "add an agent (`agents` in the file, `mesostack apply`) or stop tasks, and run `mesostack upgrade` again. With \
+         --allow-outage, it replaces the agents all the same"
     ))]
     NoCapacity(#[from] NoCapacity),
     /// Agents to replace have persistent volumes.

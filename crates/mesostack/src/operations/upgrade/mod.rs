@@ -134,6 +134,7 @@ impl Upgrade {
             let name = NodeName { role: wanted.node.role, number: wanted.node.number };
             let is_outdated = machine.template.id != image.id;
             match name.role {
+                _ if desired.moves.is_extra(name) => {}
                 _ if is_outdated && only.is_some_and(|only| only != name.role) => {}
                 Role::Master if is_outdated => masters.push(name),
                 Role::Agent if is_outdated => {

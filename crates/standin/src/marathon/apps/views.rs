@@ -137,7 +137,7 @@ impl App {
         shown
     }
 
-    fn shown_tasks(&self, id: &str) -> Vec<Value> {
+    pub(super) fn shown_tasks(&self, id: &str) -> Vec<Value> {
         let role = self.definition.get("role").and_then(Value::as_str).unwrap_or("*");
         let shown = |task: &Placed| {
             let results = task.status.health.iter().filter_map(|health| shown_health(task, health));

@@ -2,6 +2,7 @@
 //! agents. All agents after the masters are one round, in which each leaves as soon as another one is back.
 
 mod broken_nodes;
+mod extra_agents;
 mod marathon_instances;
 
 use std::{collections::BTreeMap, time::Duration};
@@ -15,7 +16,7 @@ use super::{Batch, Command, Error, MarathonChange, Options, Upgrade, list};
 use crate::{
     cluster::{
         self, Desired, Observed, Plan, RequestedChanges, ResourceRef, VolumeLoss, host_key_tag,
-        plan_agent_replacements, plan_upgrade_tags, upgrade_target_remark,
+        plan_agent_replacements, plan_upgrade_tags, resources_of_other_frameworks, upgrade_target_remark,
     },
     config::{Node, NodeName, Role, Spec},
     image::{catalogue, manifest::Label},
@@ -159,7 +160,16 @@ impl<C: Command> Rounds<'_, C> {
     /// # Errors
     /// A node could not be replaced, or the cluster did not stay healthy. Another upgrade continues from there.
     pub async fn run(&self, observe_timeout: Duration) -> Result<Option<Upgraded>, C::Error> {
-        let (mut replaced, mut repairs, mut confirmed) = (Vec::new(), Repairs::default(), None);
+        self.run_rounds(observe_timeout, None).await
+    }
+
+    /// Runs the rounds. `confirmed` has the volumes that the user has given up, if the user was asked already.
+    async fn run_rounds(
+        &self,
+        observe_timeout: Duration,
+        mut confirmed: Option<VolumeLoss>,
+    ) -> Result<Option<Upgraded>, C::Error> {
+        let (mut replaced, mut repairs) = (Vec::new(), Repairs::default());
         let (mut labels, mut switched, mut broken) = (None, Switches::default(), None);
         let (mut is_recorded, mut is_soaked) = (false, false);
         loop {
@@ -176,6 +186,9 @@ impl<C: Command> Rounds<'_, C> {
                         return Ok(None);
                     }
                     plan.volume_loss.check().map_err(Error::from)?;
+                    if !plan.service.extra_agents.is_empty() {
+                        return self.run_with_extra_agents(observe_timeout, &plan).await;
+                    }
                     confirmed.insert(plan.volume_loss.clone())
                 }
             };
@@ -283,8 +296,11 @@ impl<C: Command> Rounds<'_, C> {
     async fn next_batch(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Option<Batch>, C::Error> {
         let status = self.wait_until_healthy(observed, upgrade).await?;
         let (nodes, masters) = (self.command.nodes()?, self.masters(observed)?);
-        let resources = async { Ok(nodes.agent_resources(&masters).await) };
+        let resources = async { Ok(resources_of_other_frameworks(&*nodes, &masters).await) };
         let resources = self.command.read(self.command.deadline(HEALTH_TIMEOUT), resources).await?;
+        // An agent without known tasks always has room.
+        let resources =
+            resources.map(|known| if self.desired.moves.allows_outage { Vec::new() } else { known });
         let batch = upgrade.next_batch(&self.options, &status, resources.as_deref());
         Ok(batch.map_err(Error::from)?)
     }

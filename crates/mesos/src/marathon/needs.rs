@@ -1,0 +1,141 @@
+//! The conditions on which Marathon places an instance.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use super::Constraint;
+use crate::Amounts;
+
+/// The label with which Marathon refuses more than one instance.
+const SINGLE_INSTANCE: &str = "MARATHON_SINGLE_INSTANCE_APP";
+
+/// The conditions for an instance of an application or a pod.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Needs {
+    /// Resources of an instance.
+    pub amounts: Amounts,
+    /// Ports of the agent that it cannot do without.
+    pub host_ports: Vec<u16>,
+    /// Constraints on the agents.
+    pub constraints: Vec<Constraint>,
+    /// Roles whose resources it accepts; `*` stands for unreserved ones.
+    pub roles: Vec<String>,
+    /// True if an instance is bound to its agent by a persistent volume.
+    pub is_resident: bool,
+    /// True if the definition forbids more instances than it asks for, even for a moment.
+    pub forbids_extra_instances: bool,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct AppNeedsReply {
+    #[serde(flatten)]
+    amounts: Amounts,
+    require_ports: bool,
+    port_definitions: Vec<PortReply>,
+    container: Option<ContainerReply>,
+    constraints: Vec<Constraint>,
+    role: Option<String>,
+    accepted_resource_roles: Option<Vec<String>>,
+    upgrade_strategy: UpgradeReply,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct PodNeedsReply {
+    containers: Vec<PodContainerReply>,
+    executor_resources: Amounts,
+    volumes: Vec<VolumeReply>,
+    role: Option<String>,
+    scheduling: SchedulingReply,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct PortReply {
+    port: u16,
+    host_port: Option<u16>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct ContainerReply {
+    port_mappings: Vec<PortReply>,
+    volumes: Vec<VolumeReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct VolumeReply {
+    persistent: Option<IgnoredAny>,
+    external: Option<IgnoredAny>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct UpgradeReply {
+    maximum_over_capacity: Option<f64>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct PodContainerReply {
+    resources: Amounts,
+    endpoints: Vec<PortReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct SchedulingReply {
+    placement: PlacementReply,
+    upgrade: UpgradeReply,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct PlacementReply {
+    constraints: Vec<Constraint>,
+    accepted_resource_roles: Option<Vec<String>>,
+}
+
+impl AppNeedsReply {
+    pub(super) fn needs(self, labels: &BTreeMap<String, String>) -> Needs {
+        let ContainerReply { port_mappings, volumes } = self.container.unwrap_or_default();
+        let required = self.port_definitions.iter().filter(|_| self.require_ports).map(|one| one.port);
+        let mapped = port_mappings.iter().filter_map(|one| one.host_port);
+        Needs {
+            amounts: self.amounts,
+            host_ports: required.chain(mapped).filter(|port| *port != 0).collect(),
+            constraints: self.constraints,
+            roles: roles(self.role, self.accepted_resource_roles),
+            is_resident: volumes.iter().any(|volume| volume.persistent.is_some()),
+            forbids_extra_instances: self.upgrade_strategy.maximum_over_capacity == Some(0.0)
+                || labels.get(SINGLE_INSTANCE).is_some_and(|value| value == "true")
+                || volumes.iter().any(|volume| volume.external.is_some()),
+        }
+    }
+}
+
+impl From<PodNeedsReply> for Needs {
+    fn from(pod: PodNeedsReply) -> Self {
+        let SchedulingReply { placement, upgrade } = pod.scheduling;
+        let endpoints = pod.containers.iter().flat_map(|container| &container.endpoints);
+        Self {
+            amounts: pod.executor_resources
+                + pod.containers.iter().map(|container| container.resources).sum(),
+            host_ports: endpoints.filter_map(|one| one.host_port).filter(|port| *port != 0).collect(),
+            constraints: placement.constraints,
+            roles: roles(pod.role, placement.accepted_resource_roles),
+            is_resident: pod.volumes.iter().any(|volume| volume.persistent.is_some()),
+            forbids_extra_instances: upgrade.maximum_over_capacity == Some(0.0),
+        }
+    }
+}
+
+/// Returns the accepted roles. Without a list, Marathon accepts unreserved resources and those of the own role.
+fn roles(own: Option<String>, accepted: Option<Vec<String>>) -> Vec<String> {
+    let any = || own.into_iter().filter(|own| own != "*").chain(["*".to_owned()]).collect();
+    accepted.filter(|accepted| !accepted.is_empty()).unwrap_or_else(any)
+}

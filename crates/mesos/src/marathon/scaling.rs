@@ -1,0 +1,78 @@
+//! Changes of the number of instances, and kills of chosen instances.
+
+use hyper::StatusCode;
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use super::definitions::change_reply;
+use super::{ChangeReply, DefinitionKind, Marathon};
+use crate::Error;
+
+impl Marathon {
+    /// Sets the number of instances of an application or a pod. `force` cancels its running deployment.
+    ///
+    /// For a lower number, Marathon kills running instances before it gives up those that wait for an agent.
+    ///
+    /// # Errors
+    /// See [`Marathon::create`].
+    pub async fn scale(
+        &self,
+        (kind, id): (DefinitionKind, &str),
+        instances: u32,
+        force: bool,
+        deadline: Instant,
+    ) -> Result<ChangeReply, Error> {
+        let path = format!("{}?force={force}", kind.path_of(id));
+        if kind != DefinitionKind::Pod {
+            return change_reply(
+                self.daemon.patch(&path, &json!({ "instances": instances }), deadline).await?,
+            );
+        }
+        let answer = self.daemon.get(&kind.path_of(id), deadline).await?;
+        let mut pod: serde_json::Map<String, Value> = answer.json()?;
+        pod.insert("scaling".to_owned(), json!({ "kind": "fixed", "instances": instances }));
+        change_reply(self.daemon.put(&path, &pod.into(), deadline).await?)
+    }
+
+    /// Kills tasks of applications, and lowers their numbers of instances by as many. `force` cancels running deployments.
+    ///
+    /// # Errors
+    /// See [`Marathon::create`].
+    pub async fn kill_and_scale(
+        &self,
+        tasks: &[String],
+        force: bool,
+        deadline: Instant,
+    ) -> Result<ChangeReply, Error> {
+        let path = format!("/v2/tasks/delete?scale=true&force={force}");
+        change_reply(self.daemon.post(&path, &json!({ "ids": tasks }), "", deadline).await?)
+    }
+
+    /// Kills an instance of an application or a pod. Marathon launches it again.
+    ///
+    /// # Errors
+    /// See [`Marathon::create`].
+    pub async fn kill(
+        &self,
+        (kind, id): (DefinitionKind, &str),
+        instance: &str,
+        deadline: Instant,
+    ) -> Result<ChangeReply, Error> {
+        change_reply(match kind {
+            DefinitionKind::Pod => {
+                self.daemon.delete(&format!("{}::instances/{instance}", kind.path_of(id)), deadline).await?
+            }
+            _ => self.daemon.post("/v2/tasks/delete", &json!({ "ids": [instance] }), "", deadline).await?,
+        })
+    }
+
+    /// Ends the delay before the next launch of an application or a pod, if there is one.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn reset_delay(&self, id: &str, deadline: Instant) -> Result<(), Error> {
+        let answer = self.daemon.delete(&format!("/v2/queue{id}/delay"), deadline).await?;
+        let is_reset = answer.status.is_success() || answer.status == StatusCode::NOT_FOUND;
+        if is_reset { Ok(()) } else { Err(answer.refused()) }
+    }
+}

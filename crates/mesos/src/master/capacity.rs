@@ -1,0 +1,205 @@
+//! Unused resources of agents by role, and the switch that stops their offers.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde_json::Value;
+use tokio::time::Instant;
+
+use super::replies::AgentReply;
+use super::{Master, RegisteredAgent, Reply, leader_reply, resources::texts};
+use crate::{Amounts, Error};
+
+/// The role of resources without a reservation.
+const UNRESERVED: &str = "*";
+
+/// The agents that the leading master knows, with their unused resources.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Capacity {
+    /// The registered agents.
+    pub agents: Vec<AgentCapacity>,
+    /// True if agents of the registry have not registered with this leader yet.
+    pub expects_agents: bool,
+}
+
+/// An agent with its unused resources.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AgentCapacity {
+    /// The agent.
+    pub agent: RegisteredAgent,
+    /// Attributes by name.
+    pub attributes: BTreeMap<String, String>,
+    /// Unused resources by role; `*` has the unreserved ones. Dynamic reservations are left out.
+    pub unused: BTreeMap<String, Amounts>,
+    /// Resources in use by the tasks and executors of all frameworks.
+    pub used: Amounts,
+    /// The ports that the agent offers.
+    pub ports: Vec<RangeInclusive<u16>>,
+    /// The ports in use.
+    pub used_ports: Vec<RangeInclusive<u16>>,
+}
+
+impl Master {
+    /// Returns the agents with their unused resources.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`].
+    pub async fn capacity(&self, deadline: Instant) -> Result<Reply<Capacity>, Error> {
+        self.ask_leader("/slaves", deadline, |answer| Ok(answer.decode::<CapacityReply>()?.into())).await
+    }
+
+    /// Stops the offers of an agent's resources. Its tasks go on.
+    ///
+    /// # Errors
+    /// - [`Error::Connect`], [`Error::Deadline`] and [`Error::Broken`] when no complete reply arrived
+    /// - [`Error::Status`] when the master refuses: the agent is unknown, or Mesos is older than 1.9
+    pub async fn deactivate(&self, agent: &str, deadline: Instant) -> Result<Reply<()>, Error> {
+        self.call_about_agent("DEACTIVATE_AGENT", agent, deadline).await
+    }
+
+    /// Lets the master offer the resources of a deactivated or drained agent again.
+    ///
+    /// # Errors
+    /// - [`Error::Connect`], [`Error::Deadline`] and [`Error::Broken`] when no complete reply arrived
+    /// - [`Error::Status`] when the master refuses: the agent is not deactivated, or still drains
+    pub async fn reactivate(&self, agent: &str, deadline: Instant) -> Result<Reply<()>, Error> {
+        self.call_about_agent("REACTIVATE_AGENT", agent, deadline).await
+    }
+
+    async fn call_about_agent(&self, call: &str, agent: &str, deadline: Instant) -> Result<Reply<()>, Error> {
+        let body =
+            serde_json::json!({ "type": call, call.to_lowercase(): { "agent_id": { "value": agent } } });
+        let answer = self.daemon.post("/api/v1", &body, call, deadline).await?;
+        leader_reply(answer, |answer| answer.ok().map(drop))
+    }
+}
+
+#[derive(Deserialize)]
+struct CapacityReply {
+    slaves: Vec<CapacityOfAgent>,
+    #[serde(default)]
+    recovered_slaves: Vec<IgnoredAny>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct CapacityOfAgent {
+    #[serde(flatten)]
+    agent: AgentReply,
+    attributes: BTreeMap<String, Value>,
+    resources: SumReply,
+    used_resources: SumReply,
+    reserved_resources_full: BTreeMap<String, Vec<ResourceReply>>,
+    used_resources_full: Vec<ResourceReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct SumReply {
+    #[serde(flatten)]
+    amounts: Amounts,
+    ports: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ResourceReply {
+    name: String,
+    scalar: ScalarReply,
+    reservations: Vec<ReservationReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ScalarReply {
+    value: f64,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ReservationReply {
+    #[serde(rename = "type")]
+    kind: String,
+    role: String,
+}
+
+impl ResourceReply {
+    fn amounts(&self) -> Amounts {
+        Amounts::of(&self.name, self.scalar.value)
+    }
+
+    fn static_role(&self) -> Option<&String> {
+        self.reservations.last().filter(|last| last.kind == "STATIC").map(|last| &last.role)
+    }
+}
+
+impl From<CapacityReply> for Capacity {
+    fn from(reply: CapacityReply) -> Self {
+        let agents = reply.slaves.into_iter().map(AgentCapacity::from).collect();
+        Self { agents, expects_agents: !reply.recovered_slaves.is_empty() }
+    }
+}
+
+impl From<CapacityOfAgent> for AgentCapacity {
+    fn from(reply: CapacityOfAgent) -> Self {
+        let reserved = || reply.reserved_resources_full.values().flatten();
+        let used_reserved = || reply.used_resources_full.iter().filter(|one| !one.reservations.is_empty());
+        let unreserved = reply.resources.amounts - reserved().map(ResourceReply::amounts).sum();
+        let used_unreserved =
+            reply.used_resources.amounts - used_reserved().map(ResourceReply::amounts).sum();
+        let mut unused = BTreeMap::from([(UNRESERVED.to_owned(), unreserved - used_unreserved)]);
+        for role in reply.reserved_resources_full.keys() {
+            let has_role = |one: &&ResourceReply| one.static_role() == Some(role);
+            let all = reserved().filter(has_role).map(ResourceReply::amounts).sum::<Amounts>();
+            unused.insert(
+                role.clone(),
+                all - used_reserved().filter(has_role).map(ResourceReply::amounts).sum(),
+            );
+        }
+        Self {
+            agent: reply.agent.agent(),
+            attributes: texts(reply.attributes),
+            unused,
+            used: reply.used_resources.amounts,
+            ports: ranges(&reply.resources.ports),
+            used_ports: ranges(&reply.used_resources.ports),
+        }
+    }
+}
+
+/// Reads ranges such as `[31000-31005, 31010-31010]`.
+fn ranges(text: &str) -> Vec<RangeInclusive<u16>> {
+    let range = |text: &str| {
+        let (first, last) = text.trim().split_once('-')?;
+        Some(first.parse().ok()?..=last.parse().ok()?)
+    };
+    text.trim_matches(['[', ']']).split(',').filter_map(range).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::http::from_json;
+
+    #[test]
+    fn reserved_resources_are_unused_only_for_their_role_and_dynamic_ones_for_nobody() {
+        let reserved = |cpus: f64, kind: &str, role: &str| serde_json::json!({ "name": "cpus", "scalar": { "value": cpus }, "reservations": [{ "type": kind, "role": role }] });
+        let reply = serde_json::json!({ "recovered_slaves": [{}], "slaves": [{
+            "id": "S0", "pid": "slave(1)@10.0.0.21:5051", "attributes": { "rack": "r1" },
+            "resources": { "cpus": 8.0, "ports": "[31000-32000]" },
+            "used_resources": { "cpus": 2.6, "ports": "[31829-31829, 31868-31870]" },
+            "reserved_resources_full": { "web": [reserved(2.0, "STATIC", "web")], "db": [reserved(3.0, "DYNAMIC", "db")] },
+            "used_resources_full": [
+                reserved(0.5, "STATIC", "web"), reserved(1.0, "DYNAMIC", "db"), { "name": "cpus", "scalar": { "value": 1.1 } },
+            ],
+        }] });
+        let capacity = Capacity::from(from_json::<CapacityReply>(reply.to_string().as_bytes()).unwrap());
+        let agent = &capacity.agents[0];
+        let unused = agent.unused.iter().map(|(role, amounts)| (role.as_str(), amounts.get("cpus")));
+        assert_eq!(unused.collect::<Vec<_>>(), [("*", 1.9), ("db", 0.0), ("web", 1.5)]);
+        assert_eq!(agent.used_ports, [31829..=31829, 31868..=31870]);
+        assert!(capacity.expects_agents);
+    }
+}

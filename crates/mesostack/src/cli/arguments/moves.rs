@@ -1,0 +1,21 @@
+//! Options of the commands that make agents leave.
+
+use clap::Args;
+use mesostack::cluster::MoveOptions;
+
+/// Options for the tasks of agents that leave.
+#[derive(Args, Clone, Copy, Debug, Default)]
+pub(crate) struct Moves {
+    /// Add a temporary agent where the others have no room for the tasks of a replaced one
+    #[arg(long)]
+    pub(crate) surge: bool,
+    /// End tasks with their agent before others take their place, and go on if Mesos does not drain the agent
+    #[arg(long, conflicts_with = "surge")]
+    pub(crate) allow_outage: bool,
+}
+
+impl From<Moves> for MoveOptions {
+    fn from(moves: Moves) -> Self {
+        Self::new(moves.surge, moves.allow_outage)
+    }
+}

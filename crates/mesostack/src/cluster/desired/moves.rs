@@ -1,0 +1,78 @@
+//! The options of a command for agents that leave, and the extra agents that take their tasks meanwhile.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Desired;
+use crate::{
+    cluster::state::Observed,
+    config::{Node, NodeName, Role},
+};
+
+/// The ways in which a command keeps applications in service while agents leave.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MoveOptions {
+    /// True if the command may create extra agents, where the others have no room (`--surge`).
+    pub surge: bool,
+    /// True if agents leave without a move of their tasks, also when their drain is refused (`--allow-outage`).
+    pub allows_outage: bool,
+    /// The extra agents at present, by number, each with its group.
+    extra_agents: BTreeMap<u16, Option<String>>,
+}
+
+impl MoveOptions {
+    /// Creates the options of a command that has no extra agents yet.
+    pub fn new(surge: bool, allows_outage: bool) -> Self {
+        Self { surge, allows_outage, extra_agents: BTreeMap::new() }
+    }
+
+    /// Lists the numbers of the extra agents, with their groups.
+    pub(super) fn extra_agents(&self) -> impl Iterator<Item = (u16, Option<&str>)> {
+        self.extra_agents.iter().map(|(number, group)| (*number, group.as_deref()))
+    }
+
+    pub(crate) fn is_extra(&self, node: NodeName) -> bool {
+        node.role == Role::Agent && self.extra_agents.contains_key(&node.number)
+    }
+}
+
+impl Desired {
+    /// Adds the options for agents that leave.
+    #[must_use]
+    pub fn with_moves(self, moves: MoveOptions) -> Self {
+        Self { moves, ..self }
+    }
+
+    /// Returns the cluster with these agents beside the file's.
+    #[must_use]
+    pub(crate) fn with_extra_agents(&self, agents: &[Node]) -> Self {
+        let extra_agents = agents.iter().map(|agent| (agent.number, agent.group.clone())).collect();
+        self.clone().with_moves(MoveOptions { extra_agents, ..self.moves.clone() })
+    }
+
+    /// Chooses an extra agent for each of the file's groups among these. Returns `None` if no address or port is left.
+    ///
+    /// Each has a higher number than the others of its group, so any later plan removes it first. One that an interrupted run
+    /// has left is used again.
+    pub(in crate::cluster) fn choose_extra_agents(
+        &self,
+        observed: &Observed,
+        groups: &BTreeSet<Option<String>>,
+    ) -> Option<Vec<Node>> {
+        let agents = self.agent_choice(observed);
+        let (wanted, kept) = (agents.numbers(), agents.kept());
+        let mut highest = agents.existing().chain(wanted.keys().copied()).max().unwrap_or(0);
+        let groups = groups.iter().map(Option::as_deref);
+        let groups = groups.filter(|group| wanted.values().any(|other| other == group));
+        groups
+            .map(|group| {
+                let left =
+                    kept.iter().find(|(number, other)| **other == group && !wanted.contains_key(number));
+                let number = left.map(|(number, _)| *number).unwrap_or_else(|| {
+                    highest = highest.saturating_add(1);
+                    highest
+                });
+                Some(self.spec.node(Role::Agent, number)?.in_group(group))
+            })
+            .collect()
+    }
+}

@@ -1,0 +1,142 @@
+//! An application whose tasks move: whether it has its instances, and how its raised number is lowered.
+
+use std::{collections::BTreeSet, net::Ipv4Addr, time::Duration};
+
+use mesos::{DefinitionKind, Instance, RunSpec};
+use tokio::time::Instant;
+
+use crate::node::WorkloadChange;
+
+/// The time after which an incomplete application without starting tasks counts as broken before the run.
+const BROKEN_AFTER: Duration = Duration::from_secs(60);
+/// The time in which Marathon places an instance that has room.
+pub(super) const PLACEMENT_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Returns true if all instances are ready, and no deployment changes them.
+pub(super) fn is_complete(spec: &RunSpec) -> bool {
+    !spec.is_deploying
+        && spec.instances.iter().filter(|instance| instance.is_ready).count() >= spec.wanted as usize
+}
+
+/// The knowledge of a run about an application or a pod.
+#[derive(Debug)]
+pub(super) struct Application {
+    /// The time of the last progress.
+    pub(super) since: Instant,
+    /// True once it was complete, or has counted as broken.
+    pub(super) is_judged: bool,
+    /// The number of ready instances that a broken application has to keep.
+    pub(super) fewer: Option<u32>,
+    /// The launches that this run has killed or left to a drain. Marathon lists them as running for a while.
+    pub(super) ended: BTreeSet<(String, u32)>,
+    /// True from a kill until it has its instances again.
+    pub(super) is_recovering: bool,
+    /// The agent whose return gives it its instances again.
+    pub(super) awaited_agent: Option<Ipv4Addr>,
+    /// True if Marathon has refused a higher number.
+    pub(super) refuses_raise: bool,
+    /// The answer to the last request, if that has failed.
+    pub(super) error: Option<String>,
+}
+
+impl Application {
+    pub(super) fn new(now: Instant) -> Self {
+        Self {
+            since: now,
+            is_judged: false,
+            fewer: None,
+            ended: BTreeSet::new(),
+            is_recovering: false,
+            awaited_agent: None,
+            refuses_raise: false,
+            error: None,
+        }
+    }
+
+    /// Lists the instances that start or run.
+    pub(super) fn active<'a>(&self, spec: &'a RunSpec) -> impl Iterator<Item = &'a Instance> {
+        let has_ended =
+            |one: &Instance| !self.ended.is_empty() && self.ended.contains(&(one.id.clone(), one.launches));
+        spec.instances.iter().filter(move |one| one.is_active && !has_ended(one))
+    }
+
+    pub(super) fn ready(&self, spec: &RunSpec) -> u32 {
+        self.active(spec).filter(|one| one.is_ready).map(|_| 1).sum()
+    }
+
+    /// Returns the number of instances that have to be ready.
+    pub(super) fn goal(&self, spec: &RunSpec) -> u32 {
+        self.fewer.map_or(spec.wanted, |fewer| fewer.min(spec.wanted))
+    }
+
+    /// Returns true if Marathon has yet to find agents for instances that are needed.
+    pub(super) fn awaits_placement(&self, spec: &RunSpec) -> bool {
+        self.is_judged && self.awaited_agent.is_none() && self.active(spec).count() < self.goal(spec) as usize
+    }
+
+    pub(super) fn may_raise(&self) -> bool {
+        self.fewer.is_none() && !self.refuses_raise
+    }
+
+    /// Returns true if the application has the instances that it needs before another one ends.
+    ///
+    /// An application that was never complete counts as broken after a while. It then needs those that are ready now.
+    pub(super) fn has_its_instances(&mut self, spec: &RunSpec, patience: Duration, now: Instant) -> bool {
+        let ready = self.ready(spec);
+        if ready >= spec.wanted && !spec.is_deploying {
+            (self.is_judged, self.fewer) = (true, None);
+            return true;
+        }
+        let is_starting = self.active(spec).any(|one| !one.is_ready && one.health.is_none());
+        let limit = if is_starting { patience } else { patience.min(BROKEN_AFTER) };
+        if !self.is_judged && now >= self.since + limit {
+            (self.is_judged, self.fewer, self.since) = (true, Some(ready), now);
+        }
+        self.fewer.is_some() && ready >= self.goal(spec)
+    }
+
+    /// Returns the request that follows when the extra instances are ready. `is_leaving` tells the instances to end first.
+    pub(super) fn lower(
+        &self,
+        spec: &RunSpec,
+        own: u32,
+        is_leaving: impl Fn(&Instance) -> bool,
+    ) -> WorkloadChange {
+        let (kind, id) = (spec.kind, spec.id.clone());
+        let mut instances = self.active(spec).collect::<Vec<_>>();
+        instances.sort_by_key(|one| (!is_leaving(one), one.is_ready));
+        match instances.first().filter(|one| is_leaving(one)) {
+            Some(old) if kind == DefinitionKind::Pod => {
+                WorkloadChange::Kill { kind, id, instance: old.id.clone() }
+            }
+            None if kind == DefinitionKind::Pod => {
+                WorkloadChange::Scale { kind, id, instances: own, force: false }
+            }
+            _ => {
+                let tasks = instances.iter().take((spec.wanted - own) as usize).map(|one| one.id.clone());
+                WorkloadChange::KillAndScale { id, tasks: tasks.collect(), force: false }
+            }
+        }
+    }
+
+    /// Returns the request that takes back one extra instance that does not become ready, if there is one now.
+    ///
+    /// Marathon cannot be told to give up an instance without a task: it kills a running one instead. So a task is awaited.
+    pub(super) fn give_up_one(&self, spec: &RunSpec, now: Instant) -> Option<WorkloadChange> {
+        let (kind, id) = (spec.kind, spec.id.clone());
+        let lower = |id| WorkloadChange::Scale { kind, id, instances: spec.wanted - 1, force: true };
+        let has_all_tasks = self.active(spec).count() >= spec.wanted as usize;
+        let was_launched = spec.instances.len() >= spec.wanted as usize;
+        match self.active(spec).find(|one| !one.is_ready) {
+            Some(new) if kind == DefinitionKind::App => {
+                Some(WorkloadChange::KillAndScale { id, tasks: vec![new.id.clone()], force: true })
+            }
+            _ if has_all_tasks => Some(lower(id)),
+            _ if was_launched => Some(WorkloadChange::ResetDelay(id)),
+            // The waiting instance gets the room of the one that Marathon kills.
+            _ => (now >= self.since + PLACEMENT_TIMEOUT
+                && self.ready(spec) as usize == self.active(spec).count())
+            .then(|| lower(id)),
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! The instances that applications lose when agents leave, from where their tasks run now.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    fmt,
+    net::Ipv4Addr,
+};
+
+use mesos::{Address, AgentCapacity, Instance, RunSpec};
+use serde::Serialize;
+
+use super::{
+    applications::is_complete,
+    room::{Move, Room, address_of, by_id, largest_first},
+};
+use crate::{cluster::state::join_first_few, config::Node, node::AGENT_PORT};
+
+/// An application or a pod that runs with fewer instances for a while.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct InstanceLoss {
+    /// Id of the application or the pod.
+    pub application: String,
+    pub cause: LossCause,
+    /// The most instances that are missing at the same time.
+    pub instances: u32,
+    /// Short names of the agents that they run on.
+    pub agents: Vec<String>,
+}
+
+/// The reason why an instance ends before its replacement is ready.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LossCause {
+    /// The other agents lack resources, or don't meet its constraints.
+    NoRoom,
+    /// It is bound to its agent by a persistent volume.
+    PersistentVolume,
+    /// Its definition allows no extra instance.
+    NoExtraInstance,
+    /// It lacks instances already, or is being deployed.
+    Incomplete,
+}
+
+impl LossCause {
+    fn of(spec: &RunSpec, moved: Move) -> Self {
+        match spec.needs.is_resident {
+            true => Self::PersistentVolume,
+            false if !is_complete(spec) => Self::Incomplete,
+            false if moved.unplaced == 0 && spec.needs.forbids_extra_instances => Self::NoExtraInstance,
+            false => Self::NoRoom,
+        }
+    }
+}
+
+impl fmt::Display for InstanceLoss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let instances = match self.instances {
+            1 => "one instance".to_owned(),
+            more => format!("{more} instances"),
+        };
+        let cause = match self.cause {
+            LossCause::NoRoom => "the other agents have no room for it",
+            LossCause::PersistentVolume => "it has a persistent volume",
+            LossCause::NoExtraInstance => "its definition allows no extra instance",
+            LossCause::Incomplete => "it lacks healthy instances already, or is being deployed",
+        };
+        let agents = join_first_few(&self.agents);
+        write!(f, "{} loses {instances} at a time on {agents}, since {cause}", self.application)
+    }
+}
+
+/// The effects of a command on Marathon's applications.
+#[derive(Debug, Default)]
+pub(in crate::cluster) struct Forecast {
+    pub(in crate::cluster) losses: Vec<InstanceLoss>,
+    /// Applications whose tasks cannot move, each with an agent that they run on.
+    pub(in crate::cluster) unmovable: BTreeMap<String, String>,
+    /// The groups in which another agent would give room; `None` stands for the agents without a group.
+    pub(in crate::cluster) full_groups: BTreeSet<Option<String>>,
+}
+
+/// Finds the effects of removing `removed` together, and of replacing `replaced` one after another.
+pub(in crate::cluster) fn forecast(
+    agents: &[AgentCapacity],
+    run_specs: &[RunSpec],
+    removed: &[Node],
+    replaced: &[Node],
+) -> Forecast {
+    let (by_id, run_specs) = (by_id(agents), largest_first(run_specs));
+    let is_at = |agent: &AgentCapacity, node: &Node| address_of(agent) == Some(node.address);
+    let mut tasks = HashMap::<Ipv4Addr, BTreeMap<usize, Vec<&Instance>>>::new();
+    for (at, spec) in run_specs.iter().enumerate() {
+        for instance in spec.instances.iter().filter(|instance| instance.is_ready) {
+            if let Some(address) = by_id.get(instance.agent_id.as_str()).and_then(|agent| address_of(agent)) {
+                tasks.entry(address).or_default().entry(at).or_default().push(instance);
+            }
+        }
+    }
+    let gone = removed.iter().map(|node| node.address).collect::<BTreeSet<_>>();
+    let stays = |agent: &AgentCapacity| address_of(agent).is_some_and(|address| !gone.contains(&address));
+    let mut room =
+        Room::new(agents, &by_id, |agent| agent.agent.active && !agent.agent.deactivated && stays(agent));
+    let mut forecast = Forecast::default();
+    for (at, spec) in run_specs.iter().enumerate() {
+        let of = |node: &Node| tasks.get(&node.address)?.get(&at);
+        let nodes = removed.iter().filter(|node| of(node).is_some()).collect::<Vec<_>>();
+        let leaving = nodes.iter().filter_map(|node| of(node)).flatten().copied().collect::<Vec<_>>();
+        if !leaving.is_empty() {
+            forecast.add(spec, room.reserve(spec, &leaving, is_complete(spec)), &nodes, false);
+        }
+    }
+    for node in replaced {
+        let Some(own) = tasks.get(&node.address) else { continue };
+        let mut room = room.without(|agent| is_at(agent, node));
+        for (at, leaving) in own {
+            let spec = run_specs[*at];
+            forecast.add(spec, room.reserve(spec, leaving, is_complete(spec)), &[node], true);
+        }
+    }
+    forecast
+}
+
+/// Returns true if a complete application would lose more than one instance, or one for good.
+pub(super) fn is_unmovable(spec: &RunSpec, moved: Move, agent_returns: bool) -> bool {
+    !spec.needs.is_resident && moved.unplaced > u32::from(agent_returns)
+}
+
+impl Forecast {
+    fn add(&mut self, spec: &RunSpec, moved: Move, nodes: &[&Node], agent_returns: bool) {
+        if moved.one_at_a_time + moved.unplaced == 0 {
+            return;
+        }
+        let cause = LossCause::of(spec, moved);
+        if cause == LossCause::NoRoom {
+            self.full_groups.extend(nodes.iter().map(|node| node.group.clone()));
+        }
+        let names = nodes.iter().map(|node| node.name());
+        if is_complete(spec) && is_unmovable(spec, moved, agent_returns) {
+            self.unmovable.entry(spec.id.clone()).or_insert_with(|| join_first_few(names));
+            return;
+        }
+        let instances = moved.unplaced.max(1);
+        match self.losses.iter_mut().find(|loss| loss.application == spec.id && loss.cause == cause) {
+            Some(loss) => {
+                loss.instances = loss.instances.max(instances);
+                loss.agents.extend(names);
+            }
+            None => self.losses.push(InstanceLoss {
+                application: spec.id.clone(),
+                cause,
+                instances,
+                agents: names.collect(),
+            }),
+        }
+    }
+}
+
+/// Returns an agent like `model` without Marathon's tasks, as `new` would register. Returns `None` if `new` has registered.
+pub(in crate::cluster) fn empty_copy(
+    agents: &[AgentCapacity],
+    run_specs: &[RunSpec],
+    model: &Node,
+    new: &Node,
+) -> Option<AgentCapacity> {
+    let find = |node: &Node| agents.iter().find(|agent| address_of(agent) == Some(node.address));
+    let mut copy = find(model).filter(|_| find(new).is_none())?.clone();
+    for spec in run_specs.iter().filter(|spec| !spec.needs.is_resident) {
+        let count =
+            spec.instances.iter().filter(|one| one.is_active && one.agent_id == copy.agent.id).count();
+        let role = spec.needs.roles.iter().find(|role| copy.unused.contains_key(*role));
+        if let Some(unused) = role.and_then(|role| copy.unused.get_mut(role)) {
+            *unused = *unused + std::iter::repeat_n(spec.needs.amounts, count).sum();
+        }
+    }
+    copy.used_ports.clear();
+    copy.agent.hostname = copy.agent.hostname.replace(&model.name(), &new.name());
+    copy.agent.address = Some(Address::new(new.address.to_string(), AGENT_PORT));
+    (copy.agent.id, copy.agent.active, copy.agent.deactivated) = (new.name(), true, false);
+    Some(copy)
+}

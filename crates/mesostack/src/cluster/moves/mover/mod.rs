@@ -1,0 +1,248 @@
+//! The moves of a run: from each answer of Mesos and Marathon to the next requests, and to the agents that may be drained.
+
+mod decision;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
+    time::Duration,
+};
+
+use tokio::time::Instant;
+
+use super::{applications::Application, room::address_of};
+use crate::{
+    cluster::state::move_tags::MoveRecord,
+    node::{ChangeOutcome, WorkloadChange, Workloads},
+};
+
+/// The reason why no further agent leaves.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in crate::cluster) enum MoveFailure {
+    /// The tasks of this application have no place.
+    NoRoom(String),
+    /// Anything else, as a clause.
+    Other(String),
+}
+
+/// An agent that is to leave.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::cluster) struct Departure {
+    /// True if an agent comes back in its place.
+    pub(in crate::cluster) returns: bool,
+    /// True if it has its tag already, and so leaves together with the others that have one.
+    pub(in crate::cluster) is_marked: bool,
+}
+
+/// The progress of an agent that leaves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    /// Its step has not begun.
+    Planned,
+    /// It waits for room.
+    Waiting,
+    /// Its tasks move.
+    Moving,
+    /// It may be drained.
+    Free,
+    /// It was drained, and has not returned.
+    Away,
+}
+
+/// The state of the moves.
+#[derive(Debug)]
+pub(in crate::cluster) struct Mover {
+    /// The time that an application or a daemon has for each step.
+    patience: Duration,
+    departures: BTreeMap<Ipv4Addr, (Departure, Stage)>,
+    applications: BTreeMap<String, Application>,
+    /// The tags that have to exist before the requests are sent.
+    records: BTreeSet<MoveRecord>,
+    /// Agents that leave later. Tasks go there only if the others have no room.
+    outdated: BTreeSet<Ipv4Addr>,
+    /// The time until which the outdated agents stay deactivated.
+    steers_until: Option<Instant>,
+    /// Agents that this run creates, with the time until which their room is awaited.
+    coming: (BTreeSet<Ipv4Addr>, Instant),
+    /// The start of the wait for a daemon, or for its consent.
+    blocked_since: Option<Instant>,
+    /// The start of the wait for agents to register with a new leader.
+    registering_since: Option<Instant>,
+    waits_for: String,
+    failure: Option<MoveFailure>,
+}
+
+impl Mover {
+    /// Continues from the records of earlier runs.
+    pub(in crate::cluster) fn new(records: BTreeSet<MoveRecord>, patience: Duration, now: Instant) -> Self {
+        Self {
+            patience,
+            departures: BTreeMap::new(),
+            applications: BTreeMap::new(),
+            records,
+            outdated: BTreeSet::new(),
+            steers_until: None,
+            coming: (BTreeSet::new(), now),
+            blocked_since: None,
+            registering_since: None,
+            waits_for: String::new(),
+            failure: None,
+        }
+    }
+
+    /// Prefers other agents to these.
+    pub(in crate::cluster) fn avoid(&mut self, agents: BTreeSet<Ipv4Addr>) {
+        self.outdated = agents;
+    }
+
+    /// Lets agents without room for their tasks wait for these new ones, and for those that are replaced.
+    pub(in crate::cluster) fn expect(&mut self, agents: BTreeSet<Ipv4Addr>, until: Instant) {
+        self.coming = (agents, until);
+    }
+
+    /// Keeps new tasks from a marked agent whose step has not begun.
+    pub(in crate::cluster) fn plan(&mut self, agent: Ipv4Addr, departure: Departure) {
+        self.departures.insert(agent, (departure, Stage::Planned));
+    }
+
+    /// Begins the departure of an agent, unless that has begun.
+    pub(in crate::cluster) fn depart(&mut self, agent: Ipv4Addr, departure: Departure, now: Instant) {
+        self.resume(now);
+        if self.failure.is_none()
+            && self.departures.get(&agent).is_none_or(|(_, stage)| *stage == Stage::Planned)
+        {
+            self.departures.insert(agent, (departure, Stage::Waiting));
+        }
+    }
+
+    /// Lets an agent stay, or counts it as being back.
+    pub(in crate::cluster) fn keep(&mut self, agent: Ipv4Addr) {
+        self.departures.remove(&agent);
+        self.outdated.remove(&agent);
+    }
+
+    /// Counts all drained agents as being back.
+    pub(in crate::cluster) fn keep_drained(&mut self) {
+        self.departures.retain(|_, (_, stage)| *stage != Stage::Away);
+    }
+
+    /// Counts an agent as drained. It is not reactivated any more.
+    pub(in crate::cluster) fn note_drained(&mut self, agent: Ipv4Addr) {
+        self.departures.entry(agent).and_modify(|(_, stage)| *stage = Stage::Away);
+        self.records.remove(&MoveRecord::Deactivated(agent));
+    }
+
+    /// Stops all departures that are not free yet. The next requests take their changes back.
+    pub(in crate::cluster) fn fail(&mut self, failure: MoveFailure, now: Instant) {
+        if self.failure.is_none() {
+            self.failure = Some(failure);
+            self.departures.retain(|_, (_, stage)| *stage >= Stage::Free);
+            self.applications.values_mut().for_each(|application| application.since = now);
+        }
+    }
+
+    pub(in crate::cluster) fn failure(&self) -> Option<&MoveFailure> {
+        self.failure.as_ref()
+    }
+
+    pub(in crate::cluster) fn records(&self) -> &BTreeSet<MoveRecord> {
+        &self.records
+    }
+
+    /// Describes what the last decision waits for.
+    pub(in crate::cluster) fn waits_for(&self) -> &str {
+        &self.waits_for
+    }
+
+    /// Returns true if the agent may be drained.
+    pub(in crate::cluster) fn is_free(&self, agent: Ipv4Addr) -> bool {
+        self.stage(agent) >= Some(Stage::Free)
+    }
+
+    /// Returns true if no change is left to take back, or if the step of another agent goes on with them.
+    pub(in crate::cluster) fn can_rest(&self) -> bool {
+        let stays =
+            |record: &MoveRecord| matches!(record, MoveRecord::Deactivated(agent) if self.is_closed(*agent));
+        self.has_stage(Stage::Waiting) || self.has_stage(Stage::Moving) || self.records.iter().all(stays)
+    }
+
+    /// Returns true if an application lacks instances that an agent, which is back by now, has taken along.
+    pub(in crate::cluster) fn awaits_recovery(&self) -> bool {
+        let is_back = |agent| self.stage(agent) < Some(Stage::Free);
+        self.failure.is_none() && self.applications.values().any(|one| one.awaited_agent.is_some_and(is_back))
+    }
+
+    /// Lets all time limits begin now, unless another departure is under way. Nobody has asked in between.
+    pub(in crate::cluster) fn resume(&mut self, now: Instant) {
+        if !self.has_stage(Stage::Waiting) && !self.has_stage(Stage::Moving) {
+            self.blocked_since = None;
+            self.applications.values_mut().for_each(|application| application.since = now);
+        }
+    }
+
+    /// Notes the answer to a request that [`Self::decide`] has returned for `workloads`.
+    pub(in crate::cluster) fn note_outcome(
+        &mut self,
+        workloads: &Workloads,
+        change: &WorkloadChange,
+        outcome: ChangeOutcome,
+        now: Instant,
+    ) {
+        let address = |id: &String| {
+            workloads.capacity.agents.iter().find(|agent| agent.agent.id == *id).and_then(address_of)
+        };
+        let (id, killed) = match (change, &outcome) {
+            // A free agent can be gone by now.
+            (WorkloadChange::Deactivate(id), ChangeOutcome::Refused(why))
+                if !address(id).is_some_and(|agent| self.is_free(agent)) =>
+            {
+                return self
+                    .fail(MoveFailure::Other(format!("Mesos does not deactivate an agent: {why}")), now);
+            }
+            // The agent drains.
+            (WorkloadChange::Reactivate(id), ChangeOutcome::Refused(_)) => {
+                let own = address(id).map(MoveRecord::Deactivated);
+                return self.records.retain(|record| Some(record) != own.as_ref());
+            }
+            (
+                WorkloadChange::Deactivate(_) | WorkloadChange::Reactivate(_) | WorkloadChange::ResetDelay(_),
+                _,
+            ) => return,
+            (WorkloadChange::Scale { id, .. }, _) => (id, &[][..]),
+            (WorkloadChange::KillAndScale { id, tasks, .. }, _) => (id, tasks.as_slice()),
+            (WorkloadChange::Kill { id, instance, .. }, _) => (id, std::slice::from_ref(instance)),
+        };
+        let spec = workloads.run_specs.iter().flatten().find(|spec| spec.id == *id);
+        let (Some(spec), Some(application)) = (spec, self.applications.get_mut(id)) else { return };
+        // A request without an answer may have been carried out.
+        application.is_recovering = true;
+        match outcome {
+            ChangeOutcome::Accepted => {
+                let killed = spec.instances.iter().filter(|one| killed.contains(&one.id));
+                application.ended.extend(killed.map(|one| (one.id.clone(), one.launches)));
+                (application.since, application.error) = (now, None);
+            }
+            ChangeOutcome::Refused(why) => {
+                application.refuses_raise |=
+                    matches!(change, WorkloadChange::Scale { instances, .. } if *instances > spec.wanted);
+                application.error = Some(why);
+            }
+            ChangeOutcome::Failed(why) => application.error = Some(why),
+        }
+    }
+
+    fn stage(&self, agent: Ipv4Addr) -> Option<Stage> {
+        self.departures.get(&agent).map(|(_, stage)| *stage)
+    }
+
+    fn has_stage(&self, wanted: Stage) -> bool {
+        self.departures.values().any(|(_, stage)| *stage == wanted)
+    }
+
+    /// Returns true if no task may start on the agent.
+    fn is_closed(&self, agent: Ipv4Addr) -> bool {
+        self.departures
+            .get(&agent)
+            .is_some_and(|(departure, stage)| departure.is_marked || *stage >= Stage::Moving)
+    }
+}

@@ -1,0 +1,144 @@
+//! Room and forecasts. Whole moves run in `tests/simulated_cluster/moves.rs`.
+
+use std::net::Ipv4Addr;
+
+use mesos::{
+    Address, AgentCapacity, Amounts, Constraint, DefinitionKind, Instance, Needs, RegisteredAgent, RunSpec,
+};
+
+use super::forecast;
+use crate::{
+    cluster::{state::move_tags::MoveRecord, test_model::desired},
+    config::Node,
+};
+
+fn node(number: u16) -> Node {
+    desired(1, 4).spec.agents().remove(usize::from(number) - 1)
+}
+
+/// Agents 1 and on, each with its rack and its unused processors.
+fn agents(all: &[(&str, f64)]) -> Vec<AgentCapacity> {
+    let agents = all.iter().zip(1..).map(|((rack, cpus), number)| AgentCapacity {
+        agent: RegisteredAgent {
+            id: format!("S{number}"),
+            hostname: node(number).name(),
+            address: Some(Address::new(node(number).address.to_string(), 5051)),
+            active: true,
+            deactivated: false,
+            version: "1.11.0".to_owned(),
+        },
+        attributes: [("rack".to_owned(), (*rack).to_owned())].into(),
+        unused: [("*".to_owned(), Amounts::of("cpus", *cpus))].into(),
+        used: Amounts::default(),
+        ports: vec![31000..=32000],
+        used_ports: Vec::new(),
+    });
+    agents.collect()
+}
+
+/// An application with a ready instance of one processor on each of these agents.
+fn web(agents: &[u16], constraint: &[&str]) -> RunSpec {
+    let word = |at: usize| constraint.get(at).copied().unwrap_or_default().to_owned();
+    let constraints =
+        constraint.first().map(|_| Constraint { field: word(0), operator: word(1), value: word(2) });
+    let instance = |number| Instance {
+        agent_id: format!("S{number}"),
+        is_active: true,
+        is_ready: true,
+        ..Instance::default()
+    };
+    RunSpec {
+        kind: DefinitionKind::App,
+        id: "/web".to_owned(),
+        labels: [].into(),
+        wanted: agents.len().try_into().unwrap(),
+        instances: agents.iter().map(instance).collect(),
+        is_deploying: false,
+        changed_at: None,
+        last_failure: None,
+        needs: Needs {
+            amounts: Amounts::of("cpus", 1.0),
+            constraints: constraints.into_iter().collect(),
+            roles: vec!["*".to_owned()],
+            ..Needs::default()
+        },
+    }
+}
+
+/// Describes what a replacement of the first agent costs.
+fn cost(agents: &[AgentCapacity], spec: RunSpec) -> String {
+    let found = forecast(agents, &[spec], &[], &[node(1)]);
+    let losses = found.losses.iter().map(|loss| format!("{} {:?}", loss.instances, loss.cause));
+    losses.chain(found.unmovable.keys().map(|_| "refused".to_owned())).collect()
+}
+
+#[test]
+fn room_counts_only_on_agents_that_meet_the_constraints() {
+    let all = agents(&[("a", 0.0), ("a", 1.0), ("b", 8.0)]);
+    for (on, constraint, expected) in [
+        (&[1, 1][..], &[][..], ""),
+        (&[1, 1], &["rack", "CLUSTER", "a"], "1 NoRoom"),
+        (&[1, 1, 1], &["rack", "CLUSTER", "a"], "refused"),
+        (&[1, 1, 1], &["rack", "CLUSTER"], "refused"),
+        (&[1, 1, 1], &["rack", "LIKE", "a|c"], "refused"),
+        (&[1, 1, 1], &["rack", "LIKE", "[ab]"], ""),
+        (&[1, 1, 1], &["rack", "UNLIKE", "b"], "refused"),
+        (&[1, 1, 1], &["row", "UNLIKE", "b"], ""),
+        (&[1], &["row", "IS", "1"], "1 NoRoom"),
+        (&[1, 2], &["hostname", "UNIQUE"], ""),
+        (&[1, 2, 3], &["hostname", "UNIQUE"], "1 NoRoom"),
+        (&[1, 3], &["rack", "UNIQUE"], "1 NoRoom"),
+        (&[1, 1, 3], &["rack", "MAX_PER", "3"], ""),
+        (&[1, 1, 2, 2, 3, 3], &["hostname", "GROUP_BY", "3"], "refused"),
+        (&[1, 3], &["hostname", "GROUP_BY", "3"], ""),
+    ] {
+        assert_eq!(cost(&all, web(on, constraint)), expected, "{on:?} {constraint:?}");
+    }
+}
+
+#[test]
+fn reserved_resources_and_taken_ports_are_no_room() {
+    let mut all = agents(&[("a", 0.0), ("a", 0.5)]);
+    all[1].unused.insert("shop".to_owned(), Amounts::of("cpus", 0.5));
+    let mut spec = web(&[1], &[]);
+    assert_eq!(cost(&all, spec.clone()), "1 NoRoom");
+    spec.needs.roles.push("shop".to_owned());
+    spec.needs.host_ports = vec![31080];
+    assert_eq!(cost(&all, spec.clone()), "");
+    all[1].used_ports = vec![31080..=31080];
+    assert_eq!(cost(&all, spec), "1 NoRoom");
+}
+
+#[test]
+fn the_forecast_names_why_an_application_gets_no_extra_instance() {
+    let all = agents(&[("a", 0.0), ("a", 8.0)]);
+    let changed = |change: fn(&mut RunSpec)| {
+        let mut spec = web(&[1, 1], &[]);
+        change(&mut spec);
+        cost(&all, spec)
+    };
+    assert_eq!(changed(|spec| spec.needs.is_resident = true), "2 PersistentVolume");
+    assert_eq!(changed(|spec| spec.needs.forbids_extra_instances = true), "1 NoExtraInstance");
+    assert_eq!(changed(|spec| spec.wanted = 3), "1 Incomplete");
+    assert_eq!(changed(|spec| spec.kind = DefinitionKind::Pod), "");
+}
+
+#[test]
+fn agents_that_are_removed_together_are_no_room_for_each_other() {
+    let (all, spec) = (agents(&[("a", 8.0), ("a", 8.0), ("a", 1.0)]), [web(&[1, 2], &[])]);
+    assert!(forecast(&all, &spec, &[node(1)], &[]).unmovable.is_empty());
+    assert_eq!(forecast(&all, &spec, &[node(1), node(2)], &[]).unmovable["/web"], "agent-1, agent-2");
+}
+
+#[test]
+fn records_are_read_from_their_tags() {
+    let raised = MoveRecord::Raised { application: "0123456789abcdef".to_owned(), raised: 8, own: 6 };
+    for (record, key, value) in [
+        (raised, "mesostack.moving.instances.0123456789abcdef.8", "6"),
+        (MoveRecord::Deactivated(Ipv4Addr::new(10, 0, 0, 7)), "mesostack.moving.agent.10.0.0.7", "told"),
+    ] {
+        let (key, value) = (key.to_owned(), value.to_owned());
+        assert_eq!(MoveRecord::of_tag((&key, &value)).as_ref(), Some(&record));
+        assert_eq!(record.tag(), (key, value));
+    }
+}

@@ -1,0 +1,146 @@
+//! The effects of a command on the instances of Marathon's applications, and the extra agents that avoid them.
+
+use std::{collections::BTreeSet, fmt};
+
+use mesos::AgentResources;
+use serde::Serialize;
+
+use super::{
+    desired::Desired,
+    moves::{InstanceLoss, LossCause, empty_copy, forecast, without_marathon},
+    plan::Plan,
+    planner::new_id_reason,
+    state::{Observed, Obstacle, identity, join_first_few},
+    steps::Action,
+};
+use crate::{
+    config::{Node, Role},
+    node::{NodeEndpoint, Nodes, Workloads},
+};
+
+/// The effects of agents that leave.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct ServiceEffects {
+    /// Applications that run with fewer instances for a while.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub instance_losses: Vec<InstanceLoss>,
+    /// Agents that are created before the steps, and removed after them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub extra_agents: Vec<Node>,
+}
+
+impl fmt::Display for ServiceEffects {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for agent in &self.extra_agents {
+            writeln!(
+                f,
+                "  + extra agent {}, which takes tasks meanwhile and is removed at the end",
+                agent.name()
+            )?;
+        }
+        for loss in &self.instance_losses {
+            let advice =
+                if loss.cause == LossCause::NoRoom { "; --surge adds an agent meanwhile" } else { "" };
+            writeln!(f, "  ! {loss}{advice}")?;
+        }
+        Ok(())
+    }
+}
+
+/// Adds the effects on applications to a plan. `later` has the machines that the command replaces after the plan.
+pub(super) async fn inspect_service(
+    plan: &mut Plan,
+    (desired, observed): (&Desired, &Observed),
+    nodes: &dyn Nodes,
+    later: &[String],
+) {
+    let desired = &desired.with_existing_agents(observed);
+    let leaving = plan.steps.iter().map(|step| &step.action).filter(|action| match action {
+        Action::SetUp(step) => !step.fresh && new_id_reason(desired, observed, &step.node).is_some(),
+        other => matches!(other, Action::Drain(_)),
+    });
+    let leaving = leaving
+        .filter_map(Action::host_name)
+        .chain(later.iter().map(String::as_str))
+        .collect::<BTreeSet<_>>();
+    let (mut removed, mut replaced) = (Vec::new(), Vec::new());
+    for host_name in leaving {
+        let agents = if desired.machine(host_name).is_some() { &mut replaced } else { &mut removed };
+        agents.extend(running_agent(desired, observed, host_name));
+    }
+    if removed.is_empty() && replaced.is_empty() {
+        return;
+    }
+    if desired.moves.allows_outage {
+        plan.remarks.push(
+            "with --allow-outage, tasks end with their agent before others take their place".to_owned(),
+        );
+        return;
+    }
+    let Some(Workloads { capacity, run_specs: Some(run_specs) }) =
+        nodes.workloads(&desired.running_masters(observed)).await
+    else {
+        plan.remarks.push(
+            "Mesos or Marathon does not answer: it is not known whether applications lose instances"
+                .to_owned(),
+        );
+        return;
+    };
+    let mut found = forecast(&capacity.agents, &run_specs, &removed, &replaced);
+    if desired.moves.surge && !replaced.is_empty() && !found.full_groups.is_empty() {
+        let Some(extra_agents) = desired.choose_extra_agents(observed, &found.full_groups) else {
+            let message = "no address or no port is left for an extra agent";
+            plan.obstacles.push(
+                Obstacle::new("cluster.first_agent", message).with_help("run the command without --surge"),
+            );
+            return;
+        };
+        let mut agents = capacity.agents;
+        let alike = extra_agents.iter().filter_map(|extra| {
+            let model = replaced.iter().find(|other| other.group == extra.group)?;
+            empty_copy(&agents, &run_specs, model, extra)
+        });
+        agents.extend(alike.collect::<Vec<_>>());
+        removed.retain(|agent| extra_agents.iter().all(|extra| extra.number != agent.number));
+        found = forecast(&agents, &run_specs, &removed, &replaced);
+        plan.service.extra_agents = extra_agents;
+    }
+    plan.service.instance_losses = found.losses;
+    // The room on new agents is not known yet. The run checks it when they are there.
+    let is_new = |action: &Action| matches!(action, Action::SetUp(step) if step.fresh && step.node.role == Role::Agent && !replaced.iter().any(|old| old.number == step.node.number));
+    if !found.unmovable.is_empty() && !plan.steps.iter().any(|step| is_new(&step.action)) {
+        let all = join_first_few(
+            found.unmovable.iter().map(|(application, agents)| format!("{application} on {agents}")),
+        );
+        let message = format!("the other agents have no room for the tasks of {all}");
+        let surge = if replaced.is_empty() || desired.moves.surge {
+            ""
+        } else {
+            "add --surge for a temporary extra agent, "
+        };
+        let help = format!(
+            "{surge}add agents, or lower the number of instances. --allow-outage ends the tasks all the same"
+        );
+        plan.obstacles.push(Obstacle::new("cluster.agents", message).with_help(help));
+    }
+}
+
+/// Returns an agent with the address and the group that its machine has.
+fn running_agent(desired: &Desired, observed: &Observed, host_name: &str) -> Option<Node> {
+    let name = identity::node_of(desired.cluster(), host_name).filter(|name| name.role == Role::Agent)?;
+    let node = desired.spec.node(name.role, name.number)?.in_group(observed.group_of(host_name));
+    Some(Node { address: observed.machine(host_name)?.address?, ..node })
+}
+
+/// Returns the agents' resources as if Marathon's tasks and what they use did not exist. Moves find room for those.
+pub(crate) async fn resources_of_other_frameworks(
+    nodes: &dyn Nodes,
+    masters: &[NodeEndpoint],
+) -> Option<Vec<AgentResources>> {
+    let mut agents = nodes.agent_resources(masters).await?;
+    if agents.iter().flat_map(|agent| agent.used.values()).any(|amount| amount != "0") {
+        let run_specs = nodes.workloads(masters).await.and_then(|workloads| workloads.run_specs);
+        without_marathon(&mut agents, &run_specs.unwrap_or_default());
+    }
+    Some(agents)
+}

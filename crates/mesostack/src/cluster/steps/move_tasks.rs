@@ -1,0 +1,299 @@
+//! Moves of Marathon's tasks before an agent is drained. All steps of a run share one [`Mover`], and take turns at asking for it.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
+    sync::{Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use serde::Serialize;
+use tokio::{
+    sync::Mutex as AsyncMutex,
+    time::{Instant, sleep},
+};
+
+use super::{Action, Phase, RunContext, Sign, StepKind, StepResult};
+#[cfg(test)]
+use crate::cluster::test_model::TestCloud;
+use crate::{
+    cluster::{
+        desired::Desired,
+        engine::{Limits, StepError},
+        moves::{Departure, MoveFailure, Mover, address_of},
+        state::{
+            Observed, identity,
+            move_tags::{MoveRecord, is_move_tag},
+        },
+    },
+    config::{Node, Role},
+    events::Work,
+};
+
+/// The pause between two questions to Mesos and Marathon.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Takes back what an interrupted run has changed to move tasks: numbers of instances, and deactivated agents.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct RestoreInstances {}
+
+impl StepKind for RestoreInstances {
+    const KIND: &'static str = "restore_instances";
+    const TYPICAL_DURATION: Duration = Duration::from_secs(5);
+
+    fn name(&self) -> String {
+        "restore the numbers of instances".to_owned()
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        Some((
+            Sign::Change,
+            "applications and agents: take back what an interrupted run has changed to move tasks".to_owned(),
+        ))
+    }
+
+    fn phase(&self) -> Phase {
+        Phase::Nodes
+    }
+
+    fn needs_key(&self) -> bool {
+        true
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        run.moves.mover().resume(Instant::now());
+        run.take_back_moves(work).await?;
+        let mover = run.moves.mover();
+        match mover.can_rest() {
+            true => Ok(None),
+            false => Err(StepError::InstancesNotRestored { waits_for: mover.waits_for().to_owned() }),
+        }
+    }
+
+    #[cfg(test)]
+    fn simulate(&self, cloud: &mut TestCloud<'_>) {
+        cloud.network().tags.retain(|key, _| !is_move_tag(key));
+    }
+}
+
+/// The moves of a run.
+#[derive(Debug)]
+pub(super) struct Moves {
+    mover: Mutex<Mover>,
+    /// The end of the last question. Locked by the step that asks.
+    asked_at: AsyncMutex<Option<Instant>>,
+}
+
+impl Moves {
+    pub(super) fn new(desired: &Desired, observed: &Observed, actions: &[&Action], limits: &Limits) -> Self {
+        let now = Instant::now();
+        let mut mover =
+            Mover::new(observed.tags().filter_map(MoveRecord::of_tag).collect(), limits.health, now);
+        let agents = || desired.machines.iter().filter(|wanted| wanted.node.role == Role::Agent);
+        if actions.iter().any(|action| matches!(action, Action::Leave(_))) {
+            let image = observed.catalogue.template.as_ref().map(|image| &image.id);
+            let machines = agents().filter_map(|wanted| observed.machine(&wanted.host_name));
+            mover.avoid(
+                machines
+                    .filter(|machine| Some(&machine.template.id) != image)
+                    .filter_map(|machine| machine.address)
+                    .collect(),
+            );
+        } else {
+            let mut drained = BTreeSet::new();
+            for action in actions {
+                if let Action::Drain(step) = action {
+                    mover.plan(step.node.address, marked_departure(desired, &step.host_name));
+                    drained.insert(step.host_name.as_str());
+                }
+            }
+            let set_up = actions.iter().filter_map(|action| match action {
+                Action::SetUp(step) if step.node.role == Role::Agent => Some(step),
+                _ => None,
+            });
+            // An agent that is drained first is still registered now.
+            let coming = set_up
+                .filter(|step| !drained.contains(step.host_name.as_str()))
+                .map(|step| step.node.address);
+            mover.expect(coming.collect(), now + limits.long_job + limits.set_up);
+        }
+        Self { mover: Mutex::new(mover), asked_at: AsyncMutex::default() }
+    }
+
+    /// Returns the state of the moves. The lock must not be held across an `await`.
+    pub(super) fn mover(&self) -> MutexGuard<'_, Mover> {
+        self.mover.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Returns the departure of an agent that has its tag already.
+pub(super) fn marked_departure(desired: &Desired, host_name: &str) -> Departure {
+    Departure { returns: desired.machine(host_name).is_some(), is_marked: true }
+}
+
+impl RunContext<'_> {
+    /// Returns true if applications keep their instances in this run.
+    pub(super) fn protects_applications(&self) -> bool {
+        !self.desired.moves.allows_outage
+    }
+
+    /// Moves Marathon's tasks from an agent, until it may be drained. After a failure, the agent is in service as before.
+    pub(super) async fn move_tasks(
+        &self,
+        work: &Work,
+        agent: &Node,
+        departure: Departure,
+    ) -> Result<(), StepError> {
+        if !self.protects_applications() {
+            return Ok(());
+        }
+        let address = agent.address;
+        self.moves.mover().depart(address, departure, Instant::now());
+        // After another step's failure, an agent that this one waits for may never return.
+        let is_cancelled = || !departure.is_marked && self.engine.departures.is_closed();
+        let has_ended = |mover: &Mover| match mover.is_free(address) {
+            true => mover.can_rest() || mover.failure().is_some(),
+            false => mover.failure().is_some() || is_cancelled(),
+        };
+        self.follow_moves(work, Some(agent), has_ended).await?;
+        if self.moves.mover().is_free(address) {
+            return Ok(());
+        }
+        self.keep_agent(work, agent).await?;
+        let failure = self.moves.mover().failure().cloned();
+        Err(match failure {
+            Some(MoveFailure::NoRoom(application)) => {
+                StepError::NoRoomForApplication { node: agent.name(), application }
+            }
+            Some(MoveFailure::Other(why)) => StepError::MoveFailed { node: agent.name(), why },
+            None => StepError::NothingToDo { why: "the run was stopped before its tasks were moved" },
+        })
+    }
+
+    /// Returns an agent that was not drained to service.
+    pub(super) async fn keep_agent(&self, work: &Work, agent: &Node) -> Result<(), StepError> {
+        self.moves.mover().keep(agent.address);
+        self.take_back_moves(work).await
+    }
+
+    /// Removes the tag of an agent that was to leave, if Mesos has it in service.
+    pub(super) async fn cancel_removal(
+        &self,
+        work: &Work,
+        host_name: &str,
+        agent: &Node,
+    ) -> Result<(), StepError> {
+        let workloads = self.nodes()?.workloads(&self.reachable_masters()).await;
+        let mut agents = workloads.iter().flat_map(|workloads| &workloads.capacity.agents);
+        if agents.any(|known| {
+            address_of(known) == Some(agent.address) && known.agent.active && !known.agent.deactivated
+        }) {
+            self.update_tags(work, &BTreeMap::new(), &[identity::pending_removal_tag(host_name)]).await?;
+        }
+        Ok(())
+    }
+
+    /// Notes that an agent was drained, and is not to be reactivated by a later run.
+    pub(super) async fn note_drained(&self, work: &Work, agent: Ipv4Addr) -> Result<(), StepError> {
+        let _turn = self.moves.asked_at.lock().await;
+        self.moves.mover().note_drained(agent);
+        self.write_move_tags(work, true).await
+    }
+
+    /// Waits until applications have the instances again that they have lost with agents that are back.
+    pub(super) async fn await_applications(&self, work: &Work) -> Result<(), StepError> {
+        let has_ended =
+            |mover: &Mover| mover.failure().is_some() || !mover.awaits_recovery() && mover.can_rest();
+        if !self.protects_applications() || has_ended(&self.moves.mover()) {
+            return Ok(());
+        }
+        self.moves.mover().resume(Instant::now());
+        self.follow_moves(work, None, has_ended).await?;
+        match self.moves.mover().failure() {
+            Some(MoveFailure::Other(why)) => Err(StepError::NotRecovered { why: why.clone() }),
+            _ => Ok(()),
+        }
+    }
+
+    /// Lowers raised numbers and reactivates agents. An application first has its time to become ready, and then that to shrink.
+    async fn take_back_moves(&self, work: &Work) -> Result<(), StepError> {
+        let phases = if self.moves.mover().failure().is_some() { 1 } else { 2 };
+        let until = Instant::now() + phases * self.engine.limits.health;
+        self.follow_moves(work, None, |mover| mover.can_rest() || Instant::now() >= until).await?;
+        let _turn = self.moves.asked_at.lock().await;
+        self.write_move_tags(work, true).await
+    }
+
+    /// Carries out the mover's decisions until `has_ended`.
+    async fn follow_moves(
+        &self,
+        work: &Work,
+        agent: Option<&Node>,
+        has_ended: impl Fn(&Mover) -> bool,
+    ) -> Result<(), StepError> {
+        let mut reported = String::new();
+        while !has_ended(&self.moves.mover()) {
+            if self.engine.stop_token.is_cancelled() {
+                return Err(StepError::NothingToDo { why: "the run was stopped while tasks moved" });
+            }
+            let was_due = self.decide_if_due(work).await.inspect_err(|error| {
+                self.moves.mover().fail(MoveFailure::Other(error.to_string()), Instant::now());
+            })?;
+            if has_ended(&self.moves.mover()) {
+                break;
+            }
+            let waits_for = self.moves.mover().waits_for().to_owned();
+            if waits_for != reported && !waits_for.is_empty() {
+                match agent {
+                    Some(agent) => self.engine.emit_waiting_for_node(work, agent, &waits_for),
+                    None => self.engine.emit_waiting(work, waits_for.clone()),
+                }
+                reported = waits_for;
+            }
+            sleep(if was_due { POLL_INTERVAL } else { POLL_INTERVAL / 4 }).await;
+        }
+        Ok(())
+    }
+
+    /// Asks Mesos and Marathon, and sends the requests that follow. Returns false if another step has just done that.
+    async fn decide_if_due(&self, work: &Work) -> Result<bool, StepError> {
+        let mut asked_at = self.moves.asked_at.lock().await;
+        if asked_at.is_some_and(|at| at.elapsed() < POLL_INTERVAL) {
+            return Ok(false);
+        }
+        let (nodes, masters) = (self.nodes()?, self.reachable_masters());
+        let workloads = nodes.workloads(&masters).await;
+        if self.engine.departures.is_closed() {
+            // After a failure, new agents may never come.
+            self.moves.mover().expect(BTreeSet::new(), Instant::now());
+        }
+        let changes = self.moves.mover().decide(workloads.as_ref(), Instant::now());
+        self.write_move_tags(work, changes.is_empty()).await?;
+        if let Some(workloads) = workloads.filter(|_| !changes.is_empty()) {
+            let outcomes = nodes.change_workloads(&masters, &changes).await;
+            let mut mover = self.moves.mover();
+            for (change, outcome) in changes.iter().zip(outcomes) {
+                mover.note_outcome(&workloads, change, outcome, Instant::now());
+            }
+        }
+        *asked_at = Some(Instant::now());
+        Ok(true)
+    }
+
+    /// Writes the tags of the mover's records. `prunes` removes the others.
+    async fn write_move_tags(&self, work: &Work, prunes: bool) -> Result<(), StepError> {
+        let tags = self.moves.mover().records().iter().map(MoveRecord::tag).collect::<BTreeMap<_, _>>();
+        let (is_missing, obsolete) = {
+            let known = &self.known().tags;
+            let obsolete = known.keys().filter(|key| prunes && is_move_tag(key) && !tags.contains_key(*key));
+            (
+                tags.iter().any(|(key, value)| known.get(key) != Some(value)),
+                obsolete.cloned().collect::<Vec<_>>(),
+            )
+        };
+        match is_missing || !obsolete.is_empty() {
+            true => self.update_tags(work, &tags, &obsolete).await,
+            false => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,308 @@
+//! Marathon's placement and scaling on the simulated agents. It counts the fewest ready instances of each application.
+//!
+//! The rules are those of Marathon 1.11.24: a deployment locks its application until all instances are ready, and a lower number
+//! kills running instances before those that wait for an agent.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
+    time::Duration,
+};
+
+use mesos::{
+    Address, AgentCapacity, Amounts, Capacity, Constraint, DefinitionKind, Instance, Needs, RegisteredAgent,
+    RunSpec,
+};
+use mesostack::node::{ChangeOutcome, NodeEndpoint, WorkloadChange, Workloads};
+use tokio::time::Instant;
+
+/// The processors of each agent. Each instance takes one.
+const PROCESSORS: usize = 4;
+/// The time from a launch until the instance is ready.
+const START: Duration = Duration::from_secs(20);
+
+/// The agents and the applications.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Scheduler {
+    agents: BTreeMap<String, Agent>,
+    pub(crate) applications: BTreeMap<String, Application>,
+    /// The number of ids that were given out. It also varies the placement.
+    ids: usize,
+    /// Agents on which no new instance becomes ready.
+    pub(crate) bad_agents: BTreeSet<String>,
+    /// Every request with a multiple of this number fails, in turn before and after it is carried out. 0 for none.
+    pub(crate) failing_requests: usize,
+    requests: usize,
+    pub(crate) is_silent: bool,
+}
+
+#[derive(Clone, Debug)]
+struct Agent {
+    id: String,
+    /// The host key of its machine.
+    machine: String,
+    address: Ipv4Addr,
+    deactivated: bool,
+}
+
+/// An application or a pod.
+#[derive(Clone, Debug)]
+pub(crate) struct Application {
+    pub(crate) kind: DefinitionKind,
+    pub(crate) wanted: u32,
+    /// True for the constraint `hostname:UNIQUE`.
+    is_unique: bool,
+    forbids_extra_instances: bool,
+    /// The fewest ready instances after a kill or a drain.
+    pub(crate) fewest: u32,
+    /// The number of launches.
+    pub(crate) launches: u32,
+    tasks: Vec<Task>,
+    is_deploying: bool,
+}
+
+#[derive(Clone, Debug)]
+struct Task {
+    id: String,
+    launches: u32,
+    /// The agent's name; none while it waits for one.
+    agent: Option<String>,
+    ready_at: Option<Instant>,
+}
+
+impl Task {
+    fn is_ready(&self) -> bool {
+        self.agent.is_some() && self.ready_at.is_some_and(|at| at <= Instant::now())
+    }
+}
+
+impl Application {
+    pub(crate) fn new(kind: DefinitionKind, wanted: u32) -> Self {
+        let (is_unique, forbids_extra_instances, tasks) = (false, false, Vec::new());
+        Self {
+            kind,
+            wanted,
+            is_unique,
+            forbids_extra_instances,
+            fewest: u32::MAX,
+            launches: 0,
+            tasks,
+            is_deploying: true,
+        }
+    }
+
+    pub(crate) fn unique(self) -> Self {
+        Self { is_unique: true, ..self }
+    }
+
+    pub(crate) fn without_extra_instances(self) -> Self {
+        Self { forbids_extra_instances: true, ..self }
+    }
+
+    pub(crate) fn ready(&self) -> u32 {
+        self.tasks.iter().filter(|task| task.is_ready()).map(|_| 1).sum()
+    }
+
+    fn note_loss(&mut self) {
+        self.fewest = self.fewest.min(self.ready());
+    }
+
+    /// Sets the number of instances. Starting tasks end first, then the youngest running ones.
+    pub(crate) fn scale(&mut self, wanted: u32) {
+        (self.wanted, self.is_deploying) = (wanted, true);
+        if self.tasks.len() > wanted as usize {
+            self.tasks.sort_by_key(|task| (task.agent.is_some(), !task.is_ready(), task.ready_at));
+            self.tasks.truncate(wanted as usize);
+            self.note_loss();
+        }
+    }
+}
+
+impl Scheduler {
+    /// Registers an agent. A new machine has none of the old one's tasks.
+    pub(crate) fn set_up(&mut self, at: &NodeEndpoint) {
+        let (name, machine) = (at.node.name(), at.host_key.to_string());
+        if self.agents.get(&name).is_none_or(|agent| agent.machine != machine) {
+            self.end_tasks(&name, |_| ());
+            self.ids += 1;
+            let agent =
+                Agent { id: format!("S{}", self.ids), machine, address: at.node.address, deactivated: false };
+            self.agents.insert(name, agent);
+        }
+        self.place();
+    }
+
+    pub(crate) fn drain(&mut self, name: &str) {
+        self.agents.remove(name);
+        self.end_tasks(name, Application::note_loss);
+        self.place();
+    }
+
+    fn end_tasks(&mut self, agent: &str, after_loss: fn(&mut Application)) {
+        for application in self.applications.values_mut() {
+            let own = application.tasks.iter_mut().filter(|task| task.agent.as_deref() == Some(agent));
+            if own.map(|task| task.agent = None).count() > 0 {
+                after_loss(application);
+            }
+        }
+    }
+
+    pub(crate) fn deactivated_agents(&self) -> Vec<&str> {
+        self.agents.iter().filter(|(_, agent)| agent.deactivated).map(|(name, _)| name.as_str()).collect()
+    }
+
+    fn tasks_on(&self, agent: &str) -> usize {
+        let tasks = self.applications.values().flat_map(|application| &application.tasks);
+        tasks.filter(|task| task.agent.as_deref() == Some(agent)).count()
+    }
+
+    /// Launches the instances that have room, each on one of the agents with the fewest tasks. Ends finished deployments.
+    pub(crate) fn place(&mut self) {
+        for id in self.applications.keys().cloned().collect::<Vec<_>>() {
+            for at in 0..self.applications[&id].wanted as usize {
+                let application = &self.applications[&id];
+                if application.tasks.get(at).is_some_and(|task| task.agent.is_some()) {
+                    continue;
+                }
+                let is_taken = |name: &str| {
+                    application.is_unique
+                        && application.tasks.iter().any(|task| task.agent.as_deref() == Some(name))
+                };
+                let open = self.agents.iter().filter(|(name, agent)| {
+                    !agent.deactivated && self.tasks_on(name) < PROCESSORS && !is_taken(name)
+                });
+                let agent = open
+                    .map(|(name, _)| name)
+                    .zip(0..)
+                    .min_by_key(|(name, at)| (self.tasks_on(name), (at + self.ids) % 3));
+                let agent = agent.map(|(name, _)| name.clone());
+                self.ids += 1;
+                let application = self.applications.get_mut(&id).expect("it is listed");
+                if at == application.tasks.len() {
+                    application.tasks.push(Task {
+                        id: format!("task-{}", self.ids),
+                        launches: 0,
+                        agent: None,
+                        ready_at: None,
+                    });
+                }
+                if let Some(agent) = agent {
+                    let task = &mut application.tasks[at];
+                    task.ready_at = (!self.bad_agents.contains(&agent)).then(|| Instant::now() + START);
+                    (task.agent, task.launches) = (Some(agent), task.launches + 1);
+                    application.launches += 1;
+                }
+            }
+            let application = self.applications.get_mut(&id).expect("it is listed");
+            application.is_deploying &= application.ready() < application.wanted;
+        }
+    }
+
+    pub(crate) fn workloads(&mut self) -> Workloads {
+        self.place();
+        let processors = |count: usize| Amounts::of("cpus", count as f64);
+        let agents = self.agents.iter().map(|(name, agent)| AgentCapacity {
+            agent: RegisteredAgent {
+                id: agent.id.clone(),
+                hostname: name.clone(),
+                address: Some(Address::new(agent.address.to_string(), 5051)),
+                active: !agent.deactivated,
+                deactivated: agent.deactivated,
+                version: "1.11.0".to_owned(),
+            },
+            attributes: BTreeMap::new(),
+            unused: [("*".to_owned(), processors(PROCESSORS - self.tasks_on(name)))].into(),
+            used: processors(self.tasks_on(name)),
+            ports: Vec::new(),
+            used_ports: Vec::new(),
+        });
+        let instance = |task: &Task| {
+            let agent_id = self.agents[task.agent.as_ref()?].id.clone();
+            let (id, launches, is_ready) = (task.id.clone(), task.launches, task.is_ready());
+            Some(Instance {
+                id,
+                agent_id,
+                launches,
+                is_ready,
+                is_running: true,
+                is_active: true,
+                ..Instance::default()
+            })
+        };
+        let unique = || Constraint {
+            field: "hostname".to_owned(),
+            operator: "UNIQUE".to_owned(),
+            value: String::new(),
+        };
+        let run_specs = self.applications.iter().map(|(id, application)| RunSpec {
+            kind: application.kind,
+            id: id.clone(),
+            labels: BTreeMap::new(),
+            wanted: application.wanted,
+            instances: application.tasks.iter().filter_map(instance).collect(),
+            is_deploying: application.is_deploying && application.kind == DefinitionKind::App,
+            changed_at: None,
+            last_failure: None,
+            needs: Needs {
+                amounts: processors(1),
+                constraints: application.is_unique.then(unique).into_iter().collect(),
+                roles: vec!["*".to_owned()],
+                forbids_extra_instances: application.forbids_extra_instances,
+                ..Needs::default()
+            },
+        });
+        let capacity = Capacity { agents: agents.collect(), expects_agents: false };
+        Workloads { capacity, run_specs: (!self.is_silent).then(|| run_specs.collect()) }
+    }
+
+    pub(crate) fn change(&mut self, change: &WorkloadChange) -> ChangeOutcome {
+        self.requests += 1;
+        let failure = self
+            .requests
+            .is_multiple_of(self.failing_requests)
+            .then(|| self.requests / self.failing_requests % 2);
+        let outcome = if failure == Some(0) { ChangeOutcome::Accepted } else { self.carry_out(change) };
+        self.place();
+        if failure.is_some() { ChangeOutcome::Failed("the connection broke".to_owned()) } else { outcome }
+    }
+
+    fn carry_out(&mut self, change: &WorkloadChange) -> ChangeOutcome {
+        match change {
+            WorkloadChange::Deactivate(id) | WorkloadChange::Reactivate(id) => {
+                let Some(agent) = self.agents.values_mut().find(|agent| agent.id == *id) else {
+                    return ChangeOutcome::Refused("Unknown agent".to_owned());
+                };
+                agent.deactivated = matches!(change, WorkloadChange::Deactivate(_));
+            }
+            WorkloadChange::Scale { id, force: false, .. }
+            | WorkloadChange::KillAndScale { id, force: false, .. }
+                if self.applications[id].is_deploying =>
+            {
+                return ChangeOutcome::Failed("App is locked by one or more deployments".to_owned());
+            }
+            WorkloadChange::Scale { id, instances, .. } => self.application(id).scale(*instances),
+            WorkloadChange::KillAndScale { id, tasks, .. } => {
+                let application = self.application(id);
+                assert_eq!(application.kind, DefinitionKind::App, "Marathon scales no pod by a kill");
+                application.tasks.retain(|task| !tasks.contains(&task.id));
+                application.wanted = application.tasks.iter().map(|_| 1).sum();
+                application.note_loss();
+            }
+            WorkloadChange::Kill { id, instance, .. } => {
+                let application = self.application(id);
+                application
+                    .tasks
+                    .iter_mut()
+                    .filter(|task| task.id == *instance)
+                    .for_each(|task| task.agent = None);
+                application.note_loss();
+            }
+            WorkloadChange::ResetDelay(_) => {}
+        }
+        ChangeOutcome::Accepted
+    }
+
+    pub(crate) fn application(&mut self, id: &str) -> &mut Application {
+        self.applications.get_mut(id).expect("an application")
+    }
+}
