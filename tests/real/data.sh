@@ -1,4 +1,4 @@
-# The part with a database on a data disk. It needs a zone without a cluster.
+# The part with a database on a data disk. It needs a zone without a cluster, and forbids its users to expunge machines.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
 # write_data_file LINE: writes the file, with a line for the agents' flags.
@@ -18,10 +18,15 @@ and_has_rows() { "$@" && mesostack status --wait-healthy 5m && log_in && within 
 
 is_on_data_disk() { ends_with 0 /var/lib/mesos/agent mesostack ssh "$1" -- findmnt -n /var/lib/mesos/agent </dev/null; }
 restart_machine() { cloud rebootVirtualMachine "id=$(machine_id "$1")" >/dev/null; }
+heal_after_destruction() {
+    local job
+    job=$(cloud destroyVirtualMachine "id=$(machine_id "$1")" | jq -r '.[].jobid') && within 300 has_succeeded "$job" && mesostack heal --yes
+}
 change_attribute() { write_data_file 'attributes = { rack = "r2" }' && mesostack apply --yes; }
 
 part_data() {
     local agent rows=
+    start_zone --stock
     write_data_file 'attributes = { rack = "r1" }'
     need "image build" build_image "$program"
     need "apply with data disks" mesostack apply --yes
@@ -30,8 +35,8 @@ part_data() {
     agent=$(addresses database | sed 's/^mesos-//; s/[.:].*//')
     check "the work directory is on the data disk" is_on_data_disk "$agent"
     keeps_rows "replace" mesostack replace --yes "$agent"
-    keeps_rows "heal of a destroyed machine" heal_without "$agent"
     keeps_rows "a reboot" restart_machine "$agent"
+    keeps_rows "heal of a destroyed machine" heal_after_destruction "$agent"
     keeps_rows "a new agent id" change_attribute
     need "image build" mesostack image build
     keeps_rows "upgrade" mesostack upgrade --yes
