@@ -23,7 +23,6 @@ use crate::{
     command::TestCommand,
     test_cluster::{Request, TestCluster, file, file_with_bastion},
     upgrade::OPTIONS,
-    upgrade_model::UpgradeModel,
     volumes::DATABASE,
 };
 
@@ -98,16 +97,17 @@ async fn a_volume_on_a_data_disk_outlasts_a_replacement_and_a_new_id() {
 
 #[tokio::test(start_paused = true)]
 async fn an_upgrade_keeps_the_disks_and_needs_no_option() {
-    let (cluster, file) = (TestCluster::new().await, file_with_disks(2));
-    *cluster.nodes.upgrade.lock().expect("no panic") = Some(UpgradeModel::with_max_away(1));
-    cluster.apply(&file).await;
+    let file = file_with_disks(2);
+    let cluster = TestCluster::with_upgrade_model(&file).await;
     let disks = cluster.data_disks().await;
     cluster.build_newer_image("mesos-agent-1", "1.11.24").await;
     cluster.create_volume(DATABASE);
     let options = Options { only: Some(Role::Agent), ..OPTIONS };
     assert_eq!(cluster.try_upgrade(cluster.client(), &file, &options).await.expect("an upgrade").len(), 2);
     assert_eq!((cluster.data_disks().await, cluster.kept().await), (disks, vec![]));
-    assert_eq!(cluster.removals(), ["lost agent-1 with a disk", "lost agent-2 with a disk"]);
+    let mut removals = cluster.removals();
+    removals.sort();
+    assert_eq!(removals, ["lost agent-1 with a disk", "lost agent-2 with a disk"]);
 }
 
 #[tokio::test(start_paused = true)]
