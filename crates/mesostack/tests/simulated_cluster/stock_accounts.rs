@@ -1,4 +1,4 @@
-//! What is special about accounts that may not expunge: destroyed machines keep their names, addresses and rules.
+//! Clusters of accounts that may not expunge: destroyed machines keep their names, addresses and rules.
 
 use std::time::Duration;
 
@@ -130,6 +130,21 @@ async fn a_master_that_its_user_destroyed_waits_for_the_expunge_and_holds_up_not
     cluster.expunge_destroyed_machines().await;
     assert!(cluster.heal(&file(3, 2)).await.healthy);
     cluster.assert_complete(&file(3, 2)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_only_master_is_created_at_another_address_as_the_refusal_advises() {
+    let cluster = TestCluster::new().await;
+    cluster.apply(&file(1, 1)).await;
+    cluster.destroy_without_expunge(&cluster.machine("mesos-master-1").await).await;
+    let (plan, ..) = cluster.plan(&cluster.client(), &file(1, 1)).await;
+    assert!(
+        plan.obstacles[0].help.as_ref().is_some_and(|help| help.contains("cluster.first_master")),
+        "{plan}"
+    );
+    let moved = file(1, 1) + "first_master = 30\n";
+    cluster.apply(&moved).await;
+    cluster.assert_complete(&moved).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -124,7 +124,10 @@ impl<'a> BlockedNodes<'a> {
             format!("virtual machine {name}: a destroyed one keeps its address {address} {KEPT_UNTIL}");
         let remedy = "ask the cloud's administrator to expunge it, or wait; then run the command again";
         let has_served = observed.tag(&identity::set_up_tag(name)).is_some();
-        let help = match changes.recovers || !has_served && observed.machines.is_empty() {
+        let are_all_new = changes.recovers
+            || desired.spec.cluster.masters == 1
+            || !has_served && observed.machines.is_empty();
+        let help = match are_all_new {
             true => format!("{remedy}. Or give all masters unused addresses with `cluster.first_master`"),
             false => remedy.to_owned(),
         };

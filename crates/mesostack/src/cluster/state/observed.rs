@@ -39,7 +39,7 @@ pub struct Observed {
     pub load_balancer_rules: Vec<LoadBalancerRule>,
     /// Virtual machines in the network.
     pub machines: NameIndex<VirtualMachine>,
-    /// What removed machines and clusters have left. It is not among the machines and their rules.
+    /// The remains of removed machines and clusters. They are not among the machines and their rules.
     pub removed: Removed,
     /// True if the virtual machines are simulated, or would be. What answers at the cluster's addresses is then
     /// something else.

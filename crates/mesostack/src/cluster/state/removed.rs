@@ -1,4 +1,4 @@
-//! What removed machines leave where the account may not expunge, and the names by which later runs recognise it.
+//! The remains of removed machines where the account may not expunge, and the names by which later runs recognise them.
 //!
 //! There a destroyed machine keeps its name, its address and its rules for a day or two, and users do not see it.
 //!
