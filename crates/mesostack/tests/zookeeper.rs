@@ -7,6 +7,7 @@ mod rendered;
 
 use std::{
     fs,
+    io::Write,
     net::Ipv4Addr,
     path::Path,
     process::{Child, Command, Stdio},
@@ -14,16 +15,18 @@ use std::{
     time::Duration,
 };
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use mesos::{
     Address, TcpConnect,
     zookeeper::{MntrReply, Mode, Server},
 };
 use mesostack::{
     config::{Node, Spec},
-    node::{Unit, access_script, protect_election_script, render, restart_script, units},
+    node::{EndingCandidates, Unit, ZooKeeperData, render, units},
     protection::DataAccess,
 };
 use rendered::{facts, file, spec_for_network};
+use sha1::{Digest, Sha1};
 use tokio::time::Instant;
 
 const LONGEST: Duration = Duration::from_secs(90);
@@ -70,6 +73,8 @@ impl Ensemble {
         // Only the directories differ from those on a node.
         let zoo = file(&configuration, &format!("{own}/zoo.cfg"))
             .replace("dataDir=/var/lib/zookeeper", &format!("dataDir={}", data.display()));
+        let digest = BASE64_STANDARD.encode(Sha1::digest("mesostack:secret"));
+        let zoo = format!("{zoo}DigestAuthenticationProvider.superDigest=mesostack:{digest}\n");
         fs::write(home.join("zoo.cfg"), zoo).unwrap();
         fs::write(data.join("myid"), file(&configuration, &format!("{own}/myid"))).unwrap();
         let options = file(&configuration, &format!("{own}/environment"))
@@ -156,117 +161,173 @@ fn leads_with(answers: &[(Node, MntrReply)], followers: u32) -> bool {
     leaders(answers).len() == 1 && synced == Some(Some(followers))
 }
 
+/// Three servers are slow to start, so this test has all that needs them.
 #[tokio::test]
-async fn three_masters_form_an_ensemble_and_survive_the_loss_of_their_leader() {
+async fn three_masters_survive_the_loss_of_their_leader_and_marathon_starts_a_new_election() {
     let mut ensemble = Ensemble::start(Ipv4Addr::new(127, 91, 1, 0), 3);
     let answers = ensemble.wait_until("an ensemble of three", |answers| leads_with(answers, 2)).await;
-    let old = leaders(&answers)[0];
+    let (old, follower) = (leaders(&answers)[0], (leaders(&answers)[0] + 1) % 3);
+    let latch = ["/marathon", "/marathon/leader-curator", "/marathon/leader-curator/_c_1-latch-0"];
+    ensemble.shell(follower, "secret", &latch.map(|path| format!("create {path} x")));
+    let of_follower =
+        EndingCandidates::list(ensemble.data(follower, "secret"), &[Unit::ZooKeeper].into()).await;
+    assert!(!of_follower.ends_zookeeper_leader());
+    of_follower.remove().await.unwrap();
+    assert_eq!(ensemble.children(follower, latch[1]).await, [latch[2]], "Marathon runs on");
+    let of_leader = EndingCandidates::list(ensemble.data(old, "secret"), &[Unit::ZooKeeper].into()).await;
     ensemble.kill(old);
     ensemble.wait_until("an ensemble of two", |answers| leads_with(answers, 1)).await;
+    of_leader.remove().await.unwrap();
     // With its data and its number, the server returns as a follower.
     ensemble.run(old);
     let answers = ensemble.wait_until("an ensemble of three again", |answers| leads_with(answers, 2)).await;
     assert_ne!(leaders(&answers), [old]);
+    // A follower says that it serves a moment before it accepts sessions.
+    let left = ensemble.children(leaders(&answers)[0], latch[1]).await;
+    assert_eq!(left, [""; 0], "another server has deleted the node");
     let logs = ensemble.logs();
     assert!(logs.contains("INFO"), "the journal would be empty");
     assert!(!logs.contains("AdminServer on address"), "the admin server would take Marathon's port");
 }
 
-#[tokio::test]
-async fn a_single_master_serves_alone() {
-    let ensemble = Ensemble::start(Ipv4Addr::new(127, 91, 2, 0), 1);
-    ensemble.wait_until("a server on its own", |answers| answers[0].1.mode == Mode::Standalone).await;
-}
-
-/// A master with a ZooKeeper server, and candidates of the election in it.
-struct Election {
-    ensemble: Ensemble,
-}
-
-impl Election {
-    /// Starts the server. Candidate 0 is this master. Candidate 1 has an address that begins like this master's.
-    async fn start(network: Ipv4Addr) -> Self {
-        let ensemble = Ensemble::start(network, 1);
+impl Ensemble {
+    /// Starts a single server, which serves alone.
+    async fn standalone(network: Ipv4Addr) -> Self {
+        let ensemble = Self::start(network, 1);
         ensemble.wait_until("a server on its own", |answers| answers[0].1.mode == Mode::Standalone).await;
-        let election = Self { ensemble };
-        let created = election.run(
-            "echo MESOS_IP=$own > mesos-master.env; echo zk://mesostack:secret@$own/mesos > mesos-zookeeper\n\
-             client 'create /mesos x world:anyone:r,auth::cdrwa'; join $own; join ${own}1",
-        );
-        assert!(created.0, "{created:?}");
-        election
+        ensemble
     }
 
-    /// Runs a script with functions for ZooKeeper. Returns whether it succeeded, and its output.
-    fn run(&self, script: &str) -> (bool, String) {
-        const FUNCTIONS: &str = r#"
-client() {
-  printf '%s\n' "addauth digest mesostack:${password:-secret}" "$1" quit |
-    java -cp /usr/share/java/zookeeper.jar:/usr/share/java/slf4j-api.jar:/usr/share/java/commons-cli.jar \
-      org.apache.zookeeper.ZooKeeperMain -server "$server" 2>/dev/null
-}
-join() { client "create -s /mesos/json.info_ {\"pid\":\"master@$1:5050\"}" >/dev/null; }
-server=$own
-"#;
-        let output = Command::new("bash")
-            .args(["-c", &format!("{FUNCTIONS}{}", script.replace("/etc/mesostack", "."))])
-            .env("own", self.ensemble.spec.masters()[0].address.to_string())
-            .current_dir(self.ensemble.directory.path())
-            .output()
+    fn address(&self, index: usize) -> String {
+        self.spec.masters()[index].address.to_string()
+    }
+
+    /// Returns the access of a master that has this password.
+    fn data(&self, index: usize, password: &str) -> ZooKeeperData {
+        let settings = self.directory.path().join(self.spec.masters()[index].name()).join("zoo.cfg");
+        let url = format!("zk://mesostack:{password}@{}/mesos", self.address(index));
+        ZooKeeperData::new(Arc::new(TcpConnect), &fs::read_to_string(settings).unwrap(), &url).unwrap()
+    }
+
+    /// Sends requests with ZooKeeper's own client, and returns its output.
+    fn shell(&self, index: usize, password: &str, requests: &[String]) -> String {
+        let classes =
+            ["zookeeper", "slf4j-api", "commons-cli"].map(|jar| format!("/usr/share/java/{jar}.jar"));
+        let mut client = Command::new("java")
+            .args([
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                &classes.join(":"),
+                "org.apache.zookeeper.ZooKeeperMain",
+            ])
+            .args(["-server", &self.address(index)])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn()
             .unwrap();
-        (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+        let input = format!("addauth digest mesostack:{password}\n{}\nquit\n", requests.join("\n"));
+        client.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
+        String::from_utf8(client.wait_with_output().unwrap().stdout).unwrap()
     }
 
-    /// Restarts the Mesos master. The command `restart` runs in place of systemd.
-    fn restart_master(&self, restart: &str) -> (bool, String) {
-        let script = restart_script(&[Unit::MesosMaster].into());
-        self.run(&format!("systemctl() {{ [ $1 = is-active ] || {restart}; }}\n{script}"))
+    /// Lists the children of a node in order, without a password.
+    async fn children(&self, index: usize, path: &str) -> Vec<String> {
+        let server = Server::new(Arc::new(TcpConnect), Address::new(self.address(index), 2181));
+        let mut children =
+            server.open(None, soon()).await.unwrap().children(&[path.to_owned()]).await.unwrap();
+        children.sort();
+        children
     }
 
-    fn candidates(&self) -> String {
-        self.run("client 'ls /mesos' | grep -o 'json.info_[0-9]*' | grep -o '.$' | sort | xargs").1
+    /// Returns the last digits of the numbers of Mesos' candidates.
+    async fn candidates(&self) -> String {
+        self.children(0, "/mesos").await.iter().filter_map(|path| path.chars().last()).collect()
     }
+}
+
+fn soon() -> Instant {
+    Instant::now() + LONGEST
+}
+
+/// The request with which a Mesos master joins the election.
+fn join(address: &str) -> String {
+    format!(r#"create -s /mesos/json.info_ {{"pid":"master@{address}:5050"}}"#)
 }
 
 #[tokio::test]
 async fn a_restart_removes_only_the_ended_master_from_the_election() {
-    let mut election = Election::start(Ipv4Addr::new(127, 91, 3, 0)).await;
-    assert_eq!(election.restart_master("false"), (false, String::new()));
-    assert_eq!(election.candidates(), "0 1\n", "a master that may still run stays");
-    assert_eq!(election.restart_master("join $server"), (true, String::new()));
-    assert_eq!(election.candidates(), "1 2\n");
-    election.ensemble.kill(0);
-    assert_eq!(
-        election.restart_master("echo restarted"),
-        (true, "restarted\n".to_owned()),
-        "without ZooKeeper"
-    );
+    let mut ensemble = Ensemble::standalone(Ipv4Addr::new(127, 91, 3, 0)).await;
+    let (own, master) = (ensemble.address(0), [Unit::MesosMaster].into());
+    // The second candidate has an address that begins like this master's.
+    let root = "create /mesos x world:anyone:r,auth::cdrwa".to_owned();
+    ensemble.shell(0, "secret", &[root, join(&own), join(&format!("{own}1"))]);
+    let refused =
+        EndingCandidates::list(ensemble.data(0, "guess"), &master).await.remove().await.unwrap_err();
+    assert!(refused.to_string().ends_with("the access rights do not allow it"), "{refused}");
+    let ending = EndingCandidates::list(ensemble.data(0, "secret"), &master).await;
+    ensemble.shell(0, "secret", &[join(&own)]);
+    assert_eq!(ensemble.candidates().await, "012");
+    ending.remove().await.unwrap();
+    assert_eq!(ensemble.candidates().await, "12");
+    ensemble.kill(0);
+    let without_zookeeper = EndingCandidates::list(ensemble.data(0, "secret"), &master).await;
+    without_zookeeper.remove().await.expect("a broken master can restart");
 }
 
 #[tokio::test]
 async fn an_election_that_an_agent_has_opened_is_closed_to_all_but_masters() {
-    let election = Election::start(Ipv4Addr::new(127, 91, 4, 0)).await;
-    election.run("client 'setAcl /mesos world:anyone:cdrwa'; password=guess join 192.0.2.1");
-    assert_eq!(election.candidates(), "0 1 2\n", "a stranger has joined");
-    let protected = election.run(&protect_election_script(&election.ensemble.spec.masters()[0]));
-    assert!(protected.0, "{protected:?}");
-    election.run("password=guess client 'delete /mesos/json.info_0000000000'; password=guess join 192.0.2.1; join $own");
-    assert_eq!(election.candidates(), "0 1 2 3\n");
+    let ensemble = Ensemble::standalone(Ipv4Addr::new(127, 91, 4, 0)).await;
+    let missing = ensemble.data(0, "secret").protect_election(soon()).await.unwrap_err();
+    assert!(missing.to_string().ends_with("the node does not exist"), "{missing}");
+    ensemble.shell(0, "guess", &["create /mesos x".to_owned(), join("192.0.2.1")]);
+    ensemble.data(0, "secret").protect_election(soon()).await.unwrap();
+    ensemble.shell(0, "guess", &[join("192.0.2.1")]);
+    assert_eq!(ensemble.candidates().await, "0");
+    ensemble.shell(0, "secret", &[join(&ensemble.address(0))]);
+    assert_eq!(ensemble.candidates().await, "01");
 }
 
 #[tokio::test]
 async fn access_rights_change_at_every_depth() {
-    let election = Election::start(Ipv4Addr::new(127, 91, 5, 0)).await;
-    let paths = ["/marathon", "/marathon/a", "/marathon/a/2026-12-25T18:00:00.000Z", "/marathon/b c"];
+    let ensemble = Ensemble::standalone(Ipv4Addr::new(127, 91, 5, 0)).await;
+    let parents = ["/marathon", "/marathon/state", "/marathon/state/a, b"].map(str::to_owned);
+    // They need more than one round trip.
+    let versions = (0..210).map(|number| format!("/marathon/state/a, b/2026-12-25T18:00:00.{number}Z"));
+    let paths = parents.into_iter().chain(versions).collect::<Vec<_>>();
     let for_all = |request: &str| {
-        let requests = paths.map(|path| request.replace("PATH", &format!("\"{path}\"")));
-        election.run(&format!("client '{}'", requests.join("\n"))).1
+        let requests = paths.iter().map(|path| request.replace("PATH", &format!("\"{path}\"")));
+        ensemble.shell(0, "secret", &requests.chain(["create /mesos x".to_owned()]).collect::<Vec<_>>())
     };
     for_all("create PATH x");
-    assert_eq!(for_all("getAcl PATH").matches("'world,'anyone").count(), paths.len());
-    let changed = election.run(&access_script(&election.ensemble.spec.masters()[0], DataAccess::Owner));
-    assert!(changed.0, "{changed:?}");
+    let data = ensemble.data(0, "secret");
+    assert_eq!(data.audit_facts(soon()).await, "mesos-data rwcda\nmarathon-data r\n");
+    data.change_access(DataAccess::Owner, soon()).await.unwrap();
     let rights = for_all("getAcl PATH");
     assert_eq!(rights.matches("'digest,'mesostack").count(), paths.len(), "{rights}");
     assert!(!rights.contains("'world"), "{rights}");
+    assert_eq!(data.audit_facts(soon()).await, "mesos-data r\n");
+    ensemble.data(0, "guess").change_access(DataAccess::Everyone, soon()).await.expect_err("no rights");
+    data.change_access(DataAccess::Everyone, soon()).await.unwrap();
+    assert_eq!(data.audit_facts(soon()).await, "mesos-data rwcda\nmarathon-data r\n");
+}
+
+#[tokio::test]
+#[expect(deprecated, reason = "the test is about it")]
+async fn the_released_script_sets_access_rights_or_fails() {
+    let ensemble = Ensemble::standalone(Ipv4Addr::new(127, 91, 6, 0)).await;
+    let script = mesostack::node::access_script(&ensemble.spec.masters()[0], DataAccess::Owner);
+    let url = ensemble.directory.path().join("url");
+    fs::write(&url, "zk://mesostack:secret@server/mesos").unwrap();
+    let script = script.replace("/etc/mesostack/mesos-zookeeper", &url.display().to_string());
+    let succeeds = || Command::new("bash").args(["-c", &script]).output().unwrap().status.success();
+    assert!(!succeeds(), "there is no data");
+    ensemble.shell(
+        0,
+        "secret",
+        &["/mesos", "/marathon", "/marathon/state", "/marathon/state/a"]
+            .map(|path| format!("create {path} x")),
+    );
+    assert!(succeeds());
+    assert_eq!(ensemble.data(0, "secret").audit_facts(soon()).await, "mesos-data r\n");
 }

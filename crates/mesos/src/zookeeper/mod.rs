@@ -1,7 +1,8 @@
-//! Client for a ZooKeeper server, with ZooKeeper's four-letter commands over TCP.
+//! Client for a ZooKeeper server, with its four-letter commands and with short sessions.
 
 mod four_letter_words;
 mod node_counts;
+mod session;
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,6 +12,7 @@ use tokio::time::{Instant, timeout_at};
 
 pub use self::four_letter_words::{MntrReply, Mode, SrvrReply};
 pub use self::node_counts::NodeCounts;
+pub use self::session::{Acl, Session, SessionError};
 #[allow(deprecated, reason = "programs written for earlier releases use them")]
 pub use crate::released_names::{Monitor, Srvr};
 

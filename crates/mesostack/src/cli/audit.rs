@@ -4,8 +4,8 @@ use std::{fmt::Write, net::Ipv4Addr, time::Duration};
 
 use futures::{StreamExt, stream};
 use mesostack::{
-    config::{MARATHON_PORT, MESOS_PORT, Node},
-    node::{self, AuditFacts, NodeEndpoint, SshNodes},
+    config::{MARATHON_PORT, MESOS_PORT, Node, Role},
+    node::{self, AuditFacts, NodeEndpoint, SshNodes, ZooKeeperData},
     protection::Protection,
     transfer::NodeSelection,
 };
@@ -23,6 +23,8 @@ use super::{cluster::Cluster, exit::Exit, run::Run};
 const TIMEOUT: Duration = Duration::from_secs(300);
 /// Time limit for a request from here.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time limit for the requests to a ZooKeeper server.
+const ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(20);
 /// Number of nodes that are checked at the same time.
 const CONCURRENT_NODES: usize = 64;
 
@@ -100,7 +102,15 @@ async fn collect(
     let session = nodes.reach(endpoint, until).await.ok()?;
     let command = Command::new(node::audit_script(&endpoint.node, masters)).as_root();
     let output = session.run_checked("collecting facts", &command, until, |_, _| ()).await.ok()?;
-    Some(AuditFacts::parse(&output.stdout_text()))
+    let mut facts = output.stdout_text();
+    if endpoint.node.role == Role::Master {
+        let soon = deadline.min(Instant::now() + ZOOKEEPER_TIMEOUT);
+        facts += &match nodes.zookeeper_data(endpoint, soon).await {
+            Ok(data) => data.audit_facts(soon).await,
+            Err(_) => ZooKeeperData::NO_AUDIT_FACTS.to_owned(),
+        };
+    }
+    Some(AuditFacts::parse(&facts))
 }
 
 /// Sends plain requests to the interfaces from this machine. A firewall on the way is no problem.

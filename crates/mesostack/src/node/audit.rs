@@ -3,13 +3,12 @@
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use super::{
-    authentication, firewall,
+    Script, authentication, firewall,
     ports::{
         AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, OPERATOR_FILE,
         SECRETS_FILE,
     },
     secret_part::ZOOKEEPER_URL_FILE,
-    zookeeper,
 };
 use crate::{
     config::{Measures, Node, Role},
@@ -36,7 +35,7 @@ const ROOT_FILES: [&str; 6] = [
 pub struct AuditFacts(BTreeMap<String, String>);
 
 impl AuditFacts {
-    /// Parses the output of [`audit_script`].
+    /// Parses the output of [`audit_script`], and of [`ZooKeeperData::audit_facts`](super::ZooKeeperData::audit_facts).
     pub fn parse(text: &str) -> Self {
         let facts = text.lines().filter_map(|line| line.split_once(' '));
         Self(facts.map(|(name, value)| (name.to_owned(), value.trim().to_owned())).collect())
@@ -65,14 +64,12 @@ pub fn audit_script(node: &Node, masters: &[Node]) -> String {
         ],
         Role::Agent => vec![("agent", own, AGENT_PORT, "/state")],
     };
-    let mut script = zookeeper::client_functions()
-        .text(PASSWORD_FUNCTIONS)
-        .text(include_str!("scripts/audit-services.sh"));
+    let mut script =
+        Script::default().text(PASSWORD_FUNCTIONS).text(include_str!("scripts/audit-services.sh"));
     for (name, address, port, path) in requests {
         script = script.command(["ask", name, &address.to_string(), &port.to_string(), path]);
     }
     match (node.role, masters.iter().find(|master| master.address != own)) {
-        (Role::Master, _) => script = script.command(["ask_zookeeper", &own.to_string()]),
         (Role::Agent, Some(master)) => {
             let (master, file) = (master.address.to_string(), authentication::AGENT_CREDENTIAL_FILE);
             // Only masters may use Marathon's own port.
@@ -80,7 +77,7 @@ pub fn audit_script(node: &Node, masters: &[Node]) -> String {
                 .command(["reach", "marathon-port", &master, &MARATHON_PORT.to_string()])
                 .command(["log_in_as_agent", file, &master, &MASTER_PORT.to_string()]);
         }
-        (Role::Agent, None) => {}
+        (Role::Master, _) | (Role::Agent, None) => {}
     }
     script
         .variable("MESOS_ADDRESS", own)
@@ -284,7 +281,6 @@ mod tests {
             nft() { :; }
             timeout() {
                 case $* in
-                    *ZooKeeperMain*) printf '%s\n' "'world,'anyone" ': cdrwa' '[apps]' ;;
                     *journalctl*) echo "$password" ;;
                     *'bash -c : <'*) ;;
                     *) printf '%s\n' 'HTTP/1.1 200 OK' "$password" ;;
@@ -308,8 +304,8 @@ mod tests {
         };
         assert_eq!(
             facts_of(&spec.masters()[0]),
-            "arguments clean, firewall 0, journal exposed, marathon-data r, marathon-gateway 200, master 200, \
-             mesos-data cdrwa, mesos-gateway 200, pages /flags /state, readable ./operator"
+            "arguments clean, firewall 0, journal exposed, marathon-gateway 200, master 200, \
+             mesos-gateway 200, pages /flags /state, readable ./operator"
         );
         assert_eq!(
             facts_of(&spec.agents()[0]),

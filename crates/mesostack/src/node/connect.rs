@@ -39,6 +39,13 @@ pub(super) struct ThroughSession {
     password: Arc<OperatorPassword>,
 }
 
+impl ThroughSession {
+    /// Returns the connections for daemons that do not take the operator's password.
+    pub(super) fn without_password(session: Session) -> Arc<Self> {
+        Arc::new(Self { session, password: Arc::default() })
+    }
+}
+
 impl SshNodes {
     /// Returns the connections through a session. Reads the node's password, unless it is known.
     pub(super) async fn through(&self, session: Session) -> Arc<ThroughSession> {

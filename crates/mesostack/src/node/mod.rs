@@ -35,6 +35,7 @@ mod operator_password;
 mod ports;
 mod quorum;
 mod reach;
+mod released_scripts;
 mod render;
 mod replaced_flags;
 mod roles;
@@ -52,6 +53,7 @@ mod user_data;
 mod volumes;
 mod workloads;
 mod zookeeper;
+mod zookeeper_data;
 
 pub(crate) use agent_info::{AgentInfo, RestartEffect, keeps_id, restart_effect};
 pub use audit::{AuditFacts, AuditProblem, audit_script, judge};
@@ -60,7 +62,7 @@ pub use configuration::{Configuration, File};
 pub(crate) use data_disk::DataDiskMount;
 pub(crate) use drain::MAX_CONCURRENT_DRAINS;
 pub use drain::{DrainOutcome, DrainedAgent};
-pub use election::restart_script;
+pub use election::{EndingCandidates, restart_script};
 pub(crate) use environment::required_server_count;
 pub use failing::{FailingService, read_failures};
 pub(crate) use firewall::further_masters_accepted;
@@ -74,6 +76,8 @@ pub(crate) use ports::{SECRETS_FILE, public_url};
 pub use ports::{host_name, host_name_of};
 pub(crate) use quorum::RestartedServices;
 pub use reach::{NodeEndpoint, SshNodes};
+#[expect(deprecated, reason = "programs written for earlier releases use them")]
+pub use released_scripts::{access_script, protect_election_script};
 pub use render::{Ensemble, Facts, render, render_with_ensemble};
 pub use replaced_flags::replaced_flags;
 pub(crate) use roles::{DEFAULT_ROLE, marathon_user, set_role};
@@ -96,7 +100,7 @@ pub use user_data::user_data;
 pub(crate) use user_data::user_data_with_disk;
 pub use volumes::FrameworkVolumes;
 pub use workloads::{ChangeOutcome, WorkloadChange, Workloads};
-pub use zookeeper::{access_script, protect_election_script};
+pub use zookeeper_data::{AccessError, ZooKeeperData};
 
 #[cfg(test)]
 mod tests;

@@ -76,6 +76,16 @@ pub enum Error {
         /// The reason.
         why: String,
     },
+    /// ZooKeeper refuses a request, or does not serve.
+    #[error(
+        "{node}: the data in ZooKeeper could not be changed: {why}; run the command again when `mesostack status` is healthy"
+    )]
+    ZooKeeper {
+        /// Short name of the master.
+        node: String,
+        /// The reason.
+        why: String,
+    },
     /// Marathon has definitions that its role does not allow.
     #[error("{0}; {help}", help = RoleConflict::HELP)]
     Role(RoleConflict),
@@ -296,6 +306,10 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
 }
 
 impl Error {
+    pub(crate) fn zookeeper(at: &NodeEndpoint, why: impl std::fmt::Display) -> Self {
+        Self::ZooKeeper { node: at.node.name(), why: why.to_string() }
+    }
+
     /// Returns true if nothing answered, as behind a firewall.
     pub fn may_be_blocked(&self) -> bool {
         let Self::Remote { source, .. } = self else { return false };
@@ -322,11 +336,11 @@ impl Nodes for SshNodes {
     ) -> Result<SetUp, Error> {
         loop {
             let session = self.reach(at, Wait::for_started_machine(deadline)).await?;
-            match super::set_up(&session, configuration, deadline).await {
-                Ok(done) => {
+            match super::set_up::set_up_with_elections(&session, configuration, deadline).await {
+                Ok((done, refusal)) => {
                     self.forget_password(at).await;
                     self.release(at).await;
-                    return Ok(done);
+                    return refusal.map_or(Ok(done), |refusal| Err(Error::zookeeper(at, refusal)));
                 }
                 // The machine restarted during the set-up: start again with a new connection.
                 Err(remote::Error::Closed { .. }) if Instant::now() + RECONNECT_PAUSE < deadline => {
@@ -438,8 +452,8 @@ impl Nodes for SshNodes {
     }
 
     async fn protect_election(&self, at: &NodeEndpoint, deadline: Instant) -> Result<(), Error> {
-        let script = super::protect_election_script(&at.node);
-        self.run_as_root(at, "setting access rights in ZooKeeper", script, deadline).await
+        let data = self.zookeeper_data(at, deadline).await?;
+        data.protect_election(deadline).await.map_err(|error| Error::zookeeper(at, error))
     }
 
     async fn restart(
@@ -448,7 +462,7 @@ impl Nodes for SshNodes {
         services: &BTreeSet<Unit>,
         deadline: Instant,
     ) -> Result<(), Error> {
-        self.run_as_root(at, "restarting services", super::restart_script(services), deadline).await
+        self.restart_services(at, services, deadline).await
     }
 
     async fn agent_resources(&self, masters: &[NodeEndpoint]) -> Option<Vec<AgentResources>> {

@@ -3,7 +3,7 @@
 //!
 //! User-data has a size limit. So the script has only the parts that a node needs, without their comments.
 
-use super::{Configuration, Script, Unit, containers, election, firewall, journal, logs, ports};
+use super::{Configuration, Script, Unit, containers, firewall, journal, logs, ports};
 
 /// File with the digest of the applied configuration. It is written last.
 fn node_digest_file() -> String {
@@ -49,6 +49,19 @@ pub(super) fn only_firewall_script() -> String {
     prelude().then(firewall_script()).into_text()
 }
 
+/// Script that prints those of a master's services that the configuration restarts or stops. Needs root and bash.
+pub(super) fn outdated_script(configuration: &Configuration) -> String {
+    let wanted = |unit| match configuration.enable.contains(&unit) {
+        true => configuration.restart_digest(unit),
+        false => "stopped".to_owned(),
+    };
+    prelude()
+        .array("SERVICES", unit_names(&Unit::OF_MASTERS))
+        .array("WANTED", Unit::OF_MASTERS.map(wanted))
+        .text(include_str!("scripts/list-outdated.sh"))
+        .into_text()
+}
+
 /// Script that applies the configuration. It restarts a service only if one of its files has changed. It
 /// needs root and bash.
 pub(super) fn apply_script(configuration: &Configuration) -> String {
@@ -58,9 +71,10 @@ pub(super) fn apply_script(configuration: &Configuration) -> String {
         .array("DISABLE", unit_names(&configuration.disable))
         .array("WANTED", configuration.enable.iter().map(|unit| configuration.restart_digest(*unit)))
         .variable("ZOOKEEPER", Unit::ZooKeeper.name())
+        .variable("MASTER", Unit::MesosMaster.name())
+        .variable("MASTER_FLAGS", format!("{}/mesos-master.env", ports::CONFIG_DIRECTORY))
         .variable("MARATHON", Unit::Marathon.name())
         .variable("JOURNALD_FILE", journal::JOURNALD_CONFIG_PATH)
-        .then(election::end_master_function())
         .then(containers::script(&configuration.files))
         .text(include_str!("scripts/stop-services.sh"))
         .text(if configuration.initializes_registry { INITIALIZE_REGISTRY } else { "" })

@@ -21,7 +21,7 @@ use crate::{
 /// File with the address of the masters' data in ZooKeeper, and the password for it.
 pub(super) const ZOOKEEPER_URL_FILE: &str = "/etc/mesostack/mesos-zookeeper";
 /// Owner of the masters' and Marathon's data in ZooKeeper.
-pub(super) const ZOOKEEPER_USER: &str = "mesostack";
+const ZOOKEEPER_USER: &str = "mesostack";
 /// Name of people at the gateway.
 pub const GATEWAY_USER: &str = "mesos";
 

@@ -1,9 +1,10 @@
 //! Configuration of nodes over SSH.
 
+use mesos::zookeeper::SessionError;
 use remote::{Command, RemoteFile, Session};
 use tokio::time::Instant;
 
-use super::{Configuration, script};
+use super::{Configuration, EndingCandidates, Script, Unit, script};
 
 /// Result of a set-up.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,17 +28,43 @@ pub async fn set_up(
     configuration: &Configuration,
     deadline: Instant,
 ) -> Result<SetUp, remote::Error> {
+    let (done, refusal) = set_up_with_elections(session, configuration, deadline).await?;
+    refusal.inspect(|refusal| tracing::warn!("{refusal}"));
+    Ok(done)
+}
+
+/// Applies the configuration, and removes the ended services from their elections. Returns ZooKeeper's refusal of that too.
+pub(super) async fn set_up_with_elections(
+    session: &Session,
+    configuration: &Configuration,
+    deadline: Instant,
+) -> Result<(SetUp, Option<SessionError>), remote::Error> {
     let check = Command::new(script::check_script(configuration));
     let state = session.run(&check, deadline, |_, _| ()).await?;
     if state.stdout.trim_ascii() == b"unchanged" {
-        return Ok(SetUp::Unchanged);
+        return Ok((SetUp::Unchanged, None));
     }
     let files: Vec<RemoteFile> = configuration.files.iter().map(RemoteFile::from).collect();
     session.deliver(&files, deadline).await?;
-    let put_into_force = Command::new(script::apply_script(configuration)).as_root();
-    let output =
-        session.run_checked("applying the configuration", &put_into_force, deadline, |_, _| ()).await?;
-    Ok(SetUp::Changed { restarted: restarted(&output.stdout_text()) })
+    let run = async |what: &'static str, script: String| {
+        let command = Command::new(script).as_root();
+        session.run_checked(what, &command, deadline, |_, _| ()).await.map(|output| output.stdout_text())
+    };
+    let outdated = match configuration.enable.contains(&Unit::MesosAgent) {
+        true => String::new(),
+        false => run("comparing the services' files", script::outdated_script(configuration)).await?,
+    };
+    let outdated =
+        Unit::ALL.into_iter().filter(|unit| outdated.lines().any(|line| line == unit.name())).collect();
+    let mut ending = EndingCandidates::of(session, &outdated, deadline).await?;
+    let mut refusal = None;
+    if outdated.contains(&Unit::MesosMaster) && !ending.ends_zookeeper_leader() {
+        let stop = Script::default().command(["systemctl", "stop", Unit::MesosMaster.name()]);
+        run("stopping the Mesos master", stop.into_text()).await?;
+        refusal = std::mem::take(&mut ending).remove().await.err();
+    }
+    let said = run("applying the configuration", script::apply_script(configuration)).await?;
+    Ok((SetUp::Changed { restarted: restarted(&said) }, refusal.or(ending.remove().await.err())))
 }
 
 fn restarted(said: &str) -> Vec<String> {

@@ -1,14 +1,14 @@
 //! ZooKeeper's files: the members of the ensemble, and the number of this server.
 
 use super::{
-    File, Script, SecretPart, Unit, ZOOKEEPER_CLASSES,
+    File, SecretPart, Unit,
     ports::{self, ZOOKEEPER_PORT},
-    secret_part::{MastersPasswords, ZOOKEEPER_URL_FILE, ZOOKEEPER_USER},
+    secret_part::MastersPasswords,
     settings,
 };
 use crate::{
     config::{Node, Spec},
-    protection::{DataAccess, Protection},
+    protection::Protection,
 };
 
 /// Share of the master's memory that the heap can take, unless the file gives its size.
@@ -24,8 +24,8 @@ const QUIET_OWNER: &str = "-Dorg.slf4j.simpleLogger.log.org.apache.zookeeper.ser
 /// Option that gives every client all rights.
 const IGNORE_ACCESS_RIGHTS: &str = "-Dzookeeper.skipACL=yes";
 
-/// Access rights of the data of Mesos. Agents read it without a password, to find the leader.
-const OWNER_AND_READERS: &str = "world:anyone:r,auth::cdrwa";
+/// File with the settings of a server.
+pub(super) const SETTINGS_PATH: &str = "/etc/mesostack/zookeeper/zoo.cfg";
 
 /// Creates the files of a server.
 ///
@@ -35,7 +35,7 @@ pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, protection: Optio
     let file = |name: &str, contents: String| {
         File::public(format!("{}/zookeeper/{name}", ports::CONFIG_DIRECTORY), contents, &[Unit::ZooKeeper])
     };
-    let mut settings = file("zoo.cfg", configuration(masters, own));
+    let mut settings = File::public(SETTINGS_PATH, configuration(masters, own), &[Unit::ZooKeeper]);
     let mut options =
         format!("{} {JAVA_OPTIONS}", settings::heap_option(spec.daemons.zookeeper_heap, HEAP_PERCENT));
     if protection.is_some_and(Protection::ignores_access_rights) {
@@ -54,52 +54,6 @@ pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, protection: Optio
         // The user's variables can be secrets.
         File { mode: 0o600, ..file("environment", variables) },
     ]
-}
-
-/// Defines two functions for bash. `zookeeper_client` runs ZooKeeper's own client, which reads its requests from standard input.
-/// `zookeeper_login` prints the request for logging in, and needs root.
-pub(super) fn client_functions() -> Script {
-    Script::default()
-        .variable("ZOOKEEPER_CLASSES", ZOOKEEPER_CLASSES)
-        .variable("ZOOKEEPER_PORT", ZOOKEEPER_PORT)
-        .variable("ZOOKEEPER_USER", ZOOKEEPER_USER)
-        .variable("ZOOKEEPER_URL_FILE", ZOOKEEPER_URL_FILE)
-        .text(include_str!("scripts/zookeeper-client.sh"))
-}
-
-/// Script that changes the access rights of all data of Mesos and Marathon in ZooKeeper. Needs root.
-pub fn access_script(master: &Node, access: DataAccess) -> String {
-    let (mesos, marathon) = match access {
-        DataAccess::Owner => (OWNER_AND_READERS, "auth::cdrwa"),
-        DataAccess::Everyone => ("world:anyone:cdrwa", "world:anyone:cdrwa"),
-    };
-    set_access_script(master, access, "tree", &[("/mesos", mesos), ("/marathon", marathon)])
-}
-
-/// Script that lets only masters take part in their election. Needs root.
-///
-/// The first client creates `/mesos`. That can be an agent, which has no password and gives everyone all rights.
-pub fn protect_election_script(master: &Node) -> String {
-    set_access_script(master, DataAccess::Owner, "echo", &[("/mesos", OWNER_AND_READERS)])
-}
-
-/// Script that sets the rights of each path, and reads them back. The command `list` prints the paths to change for one of them.
-///
-/// The password is neither in the script nor in a process's arguments. The server's settings have the owner's digest.
-fn set_access_script(master: &Node, access: DataAccess, list: &str, paths: &[(&str, &str)]) -> String {
-    let access = match access {
-        DataAccess::Owner => "owner",
-        DataAccess::Everyone => "everyone",
-    };
-    client_functions()
-        .variable("SERVER", master.address)
-        .variable("SERVER_SETTINGS", format!("{}/zookeeper/zoo.cfg", ports::CONFIG_DIRECTORY))
-        .variable("ACCESS", access)
-        .variable("LIST", list)
-        .array("ROOTS", paths.iter().map(|(path, _)| path))
-        .array("RIGHTS", paths.iter().map(|(_, rights)| rights))
-        .text(include_str!("scripts/set-zookeeper-access.sh"))
-        .into_text()
 }
 
 /// Configuration of a ZooKeeper server, with all members of the ensemble. ZooKeeper 3.4 to 3.9 can read it.

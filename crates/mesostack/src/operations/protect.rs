@@ -202,8 +202,8 @@ async fn change_data_access(
         let mut changed = Err(miette!("no master answers"));
         for master in &masters {
             let deadline = operation.time_budget.step_deadline(ACCESS_TIMEOUT);
-            let script = async { Ok(nodes.change_data_access(master, access, deadline).await) };
-            changed = operation.cancellable(OBSERVE_TIMEOUT, script).await?.map_err(Into::into);
+            let request = async { Ok(nodes.change_data_access(master, access, deadline).await) };
+            changed = operation.cancellable(OBSERVE_TIMEOUT, request).await?.map_err(Into::into);
             if changed.is_ok() {
                 break;
             }

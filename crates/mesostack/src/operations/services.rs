@@ -39,7 +39,7 @@ impl Services for SshNodes {
         access: DataAccess,
         deadline: Instant,
     ) -> Result<(), Error> {
-        let script = node::access_script(&at.node, access);
-        self.run_script(at, "changing ZooKeeper's access rights", &script, deadline).await.map(drop)
+        let changed = self.zookeeper_data(at, deadline).await?.change_access(access, deadline).await;
+        Ok(changed.map_err(|error| node::Error::zookeeper(at, error))?)
     }
 }

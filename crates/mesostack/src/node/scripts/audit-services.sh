@@ -13,12 +13,3 @@ reach() {
     # shellcheck disable=SC2016 # the inner shell expands them
     if timeout 2 bash -c ': <"/dev/tcp/$0/$1"' "$2" "$3" 2>/dev/null; then echo "$1 open"; else echo "$1 closed"; fi
 }
-
-# Prints the rights to the data of Mesos and of Marathon. The argument is the server's address.
-# A server that ignores access rights lists Marathon's data, whatever rights are stored.
-ask_zookeeper() {
-    local said
-    said=$(printf '%s\n' 'getAcl /mesos' 'ls /marathon/state' quit | zookeeper_client "$1" timeout 10)
-    echo "mesos-data $(sed -n "/^'world,'anyone/{n;s/^: //p}" <<<"$said")"
-    if grep -qx '\[.*\]' <<<"$said"; then echo "marathon-data r"; fi
-}

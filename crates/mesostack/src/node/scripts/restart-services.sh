@@ -2,9 +2,6 @@
 # Restarts all SERVICES, and fails afterwards if one of them has failed.
 failed=0
 for unit in "${SERVICES[@]}"; do
-  case $unit in
-    "$MASTER") end_master restart ;;
-    *) systemctl restart "$unit" ;;
-  esac || failed=1
+  systemctl restart "$unit" || failed=1
 done
 exit $failed

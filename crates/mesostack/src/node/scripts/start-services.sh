@@ -19,7 +19,6 @@ case " ${restart[*]} " in
 esac
 if [ ${#off[@]} -gt 0 ]; then systemctl enable --quiet "${off[@]}"; fi
 if [ ${#restart[@]} -gt 0 ]; then
-  case " ${restart[*]} " in *" $MASTER "*) end_master stop;; esac
   systemctl reset-failed "${restart[@]}" 2>/dev/null || true
   systemctl restart "${restart[@]}" || failed "${restart[@]}"
   echo "restarted ${restart[*]}"

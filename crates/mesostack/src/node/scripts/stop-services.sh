@@ -5,5 +5,4 @@ for unit in "${DISABLE[@]}"; do
   if systemctl is-enabled --quiet "$unit" 2>/dev/null || systemctl is-active --quiet "$unit"; then stop+=("$unit"); fi
   rm -f "$APPLIED/$unit"
 done
-case " ${stop[*]} " in *" $MASTER "*) end_master stop;; esac
 if [ ${#stop[@]} -gt 0 ]; then systemctl disable --now --quiet "${stop[@]}"; fi

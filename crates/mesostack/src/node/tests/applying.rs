@@ -288,6 +288,20 @@ fn one_more_master_restarts_zookeeper_and_marathon_and_no_mesos_master() {
 }
 
 #[test]
+fn the_services_that_a_configuration_ends_are_known_before() {
+    let (machine, spec) = (Machine::new(), spec(3, 3));
+    let outdated =
+        |configuration: &Configuration| machine.run(&script::outdated_script(configuration)).unwrap();
+    assert_eq!(outdated(&master()), "", "nothing runs yet");
+    machine.apply(&master()).unwrap();
+    assert_eq!(outdated(&master()), "");
+    let larger_quorum =
+        render_with_ensemble(&spec, Ensemble { masters: 3, quorum: 3 }, &spec.masters()[0], &facts());
+    assert_eq!(outdated(&larger_quorum), "mesos-master.service");
+    assert_eq!(outdated(&master().without(&[Unit::ZooKeeper])), "zookeeper.service");
+}
+
+#[test]
 fn marathon_restarts_in_order_with_its_zookeeper_server() {
     let machine = Machine::new();
     let before = master();

@@ -1,0 +1,197 @@
+//! The data of Mesos and Marathon in ZooKeeper, and its access rights.
+
+use std::{fmt, sync::Arc, time::Duration};
+
+use mesos::{
+    Address, BasicCredentials, Connect,
+    zookeeper::{Acl, Server, Session, SessionError},
+};
+use tokio::time::{Instant, sleep};
+use zeroize::Zeroizing;
+
+use super::{
+    Error, NodeEndpoint, SshNodes,
+    connect::{ThroughSession, read_file_command},
+    ports::ZOOKEEPER_PORT,
+    secret_part::ZOOKEEPER_URL_FILE,
+    zookeeper::SETTINGS_PATH,
+};
+use crate::protection::DataAccess;
+
+pub(super) const MESOS_ROOT: &str = "/mesos";
+const MARATHON_ROOT: &str = "/marathon";
+
+/// Time for which a change is repeated while the server does not serve. It may have just restarted.
+const RETRY_PERIOD: Duration = Duration::from_secs(15);
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
+
+/// Access to the data from one master, with the password of that master.
+pub struct ZooKeeperData {
+    connect: Arc<dyn Connect>,
+    /// Address of the master.
+    pub(super) address: String,
+    /// Addresses of all servers.
+    pub(super) servers: Vec<String>,
+    pub(super) login: Option<BasicCredentials>,
+    /// The user of Mesos and Marathon with the digest of the newest password, if they log in.
+    owner: Option<String>,
+}
+
+impl fmt::Debug for ZooKeeperData {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("ZooKeeperData").field(&self.address).finish()
+    }
+}
+
+/// Error of a change of the access rights.
+#[derive(Debug, thiserror::Error)]
+pub enum AccessError {
+    #[error(transparent)]
+    Request(#[from] SessionError),
+    /// The master's settings lack the data's owner.
+    #[error("{SETTINGS_PATH} names no owner of the data")]
+    NoOwner,
+}
+
+impl ZooKeeperData {
+    /// The facts of an audit if ZooKeeper cannot be asked.
+    pub const NO_AUDIT_FACTS: &str = "mesos-data \n";
+
+    /// Parses a master's `zoo.cfg`, and its URL of ZooKeeper with the password. Returns `None` for the settings of others.
+    pub fn new(connect: Arc<dyn Connect>, settings: &str, url: &str) -> Option<Self> {
+        let entries = || settings.lines().filter_map(|line| line.split_once('='));
+        let value = |wanted| entries().find(|(key, _)| *key == wanted).map(|(_, value)| value.to_owned());
+        let servers = entries().filter(|(key, _)| key.starts_with("server."));
+        let login = url.strip_prefix("zk://").and_then(|rest| rest.split_once('@')?.0.split_once(':'));
+        Some(Self {
+            connect,
+            address: value("clientPortAddress")?,
+            servers: servers.filter_map(|(_, value)| Some(value.split_once(':')?.0.to_owned())).collect(),
+            login: login.map(|(user, password)| BasicCredentials {
+                user: user.to_owned(),
+                password: password.into(),
+            }),
+            owner: value("DigestAuthenticationProvider.superDigest"),
+        })
+    }
+
+    /// Reads the files of the session's master.
+    pub(super) async fn read(
+        session: &remote::Session,
+        deadline: Instant,
+    ) -> Result<Option<Self>, remote::Error> {
+        let read = async |path| {
+            let command = read_file_command(path);
+            let output =
+                session.run_checked("reading ZooKeeper's settings", &command, deadline, |_, _| ()).await;
+            output.map(|output| Zeroizing::new(output.stdout_text()))
+        };
+        let (settings, url) = tokio::try_join!(read(SETTINGS_PATH), read(ZOOKEEPER_URL_FILE))?;
+        Ok(Self::new(ThroughSession::without_password(session.clone()), &settings, &url))
+    }
+
+    pub(super) fn server(&self, address: &str) -> Server {
+        Server::new(Arc::clone(&self.connect), Address::new(address, ZOOKEEPER_PORT))
+    }
+
+    /// Changes the access rights of all data of Mesos and Marathon. Agents read that of Mesos without a password.
+    ///
+    /// # Errors
+    /// The server refuses, or does not serve.
+    pub async fn change_access(&self, access: DataAccess, deadline: Instant) -> Result<(), AccessError> {
+        let (mesos, marathon) = match access {
+            DataAccess::Owner => (vec![Acl::anyone(Acl::READ), self.owner()?], vec![self.owner()?]),
+            DataAccess::Everyone => (vec![Acl::anyone(Acl::ALL)], vec![Acl::anyone(Acl::ALL)]),
+        };
+        self.set_acl(MESOS_ROOT, &mesos, Depth::Tree, deadline).await?;
+        self.set_acl(MARATHON_ROOT, &marathon, Depth::Tree, deadline).await
+    }
+
+    /// Lets only masters take part in their election.
+    ///
+    /// The first client creates `/mesos`. That can be an agent, which has no password and gives everyone all rights.
+    ///
+    /// # Errors
+    /// The server refuses, or does not serve.
+    pub async fn protect_election(&self, deadline: Instant) -> Result<(), AccessError> {
+        self.set_acl(MESOS_ROOT, &[Acl::anyone(Acl::READ), self.owner()?], Depth::Node, deadline).await
+    }
+
+    fn owner(&self) -> Result<Acl, AccessError> {
+        let id = self.owner.clone().ok_or(AccessError::NoOwner)?;
+        Ok(Acl { permissions: Acl::ALL, scheme: "digest".to_owned(), id })
+    }
+
+    async fn set_acl(
+        &self,
+        root: &str,
+        acl: &[Acl],
+        depth: Depth,
+        deadline: Instant,
+    ) -> Result<(), AccessError> {
+        let last_attempt = deadline.min(Instant::now() + RETRY_PERIOD);
+        loop {
+            let attempt = async {
+                let session = self.server(&self.address).open(self.login.as_ref(), deadline).await?;
+                set_acl(session, root, acl, depth).await
+            };
+            match attempt.await {
+                Err(SessionError::Unanswered(_)) if Instant::now() + RETRY_PAUSE < last_attempt => {
+                    sleep(RETRY_PAUSE).await
+                }
+                ended => return Ok(ended?),
+            }
+        }
+    }
+
+    /// Returns the facts of an audit, a line for each: the rights of a client without a password.
+    ///
+    /// A server that ignores access rights lists Marathon's data, whatever rights are stored.
+    pub async fn audit_facts(&self, deadline: Instant) -> String {
+        let Ok(mut session) = self.server(&self.address).open(None, deadline).await else {
+            return Self::NO_AUDIT_FACTS.to_owned();
+        };
+        let acl = session.acl(MESOS_ROOT).await.unwrap_or_default();
+        let permissions =
+            acl.iter().find(|entry| entry.scheme == "world").map_or(0, |entry| entry.permissions);
+        let letters = "rwcda".chars().enumerate().filter(|(bit, _)| permissions >> bit & 1 == 1);
+        let mut facts = format!("mesos-data {}\n", letters.map(|(_, letter)| letter).collect::<String>());
+        if session.children(&[format!("{MARATHON_ROOT}/state")]).await.is_ok_and(|all| !all.is_empty()) {
+            facts += "marathon-data r\n";
+        }
+        session.close().await;
+        facts
+    }
+}
+
+/// The nodes that a change covers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Depth {
+    Node,
+    Tree,
+}
+
+/// Sets the rights level by level, since ZooKeeper has no recursive requests.
+async fn set_acl(mut session: Session, root: &str, acl: &[Acl], depth: Depth) -> Result<(), SessionError> {
+    // A missing root is an error: its creator would choose the rights.
+    session.acl(root).await?;
+    let mut level = vec![root.to_owned()];
+    while !level.is_empty() {
+        session.set_acl(&level, acl).await?;
+        level = if depth == Depth::Tree { session.children(&level).await? } else { Vec::new() };
+    }
+    session.close().await;
+    Ok(())
+}
+
+impl SshNodes {
+    /// Returns the access to ZooKeeper's data from a master.
+    ///
+    /// # Errors
+    /// The master is not reached by `deadline`, or others have set its ZooKeeper up.
+    pub async fn zookeeper_data(&self, at: &NodeEndpoint, deadline: Instant) -> Result<ZooKeeperData, Error> {
+        let read = ZooKeeperData::read(&self.reach(at, deadline).await?, deadline).await;
+        let data = read.map_err(|source| Error::Remote { node: at.node.name(), source })?;
+        data.ok_or_else(|| Error::zookeeper(at, format!("{SETTINGS_PATH} is missing")))
+    }
+}
