@@ -100,6 +100,7 @@ pub use user_data::user_data;
 pub(crate) use user_data::user_data_with_disk;
 pub use volumes::FrameworkVolumes;
 pub use workloads::{ChangeOutcome, WorkloadChange, Workloads};
+pub(crate) use zookeeper::listed_servers;
 pub use zookeeper_data::{AccessError, ZooKeeperData};
 
 #[cfg(test)]

@@ -66,13 +66,9 @@ impl Status {
 
     /// Returns the missing condition for a master's vote. The text completes the phrase "waiting for …".
     pub fn missing_for_vote(&self, master: &str) -> Option<String> {
-        let serves = |server: &ZooKeeperStatus| {
-            use ZooKeeperRole::{Follower, Leader, Standalone};
-            server.node == master && matches!(server.role, Leader | Follower | Standalone)
-        };
         let of = |other: &&MasterStatus| other.node == master;
         match self.masters.iter().find(of) {
-            _ if !self.zookeeper.iter().any(serves) => Some("ZooKeeper's quorum".to_owned()),
+            _ if !self.zookeeper_serves(master) => Some("ZooKeeper's quorum".to_owned()),
             Some(own) if own.recovered => None,
             Some(own) if own.answers => Some("its registry to catch up with the other masters'".to_owned()),
             _ => Some("the Mesos master to answer".to_owned()),
@@ -94,17 +90,58 @@ impl Status {
         u8::from(zookeeper) + 2 * u8::from(marathon) + 4 * u8::from(mesos)
     }
 
-    /// Returns the leading services of a master that another master can take over before this one is removed.
+    /// Position of a master in an order that ends with ZooKeeper's leader, since all instances of Marathon exit with it.
+    ///
+    /// The leading Marathon exits with Mesos' leader. Its master comes after that one, and leads nothing by then.
+    pub(crate) fn removal_order(&self, master: &str) -> (bool, bool, bool) {
+        let leads = |leader: &Option<String>| leader.as_deref() == Some(master);
+        (self.leads_zookeeper(master), leads(&self.leading_marathon), leads(&self.leading_master))
+    }
+
+    /// Returns the services whose restart makes other masters lead, before this one is removed.
     pub(crate) fn transferable_leaders(&self, master: &str) -> BTreeSet<Unit> {
-        let mesos = self.leading_master.as_deref() == Some(master);
-        // All instances of Marathon exit when ZooKeeper's leader is removed, also a new leader.
-        let marathon = self.leading_marathon.as_deref() == Some(master)
-            && !self.leads_zookeeper(master)
-            && !self.leaves_marathon_without_a_leader(master);
-        [mesos.then_some(Unit::MesosMaster), marathon.then_some(Unit::Marathon)]
-            .into_iter()
-            .flatten()
-            .collect()
+        let (zookeeper, marathon, mesos) = self.removal_order(master);
+        let marathon = match zookeeper {
+            // It exits anyway, and must not be the first one back.
+            true => self.marathon_answers(master),
+            // It exits by itself with Mesos' leader. Its successor would exit too.
+            false => marathon && !mesos && !self.leaves_marathon_without_a_leader(master),
+        };
+        units([(Unit::ZooKeeper, zookeeper), (Unit::MesosMaster, mesos), (Unit::Marathon, marathon)])
+    }
+
+    /// Returns the services of a master that wait to lead.
+    pub(crate) fn waiting_services(&self, master: &str) -> BTreeSet<Unit> {
+        let (_, marathon, mesos) = self.removal_order(master);
+        let answers = self.masters.iter().any(|other| other.node == master && other.answers);
+        units([
+            (Unit::MesosMaster, answers && !mesos),
+            (Unit::Marathon, self.marathon_answers(master) && !marathon),
+        ])
+    }
+
+    /// Returns true if the master's Marathon answers.
+    pub(crate) fn marathon_answers(&self, master: &str) -> bool {
+        self.marathon.iter().any(|instance| instance.node == master && instance.answers)
+    }
+
+    /// Returns true if Mesos has a leader, and all that voted, answered or led in an earlier status does so.
+    pub(crate) fn serves_like(&self, before: &Self) -> bool {
+        let is_back = |name: &str| {
+            (self.missing_for_vote(name).is_none() || before.missing_for_vote(name).is_some())
+                && (self.marathon_answers(name) || !before.marathon_answers(name))
+        };
+        self.leading_master.is_some()
+            && (self.leading_marathon.is_some() || before.leading_marathon.is_none())
+            && before.masters.iter().all(|master| is_back(&master.node))
+    }
+
+    /// Returns true if the master's ZooKeeper server serves.
+    pub(crate) fn zookeeper_serves(&self, master: &str) -> bool {
+        use ZooKeeperRole::{Follower, Leader, Standalone};
+        self.zookeeper
+            .iter()
+            .any(|server| server.node == master && matches!(server.role, Leader | Follower | Standalone))
     }
 
     /// Returns true if no Marathon leads, although there are instances.
@@ -120,6 +157,10 @@ impl Status {
             && others().count() > 0
             && !others().any(|instance| instance.answers)
     }
+}
+
+fn units<const N: usize>(all: [(Unit, bool); N]) -> BTreeSet<Unit> {
+    all.into_iter().filter_map(|(unit, is_chosen)| is_chosen.then_some(unit)).collect()
 }
 
 /// Services of a master that restart after a change of its configuration.
@@ -257,7 +298,7 @@ mod tests {
         };
         assert_eq!(transferable("master-2", true), [Unit::Marathon]);
         assert_eq!(transferable("master-2", false), []);
-        assert_eq!(transferable("master-1", true), [Unit::MesosMaster], "it leads ZooKeeper too");
+        assert_eq!(transferable("master-1", true), [Unit::ZooKeeper, Unit::MesosMaster, Unit::Marathon]);
     }
 
     #[test]

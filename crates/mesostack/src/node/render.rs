@@ -54,7 +54,7 @@ pub fn render_with_ensemble(spec: &Spec, ensemble: Ensemble, node: &Node, facts:
         vec![hosts::file(spec, &masters, node), journal::journald_config(), unit::needrestart_config()];
     let enable = match node.role {
         Role::Master => {
-            files.extend(zookeeper::files(spec, &masters, node, facts.protection));
+            files.extend(zookeeper::files(spec, ensemble.masters, node, facts.protection));
             files.push(environment::master(spec, (&masters, ensemble.quorum), node, facts));
             files.push(environment::marathon(spec, node, facts));
             files.push(journal::marathon_logback());

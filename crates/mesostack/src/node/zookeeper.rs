@@ -7,7 +7,7 @@ use super::{
     settings,
 };
 use crate::{
-    config::{Node, Spec},
+    config::{Node, Role, Spec},
     protection::Protection,
 };
 
@@ -27,15 +27,26 @@ const IGNORE_ACCESS_RIGHTS: &str = "-Dzookeeper.skipACL=yes";
 /// File with the settings of a server.
 pub(super) const SETTINGS_PATH: &str = "/etc/mesostack/zookeeper/zoo.cfg";
 
+/// Returns the length of the servers' list while `masters` are in the ensemble, and the file asks for `wanted`.
+///
+/// An even number on the way has the list of the next odd one, whose last server does not run. Both lists need the same
+/// majority of the same running servers. So the list changes once for two masters, and each change restarts ZooKeeper's leader.
+pub(crate) fn listed_servers(masters: u16, wanted: u16) -> u16 {
+    masters + u16::from(masters != wanted && masters > 2 && masters.is_multiple_of(2))
+}
+
 /// Creates the files of a server.
 ///
 /// If Mesos and Marathon log in, their user has access to all data, also to that of a restored backup, whose owner had another
 /// password. While not all log in with the same password, access rights don't count: data can have an earlier owner.
-pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, protection: Option<Protection>) -> Vec<File> {
+pub(super) fn files(spec: &Spec, masters: u16, own: &Node, protection: Option<Protection>) -> Vec<File> {
+    let servers = (1..=listed_servers(masters, spec.cluster.masters))
+        .filter_map(|number| spec.node(Role::Master, number));
+    let servers = servers.collect::<Vec<_>>();
     let file = |name: &str, contents: String| {
         File::public(format!("{}/zookeeper/{name}", ports::CONFIG_DIRECTORY), contents, &[Unit::ZooKeeper])
     };
-    let mut settings = File::public(SETTINGS_PATH, configuration(masters, own), &[Unit::ZooKeeper]);
+    let mut settings = File::public(SETTINGS_PATH, configuration(&servers, own), &[Unit::ZooKeeper]);
     let mut options =
         format!("{} {JAVA_OPTIONS}", settings::heap_option(spec.daemons.zookeeper_heap, HEAP_PERCENT));
     if protection.is_some_and(Protection::ignores_access_rights) {

@@ -15,6 +15,7 @@ mod failures;
 mod firewalls;
 mod heal;
 mod lagging;
+mod leaders;
 mod lifecycle;
 mod manual_changes;
 mod master_disks;

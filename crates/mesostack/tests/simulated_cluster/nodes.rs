@@ -26,6 +26,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::{
     agent_ids::AgentIds,
     firewalls::Firewalls,
+    leaders::Leaders,
     master_disks::MasterDisks,
     passwords::Passwords,
     roles::Roles,
@@ -65,6 +66,8 @@ pub(crate) struct FakeNodes {
     pub(crate) masters_may_restart_together: AtomicBool,
     /// The registries of the masters.
     pub(crate) voters: Mutex<Voters>,
+    /// The elections on the masters.
+    pub(crate) leaders: Mutex<Leaders>,
     /// The ids and attributes of the agents.
     pub(crate) agents: Mutex<AgentIds>,
     /// The agents' tasks and the instances of Marathon; only for upgrades.
@@ -119,6 +122,7 @@ impl FakeNodes {
         Self {
             roles: Mutex::new(self.roles.lock().expect("no panic").clone()),
             machines: Mutex::new(self.machines.lock().expect("no panic").clone()),
+            leaders: Mutex::new(self.leaders.lock().expect("no panic").clone()),
             passwords: Mutex::new(passwords),
             scheduler: Mutex::new(self.scheduler.lock().expect("no panic").clone()),
             upgrade: Mutex::new(upgrade),
@@ -181,6 +185,7 @@ impl Nodes for FakeNodes {
         self.machines.lock().expect("no panic").set_up(at);
         if at.node.role == Role::Master {
             self.voters.lock().expect("no panic").configure(at, configuration);
+            self.leaders.lock().expect("no panic").set_up(at, configuration);
             self.roles.lock().expect("no panic").configure(at, configuration);
         } else {
             self.agents.lock().expect("no panic").start(at, configuration);
@@ -234,6 +239,9 @@ impl Nodes for FakeNodes {
         _: Instant,
     ) -> Result<(), node::Error> {
         sleep(Duration::from_secs(1)).await;
+        for unit in units {
+            self.leaders.lock().expect("no panic").end(at.node.number, *unit, true);
+        }
         self.restarted.lock().expect("no panic").push((at.node.name(), units.clone()));
         Ok(())
     }
@@ -266,21 +274,21 @@ impl Nodes for FakeNodes {
         let mut model = self.upgrade.lock().expect("no panic");
         let (marathon, leading_marathon) =
             model.as_mut().map(|model| model.marathon_status(masters)).unwrap_or_default();
-        let stopped = marathon.iter().filter(|instance| !instance.answers);
-        let stopped =
-            stopped.map(|one| Problem::of(&one.node, Cause::MarathonSilent("it does not run".to_owned())));
-        let silent = silent.iter().map(|node| Problem::of(node, Cause::MasterSilent("no answer".to_owned())));
-        let problems = silent.chain(stopped).collect::<Vec<_>>();
-        Status {
-            healthy: problems.is_empty(),
-            problems,
+        let mut status = Status {
             zookeeper,
             masters: mesos,
             leading_master,
             marathon,
             leading_marathon,
             ..Status::default()
-        }
+        };
+        self.leaders.lock().expect("no panic").correct(&mut status, masters);
+        let stopped = status.marathon.iter().filter(|instance| !instance.answers);
+        let stopped =
+            stopped.map(|one| Problem::of(&one.node, Cause::MarathonSilent("it does not run".to_owned())));
+        let silent = silent.iter().map(|node| Problem::of(node, Cause::MasterSilent("no answer".to_owned())));
+        let problems = silent.chain(stopped).collect::<Vec<_>>();
+        Status { healthy: problems.is_empty(), problems, ..status }
     }
 
     async fn agent_resources(&self, _: &[NodeEndpoint]) -> Option<Vec<AgentResources>> {
@@ -331,6 +339,7 @@ impl Nodes for FakeNodes {
 
     async fn switch_marathon(&self, at: &NodeEndpoint, runs: bool, _: Instant) -> Result<(), node::Error> {
         sleep(Duration::from_secs(1)).await;
+        self.leaders.lock().expect("no panic").switch_marathon(at.node.number, runs);
         if let Some(model) = &mut *self.upgrade.lock().expect("no panic") {
             model.switch_marathon(&at.node.name(), runs);
         }

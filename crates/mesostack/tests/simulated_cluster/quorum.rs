@@ -136,5 +136,6 @@ async fn only_the_leader_restarts_before_it_is_replaced_and_only_if_the_quorum_s
     assert_eq!(restarted(), []);
     cluster.nodes.silent.lock().expect("no panic").clear();
     cluster.apply(Request::replacing(file(3, 1), LEADER)).await;
-    assert_eq!(restarted(), [(LEADER.to_owned(), [Unit::MesosMaster].into())]);
+    // This leader is always elected again.
+    assert_eq!(restarted(), vec![(LEADER.to_owned(), [Unit::ZooKeeper, Unit::MesosMaster].into()); 3]);
 }

@@ -149,6 +149,12 @@ impl Voters {
         self.masters.values().filter(|voter| voter.runs.0).count()
     }
 
+    /// The servers of a list that can vote. The last one of an odd number may not have joined yet, or may have left.
+    fn voting_servers(&self, listed: usize) -> usize {
+        let is_absent = self.masters.get(&format!("master-{listed}")).is_none_or(|last| !last.runs.1);
+        listed - usize::from(is_absent && listed > 3 && !listed.is_multiple_of(2))
+    }
+
     fn check(&self) {
         if self.unchecked {
             return;
@@ -164,7 +170,9 @@ impl Voters {
             for other in self.masters.values() {
                 let both = majority(voter.masters) + majority(other.masters);
                 assert!(
-                    !voter.runs.1 || !other.runs.1 || both > voter.masters.max(other.masters),
+                    !voter.runs.1
+                        || !other.runs.1
+                        || both > self.voting_servers(voter.masters.max(other.masters)),
                     "two majorities: {self:#?}"
                 );
                 assert!(

@@ -11,6 +11,9 @@
 //! 2. The new master is set up. ZooKeeper's ensemble accepts it as a learner.
 //! 3. The existing masters are configured for the new ensemble.
 //!
+//! Each new list of ZooKeeper's servers restarts its leader, and all instances of Marathon with it. So an even number of
+//! masters on the way, in either direction, has the list of the next odd one: see [`node::listed_servers`].
+//!
 //! Mesos' registry is a log with a replica on each master (`src/log/recover.cpp` in Mesos). It reacts to
 //! these steps as follows:
 //!
@@ -34,7 +37,7 @@
 //!
 //! 1. All others serve. A tag records that the master leaves, after which it cannot return.
 //! 2. Its Mesos master and Marathon stop for good: their services are disabled. If one of them led, another one
-//!    is elected.
+//!    is elected. Leaders that have to change anyway move in the same moment, to the master that is configured last.
 //! 3. The others are configured for n - 1 masters, one after another, and ZooKeeper's leader last.
 //! 4. Its ZooKeeper server stops before the last of the others restarts. Then its machine is destroyed.
 //!

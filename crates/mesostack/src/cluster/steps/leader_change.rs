@@ -1,14 +1,27 @@
-//! The change of leaders before their master is replaced.
+//! Planned changes of the leaders, with as few interruptions of Marathon's API as possible.
+//!
+//! The leading Marathon exits when Mesos' leader changes, and when its own ZooKeeper server ends. A waiting instance then takes
+//! over. All instances exit when ZooKeeper's leader changes.
+//!
+//! The successor in Mesos and in Marathon is the instance that has waited longest. So a waiting instance restarts if it must not
+//! be the successor. ZooKeeper elects the server with the newest data, and of those the one with the highest number.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use tokio::time::{Instant, sleep};
 
 use super::{RunContext, configure_masters::STATUS_INTERVAL};
-use crate::{cluster::engine::StepError, events::Work};
+use crate::{
+    cluster::engine::StepError,
+    config::Node,
+    events::{Event, Work},
+    node::{self, Status, Unit},
+};
 
-/// Time limit for the restart, and for the election after it.
+/// Time limit for a restart, and for the election after it.
 const TIMEOUT: Duration = Duration::from_secs(60);
+/// Number of times that a master gives up its leaders. It can be elected again.
+const MAX_ATTEMPTS: usize = 3;
 
 impl RunContext<'_> {
     /// Lets other masters lead, if this machine is a leading master that is being replaced.
@@ -20,21 +33,76 @@ impl RunContext<'_> {
             self.observed.machine(host_name).is_some_and(|machine| self.observed.is_adopted(machine));
         let Some(node) = self.replaced_master(host_name).filter(|_| !is_adopted) else { return Ok(()) };
         let (name, masters) = (node.name(), self.desired.spec.cluster.masters);
-        let status = self.masters_status(masters).await?;
-        let leaders = status.transferable_leaders(&name);
-        if leaders.is_empty() || status.survives_without(&name).is_err() {
-            return Ok(());
+        let mut status = self.masters_status(masters).await?;
+        if status.transferable_leaders(&name) == [Unit::MesosMaster].into() {
+            status = self.restart_standby(work, node, &[Unit::Marathon], status).await?;
+            if let Some(next) = self.outdated_marathon_leader(&status) {
+                status = self.restart_standby(work, next, &[Unit::MesosMaster], status).await?;
+            }
         }
-        self.engine.emit_waiting_for_node(work, node, "another master to lead");
-        let at = self.endpoint(host_name, node)?;
-        if let Err(error) = self.nodes()?.restart(&at, &leaders, Instant::now() + TIMEOUT).await {
-            // A broken machine has to be replaceable.
-            tracing::debug!("the leaders were not restarted: {error}");
-        }
-        let deadline = Instant::now() + TIMEOUT;
-        while Instant::now() < deadline && self.masters_status(masters).await?.leading_master.is_none() {
-            sleep(STATUS_INTERVAL).await;
+        for _ in 0..MAX_ATTEMPTS {
+            let leaders = status.transferable_leaders(&name);
+            if leaders.is_empty() || status.survives_without(&name).is_err() {
+                break;
+            }
+            self.engine.emit_waiting_for_node(work, node, "another master to lead");
+            let is_restarted = self.try_restart(node, &leaders).await?;
+            status = self.wait_for_return(&status).await?;
+            if !is_restarted {
+                break;
+            }
         }
         Ok(())
+    }
+
+    /// Returns the master of the leading Marathon, if an upgrade replaces it before ZooKeeper's leader.
+    fn outdated_marathon_leader(&self, status: &Status) -> Option<&Node> {
+        let name = status.leading_marathon.as_ref().filter(|name| !status.leads_zookeeper(name))?;
+        let master = self.desired.masters().find(|master| master.node.name() == *name)?;
+        let (machine, image) =
+            (self.observed.machine(&master.host_name)?, self.observed.catalogue.template.as_ref()?);
+        (machine.template.id != image.id && !self.observed.is_adopted(machine)).then_some(&master.node)
+    }
+
+    /// Restarts those of a master's `units` that wait to lead, so that others lead before them. Returns the status afterwards.
+    pub(super) async fn restart_standby(
+        &self,
+        work: &Work,
+        node: &Node,
+        units: &[Unit],
+        status: Status,
+    ) -> Result<Status, StepError> {
+        let mut waiting = status.waiting_services(&node.name());
+        waiting.retain(|unit| units.contains(unit));
+        if waiting.is_empty() || status.survives_without(&node.name()).is_err() {
+            return Ok(status);
+        }
+        self.engine.emit_waiting_for_node(work, node, "a restart, so that other masters lead before it");
+        self.try_restart(node, &waiting).await?;
+        self.wait_for_return(&status).await
+    }
+
+    /// Restarts services, and returns whether that worked. A failure is only a warning: a broken master has to be removable.
+    pub(super) async fn try_restart(&self, node: &Node, units: &BTreeSet<Unit>) -> Result<bool, StepError> {
+        let at = self.endpoint(&node::host_name(&self.desired.spec, node), node)?;
+        let Err(error) = self.nodes()?.restart(&at, units, Instant::now() + TIMEOUT).await else {
+            return Ok(true);
+        };
+        let message = format!("Mesos and Marathon may be away longer, since a restart has failed: {error}");
+        self.engine.emit(Event::Warning { message });
+        Ok(false)
+    }
+
+    /// Waits a limited time until all that served `before` serves again. Returns the last status.
+    pub(super) async fn wait_for_return(&self, before: &Status) -> Result<Status, StepError> {
+        let (masters, deadline) =
+            (u16::try_from(before.masters.len()).unwrap_or(u16::MAX), Instant::now() + TIMEOUT);
+        loop {
+            let status = self.masters_status(masters).await?;
+            if status.serves_like(before) || Instant::now() >= deadline {
+                return Ok(status);
+            }
+            sleep(STATUS_INTERVAL).await;
+        }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures::future::try_join_all;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
@@ -15,8 +16,11 @@ use crate::{
     cluster::{engine::StepError, state::identity},
     config::{Node, Role},
     events::Work,
-    node::{self, Configuration, Ensemble, NodeEndpoint, RestartedServices, Status, Unit},
+    node::{self, Configuration, Ensemble, NodeEndpoint, Status, Unit},
 };
+
+/// The time in which the leaving master's ZooKeeper server votes again after a restart, unless it is broken.
+const VOTE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Takes the master with the highest number out of the ensemble, and configures the others for one less. Its machine is
 /// destroyed afterwards.
@@ -124,9 +128,12 @@ impl Removal<'_, '_> {
                 let status = self.wait_for_others().await?;
                 elected = status.leading_master.as_ref() == Some(&self.leaving.name());
                 run.update_tags(self.work, &[(tag, mark)].into(), &[]).await?;
+                if self.leaving.number > 3 {
+                    elected |= Box::pin(self.move_leaders(status)).await?;
+                }
             }
             // A server joins a leader that a majority of its own list follows. With a list of two, it never finds one.
-            self.stop_services(self.leaving.number > 3).await?;
+            self.stop_services(self.leaving.number > 3 && !self.keeps_list()).await?;
         } else {
             self.wait_for_others().await?;
         }
@@ -147,6 +154,61 @@ impl Removal<'_, '_> {
 
     async fn status(&self) -> Result<Status, StepError> {
         self.run.masters_status(self.leaving.number).await
+    }
+
+    /// Returns true if the others' ZooKeeper servers keep their list, and so need no restart.
+    fn keeps_list(&self) -> bool {
+        node::listed_servers(self.leaving.number - 1, self.run.desired.spec.cluster.masters)
+            == self.leaving.number
+    }
+
+    /// Moves the leaders to the master that is configured last, all within one gap of Marathon's API. Does nothing if the order
+    /// of the restarts causes no more gaps. Returns true if Mesos has elected another leader without the leaving replica.
+    async fn move_leaders(&mut self, mut status: Status) -> Result<bool, StepError> {
+        let (run, leaving, others) = (self.run, self.leaving, self.others.clone());
+        let find =
+            |leads: &dyn Fn(&str) -> bool| others.iter().chain([leaving]).find(|node| leads(&node.name()));
+        let mesos = find(&|name| status.leading_master.as_deref() == Some(name));
+        let marathon = find(&|name| status.leading_marathon.as_deref() == Some(name));
+        let Some(zookeeper) = find(&|name| status.leads_zookeeper(name)) else { return Ok(false) };
+        // The master before the leaving one is next to leave if the list stays.
+        let last = zookeeper.number.min(leaving.number - 1 - u16::from(self.keeps_list()));
+        let is_early = |leader: Option<&Node>| leader.is_some_and(|node| node.number != last);
+        let needs_election = !restarts_mesos(Ensemble::of(leaving.number - 1));
+        let (moves_zookeeper, moves_mesos) = (zookeeper.number != last, needs_election || is_early(mesos));
+        let are_apart = is_early(mesos) && is_early(marathon) && mesos != marathon;
+        if !(needs_election || moves_zookeeper || are_apart || [mesos, marathon].contains(&Some(leaving))) {
+            return Ok(false);
+        }
+        let early = || others.iter().filter(|node| node.number != last);
+        let standbys =
+            [moves_mesos.then_some(Unit::MesosMaster), (!moves_zookeeper).then_some(Unit::Marathon)];
+        let standbys = standbys.into_iter().flatten().collect::<Vec<_>>();
+        for node in early() {
+            status = run.restart_standby(self.work, node, &standbys, status).await?;
+        }
+        // A leading Marathon exits with Mesos' leader. If it stopped earlier, its successor would exit too.
+        match moves_zookeeper || marathon != Some(leaving) {
+            true => self.stop_services(!moves_zookeeper).await?,
+            false => self.stop(&[Unit::MesosMaster]).await?,
+        }
+        let stopped = self.wait_for_others().await?;
+        let next_to_leave =
+            others.iter().find(|node| node.number > last && stopped.leads_zookeeper(&node.name()));
+        if let Some(node) = next_to_leave.filter(|_| self.keeps_list()) {
+            run.try_restart(node, &[Unit::ZooKeeper].into()).await?;
+        }
+        let leader = others.iter().find(|node| stopped.leading_master == Some(node.name()));
+        if let Some(node) = leader.filter(|_| moves_mesos && mesos != Some(leaving)) {
+            run.try_restart(node, &[Unit::MesosMaster].into()).await?;
+        }
+        // All instances are starting, and the first one leads.
+        let (late, units) = (
+            early().filter(|node| moves_zookeeper && status.marathon_answers(&node.name())),
+            [Unit::Marathon].into(),
+        );
+        try_join_all(late.map(|node| run.try_restart(node, &units)).collect::<Vec<_>>()).await?;
+        Ok(self.wait_for_others().await?.leading_master != stopped.leading_master)
     }
 
     /// Waits until all other masters serve, and one of them can lead.
@@ -188,17 +250,21 @@ impl Removal<'_, '_> {
     /// Stops Mesos and Marathon of the leaving master for good, and its ZooKeeper server unless it `votes`. The gateway
     /// runs to the end, since the load balancer still sends requests there.
     async fn stop_services(&mut self, votes: bool) -> Result<(), StepError> {
-        let Some(at) = &self.at else { return Ok(()) };
         let stopped = match votes {
             true => &[Unit::MesosMaster, Unit::Marathon][..],
             false => &[Unit::MesosMaster, Unit::Marathon, Unit::ZooKeeper],
         };
+        self.stop(stopped).await
+    }
+
+    async fn stop(&mut self, stopped: &[Unit]) -> Result<(), StepError> {
+        let Some(at) = &self.at else { return Ok(()) };
         let facts = self.run.facts(self.host_name)?;
         let (spec, ensemble) = (&self.run.desired.spec, Ensemble::of(self.leaving.number));
         let configuration = node::render_with_ensemble(spec, ensemble, self.leaving, &facts).without(stopped);
         self.run.engine.emit_waiting_for_node(self.work, self.leaving, "its services to stop");
         self.deliver(at, &configuration).await?;
-        self.votes = votes;
+        self.votes = !stopped.contains(&Unit::ZooKeeper);
         Ok(())
     }
 
@@ -235,11 +301,7 @@ impl Removal<'_, '_> {
         let started_at = Instant::now();
         loop {
             let status = self.status_with_other_leader().await?;
-            let restarts = RestartedServices { mesos: true, zookeeper: true };
-            let order = |node: &Node| {
-                let name = node.name();
-                (status.leads_zookeeper(&name), status.restart_order(&name, restarts))
-            };
+            let order = |node: &Node| status.removal_order(&node.name());
             let serves = |other: &Node| status.missing_for_vote(&other.name()).is_none();
             let can_restart = |node: &Node| self.others.iter().all(|other| other == node || serves(other));
             let able = (0..left.len()).filter(|at| can_restart(&left[*at]));
@@ -249,9 +311,18 @@ impl Removal<'_, '_> {
                 self.wait(started_at, &left[0], format!("{} do not serve", absent.join(", "))).await?;
                 continue;
             };
-            // All instances restart when ZooKeeper's leader changes.
+            let lacks_vote = self.votes && !status.zookeeper_serves(&self.leaving.name());
+            if lacks_vote && absent.is_empty() && started_at.elapsed() < VOTE_TIMEOUT {
+                self.wait(started_at, &left[at], format!("{} does not vote yet", self.leaving.name()))
+                    .await?;
+                continue;
+            }
+            // All instances restart when ZooKeeper's leader changes. Before that, Marathon's successor has to be ready.
+            let (zookeeper, marathon, mesos) = order(&left[at]);
+            let is_starting = |other: &Node| *other != left[at] && !status.marathon_answers(&other.name());
+            let lacks_successor = !status.marathon.is_empty() && self.others.iter().any(is_starting);
             let needs_marathon =
-                status.lacks_marathon() || status.leaves_marathon_without_a_leader(&left[at].name());
+                status.lacks_marathon() || !zookeeper && (marathon || mesos) && lacks_successor;
             if needs_marathon && absent.is_empty() && started_at.elapsed() < MARATHON_TIMEOUT {
                 self.wait(started_at, &left[at], "no other Marathon answers yet".to_owned()).await?;
                 continue;

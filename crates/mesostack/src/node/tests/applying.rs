@@ -272,7 +272,7 @@ fn the_error_for_an_image_without_mesos_log_says_what_to_do() {
 }
 
 #[test]
-fn one_more_master_restarts_zookeeper_and_marathon_and_no_mesos_master() {
+fn two_more_masters_restart_each_service_but_the_gateway_once() {
     let machine = Machine::new();
     let with = |masters, quorum| {
         let spec = spec(5, 3);
@@ -280,11 +280,9 @@ fn one_more_master_restarts_zookeeper_and_marathon_and_no_mesos_master() {
     };
     machine.apply(&with(3, 2)).unwrap();
     assert_eq!(machine.apply(&with(3, 3)).unwrap(), "restarted mesos-master.service");
-    for masters in [4, 5] {
-        let said = machine.apply(&with(masters, 3)).unwrap();
-        assert!(said.contains("zookeeper") && said.contains("marathon"), "{said}");
-        assert!(!said.contains("mesos-master"), "{said}");
-    }
+    let said = machine.apply(&with(4, 3)).unwrap();
+    assert_eq!(said, "restarted zookeeper.service mesos-gateway.service marathon.service");
+    assert_eq!(machine.apply(&with(5, 3)).unwrap(), "restarted mesos-gateway.service");
 }
 
 #[test]

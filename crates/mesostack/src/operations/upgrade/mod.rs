@@ -29,7 +29,7 @@ pub use self::{
 use crate::{
     cluster::{Desired, Observed, ResourceRef, Soak},
     config::{NodeName, Role},
-    node::{self, RestartedServices, Status},
+    node::{self, Status},
 };
 
 /// Limit of agents that are away at the same time: a number, or a share of all agents.
@@ -218,17 +218,9 @@ impl Upgrade {
         Ok(Some(Batch { nodes, at_a_time: self.batch_size(options).min(count), is_canary: canary > 0 }))
     }
 
-    /// Returns the master to replace next. Leaders are last, so that each leader changes only once.
+    /// Returns the master to replace next. Leaders are last, so that each changes as seldom as possible.
     fn next_master(&self, status: &Status) -> Option<NodeName> {
-        let order = |master: &NodeName, mesos| {
-            status.restart_order(&master.to_string(), RestartedServices { mesos, zookeeper: true })
-        };
-        // While a single instance of Marathon runs, it must not stop. It restarts with ZooKeeper's leader.
-        let is_alone = self.marathon.as_ref().is_some_and(|change| change.new.is_empty());
-        self.masters
-            .iter()
-            .min_by_key(|master| (is_alone && order(master, false) > 0, order(master, true)))
-            .copied()
+        self.masters.iter().min_by_key(|master| status.removal_order(&master.to_string())).copied()
     }
 
     /// Describes the whole upgrade for people.
