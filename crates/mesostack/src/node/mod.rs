@@ -94,8 +94,8 @@ pub use status::{
 };
 pub(crate) use status::{LOST_MASTERS_HELP, one_line, read_problems};
 pub use tunnel::Tunnel;
+pub(crate) use unit::{MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES, image_files};
 pub use unit::{Unit, units};
-pub(crate) use unit::{ZOOKEEPER_CLASSES, image_files};
 pub use user_data::user_data;
 pub(crate) use user_data::user_data_with_disk;
 pub use volumes::FrameworkVolumes;

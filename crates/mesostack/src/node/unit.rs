@@ -146,26 +146,33 @@ LimitNOFILE=16384
 RestartSec=1
 ";
 
+/// File of the image with Java's options for a fast start of Marathon. Only an image with a class data archive has it.
+pub(crate) const MARATHON_JAVA_VARIABLES: &str = "/usr/lib/mesostack/marathon-java.env";
+
 /// Service section of Marathon. It runs from a package, or from a container image that the image build has
 /// pulled. Its developers only publish the container image now.
+///
+/// It restarts without much of a pause, since its API is away until an instance is back.
 fn marathon(packages: &Packages) -> String {
     match packages {
         Packages::ClusterD { marathon, .. } => format!(
             "ExecStart=/usr/bin/podman run --rm --replace --name marathon --pull never --log-driver none --network host \
              --user 65534:65534 --volume {log}:{log}:ro --env-file /etc/mesostack/marathon.env {marathon}\n\
              ExecStop=/usr/bin/podman stop --ignore --time 10 marathon\n\
-             RestartSec=3\n",
+             RestartSec=500ms\n",
             log = journal::LOGBACK_CONFIG_PATH,
         ),
-        Packages::StandIn | Packages::Debs(_) => "User=marathon\n\
+        Packages::StandIn | Packages::Debs(_) => format!(
+            "User=marathon\n\
              Group=marathon\n\
              NoNewPrivileges=yes\n\
+             EnvironmentFile=-{MARATHON_JAVA_VARIABLES}\n\
              EnvironmentFile=/etc/mesostack/marathon.env\n\
              ExecStart=/usr/bin/env marathon\n\
              SuccessExitStatus=143\n\
              LimitNOFILE=16384\n\
-             RestartSec=3\n"
-            .to_owned(),
+             RestartSec=500ms\n"
+        ),
     }
 }
 

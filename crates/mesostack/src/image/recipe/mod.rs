@@ -268,6 +268,9 @@ pub(super) const WARNING: &str = "mesostack: warning: ";
 /// Name and kind of the step that removes the build's own files and data.
 const SEAL: &str = "seal";
 
+/// Path of the class data archive of Marathon.
+const MARATHON_ARCHIVE: &str = "/usr/lib/mesostack/marathon.jsa";
+
 const PRELUDE: &str = include_str!("scripts/prelude.sh");
 const WRITE_MANIFEST: &str = include_str!("scripts/manifest.sh");
 const CHECK: &[&str] = &[include_str!("scripts/marathon_starts.sh"), include_str!("scripts/check.sh")];
@@ -353,6 +356,13 @@ fn steps(
     steps.extend(additions.steps());
     let check = [units[0], units[1], marathon, ("ZOOKEEPER_CLASSES", node::ZOOKEEPER_CLASSES)];
     steps.push(Step { name: "check", kind: "check", script: script(&check, CHECK) });
+    // The Java of Marathon's container image has no such archives. The user's steps can have changed the image's Java.
+    if material.label == "debs" {
+        let archive =
+            [check[3], ("ARCHIVE", MARATHON_ARCHIVE), ("ARCHIVE_VARIABLES", node::MARATHON_JAVA_VARIABLES)];
+        let script = script(&archive, &[include_str!("scripts/marathon_archive.sh")]);
+        steps.push(Step { name: "archive Marathon's classes", kind: "archive_marathon_classes", script });
+    }
     steps
 }
 

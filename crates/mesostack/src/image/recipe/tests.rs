@@ -105,6 +105,7 @@ fn sealing_comes_last_and_the_check_before_the_manifest() {
             "find the daemons",
             "install units",
             "check",
+            "archive Marathon's classes",
             MANIFEST,
             "seal"
         ]

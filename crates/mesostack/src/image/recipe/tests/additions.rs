@@ -35,7 +35,7 @@ fn files_packages_and_scripts_come_in_this_order_before_the_check() {
     let recipe = recipe(&additions(folder.path(), &[("harden.sh", "#!/bin/sh\n")]));
     let names = recipe.step_names_and_kinds().map(|(name, _)| name).collect::<Vec<_>>();
     let end = ["install units", "copy your files", "install your packages", "run your scripts", "check"];
-    assert_eq!(names[names.len() - 7..names.len() - 2], end);
+    assert_eq!(names[names.len() - 8..names.len() - 3], end);
     recipe.steps(&circumstances()).iter().for_each(|step| is_bash(&step.script));
     let text = whole(&recipe);
     let (before_mesos, _) = text.rsplit_once("mesos.deb").unwrap();
