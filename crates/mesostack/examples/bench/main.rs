@@ -5,8 +5,6 @@
 #![expect(clippy::print_stdout, reason = "the program prints tables")]
 
 mod counts;
-mod gaps;
-mod interfaces;
 mod large;
 mod lower_bound;
 mod process;
@@ -15,7 +13,6 @@ mod rehearsal;
 mod slow;
 mod table;
 mod upgrade;
-mod watch;
 
 use std::error::Error;
 
@@ -25,7 +22,6 @@ fn main() -> Outcome {
     let arguments = std::env::args().skip(1).collect::<Vec<_>>();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         [program::ZONE] => program::serve_zone(),
-        ["gaps", ref place @ ..] => gaps::run(place),
         [] => ["counts", "slow", "large", "upgrade", "own"].into_iter().try_for_each(run),
         ref some => some.iter().copied().try_for_each(run),
     }
@@ -38,7 +34,7 @@ fn run(which: &str) -> Outcome {
         "large" => simulated(large::run()),
         "upgrade" => simulated(upgrade::run()),
         "own" => program::run(),
-        other => Err(format!("there is no part {other}: counts, slow, large, upgrade, own, gaps").into()),
+        other => Err(format!("there is no part {other}: counts, slow, large, upgrade, own").into()),
     }
 }
 
