@@ -114,8 +114,8 @@ impl Cluster {
 
     /// Reads the state of the cloud and makes a plan.
     pub(crate) async fn plan(&self) -> miette::Result<(Observed, Plan)> {
-        let observed = Observed::read(&self.client, &self.desired).await?;
-        let plan = cluster::plan(&self.desired, &observed);
+        let mut observed = Observed::read(&self.client, &self.desired).await?;
+        let plan = cluster::plan_keeping_marathon(&self.desired, &mut observed);
         Ok((observed, plan))
     }
 

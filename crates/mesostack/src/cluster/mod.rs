@@ -58,7 +58,8 @@ pub use self::{
     plan::{Drift, Plan, Resources, Step, Totals},
     planner::{
         AdoptedNode, after_adoption, after_masters_removal, has_lost_masters, plan, plan_adoption,
-        plan_agent_replacements, plan_destruction, plan_marathon, plan_masters_removal, plan_recovery_end,
+        plan_agent_replacements, plan_destruction, plan_keeping_marathon, plan_marathon,
+        plan_masters_removal, plan_recovery_end,
     },
     saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
     service::ServiceEffects,

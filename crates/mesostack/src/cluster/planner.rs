@@ -50,7 +50,7 @@ pub use self::{
     adoption::{AdoptedNode, after_adoption, plan_adoption},
     agent_replacements::plan_agent_replacements,
     destruction::plan_destruction,
-    marathon::plan_marathon,
+    marathon::{plan_keeping_marathon, plan_marathon},
     recovery::{after_masters_removal, has_lost_masters, plan_masters_removal, plan_recovery_end},
 };
 use super::{

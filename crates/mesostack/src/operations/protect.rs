@@ -11,7 +11,7 @@ use super::{
     check_obstacles,
 };
 use crate::{
-    cluster::{Observed, Plan, RequestedChanges},
+    cluster::{Observed, Plan, RequestedChanges, plan_keeping_marathon},
     config::Spec,
     events::Steps,
     protection::{DataAccess, Goal, Protection, Transition},
@@ -114,8 +114,8 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
 
 /// Reads the cluster. Returns it with the plan that `apply` would make, and with its protection.
 async fn observe(operation: &Operation<'_>, change: Change) -> Result<(Observed, Plan, Protection)> {
-    let observed = operation.observe().await?;
-    let plan = operation.plan(&observed);
+    let mut observed = operation.observe().await?;
+    let plan = plan_keeping_marathon(&operation.desired, &mut observed);
     check_obstacles(&plan.obstacles, &operation.source)?;
     check_machines_are_real(&observed)?;
     if observed.machines.is_empty() {

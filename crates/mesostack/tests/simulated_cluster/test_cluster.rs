@@ -23,7 +23,7 @@ use mesostack::{
         Applied, Context, Desired, Limits, Observed, OperatorKey, Plan, RequestedChanges, Unfinished, apply,
         host_key_tag,
         lease::{self, Holder, Lease, LeaseError, LeaseRequest},
-        plan, plan_destruction,
+        plan, plan_destruction, plan_keeping_marathon,
     },
     config::{Document, NodeName},
     events::NullListener,
@@ -297,8 +297,8 @@ impl TestCluster {
         request: impl Into<Request>,
     ) -> (Plan, Desired, Observed) {
         let desired = self.desired(request);
-        let observed = Observed::read(client, &desired).await.expect("lists");
-        (plan(&desired, &observed), desired, observed)
+        let mut observed = Observed::read(client, &desired).await.expect("lists");
+        (plan_keeping_marathon(&desired, &mut observed), desired, observed)
     }
 
     /// Options for the lease of a run, which waits as long as needed.

@@ -4,7 +4,7 @@ use cloudstack::Id;
 use mesostack::{config::Role, upgrade::Options};
 
 use crate::{
-    test_cluster::{TestCluster, file},
+    test_cluster::{Request, TestCluster, file},
     upgrade::OPTIONS,
 };
 
@@ -55,4 +55,20 @@ async fn old_instances_stop_before_the_first_agent_if_a_new_one_runs() {
     assert!(!cluster.model(|model| model.drained_with_two_versions));
     cluster.assert_all_made_from(&image).await;
     cluster.assert_complete(&file(3, 2)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn apply_and_replace_give_masters_a_newer_image_only_if_it_has_the_same_marathon() {
+    let (cluster, running) = cluster_and_newer_image().await;
+    cluster.upgrade(&file(3, 2), &Options { only: Some(Role::Master), canary: 0, ..OPTIONS }).await;
+    cluster.build_newer_image("mesos-agent-2", "1.11.30").await;
+    cluster.apply(Request::replacing(file(3, 2), "master-1")).await;
+    cluster.apply(&file(4, 2)).await;
+    assert_eq!(
+        [cluster.image_of("master-1").await, cluster.image_of("master-4").await],
+        [running.clone(), running]
+    );
+    let same = cluster.build_newer_image("mesos-agent-2", "1.11.24").await;
+    cluster.apply(Request::replacing(file(4, 2), "master-1")).await;
+    assert_eq!(cluster.image_of("master-1").await, same);
 }

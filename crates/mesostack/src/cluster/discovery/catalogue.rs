@@ -15,7 +15,7 @@ use crate::{
         planner::{self, limits},
         state::{
             Catalogue, Observed, Obstacle, ResourceRef, Size,
-            templates::{is_unmanaged, task_features},
+            templates::{is_unmanaged, marathon_version, task_features},
         },
     },
     config::BuildAccess,
@@ -229,6 +229,9 @@ impl Catalogue {
         let features =
             templates.iter().filter_map(|template| Some((template.id.clone(), task_features(template)?)));
         self.task_features = features.collect();
+        let versions =
+            templates.iter().filter_map(|template| Some((template.id.clone(), marathon_version(template)?)));
+        self.marathon_versions = versions.collect();
         let is_wanted = |template: &&Template| resource_ref(&template.id, &template.name).matches(wanted);
         let here = templates.iter().filter(|template| self.in_zone(template));
         let named = here.filter(is_wanted).collect::<Vec<_>>();

@@ -5,8 +5,8 @@ use crate::{
     cluster::{
         desired::Desired,
         plan::Plan,
-        state::{Observed, identity},
-        steps::{SwitchMarathon, WriteTags},
+        state::{Observed, ResourceRef, identity},
+        steps::{Action, SwitchMarathon, WriteTags},
     },
     config::{NodeName, Role},
 };
@@ -37,6 +37,47 @@ pub fn plan_marathon(
         plan.add(WriteTags { set: Vec::new(), host_keys: Vec::new(), drop: vec![tag] }, switched, []);
     }
     plan
+}
+
+/// Plans like [`plan`](super::plan), for commands other than an upgrade: a new master must not run another version of Marathon.
+///
+/// If it would, `observed` gets the masters' image as that of new machines.
+pub fn plan_keeping_marathon(desired: &Desired, observed: &mut Observed) -> Plan {
+    let plan = super::plan(desired, observed);
+    let Some(image) = image_of_other_marathon(desired, observed).filter(|_| plan.creates_master()) else {
+        return plan;
+    };
+    let remark = format!(
+        "new nodes get the masters' image {} ({}), since the newer one has another version of Marathon; `mesostack upgrade` \
+         changes it",
+        image.name, image.id
+    );
+    observed.catalogue.template = Some(image);
+    let mut plan = super::plan(desired, observed);
+    plan.remarks.push(remark);
+    plan
+}
+
+/// Returns an image of the masters that stay, if all of them are known to run another Marathon than new machines.
+fn image_of_other_marathon(desired: &Desired, observed: &Observed) -> Option<ResourceRef> {
+    let versions = &observed.catalogue.marathon_versions;
+    let new = versions.get(&observed.catalogue.template.as_ref()?.id)?;
+    let staying = desired.masters().filter(|master| !desired.changes.replaces(&master.node));
+    let machines = staying
+        .filter_map(|master| observed.machine(&master.host_name))
+        .filter(|machine| machine.state.is_usable());
+    let images = machines.map(|machine| &machine.template).collect::<Vec<_>>();
+    let has_other = |image: &&ResourceRef| versions.get(&image.id).is_some_and(|version| version != new);
+    images.first().copied().filter(|_| images.iter().all(has_other)).cloned()
+}
+
+impl Plan {
+    /// Returns true if the plan gives a master a new virtual machine.
+    pub(crate) fn creates_master(&self) -> bool {
+        self.steps
+            .iter()
+            .any(|step| matches!(&step.action, Action::Deploy(deploy) if deploy.node.role == Role::Master))
+    }
 }
 
 impl Observed {

@@ -82,6 +82,8 @@ pub struct Catalogue {
     pub template_sizes: BTreeMap<Id, u64>,
     /// Limits and Docker of the images with real Mesos, as their tags say.
     pub task_features: BTreeMap<Id, TaskFeatures>,
+    /// Versions of Marathon in the images, as their tags say.
+    pub marathon_versions: BTreeMap<Id, String>,
     /// Names in the file that the cloud does not have or that cannot be used.
     pub problems: Vec<Obstacle>,
 }

@@ -35,6 +35,12 @@ pub(crate) fn task_features(template: &Template) -> Option<TaskFeatures> {
     (is_finished && tag("source") != Some("standin")).then(|| TaskFeatures::from_names(&names))
 }
 
+/// Returns the version of Marathon in an image, if its tags say it.
+pub(crate) fn marathon_version(template: &Template) -> Option<String> {
+    let tag = template.tags.iter().find(|tag| tag.key.strip_prefix(TAG_PREFIX) == Some("program.marathon"));
+    tag.map(|tag| tag.value.clone())
+}
+
 /// Returns true for CloudStack's simulator, whose machines are records. Nothing of theirs answers at their addresses.
 pub(crate) fn is_simulator(hypervisor: &str) -> bool {
     hypervisor.eq_ignore_ascii_case("Simulator")

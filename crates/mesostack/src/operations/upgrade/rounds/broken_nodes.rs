@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{Batch, Command, HEALTH_INTERVAL, Rounds, Upgrade, creates_master};
+use super::{Batch, Command, HEALTH_INTERVAL, Rounds, Upgrade};
 use crate::{
     cluster::{self, MachineState, Observed, Plan, RequestedChanges, VolumeLoss},
     config::{NodeName, Role},
@@ -79,7 +79,7 @@ impl<C: Command> Rounds<'_, C> {
             broken.clear();
             return Ok(None);
         }
-        if creates_master(&plan) {
+        if plan.creates_master() {
             self.leave_one_old_marathon(observed, upgrade, &[batch.nodes.as_slice(), broken].concat())
                 .await?;
         }

@@ -2,7 +2,7 @@
 
 use super::{Command, Rounds, Upgrade};
 use crate::{
-    cluster::{Action, Observed, Plan, ResourceRef, plan_marathon},
+    cluster::{Observed, Plan, ResourceRef, plan_marathon},
     config::{NodeName, Role},
     node::{Status, host_name_of},
 };
@@ -22,13 +22,6 @@ impl Switches {
         self.0.extend(names.iter().map(|name| (*name, runs)));
         names
     }
-}
-
-/// Returns true if the plan gives a master a new virtual machine.
-pub(super) fn creates_master(plan: &Plan) -> bool {
-    plan.steps
-        .iter()
-        .any(|step| matches!(&step.action, Action::Deploy(deploy) if deploy.node.role == Role::Master))
 }
 
 impl<C: Command> Rounds<'_, C> {

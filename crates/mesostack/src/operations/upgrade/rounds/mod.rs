@@ -11,7 +11,7 @@ use cloudstack::{Client, Id, is_same_name};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use self::marathon_instances::{Switches, creates_master};
+use self::marathon_instances::Switches;
 use super::{Batch, Command, Error, MarathonChange, Options, Upgrade, list};
 use crate::{
     cluster::{
@@ -143,7 +143,7 @@ impl<C: Command> Rounds<'_, C> {
             let image = self.desired.changes.image.as_ref().unwrap_or(&spec.image.name);
             let upgrade = Upgrade::of(self.desired, &observed, self.options.only);
             let mut upgrade = upgrade.ok_or_else(|| Error::NoImage(image.clone()))?;
-            if !upgrade.masters.is_empty() || observed.is_marathon_stopped() || creates_master(&plan) {
+            if !upgrade.masters.is_empty() || observed.is_marathon_stopped() || plan.creates_master() {
                 let labels = match labels {
                     Some(labels) => labels,
                     None => labels.insert(catalogue::labels(self.client).await.map_err(Error::Images)?),
@@ -247,7 +247,7 @@ impl<C: Command> Rounds<'_, C> {
         upgrade: &Upgrade,
         mut plan: Plan,
     ) -> Result<(), C::Error> {
-        if creates_master(&plan) {
+        if plan.creates_master() {
             if let Some(image) = self.image_of_old_marathon(&observed, upgrade) {
                 self.command.note(&format!(
                     "missing nodes get the image {} ({}) first, since the masters run its version of Marathon",
