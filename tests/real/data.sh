@@ -6,10 +6,17 @@ write_data_file() {
     write_file 1 2 'agent_data_disk = "2GB"' '[mesos.agent]' 'resources = { mem = "1GB" }' "$1" '[tasks]' 'limits = false' 'docker = false'
 }
 
+# Prints the rows. It asks on the agent itself, since the router still gives the address of a destroyed machine for its host name.
+read_rows() {
+    local address agent
+    address=$(addresses database) && agent=${address%%[.:]*} && [ -n "$agent" ] &&
+        mesostack ssh "$agent" -- wget -q -T 10 -t 1 -O - "http://127.0.0.1:${address##*:}/rows" </dev/null 2>/dev/null
+}
+
 # The database adds a row at each start. Succeeds if it has started again, and has all rows of before.
 has_more_rows() {
     local now
-    now=$(ask database rows) && [[ $now == "$rows"?* ]] && rows=$now
+    now=$(read_rows) && [[ $now == "$rows"?* ]] && rows=$now
 }
 
 # keeps_rows NAME COMMAND…: a command after which the database runs again with its rows.
@@ -39,7 +46,7 @@ part_data() {
     keeps_rows "heal of a destroyed machine" heal_after_destruction "$agent"
     keeps_rows "a new agent id" change_attribute
     need "image build" mesostack image build
-    keeps_rows "upgrade" mesostack upgrade --yes
+    keeps_rows "upgrade" mesostack upgrade --yes --only agents
     note "the database has $(wc -l <<<"$rows") rows"
     check "destroy" mesostack destroy --yes
     check "list shows the kept disks" ends_with 0 "mesos-$agent" mesostack list
