@@ -1,5 +1,7 @@
 //! Disks that adopted machines have, and that new nodes would not get.
 
+use std::collections::BTreeSet;
+
 use super::proposal::Difference;
 use crate::{
     cluster::{Desired, Observed, VirtualMachine},
@@ -26,4 +28,32 @@ pub(super) fn root_disk<'a>(
         "root disks have up to {largest}GB; new ones get {new}. `{key} = \"{largest}GB\"` keeps the size"
     );
     Some(Difference { path: wanted.root_disk_path.to_string(), message })
+}
+
+/// Reports the data disks that the `machines` of a role have, and that no node would use.
+pub(super) fn data_disks<'a>(
+    (desired, observed): (&Desired, &Observed),
+    role: Role,
+    machines: impl Iterator<Item = &'a VirtualMachine>,
+) -> Option<Difference> {
+    let ids = machines.map(|machine| &machine.reference.id).collect::<BTreeSet<_>>();
+    let disks = observed.data_disks.of_others.iter();
+    let disks = disks.filter(|disk| disk.machine.as_ref().is_some_and(|machine| ids.contains(&machine.id)));
+    let largest = disks.clone().map(|disk| disk.size_gib).max()?;
+    let names = disks.map(|disk| disk.reference.name.as_str()).collect::<BTreeSet<_>>();
+    let names = Vec::from_iter(names).join(", ");
+    let (path, new) = match (role, desired.spec.cluster.agent_data_disk) {
+        (Role::Master, _) => ("cluster.masters", "new masters get none".to_owned()),
+        (Role::Agent, Some(size)) => {
+            ("cluster.agent_data_disk", format!("new agents get an empty one of {size}"))
+        }
+        (Role::Agent, None) => (
+            "cluster.agent_data_disk",
+            format!("`agent_data_disk = \"{largest}GB\"` gives new agents an empty one"),
+        ),
+    };
+    let message = format!(
+        "data disks of up to {largest}GB are detached and kept when their nodes are replaced ({names}); {new}"
+    );
+    Some(Difference { path: path.to_owned(), message })
 }

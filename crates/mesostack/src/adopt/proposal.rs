@@ -304,9 +304,9 @@ fn differences(desired: &Desired, observed: &Observed, nodes: &[ProposedNode]) -
         if let Some(names) = listed(others) {
             add(path, format!("the {role}s have {names}; new ones get {wanted}", role = role_name(role)));
         }
-        if let Some(Difference { path, message }) =
-            disks::root_disk((desired, observed), role, machines(Some(role)))
-        {
+        let root_disk = disks::root_disk((desired, observed), role, machines(Some(role)));
+        let data_disks = disks::data_disks((desired, observed), role, machines(Some(role)));
+        for Difference { path, message } in root_disk.into_iter().chain(data_disks) {
             add(&path, message);
         }
     }

@@ -84,7 +84,11 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     key_pairs::check_other_name(desired, observed, &machines, &mut obstacles);
     check_catalogue(observed, &machines, &mut obstacles);
     root_disks::check(&machines.to_create, &observed.catalogue, &mut obstacles);
-    let needs = limits::Needs::of(observed, &machines.to_create);
+    let needs = limits::Needs::of(observed, &machines.to_create).with_data_disks(
+        desired,
+        observed,
+        &machines.to_create,
+    );
     limits::check(&needs, &observed.allowance, &mut obstacles);
     let leftovers = obsolete_agent_rules::ObsoleteAgentRules::of(desired, observed);
     rules::check(desired, observed, (&machines, &leftovers), &mut obstacles);

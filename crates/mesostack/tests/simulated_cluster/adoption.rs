@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use cloudstack::{Client, resource::ListVolumes};
+use cloudstack::{
+    Client,
+    resource::{ListDiskOfferings, ListVolumes},
+};
 use mesostack::{
     adopt::{Proposal, TerraformState, propose},
     cluster::{self, NetworkChoice, Observed, host_key_tag, plan_adoption},
@@ -146,6 +149,47 @@ async fn adoption_names_the_disks_that_new_nodes_would_not_get() {
     let root = "cluster.agent_root_disk: root disks have up to 100GB; new ones get 2GB. `agent_root_disk = \"100GB\"` keeps the size";
     assert_eq!(differences("").await, [root]);
     assert_eq!(differences("agent_root_disk = '100GB'").await, [""; 0]);
+    add_data_disk(&cluster, "slave-1").await;
+    let data = "cluster.agent_data_disk: data disks of up to 50GB are detached and kept when their nodes are replaced (of-slave-1); \
+                `agent_data_disk = \"50GB\"` gives new agents an empty one";
+    assert_eq!(differences("").await, [root, data]);
+}
+
+/// Attaches a new data disk of 50 GB to a machine, and returns the disk's id.
+async fn add_data_disk(cluster: &TestCluster, machine: &str) -> String {
+    let provider = Provider { client: cluster.client() };
+    let offerings = provider.client.list(&ListDiskOfferings::new()).await.expect("a list");
+    let offering = offerings.iter().find(|offering| offering.is_customized).expect("a custom size");
+    let (zone, name) = (cluster.network().await.expect("a network").zone_id, format!("of-{machine}"));
+    let wanted = [
+        ("name", &*name),
+        ("zoneid", zone.as_str()),
+        ("diskofferingid", offering.id.as_str()),
+        ("size", "50"),
+    ];
+    let disk = provider.create("createVolume", &wanted).await;
+    let machine = cluster.machine(machine).await;
+    provider.create("attachVolume", &[("id", &disk), ("virtualmachineid", machine.as_str())]).await;
+    disk
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_data_disk_of_an_adopted_agent_is_kept_or_goes_to_the_new_machine_by_its_tag() {
+    let (cluster, file) = adopted_by_terraform(Variant::FixedAddresses).await;
+    let (kept, tagged) = (add_data_disk(&cluster, "slave-0").await, add_data_disk(&cluster, "slave-1").await);
+    let tag = [
+        ("resourceids", &*tagged),
+        ("resourcetype", "Volume"),
+        ("tags[0].key", "mesostack.agent"),
+        ("tags[0].value", "mesos-agent-2"),
+    ];
+    Provider { client: cluster.client() }.create("createTags", &tag).await;
+    let file = file + "agent_data_disk = '50GB'\n";
+    for (node, disk, machine) in [("agent-1", kept, None), ("agent-2", tagged, Some("mesos-agent-2"))] {
+        cluster.apply(Request::replacing(file.clone(), node)).await;
+        let volumes = cluster.client().list(&ListVolumes::new().id(disk.as_str())).await.expect("a list");
+        assert_eq!(volumes[0].vm_name.as_deref(), machine);
+    }
 }
 
 #[tokio::test(start_paused = true)]

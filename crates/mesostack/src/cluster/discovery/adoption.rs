@@ -9,7 +9,7 @@ use super::{ClusterResources, TemplatesAndOfferings, convert, key_pairs::KeyPair
 use crate::cluster::{
     desired::Desired,
     error::Error,
-    state::{Network, Observed, Obstacle, identity},
+    state::{DataDisk, Network, Observed, Obstacle, identity},
 };
 
 /// SSH port of every node.
@@ -76,6 +76,8 @@ impl Observed {
         };
         let mut observed = Self::read_details(client, desired, existing, &made_from).await?;
         observed.set_root_disks(&volumes);
+        let disks = volumes.iter().filter(|volume| volume.type_ == "DATADISK").map(DataDisk::of);
+        observed.data_disks.of_others = disks.filter(|disk| !disk.is_tagged).collect();
         // The tag was needed only to read the rules of the right address.
         if let Some(network) = &mut observed.network {
             match before {

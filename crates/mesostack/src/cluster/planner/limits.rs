@@ -11,6 +11,7 @@ use crate::cluster::{
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Needs {
     machines: u64,
+    data_disks: u64,
     processors: u64,
     memory_mib: u64,
     storage_gib: u64,
@@ -68,8 +69,24 @@ impl Needs {
             storage_gib,
             networks: u64::from(observed.network.is_none()),
             addresses: u64::from(observed.public_address().is_none()),
-            templates: 0,
+            ..Self::default()
         }
+    }
+
+    /// Adds the data disks that the machines in `missing` get, and that do not exist yet.
+    pub(crate) fn with_data_disks(
+        mut self,
+        desired: &Desired,
+        observed: &Observed,
+        missing: &[&WantedMachine],
+    ) -> Self {
+        let lacking =
+            missing.iter().filter(|wanted| !observed.data_disks.by_agent.contains_key(&wanted.host_name));
+        for gib in lacking.filter_map(|wanted| desired.data_disk_gib(&wanted.node)) {
+            self.data_disks += 1;
+            self.storage_gib += gib;
+        }
+        self
     }
 
     /// Returns what new machines take; none without new ones, or if their offerings have no known size.
@@ -85,7 +102,8 @@ impl Needs {
 
     fn of_resource(&self, resource: LimitedResource) -> u64 {
         match resource {
-            LimitedResource::Machines | LimitedResource::Volumes => self.machines,
+            LimitedResource::Machines => self.machines,
+            LimitedResource::Volumes => self.machines + self.data_disks,
             LimitedResource::Processors => self.processors,
             LimitedResource::Memory => self.memory_mib,
             LimitedResource::PrimaryStorage => self.storage_gib,
@@ -260,6 +278,18 @@ mod tests {
             messages[2].contains("GiB of primary storage") && messages[2].contains("17 more needed"),
             "{messages:?}"
         );
+    }
+
+    #[test]
+    fn new_data_disks_count_as_volumes_and_storage() {
+        let desired = desired_from_toml("masters = 1\nagents = 2\nagent_data_disk = '100GB'", "'10.0.0.0/8'");
+        let mut observed = empty_zone(&desired);
+        let quotas =
+            vec![quota(LimitedResource::Volumes, 4, 0), quota(LimitedResource::PrimaryStorage, 199, 0)];
+        observed.allowance = allowed(quotas);
+        let plan = crate::cluster::plan(&desired, &observed);
+        let needed = plan.obstacles.iter().filter_map(|obstacle| obstacle.message.rsplit(", ").next());
+        assert_eq!(needed.collect::<Vec<_>>(), ["5 more needed", "200 more needed"]);
     }
 
     #[test]

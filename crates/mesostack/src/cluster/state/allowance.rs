@@ -6,12 +6,12 @@ use std::fmt;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum LimitedResource {
     Machines,
-    /// Volumes. Each virtual machine has one.
+    /// Volumes. Each virtual machine has one, and each data disk is one.
     Volumes,
     Processors,
     /// Memory in MiB.
     Memory,
-    /// Primary storage for root disks in GiB.
+    /// Primary storage for root and data disks in GiB.
     PrimaryStorage,
     Networks,
     Addresses,

@@ -21,6 +21,8 @@ pub struct DataDisks {
     pub by_agent: BTreeMap<String, DataDisk>,
     /// Empty disks that a repeated API call has created.
     pub duplicates: Vec<DataDisk>,
+    /// Data disks of the zone that are no agent's. They are listed only for an adoption.
+    pub of_others: Vec<DataDisk>,
     /// Reports of agents that several volumes name.
     pub conflicts: Vec<Obstacle>,
     /// The disk offering for each size in GiB that an agent lacks, or the reason why there is none.
