@@ -35,6 +35,8 @@ pub(crate) struct Differences {
     pub(crate) finds_networks_by_name: bool,
     /// True if the setting `vm.distinct.hostname.scope` exists.
     pub(crate) host_name_scopes: bool,
+    /// True if a restore takes `rootdisksize`, and makes a disk at least as large as its template.
+    pub(crate) restore_resizes: bool,
 }
 
 impl CloudStackVersion {
@@ -57,6 +59,7 @@ impl CloudStackVersion {
                 locks_addresses: false,
                 finds_networks_by_name: false,
                 host_name_scopes: false,
+                restore_resizes: false,
             },
             Self::V4_20 => &Differences {
                 name: "4.20",
@@ -65,6 +68,7 @@ impl CloudStackVersion {
                 locks_addresses: true,
                 finds_networks_by_name: false,
                 host_name_scopes: false,
+                restore_resizes: true,
             },
             Self::V4_22 => &Differences {
                 name: "4.22",
@@ -73,6 +77,7 @@ impl CloudStackVersion {
                 locks_addresses: true,
                 finds_networks_by_name: true,
                 host_name_scopes: true,
+                restore_resizes: true,
             },
         }
     }

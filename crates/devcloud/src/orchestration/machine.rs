@@ -327,9 +327,11 @@ impl Core {
                 )));
             }
         }
+        let resizes = self.settings().differences().restore_resizes;
         let (old, layers) = self
             .change(|model, now| {
                 let machine = model.virtual_machines.get(id).ok_or_else(|| not_found(id))?;
+                let usual_bytes = model.templates.get(machine.template).map(|template| template.bytes);
                 let template = template.unwrap_or(machine.template);
                 let source = model.templates.get(template).filter(|template| template.ready).cloned();
                 let source = source.ok_or_else(|| {
@@ -342,7 +344,12 @@ impl Core {
                 volume.number = model.next_number();
                 volume.id = model.next_id();
                 volume.template = Some(template);
-                volume.bytes = bytes.unwrap_or(volume.bytes).max(source.bytes);
+                // CloudStack remembers a machine's root size only if it differs from the template's.
+                let own = Some(volume.bytes).filter(|own| Some(*own) != usual_bytes);
+                volume.bytes = match resizes {
+                    true => bytes.or(own).unwrap_or_default().max(source.bytes),
+                    false => own.unwrap_or(source.bytes),
+                };
                 volume.created = now;
                 volume.ready = false;
                 // The new disk has no password yet.

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use cloudstack::resource::ListVolumes;
+use devcloud::{CloudStackVersion, ZoneConfig};
 
 use crate::{
-    test_cluster::{Request, TestCluster, file},
+    test_cluster::{Request, TestCluster, file, stock_settings},
     upgrade::OPTIONS,
 };
 
@@ -43,6 +44,31 @@ async fn another_size_is_reported_and_reaches_a_node_when_it_is_replaced() {
         assert_eq!(sizes(&cluster).await, after);
         let (plan, ..) = cluster.plan(&cluster.client(), &file).await;
         assert_eq!(plan.drift.len(), 1, "only agent-2 differs: {plan}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_is_reinstalled_only_if_its_root_disk_gets_the_right_size() {
+    for (cloudstack, resizes) in [(CloudStackVersion::V4_18, false), (CloudStackVersion::V4_22, true)] {
+        let cluster = TestCluster::with(ZoneConfig { cloudstack, ..stock_settings() }).await;
+        let sized =
+            |gib: u64| format!("{}master_root_disk = '30GB'\nagent_root_disk = '{gib}GB'\n", file(1, 1));
+        cluster.apply(sized(10)).await;
+        let replace = async |file: String| {
+            let before = cluster.machine("mesos-agent-1").await;
+            cluster.apply(Request::replacing(file, "agent-1")).await;
+            let volumes = ListVolumes::new().virtual_machine_id(cluster.machine("mesos-agent-1").await);
+            let root = cluster.client().list(&volumes).await.expect("a list").remove(0);
+            (root.size >> 30, root.virtual_machine_id == Some(before))
+        };
+        assert_eq!(replace(sized(10)).await, (10, true), "{cloudstack}");
+        assert_eq!(replace(sized(20)).await, (20, resizes), "{cloudstack}");
+        cluster.build_newer_image("mesos-master-1", "1.11.24").await;
+        assert_eq!(
+            replace(file(1, 1)).await,
+            (30, resizes),
+            "{cloudstack}: a larger image, and no size in the file"
+        );
     }
 }
 

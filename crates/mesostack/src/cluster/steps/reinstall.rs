@@ -6,10 +6,10 @@ use super::{RunContext, context::KnownMachine};
 use crate::{
     cluster::{
         discovery::convert,
-        engine::StepError,
+        engine::{StepError, retry_policy},
         state::{self, MachineState, removed},
     },
-    config::{Node, Role},
+    config::{DiskSize, Node, Role},
     events::Work,
 };
 
@@ -53,9 +53,11 @@ impl RunContext<'_> {
             address: machine.address.filter(|_| keeps_address).unwrap_or(node.address),
             ..node.clone()
         };
+        let (_, size) = self.desired.spec.cluster.root_disk_of(&node);
         if !(has_name
             && self.can_become(&machine, &node, offering)
-            && self.restore(work, &id, template).await?)
+            && self.restore(work, &id, template, size).await?
+            && self.has_root_disk(work, &id, template, size).await?)
         {
             return self.free_and_destroy(work, &id).await.map(|()| false);
         }
@@ -80,8 +82,15 @@ impl RunContext<'_> {
     }
 
     /// Replaces the root disk of a stopped machine. Returns false if the cloud refuses, as for a machine with snapshots.
-    async fn restore(&self, work: &Work, id: &Id, template: &Id) -> Result<bool, StepError> {
-        let (engine, command) = (&self.engine, RestoreVirtualMachine::new(id).template_id(template));
+    async fn restore(
+        &self,
+        work: &Work,
+        id: &Id,
+        template: &Id,
+        size: Option<DiskSize>,
+    ) -> Result<bool, StepError> {
+        let (engine, mut command) = (&self.engine, RestoreVirtualMachine::new(id).template_id(template));
+        command.root_disk_size = size.map(DiskSize::gib);
         let restore = async || engine.client.run(&command, JobLength::Long, engine.long_job_deadline()).await;
         // No list shows whether a restore from the same template has happened, so it is repeated after a lost reply.
         match engine.create_once(work, async || Ok(None), restore).await {
@@ -89,5 +98,24 @@ impl RunContext<'_> {
             Err(StepError::Cloud(error)) if error.code() == Some(431) => Ok(false),
             Err(error) => Err(error),
         }
+    }
+
+    /// Returns true if a restored root disk has the file's size, or else at least the template's. CloudStack 4.18 ignores
+    /// `rootdisksize`, and keeps an earlier size even if the template needs more.
+    async fn has_root_disk(
+        &self,
+        work: &Work,
+        id: &Id,
+        template: &Id,
+        size: Option<DiskSize>,
+    ) -> Result<bool, StepError> {
+        let command = ListVolumes::new().virtual_machine_id(id).type_("ROOT");
+        let find = async || Ok(self.engine.client.list(&command).await?.pop());
+        let Some(root) = self.engine.find(work, retry_policy::LOOKUP_DELAYS, &find).await? else {
+            return Ok(false);
+        };
+        let (gib, least) =
+            (root.size.div_ceil(1 << 30), self.observed.catalogue.template_sizes.get(template));
+        Ok(size.map_or(least.is_none_or(|least| gib >= *least), |size| gib == size.gib()))
     }
 }
