@@ -18,6 +18,7 @@ mod destruction;
 mod drift;
 mod ensemble;
 mod former_masters;
+mod hosts;
 mod image_builds;
 mod insertions;
 mod key_pairs;
@@ -109,6 +110,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
         plan.resources = needs.resources();
         add_steps(desired, observed, (&machines, &ensemble_state), &leftovers, &unmanaged, &mut plan);
         data_disks::insert_steps(desired, observed, &mut plan);
+        hosts::add_step(desired, observed, &mut plan);
     }
     plan
 }

@@ -68,6 +68,7 @@ pub use failing::{FailingService, read_failures};
 pub(crate) use firewall::further_masters_accepted;
 pub(crate) use haproxy::metrics::path as metrics_path;
 pub use health::Health;
+pub(crate) use hosts::substitute_line;
 pub use lost_agent::LostAgent;
 pub(crate) use new_id::NEW_ID_PENDING;
 pub use nodes::{Error, Nodes, ReportWait};

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::{
     ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, LostAgent, Members,
     NodeEndpoint, RoleConflict, SetUp, SshNodes, Status, StoredRoles, Unit, WorkloadChange, Workloads,
-    connect::read_file_command, health, ports::SECRETS_FILE,
+    connect::read_file_command, health, hosts, ports::SECRETS_FILE,
 };
 use crate::config::Node;
 
@@ -208,6 +208,19 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
         &self,
         _at: &NodeEndpoint,
         _configuration: &Configuration,
+        _deadline: Instant,
+    ) -> Result<(), Error> {
+        Ok(())
+    }
+
+    /// Replaces the lines for substitute agents in the node's `/etc/hosts`. The node's services do not change.
+    ///
+    /// # Errors
+    /// Fails if the node is not reached by `deadline`, or the file cannot be written.
+    async fn set_substitutes(
+        &self,
+        _at: &NodeEndpoint,
+        _lines: &str,
         _deadline: Instant,
     ) -> Result<(), Error> {
         Ok(())
@@ -449,6 +462,13 @@ impl Nodes for SshNodes {
         deadline: Instant,
     ) -> Result<(), Error> {
         self.apply_firewall(at, configuration, deadline).await
+    }
+
+    async fn set_substitutes(&self, at: &NodeEndpoint, lines: &str, deadline: Instant) -> Result<(), Error> {
+        let script = hosts::substitutes_script(hosts::PATH, lines);
+        self.run_as_root(at, "writing /etc/hosts", script, deadline).await?;
+        self.release(at).await;
+        Ok(())
     }
 
     async fn protect_election(&self, at: &NodeEndpoint, deadline: Instant) -> Result<(), Error> {

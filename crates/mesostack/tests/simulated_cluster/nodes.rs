@@ -76,6 +76,8 @@ pub(crate) struct FakeNodes {
     pub(crate) passwords: Mutex<Passwords>,
     /// The rules of the nodes' firewalls.
     pub(crate) firewalls: Mutex<Firewalls>,
+    /// The lines for substitutes in each node's `/etc/hosts`.
+    pub(crate) substitutes: Mutex<BTreeMap<String, String>>,
     /// The nodes whose services were restarted without another configuration, in their order.
     pub(crate) restarted: Mutex<Vec<(String, BTreeSet<Unit>)>>,
     /// The persistent volumes of the agents.
@@ -124,6 +126,7 @@ impl FakeNodes {
             machines: Mutex::new(self.machines.lock().expect("no panic").clone()),
             leaders: Mutex::new(self.leaders.lock().expect("no panic").clone()),
             passwords: Mutex::new(passwords),
+            substitutes: Mutex::new(self.substitutes.lock().expect("no panic").clone()),
             scheduler: Mutex::new(self.scheduler.lock().expect("no panic").clone()),
             upgrade: Mutex::new(upgrade),
             configured: Mutex::new(configured),
@@ -201,6 +204,10 @@ impl Nodes for FakeNodes {
         if entry.0 == configuration.digest {
             return Ok(SetUp::Unchanged);
         }
+        let hosts = configuration.files.iter().filter(|file| file.path == "/etc/hosts");
+        let lines = hosts.flat_map(|file| file.contents.split_inclusive('\n'));
+        let lines = lines.filter(|line| line.ends_with("# substitute\n")).collect();
+        self.substitutes.lock().expect("no panic").insert(at.node.name(), lines);
         *entry = (configuration.digest.clone(), entry.1 + 1);
         self.change_order.lock().expect("no panic").push(at.node.name());
         Ok(SetUp::Changed { restarted: Vec::new() })
@@ -229,6 +236,17 @@ impl Nodes for FakeNodes {
     ) -> Result<(), node::Error> {
         self.wait_until_reachable(at, deadline).await?;
         self.firewalls.lock().expect("no panic").replace_rules(at, configuration);
+        Ok(())
+    }
+
+    async fn set_substitutes(
+        &self,
+        at: &NodeEndpoint,
+        lines: &str,
+        deadline: Instant,
+    ) -> Result<(), node::Error> {
+        self.wait_until_reachable(at, deadline).await?;
+        self.substitutes.lock().expect("no panic").insert(at.node.name(), lines.to_owned());
         Ok(())
     }
 

@@ -17,6 +17,26 @@ impl TestCluster {
         let machines = self.client().list(&ListVirtualMachines::new()).await.expect("a list");
         machines.into_iter().find(|machine| machine.display_name == host_name).expect("a machine")
     }
+
+    /// Asserts that these nodes have the address of agent-2 in `/etc/hosts` if it is a substitute, and no other substitute's.
+    async fn assert_agent_2_is_resolved_by(&self, nodes: &[&str]) {
+        let machines = self.client().list(&ListVirtualMachines::new()).await.expect("a list");
+        let substitutes = machines.iter().filter(|machine| machine.name.starts_with("mesos-agent-2-r"));
+        let addresses = substitutes.map(|machine| machine.nic[0].ip_address.expect("an address"));
+        let lines =
+            addresses.map(|address| format!("{address} mesos-agent-2 # substitute\n")).collect::<String>();
+        for node in nodes {
+            assert_eq!(self.nodes.substitutes.lock().expect("no panic")[*node], lines, "{node}");
+        }
+    }
+
+    /// Destroys the machine of agent-2, and lets `heal` create the next one.
+    async fn destroy_and_heal_agent_2(&self, file: &str) {
+        self.destroy_without_expunge(&self.machine_shown_as("mesos-agent-2").await.id).await;
+        let healed = self.heal(file).await;
+        assert!(healed.healthy, "{healed:?}");
+        self.assert_complete(file).await;
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -115,6 +135,48 @@ async fn an_agent_that_its_user_destroyed_gets_a_substitute_each_time() {
         cluster.try_run(cluster.client(), None, &Request::deleting_disks(file)).await.expect("destroyed");
         cluster.assert_empty().await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn all_nodes_resolve_a_substitute_until_a_machine_has_the_agents_own_name() {
+    let (cluster, all) =
+        (TestCluster::running(&file(1, 2)).await, ["master-1", "agent-1", "agent-2", "agent-3"]);
+    let before = cluster.nodes.change_counts();
+    cluster.destroy_and_heal_agent_2(&file(1, 2)).await;
+    assert_eq!(cluster.machine_shown_as("mesos-agent-2").await.name, "mesos-agent-2-r1");
+    cluster.assert_agent_2_is_resolved_by(&all[..3]).await;
+    let after = cluster.nodes.change_counts();
+    assert_eq!((after["master-1"], after["agent-1"]), (before["master-1"], before["agent-1"]));
+
+    // The master is set up again, and agent-3 is new.
+    let changed = file(1, 3) + "[mesos.master]\nmax_completed_frameworks = 7\n";
+    cluster.apply(&changed).await;
+    cluster.assert_complete(&changed).await;
+    assert!(cluster.nodes.change_counts()["master-1"] > before["master-1"]);
+    cluster.assert_agent_2_is_resolved_by(&all).await;
+
+    cluster.expunge_destroyed_machines().await;
+    cluster.destroy_and_heal_agent_2(&changed).await;
+    assert_eq!(cluster.machine_shown_as("mesos-agent-2").await.name, "mesos-agent-2");
+    cluster.assert_agent_2_is_resolved_by(&all).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_did_not_answer_gets_a_substitutes_address_later_and_loses_it_with_the_substitute() {
+    let cluster = TestCluster::new().await;
+    cluster.apply(&file(1, 2)).await;
+    cluster.destroy_without_expunge(&cluster.machine("mesos-agent-2").await).await;
+    cluster.nodes.unreachable.lock().expect("no panic").insert("agent-1".to_owned());
+    cluster.apply_over(cluster.client(), &file(1, 2)).await.expect_err("agent-1 does not answer");
+    assert_eq!(cluster.machine_shown_as("mesos-agent-2").await.name, "mesos-agent-2-r1");
+    cluster.assert_agent_2_is_resolved_by(&["master-1", "agent-2"]).await;
+    cluster.nodes.unreachable.lock().expect("no panic").clear();
+    for agents in [2, 1] {
+        cluster.apply(&file(1, agents)).await;
+        cluster.assert_complete(&file(1, agents)).await;
+        cluster.assert_agent_2_is_resolved_by(&["master-1", "agent-1"]).await;
+    }
+    assert_eq!(cluster.nodes.substitutes.lock().expect("no panic")["agent-1"], "");
 }
 
 #[tokio::test(start_paused = true)]

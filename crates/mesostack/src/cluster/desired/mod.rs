@@ -5,6 +5,7 @@ mod agents;
 mod data_disks;
 mod endpoints;
 mod existing;
+mod hosts;
 mod moves;
 mod numbers;
 mod spare_addresses;
@@ -14,7 +15,7 @@ use std::{borrow::Cow, net::Ipv4Addr};
 use cloudstack::Id;
 use ipnet::Ipv4Net;
 
-pub(super) use self::agents::AgentChoice;
+pub(super) use self::{agents::AgentChoice, hosts::hosts_mark};
 pub use self::{agents::RequestedChanges, moves::MoveOptions};
 use crate::{
     cluster::state::{HasName, NameIndex, Observed, OpenPortRange, VirtualMachine, identity},

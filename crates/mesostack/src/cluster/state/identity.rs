@@ -56,6 +56,8 @@ const HOST_KEY: &str = "mesostack.hostkey.";
 const GROUP: &str = "mesostack.group.";
 /// Prefix of the tags with the ids of agents' data disks.
 const DATA_DISK: &str = "mesostack.disk.";
+/// Prefix of the tags about the substitutes in the nodes' `/etc/hosts`.
+const HOSTS: &str = "mesostack.hosts.";
 /// Prefix of the tags with set-up marks.
 const SET_UP: &str = "mesostack.node.";
 
@@ -107,6 +109,11 @@ pub(crate) fn group_tag(host_name: &str) -> String {
 /// key, before the machine is created.
 pub(crate) fn data_disk_tag(host_name: &str) -> String {
     format!("{DATA_DISK}{host_name}")
+}
+
+/// Returns the key of the network tag that says which substitute agents a node has in `/etc/hosts`.
+pub(crate) fn hosts_tag(host_name: &str) -> String {
+    format!("{HOSTS}{host_name}")
 }
 
 pub(crate) fn is_data_disk_tag(key: &str) -> bool {
@@ -291,7 +298,7 @@ pub(crate) fn node_of(cluster: &str, name: &str) -> Option<NodeName> {
 
 /// Returns the node of this cluster that a network tag is about.
 pub(crate) fn node_of_tag(cluster: &str, key: &str) -> Option<NodeName> {
-    let name = [HOST_KEY, GROUP, DATA_DISK, SET_UP, PENDING_REMOVAL]
+    let name = [HOST_KEY, GROUP, DATA_DISK, HOSTS, SET_UP, PENDING_REMOVAL]
         .iter()
         .find_map(|prefix| key.strip_prefix(prefix))?;
     node_of(cluster, name)

@@ -13,7 +13,7 @@ use std::{
     net::Ipv4Addr,
 };
 
-use super::{Observed, ResourceRef, VirtualMachine, identity};
+use super::{MachineState, Observed, ResourceRef, VirtualMachine, identity};
 
 /// End of a retired machine's display name.
 const RETIRED: &str = " (retired by mesostack)";
@@ -78,6 +78,13 @@ impl Observed {
     pub(crate) fn substitute_address(&self, host_name: &str) -> Option<Ipv4Addr> {
         let machine = self.machine(host_name)?;
         machine.address.filter(|_| machine.name_in_cloud.is_some() && !self.is_adopted(machine))
+    }
+
+    /// Returns the addresses of the substitutes by their nodes' host names.
+    pub(crate) fn substitutes(&self) -> BTreeMap<String, Ipv4Addr> {
+        let usable = self.machines.iter().filter(|machine| machine.state != MachineState::Failed);
+        let names = usable.map(|machine| &machine.reference.name);
+        names.filter_map(|name| Some((name.clone(), self.substitute_address(name)?))).collect()
     }
 }
 

@@ -186,6 +186,8 @@ pub(super) struct KnownResources {
     pub(super) data_disks: BTreeMap<String, Id>,
     /// Addresses of the machines that this run has created or reinstalled, by host name.
     pub(super) created: BTreeMap<String, Ipv4Addr>,
+    /// Addresses of the substitutes by their nodes' host names.
+    pub(super) substitutes: BTreeMap<String, Ipv4Addr>,
     /// Retired machines by the host names of their former nodes.
     pub(super) retired: BTreeMap<String, Id>,
     /// Load balancer rules by public port.
@@ -232,6 +234,7 @@ impl KnownResources {
             address: address.map(|address| (address.id.clone(), address.address)),
             affinity_group: observed.affinity_group.as_ref().map(|group| group.id.clone()),
             machines: machines.collect(),
+            substitutes: observed.substitutes(),
             retired: retired.map(|(name, machine)| (name.clone(), machine.reference.id.clone())).collect(),
             load_balancer_rules: rules.map(|rule| (rule.public_port, rule.id.clone())).collect(),
             tags: observed.network.as_ref().map(|network| network.tags.clone()).unwrap_or_default(),
@@ -240,7 +243,15 @@ impl KnownResources {
     }
 
     /// Records a machine that this run has created or reinstalled.
-    pub(super) fn add_created(&mut self, host_name: &str, machine: KnownMachine, address: Ipv4Addr) {
+    pub(super) fn add_created(
+        &mut self,
+        host_name: &str,
+        machine: KnownMachine,
+        address: Ipv4Addr,
+        is_substitute: bool,
+    ) {
+        self.substitutes.remove(host_name);
+        self.substitutes.extend(is_substitute.then(|| (host_name.to_owned(), address)));
         self.machines.insert(host_name.to_owned(), machine);
         self.created.insert(host_name.to_owned(), address);
     }

@@ -232,7 +232,7 @@ impl RunContext<'_> {
             wrong_addresses += 1;
         };
         let known = KnownMachine { id: machine.id, template: template.clone() };
-        self.known().add_created(host_name, known, progress.node.address);
+        self.known().add_created(host_name, known, progress.node.address, progress.substitute > 0);
         Ok(MachineState::of(machine.state.as_str()))
     }
 

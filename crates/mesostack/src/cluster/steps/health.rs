@@ -52,6 +52,8 @@ impl StepKind for AwaitHealth {
         }
         run.check_master_majority(&self.host_names, &ready)?;
         run.initialize_registry_without_absent(work, &ready).await?;
+        // Marathon's health checks need the names of new substitutes. A failure does not keep nodes from being awaited.
+        let hosts = run.write_hosts(work).await;
         let deadline = Instant::now() + run.engine.limits.health;
         let of = ready.len();
         let waits = ready.into_iter().map(async |machine| {
@@ -77,7 +79,7 @@ impl StepKind for AwaitHealth {
             return Err(StepError::Unhealthy { lacking, of });
         }
         run.moves.mover().keep_drained();
-        run.await_applications(work).await.map(|()| None)
+        run.await_applications(work).await.and(hosts).map(|()| None)
     }
 }
 

@@ -15,6 +15,7 @@ mod data_disk;
 mod drain;
 mod firewall;
 mod health;
+mod hosts;
 mod key_pair;
 mod leader_change;
 mod load_balancer;
@@ -214,6 +215,7 @@ steps! {
     configure_masters::RollOut,
     health::AwaitHealth,
     health::MarkSetUp,
+    hosts::WriteHosts,
     replace_agent::Leave,
     replace_agent::RenewHostKey,
     replace_agent::Return,

@@ -65,7 +65,8 @@ impl RunContext<'_> {
         let user_data = self.user_data(host_name, &node, template)?;
         let command = UpdateVirtualMachine::new(&id).display_name(host_name).user_data(user_data);
         self.update_machine(work, &command).await?;
-        self.known().add_created(host_name, KnownMachine { id, template: template.clone() }, node.address);
+        let known = KnownMachine { id, template: template.clone() };
+        self.known().add_created(host_name, known, node.address, is_substitute);
         Ok(true)
     }
 

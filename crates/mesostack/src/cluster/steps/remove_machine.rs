@@ -142,6 +142,7 @@ impl RunContext<'_> {
         let is_expunged = self.destroy_if(work, id, true, &check).await?;
         let is_retired = !is_expunged && self.retire_if(work, (host_name, id), &check).await?;
         self.known().machines.remove(host_name);
+        self.known().substitutes.remove(host_name);
         if is_expunged {
             return Ok(None);
         }

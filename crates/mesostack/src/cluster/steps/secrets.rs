@@ -36,11 +36,12 @@ impl RunContext<'_> {
         self.with_secrets(configuration).await
     }
 
-    /// Adds the cluster's secrets to the files of a configuration.
+    /// Adds the cluster's secrets and the substitutes' addresses to the files of a configuration. Its digest covers neither.
     pub(super) async fn with_secrets(
         &self,
         mut configuration: Configuration,
     ) -> Result<Configuration, StepError> {
+        configuration.add_substitutes(&self.substitute_lines());
         if let Some(protection) = self.protection.filter(|_| configuration.needs_secrets()) {
             let secrets = self.secrets.get_or_try_init(|| self.find_or_make_secrets(protection)).await?;
             configuration = configuration

@@ -1,0 +1,28 @@
+//! The substitute agents in the nodes' `/etc/hosts`. The virtual router knows a substitute only by its name in the cloud.
+
+use std::{collections::BTreeMap, net::Ipv4Addr};
+
+use sha2::{Digest, Sha256};
+
+use super::Desired;
+use crate::{cluster::state::identity, config::Role, node};
+
+impl Desired {
+    /// Returns the lines of `/etc/hosts` for the agents among these substitutes. A master's substitute keeps its address.
+    pub(in crate::cluster) fn substitute_lines(&self, substitutes: &BTreeMap<String, Ipv4Addr>) -> String {
+        let is_agent =
+            |name: &str| identity::node_of(self.cluster(), name).is_some_and(|node| node.role == Role::Agent);
+        let agents = substitutes.iter().filter(|(name, _)| is_agent(name));
+        agents.map(|(name, address)| node::substitute_line(name, *address)).collect()
+    }
+}
+
+/// Returns the value of a node's [`identity::hosts_tag`] once it has these lines. Without lines it has no tag.
+///
+/// The value depends on the host key, so it does not apply to the node's next machine.
+pub(in crate::cluster) fn hosts_mark(lines: &str, host_key: Option<&str>) -> Option<String> {
+    (!lines.is_empty()).then(|| {
+        let digest = Sha256::digest(format!("{lines}{}", host_key.unwrap_or_default()));
+        digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+    })
+}

@@ -1,0 +1,26 @@
+//! The step that brings the substitute agents in the nodes' `/etc/hosts` up to date.
+
+use crate::cluster::{
+    desired::{Desired, adopted, hosts_mark},
+    plan::Plan,
+    state::{Observed, identity},
+    steps::{Action, WriteHosts},
+};
+
+/// Adds a last step if a node has other lines than it needs, or if machines leave a cluster that has substitutes.
+///
+/// A plan does not know which deployment ends as a substitute. The step that awaits the nodes' health writes its line.
+pub(super) fn add_step(desired: &Desired, observed: &Observed, plan: &mut Plan) {
+    let lines = desired.substitute_lines(&observed.substitutes());
+    let is_outdated = desired.machines.iter().any(|wanted| {
+        let name = &wanted.host_name;
+        let mark = hosts_mark(&lines, observed.tag(&identity::host_key_tag(name)));
+        observed.tag(&identity::hosts_tag(name)) != mark.as_deref()
+            && observed.is_in_service(name)
+            && adopted::machine(desired, observed, &wanted.node).is_none()
+    });
+    let discards = || plan.steps.iter().any(|step| matches!(step.action, Action::Discard(_)));
+    if is_outdated || !lines.is_empty() && discards() {
+        plan.add(WriteHosts {}, [], 0..plan.steps.len());
+    }
+}

@@ -1,0 +1,105 @@
+//! The substitute agents in the nodes' `/etc/hosts`.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use futures::{StreamExt, stream};
+use serde::Serialize;
+use tokio::time::Instant;
+
+use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use crate::{
+    cluster::{
+        desired::{WantedMachine, adopted, hosts_mark},
+        engine::StepError,
+        state::identity,
+    },
+    events::Work,
+};
+
+/// Time limit for the file of one node.
+const HOSTS_TIMEOUT: Duration = Duration::from_secs(30);
+/// The value of a node's tag while its file is written.
+const UNKNOWN_LINES: &str = "-";
+
+/// Writes the substitute agents' addresses to the nodes that have others.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct WriteHosts {}
+
+impl StepKind for WriteHosts {
+    const KIND: &'static str = "write_hosts";
+
+    fn name(&self) -> String {
+        "write /etc/hosts".to_owned()
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        Some((Sign::Change, "/etc/hosts of the nodes: addresses of substitutes".to_owned()))
+    }
+
+    fn phase(&self) -> Phase {
+        Phase::Nodes
+    }
+
+    fn needs_key(&self) -> bool {
+        true
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        run.write_hosts(work).await.map(|()| None)
+    }
+}
+
+impl RunContext<'_> {
+    /// Returns the lines of `/etc/hosts` for the substitute agents that exist by now.
+    pub(super) fn substitute_lines(&self) -> String {
+        self.desired.substitute_lines(&self.known().substitutes)
+    }
+
+    /// Writes the lines for substitutes to each running node whose tag stands for others. No service restarts.
+    ///
+    /// A run that is limited to some nodes does not fail because of another one. The next plan has a step for that node.
+    pub(super) async fn write_hosts(&self, work: &Work) -> Result<(), StepError> {
+        let lines = self.substitute_lines();
+        let tag = |wanted: &WantedMachine| identity::hosts_tag(&wanted.host_name);
+        let mark = |wanted: &WantedMachine| {
+            let host_key = self.known().tags.get(&identity::host_key_tag(&wanted.host_name)).cloned();
+            hosts_mark(&lines, host_key.as_deref())
+        };
+        let outdated = self.desired.machines.iter().filter(|wanted| {
+            let recorded = self.known().tags.get(&tag(wanted)).cloned();
+            let is_set_up = self.known().set_up.contains(&wanted.host_name);
+            recorded != mark(wanted)
+                && (is_set_up || self.still_serves(&wanted.host_name))
+                && adopted::machine(&self.desired, self.observed, &wanted.node).is_none()
+        });
+        let outdated = outdated.collect::<Vec<_>>();
+        if outdated.is_empty() {
+            return Ok(());
+        }
+        self.engine.emit_waiting(work, "the nodes to get the addresses of substitutes");
+        if !lines.is_empty() {
+            // After an interruption these tags say that the nodes may have lines, also if no substitute is left by then.
+            let unknown = outdated.iter().map(|wanted| (tag(wanted), UNKNOWN_LINES.to_owned()));
+            self.update_tags(work, &unknown.collect(), &[]).await?;
+        }
+        let writes = outdated.iter().map(|wanted| self.write_hosts_of(wanted, &lines)).collect::<Vec<_>>();
+        let writes = stream::iter(writes).buffered(self.engine.limits.nodes.max(1));
+        let results = writes.collect::<Vec<_>>().await;
+        let (mut marks, mut obsolete, mut failure) = (BTreeMap::new(), Vec::new(), None);
+        for (wanted, result) in outdated.into_iter().zip(results) {
+            match (result, mark(wanted)) {
+                (Ok(()), Some(mark)) => marks.extend([(tag(wanted), mark)]),
+                (Ok(()), None) => obsolete.push(tag(wanted)),
+                (Err(error), _) if self.desired.changes.include(&wanted.node) => failure = Some(error),
+                (Err(_), _) => {}
+            }
+        }
+        self.update_tags(work, &marks, &obsolete).await?;
+        failure.map_or(Ok(()), Err)
+    }
+
+    async fn write_hosts_of(&self, wanted: &WantedMachine, lines: &str) -> Result<(), StepError> {
+        let at = self.endpoint(&wanted.host_name, &wanted.node)?;
+        Ok(self.nodes()?.set_substitutes(&at, lines, Instant::now() + HOSTS_TIMEOUT).await?)
+    }
+}
