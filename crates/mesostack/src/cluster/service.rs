@@ -7,10 +7,10 @@ use serde::Serialize;
 
 use super::{
     desired::Desired,
-    moves::{InstanceLoss, LossCause, empty_copy, forecast, without_marathon},
+    moves::{InstanceLoss, LossCause, address_of, empty_copy, forecast, take_back, without_marathon},
     plan::Plan,
     planner::new_id_reason,
-    state::{Observed, Obstacle, identity, join_first_few},
+    state::{Observed, Obstacle, identity, join_first_few, move_tags::MoveRecord},
     steps::Action,
 };
 use crate::{
@@ -77,7 +77,7 @@ pub(super) async fn inspect_service(
         );
         return;
     }
-    let Some(Workloads { capacity, run_specs: Some(run_specs) }) =
+    let Some(Workloads { mut capacity, run_specs: Some(mut run_specs) }) =
         nodes.workloads(&desired.running_masters(observed)).await
     else {
         plan.remarks.push(
@@ -86,6 +86,10 @@ pub(super) async fn inspect_service(
         );
         return;
     };
+    let records = observed.tags().filter_map(MoveRecord::of_tag).collect::<Vec<_>>();
+    take_back(&records, &mut capacity.agents, &mut run_specs);
+    let offered = capacity.agents.iter().filter(|agent| agent.agent.active && !agent.agent.deactivated);
+    let offered = offered.filter_map(address_of).collect::<BTreeSet<_>>();
     let mut found = forecast(&capacity.agents, &run_specs, &removed, &replaced);
     if desired.moves.surge && !replaced.is_empty() && !found.full_groups.is_empty() {
         let Some(extra_agents) = desired.choose_extra_agents(observed, &found.full_groups) else {
@@ -107,7 +111,10 @@ pub(super) async fn inspect_service(
     }
     plan.service.instance_losses = found.losses;
     // The room on new agents is not known yet. The run checks it when they are there.
-    let is_new = |action: &Action| matches!(action, Action::SetUp(step) if step.fresh && step.node.role == Role::Agent && !replaced.iter().any(|old| old.number == step.node.number));
+    let is_new = |action: &Action| match action {
+        Action::SetUp(step) => step.node.role == Role::Agent && !offered.contains(&step.node.address),
+        _ => false,
+    };
     if !found.unmovable.is_empty() && !plan.steps.iter().any(|step| is_new(&step.action)) {
         let all = join_first_few(
             found.unmovable.iter().map(|(application, agents)| format!("{application} on {agents}")),

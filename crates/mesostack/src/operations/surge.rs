@@ -35,7 +35,9 @@ impl Operation<'_> {
         };
         self.apply_again(with_extra.clone().with_changes(first), plan).await?;
         let applied = self.apply_again(with_extra, plan).await?;
-        self.apply_again(self.desired.clone().with_changes(RequestedChanges::default()), plan).await?;
+        let delete_data_disks = self.desired.changes.delete_data_disks;
+        let last = RequestedChanges { delete_data_disks, ..RequestedChanges::default() };
+        self.apply_again(self.desired.clone().with_changes(last), plan).await?;
         Ok(applied)
     }
 

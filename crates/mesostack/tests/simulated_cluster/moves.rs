@@ -247,6 +247,7 @@ async fn a_killed_upgrade_with_an_extra_agent_is_continued_by_an_apply_or_an_upg
         cluster.scheduler(|scheduler| scheduler.failing_requests = 5);
         let _ = timeout(Duration::from_secs(seconds), cluster.upgrade_with(surge(), OPTIONS)).await;
         sleep(RESTART).await;
+        assert_eq!(cluster.plan_with_effects(file(3, 3)).await.obstacles, [], "{seconds}");
         match seconds % 2 {
             0 => cluster
                 .upgrade_with(surge(), OPTIONS)
@@ -258,4 +259,31 @@ async fn a_killed_upgrade_with_an_extra_agent_is_continued_by_an_apply_or_an_upg
         cluster.assert_instances("/pod", 1, 1);
         cluster.assert_nothing_is_pending().await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_extra_instances_of_a_killed_run_do_not_count_against_the_room() {
+    let cluster = TestCluster::with_web_servers(12).await;
+    let are_extra_instances_ready = async {
+        while cluster.scheduler(|scheduler| scheduler.application("/web").ready()) != 16 {
+            sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::select! {
+        _ = cluster.upgrade_with(surge(), OPTIONS) => panic!("no number was raised"),
+        () = are_extra_instances_ready => {}
+    }
+    cluster.upgrade_with(surge(), OPTIONS).await.expect("the rest of the upgrade");
+    cluster.assert_instances("/web", 12, 12);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_agent_that_gets_a_new_id_uses_the_room_of_one_that_the_same_plan_replaces() {
+    let with_rack = |rack| format!("{}[mesos.agent]\nattributes = \"rack:{rack}\"\n", file(1, 3));
+    let cluster = TestCluster::new().await;
+    cluster.apply(with_rack("a")).await;
+    cluster.start_application("/web", Application::new(App, 8)).await;
+    let run = cluster.apply(Request::replacing(with_rack("b"), "agent-1"));
+    timeout(Duration::from_secs(900), run).await.expect("no step waits for a later one");
+    cluster.assert_instances("/web", 8, 8);
 }

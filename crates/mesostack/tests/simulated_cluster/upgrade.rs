@@ -9,7 +9,6 @@ use cloudstack::{
         StopVirtualMachine, Template, TemplateFilter,
     },
 };
-use devcloud::ZoneConfig;
 use mesostack::{
     cluster::{RequestedChanges, Unfinished},
     config::{NodeName, Role},
@@ -21,7 +20,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::{
     command::TestCommand,
-    test_cluster::{TestCluster, file},
+    test_cluster::{TestCluster, file, stock_settings},
     upgrade_model::UpgradeModel,
 };
 
@@ -139,7 +138,7 @@ impl TestCluster {
 
     /// Creates a cluster whose agents and instances of Marathon are checked.
     pub(crate) async fn with_upgrade_model(file: &str) -> Self {
-        let cluster = Self::for_operations(ZoneConfig::simulated_time()).await;
+        let cluster = Self::for_operations(stock_settings()).await;
         let model = UpgradeModel::with_max_away(2);
         *cluster.nodes.upgrade.lock().expect("no panic") = Some(model);
         cluster.apply(file).await;

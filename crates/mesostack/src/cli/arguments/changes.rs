@@ -85,7 +85,7 @@ pub(crate) struct Apply {
     #[command(flatten)]
     pub(crate) removals: RemovalOptions,
     /// Do only this part of the work
-    #[arg(long, value_enum, value_name = "PART")]
+    #[arg(long, value_enum, value_name = "PART", conflicts_with = "surge")]
     pub(crate) only: Option<Part>,
     /// Protect the services of an existing cluster as [security] in the file says
     ///

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, net::Ipv4Addr, time::Duration};
 
-use mesos::{DefinitionKind, Instance, RunSpec};
+use mesos::{DefinitionKind, Health, Instance, RunSpec};
 use tokio::time::Instant;
 
 use crate::node::WorkloadChange;
@@ -33,8 +33,6 @@ pub(super) struct Application {
     pub(super) is_recovering: bool,
     /// The agent whose return gives it its instances again.
     pub(super) awaited_agent: Option<Ipv4Addr>,
-    /// True if Marathon has refused a higher number.
-    pub(super) refuses_raise: bool,
     /// The answer to the last request, if that has failed.
     pub(super) error: Option<String>,
 }
@@ -48,7 +46,6 @@ impl Application {
             ended: BTreeSet::new(),
             is_recovering: false,
             awaited_agent: None,
-            refuses_raise: false,
             error: None,
         }
     }
@@ -75,7 +72,7 @@ impl Application {
     }
 
     pub(super) fn may_raise(&self) -> bool {
-        self.fewer.is_none() && !self.refuses_raise
+        self.fewer.is_none()
     }
 
     /// Returns true if the application has the instances that it needs before another one ends.
@@ -87,8 +84,9 @@ impl Application {
             (self.is_judged, self.fewer) = (true, None);
             return true;
         }
-        let is_starting = self.active(spec).any(|one| !one.is_ready && one.health.is_none());
-        let limit = if is_starting { patience } else { patience.min(BROKEN_AFTER) };
+        let is_starting = self.active(spec).any(|one| !one.is_ready && one.health != Some(Health::Failing));
+        // A deployment with enough healthy instances waits for readiness checks.
+        let limit = if is_starting || ready >= spec.wanted { patience } else { patience.min(BROKEN_AFTER) };
         if !self.is_judged && now >= self.since + limit {
             (self.is_judged, self.fewer, self.since) = (true, Some(ready), now);
         }

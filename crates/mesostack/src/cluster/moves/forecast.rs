@@ -13,7 +13,14 @@ use super::{
     applications::is_complete,
     room::{Move, Room, address_of, by_id, largest_first},
 };
-use crate::{cluster::state::join_first_few, config::Node, node::AGENT_PORT};
+use crate::{
+    cluster::state::{
+        join_first_few,
+        move_tags::{MoveRecord, application_digest},
+    },
+    config::Node,
+    node::AGENT_PORT,
+};
 
 /// An application or a pod that runs with fewer instances for a while.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -167,14 +174,49 @@ pub(in crate::cluster) fn empty_copy(
     for spec in run_specs.iter().filter(|spec| !spec.needs.is_resident) {
         let count =
             spec.instances.iter().filter(|one| one.is_active && one.agent_id == copy.agent.id).count();
-        let role = spec.needs.roles.iter().find(|role| copy.unused.contains_key(*role));
-        if let Some(unused) = role.and_then(|role| copy.unused.get_mut(role)) {
-            *unused = *unused + std::iter::repeat_n(spec.needs.amounts, count).sum();
-        }
+        give_back(&mut copy, spec, count);
     }
     copy.used_ports.clear();
     copy.agent.hostname = copy.agent.hostname.replace(&model.name(), &new.name());
     copy.agent.address = Some(Address::new(new.address.to_string(), AGENT_PORT));
     (copy.agent.id, copy.agent.active, copy.agent.deactivated) = (new.name(), true, false);
     Some(copy)
+}
+
+/// Takes back in an answer what an interrupted run has changed: its extra instances end, and its deactivated agents are active.
+pub(in crate::cluster) fn take_back(
+    records: &[MoveRecord],
+    agents: &mut [AgentCapacity],
+    run_specs: &mut [RunSpec],
+) {
+    let mut deactivated = BTreeSet::new();
+    for agent in agents.iter_mut().filter(|agent| agent.agent.deactivated) {
+        if address_of(agent).is_some_and(|address| records.contains(&MoveRecord::Deactivated(address))) {
+            (agent.agent.active, agent.agent.deactivated) = (true, false);
+            deactivated.insert(agent.agent.id.clone());
+        }
+    }
+    for record in records {
+        let MoveRecord::Raised { application, raised, own } = record else { continue };
+        let is_raised =
+            |spec: &&mut RunSpec| spec.wanted == *raised && application_digest(&spec.id) == *application;
+        let Some(spec) = run_specs.iter_mut().find(is_raised) else { continue };
+        (spec.wanted, spec.is_deploying) = (*own, false);
+        spec.instances.retain(|one| one.is_active);
+        spec.instances.sort_by_key(|one| (!one.is_ready, deactivated.contains(&one.agent_id)));
+        for extra in spec.instances.split_off(spec.instances.len().min(*own as usize)) {
+            agents
+                .iter_mut()
+                .filter(|agent| agent.agent.id == extra.agent_id)
+                .for_each(|agent| give_back(agent, spec, 1));
+        }
+    }
+}
+
+/// Adds the resources of some instances to an agent's unused ones.
+fn give_back(agent: &mut AgentCapacity, spec: &RunSpec, instances: usize) {
+    let role = spec.needs.roles.iter().find(|role| agent.unused.contains_key(*role));
+    if let Some(unused) = role.and_then(|role| agent.unused.get_mut(role)) {
+        *unused = *unused + std::iter::repeat_n(spec.needs.amounts, instances).sum();
+    }
 }

@@ -12,7 +12,7 @@ mod tests;
 
 pub use self::forecast::{InstanceLoss, LossCause};
 pub(super) use self::{
-    forecast::{empty_copy, forecast},
+    forecast::{empty_copy, forecast, take_back},
     mover::{Departure, MoveFailure, Mover},
     room::{address_of, without_marathon},
 };

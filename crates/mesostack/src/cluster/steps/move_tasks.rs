@@ -197,7 +197,7 @@ impl RunContext<'_> {
     pub(super) async fn note_drained(&self, work: &Work, agent: Ipv4Addr) -> Result<(), StepError> {
         let _turn = self.moves.asked_at.lock().await;
         self.moves.mover().note_drained(agent);
-        self.write_move_tags(work, true).await
+        self.write_move_tags(work, true).await.map(drop)
     }
 
     /// Waits until applications have the instances again that they have lost with agents that are back.
@@ -221,7 +221,7 @@ impl RunContext<'_> {
         let until = Instant::now() + phases * self.engine.limits.health;
         self.follow_moves(work, None, |mover| mover.can_rest() || Instant::now() >= until).await?;
         let _turn = self.moves.asked_at.lock().await;
-        self.write_move_tags(work, true).await
+        self.write_move_tags(work, true).await.map(drop)
     }
 
     /// Carries out the mover's decisions until `has_ended`.
@@ -268,8 +268,9 @@ impl RunContext<'_> {
             self.moves.mover().expect(BTreeSet::new(), Instant::now());
         }
         let changes = self.moves.mover().decide(workloads.as_ref(), Instant::now());
-        self.write_move_tags(work, changes.is_empty()).await?;
-        if let Some(workloads) = workloads.filter(|_| !changes.is_empty()) {
+        // A user can change a number while tags are written. So the requests follow from the next answer.
+        let has_written = self.write_move_tags(work, changes.is_empty()).await?;
+        if let Some(workloads) = workloads.filter(|_| !changes.is_empty() && !has_written) {
             let outcomes = nodes.change_workloads(&masters, &changes).await;
             let mut mover = self.moves.mover();
             for (change, outcome) in changes.iter().zip(outcomes) {
@@ -280,8 +281,8 @@ impl RunContext<'_> {
         Ok(true)
     }
 
-    /// Writes the tags of the mover's records. `prunes` removes the others.
-    async fn write_move_tags(&self, work: &Work, prunes: bool) -> Result<(), StepError> {
+    /// Writes the tags of the mover's records. `prunes` removes the others. Returns false if they were right.
+    async fn write_move_tags(&self, work: &Work, prunes: bool) -> Result<bool, StepError> {
         let tags = self.moves.mover().records().iter().map(MoveRecord::tag).collect::<BTreeMap<_, _>>();
         let (is_missing, obsolete) = {
             let known = &self.known().tags;
@@ -292,8 +293,8 @@ impl RunContext<'_> {
             )
         };
         match is_missing || !obsolete.is_empty() {
-            true => self.update_tags(work, &tags, &obsolete).await,
-            false => Ok(()),
+            true => self.update_tags(work, &tags, &obsolete).await.map(|()| true),
+            false => Ok(false),
         }
     }
 }

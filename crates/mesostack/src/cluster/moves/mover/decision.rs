@@ -193,6 +193,12 @@ impl Mover {
         for address in registered {
             self.coming.0.remove(&address);
         }
+        // The step that awaits the successor of a marked agent comes after all others.
+        let offered = view.agents.iter().filter(|agent| agent.agent.active && !agent.agent.deactivated);
+        let offered = offered.filter_map(address_of).collect::<BTreeSet<_>>();
+        self.departures.retain(|agent, (departure, stage)| {
+            !(departure.is_marked && *stage == Stage::Away && offered.contains(agent))
+        });
         let are_coming = !self.coming.0.is_empty() && view.now < self.coming.1;
         let are_replaced =
             self.departures.values().any(|(other, _)| other.returns) && view.now < self.coming.1;
@@ -200,8 +206,9 @@ impl Mover {
         for (agent, departure) in
             waiting.map(|(agent, (departure, _))| (*agent, *departure)).collect::<Vec<_>>()
         {
-            let will_return =
-                self.departures.values().any(|(other, stage)| other.returns && *stage >= Stage::Moving);
+            let will_return = self.departures.values().any(|(other, stage)| {
+                other.returns && *stage >= Stage::Moving && (!other.is_marked || are_replaced)
+            });
             // The new machines of a plan are created after all marked agents that it replaces are gone.
             let can_wait = match departure.is_marked {
                 true => !departure.returns && (are_coming || are_replaced),
@@ -286,8 +293,11 @@ impl Mover {
             (application.is_recovering, application.awaited_agent) = (false, None);
         }
         let is_away = application.awaited_agent.is_some_and(|agent| self.stage(agent) >= Some(Stage::Free));
-        // The steps that replace an agent have time limits of their own.
-        if is_away || has_instances && !is_raised && application.error.is_none() {
+        // The steps that replace an agent have time limits of their own, unless they wait for this move.
+        let holds_up = self.departures.values().any(|(other, stage)| {
+            *stage == Stage::Moving && other.is_marked && (other.returns || now >= self.coming.1)
+        });
+        if is_away && !holds_up || has_instances && !is_raised && application.error.is_none() {
             application.since = now;
         }
         if application.is_judged && now >= application.since + self.patience && self.failure.is_none() {
@@ -323,10 +333,8 @@ impl Mover {
         }
         progress.is_placing |= application.awaits_placement(spec);
         if !has_instances || is_raised {
-            let (ready, goal) = (application.ready(spec), application.goal(spec));
-            progress.waits_for.get_or_insert_with(|| {
-                format!("{} to have {goal} healthy instances, not {}", spec.id, ready.min(goal))
-            });
+            let (id, goal) = (&spec.id, application.goal(spec));
+            progress.waits_for.get_or_insert_with(|| format!("{id} to have {goal} healthy instances"));
         }
         is_raised || application.error.is_some() && self.failure.is_none()
     }
@@ -455,21 +463,21 @@ impl Mover {
                 continue;
             };
             let Some(spec) = view.run_specs.iter().find(|spec| spec.id == *id) else { continue };
-            let raised = match request {
-                WorkloadChange::Scale { instances, .. } => *instances,
+            let numbers = match request {
+                WorkloadChange::Scale { instances, .. } => *instances..=*instances,
+                // Marathon does not count a task that has ended meanwhile.
                 WorkloadChange::KillAndScale { tasks, .. } => {
-                    spec.wanted - tasks.iter().map(|_| 1).sum::<u32>()
+                    spec.wanted - tasks.iter().map(|_| 1).sum::<u32>()..=spec.wanted
                 }
                 _ => continue,
             };
             let (application, own) = (application_digest(id), self.own_number(spec));
             // A record of an earlier number would claim this one.
             self.records.retain(|record| {
-                !matches!(record, MoveRecord::Raised { application: other, raised: number, .. } if *other == application && *number == raised)
+                !matches!(record, MoveRecord::Raised { application: other, raised, .. } if *other == application && numbers.contains(raised))
             });
-            if own < raised {
-                self.records.insert(MoveRecord::Raised { application, raised, own });
-            }
+            let record = |raised| MoveRecord::Raised { application: application.clone(), raised, own };
+            self.records.extend(numbers.filter(|raised| own < *raised).map(record));
         }
     }
 }

@@ -121,8 +121,9 @@ impl Mover {
         self.outdated.remove(&agent);
     }
 
-    /// Counts all drained agents as being back.
+    /// Counts all drained and all new agents as being there.
     pub(in crate::cluster) fn keep_drained(&mut self) {
+        self.coming.0.clear();
         self.departures.retain(|_, (_, stage)| *stage != Stage::Away);
     }
 
@@ -222,12 +223,11 @@ impl Mover {
                 application.ended.extend(killed.map(|one| (one.id.clone(), one.launches)));
                 (application.since, application.error) = (now, None);
             }
-            ChangeOutcome::Refused(why) => {
-                application.refuses_raise |=
-                    matches!(change, WorkloadChange::Scale { instances, .. } if *instances > spec.wanted);
-                application.error = Some(why);
+            ChangeOutcome::Refused(why) if matches!(change, WorkloadChange::Scale { instances, .. } if *instances > spec.wanted) =>
+            {
+                self.fail(MoveFailure::Other(format!("Marathon gives {id} no further instance: {why}")), now);
             }
-            ChangeOutcome::Failed(why) => application.error = Some(why),
+            ChangeOutcome::Refused(why) | ChangeOutcome::Failed(why) => application.error = Some(why),
         }
     }
 
