@@ -28,6 +28,10 @@ cd "$work"
 . "$here/parts.sh"
 # shellcheck source=tests/real/data.sh
 . "$here/data.sh"
+# shellcheck source=tests/real/gaps.sh
+. "$here/gaps.sh"
+# shellcheck source=tests/real/service.sh
+. "$here/service.sh"
 
 finish() {
     local status=$?
