@@ -143,11 +143,16 @@ fn replace_two_nodes(rehearsal: &mut Rehearsal, cloud: &Cloud) {
     }
 }
 
-/// Destroys the cluster, and after the expunge the network that it has left.
+/// Destroys the cluster, and after the expunge the networks that it and the image build have left.
 fn destroy_everything(rehearsal: &mut Rehearsal, cloud: &Cloud) {
     rehearsal.run(&["destroy", "--yes"]);
     cloud.expunge_destroyed_machines();
     rehearsal.run(&["destroy", "--yes"]);
+    for network in cloud.list("listNetworks", "network") {
+        if let Some(build) = network["name"].as_str().unwrap().strip_prefix("mesostack-build-") {
+            rehearsal.run(&["image", "gc", "--build", build, "--yes"]);
+        }
+    }
     for (command, item) in KINDS {
         // The image and its tags stay.
         let left: Vec<_> =

@@ -20,9 +20,9 @@ fn polling_seconds(seconds: f64) -> u64 {
 
 #[tokio::test(start_paused = true)]
 async fn a_first_apply_takes_three_calls_a_node_and_25_more() {
-    for agents in [3, 20] {
+    for (agents, may_expunge) in [(3, true), (20, true), (3, false)] {
         let (nodes, file) = (u64::from(3 + agents), file(3, agents));
-        let cluster = TestCluster::new().await;
+        let cluster = if may_expunge { TestCluster::with_expunge().await } else { TestCluster::new().await };
         let client = cluster.client();
         let applied = cluster.apply_over(client.clone(), &file).await.expect("an apply");
         // The calls for the lease and the plan are included.
@@ -38,6 +38,8 @@ async fn a_first_apply_takes_three_calls_a_node_and_25_more() {
         let client = cluster.client();
         cluster.destroy_over(client.clone(), &file).await.expect("a destroy");
         let calls = client.counts();
-        assert!(calls.total() - calls.polls() <= nodes + 15, "{:?}", calls.by_command);
+        // The first calls to destroy machines are sent together, before one of them is refused.
+        let limit = if may_expunge { nodes + 15 } else { 2 * nodes + 18 };
+        assert!(calls.total() - calls.polls() <= limit, "{:?}", calls.by_command);
     }
 }

@@ -200,9 +200,12 @@ impl IdNames {
     }
 }
 
-/// Replaces a host key, which is random, by a placeholder.
+/// Replaces a host key, which is random, and a digest of it by placeholders.
 fn tag(members: &mut serde_json::Map<String, Value>) {
     let Some(key) = members.get("key").and_then(Value::as_str).map(str::to_owned) else { return };
+    if key.starts_with("mesostack.hosts.") {
+        members.insert("value".to_owned(), Value::from("<digest>"));
+    }
     if key.starts_with("mesostack.hostkey.") {
         let is_key = members["value"].as_str().is_some_and(|value| value.starts_with("ssh-ed25519 "));
         members.insert("value".to_owned(), Value::from(if is_key { "<host key>" } else { "<no key>" }));
