@@ -78,7 +78,7 @@ impl Application {
     /// Returns true if the application has the instances that it needs before another one ends.
     ///
     /// An application that was never complete counts as broken after a while. It then needs those that are ready now.
-    pub(super) fn has_its_instances(&mut self, spec: &RunSpec, patience: Duration, now: Instant) -> bool {
+    pub(super) fn has_its_instances(&mut self, spec: &RunSpec, time_limit: Duration, now: Instant) -> bool {
         let ready = self.ready(spec);
         if ready >= spec.wanted && !spec.is_deploying {
             (self.is_judged, self.fewer) = (true, None);
@@ -86,7 +86,8 @@ impl Application {
         }
         let is_starting = self.active(spec).any(|one| !one.is_ready && one.health != Some(Health::Failing));
         // A deployment with enough healthy instances waits for readiness checks.
-        let limit = if is_starting || ready >= spec.wanted { patience } else { patience.min(BROKEN_AFTER) };
+        let limit =
+            if is_starting || ready >= spec.wanted { time_limit } else { time_limit.min(BROKEN_AFTER) };
         if !self.is_judged && now >= self.since + limit {
             (self.is_judged, self.fewer, self.since) = (true, Some(ready), now);
         }

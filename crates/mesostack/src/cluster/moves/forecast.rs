@@ -40,11 +40,11 @@ pub struct InstanceLoss {
 pub enum LossCause {
     /// The other agents lack resources, or don't meet its constraints.
     NoRoom,
-    /// It is bound to its agent by a persistent volume.
+    /// The instance is bound to its agent by a persistent volume.
     PersistentVolume,
-    /// Its definition allows no extra instance.
+    /// The definition allows no extra instance.
     NoExtraInstance,
-    /// It lacks instances already, or is being deployed.
+    /// The application lacks instances already, or is being deployed.
     Incomplete,
 }
 

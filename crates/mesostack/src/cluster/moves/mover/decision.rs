@@ -142,8 +142,8 @@ impl Mover {
     /// Waits for a daemon, and fails after the time limit.
     fn block(&mut self, waits_for: &str, now: Instant) {
         waits_for.clone_into(&mut self.waits_for);
-        if now >= *self.blocked_since.get_or_insert(now) + self.patience {
-            let seconds = self.patience.as_secs();
+        if now >= *self.blocked_since.get_or_insert(now) + self.time_limit {
+            let seconds = self.time_limit.as_secs();
             self.fail(MoveFailure::Other(format!("the run has waited {seconds} s for {waits_for}")), now);
         }
     }
@@ -287,7 +287,7 @@ impl Mover {
         progress: &mut Progress<'a>,
     ) -> bool {
         let (is_raised, now) = (own < spec.wanted, view.now);
-        let has_instances = application.has_its_instances(spec, self.patience, now);
+        let has_instances = application.has_its_instances(spec, self.time_limit, now);
         leaving.retain(|one| one.is_ready);
         if has_instances {
             (application.is_recovering, application.awaited_agent) = (false, None);
@@ -300,9 +300,9 @@ impl Mover {
         if is_away && !holds_up || has_instances && !is_raised && application.error.is_none() {
             application.since = now;
         }
-        if application.is_judged && now >= application.since + self.patience && self.failure.is_none() {
+        if application.is_judged && now >= application.since + self.time_limit && self.failure.is_none() {
             let (ready, goal, seconds) =
-                (application.ready(spec), application.goal(spec), self.patience.as_secs());
+                (application.ready(spec), application.goal(spec), self.time_limit.as_secs());
             let why = match (&application.error, &spec.last_failure) {
                 (Some(error), _) => format!("Marathon does not change {}: {error}", spec.id),
                 (None, failure) => {

@@ -37,15 +37,15 @@ pub(in crate::cluster) struct Departure {
 /// The progress of an agent that leaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Stage {
-    /// Its step has not begun.
+    /// The agent's step has not begun.
     Planned,
-    /// It waits for room.
+    /// The agent waits for room.
     Waiting,
-    /// Its tasks move.
+    /// The agent's tasks move.
     Moving,
-    /// It may be drained.
+    /// The agent may be drained.
     Free,
-    /// It was drained, and has not returned.
+    /// The agent was drained, and has not returned.
     Away,
 }
 
@@ -53,7 +53,7 @@ enum Stage {
 #[derive(Debug)]
 pub(in crate::cluster) struct Mover {
     /// The time that an application or a daemon has for each step.
-    patience: Duration,
+    time_limit: Duration,
     departures: BTreeMap<Ipv4Addr, (Departure, Stage)>,
     applications: BTreeMap<String, Application>,
     /// The tags that have to exist before the requests are sent.
@@ -74,9 +74,9 @@ pub(in crate::cluster) struct Mover {
 
 impl Mover {
     /// Continues from the records of earlier runs.
-    pub(in crate::cluster) fn new(records: BTreeSet<MoveRecord>, patience: Duration, now: Instant) -> Self {
+    pub(in crate::cluster) fn new(records: BTreeSet<MoveRecord>, time_limit: Duration, now: Instant) -> Self {
         Self {
-            patience,
+            time_limit,
             departures: BTreeMap::new(),
             applications: BTreeMap::new(),
             records,
