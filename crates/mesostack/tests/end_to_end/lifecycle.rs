@@ -53,6 +53,7 @@ fn run_all_steps(rehearsal: &mut Rehearsal) {
 
     rehearsal.run(&["image", "validate"]);
     first_cluster::run_all_commands(rehearsal, &examples);
+    remove_build_network(rehearsal, &cloud);
     let status = rehearsal.ask(&["status"]);
     assert_eq!(status["healthy"], true, "{status}");
 
@@ -143,16 +144,21 @@ fn replace_two_nodes(rehearsal: &mut Rehearsal, cloud: &Cloud) {
     }
 }
 
-/// Destroys the cluster, and after the expunge the networks that it and the image build have left.
-fn destroy_everything(rehearsal: &mut Rehearsal, cloud: &Cloud) {
-    rehearsal.run(&["destroy", "--yes"]);
+/// Removes the network of the image build, which its destroyed machine keeps until the expunge.
+fn remove_build_network(rehearsal: &mut Rehearsal, cloud: &Cloud) {
     cloud.expunge_destroyed_machines();
-    rehearsal.run(&["destroy", "--yes"]);
     for network in cloud.list("listNetworks", "network") {
         if let Some(build) = network["name"].as_str().unwrap().strip_prefix("mesostack-build-") {
             rehearsal.run(&["image", "gc", "--build", build, "--yes"]);
         }
     }
+}
+
+/// Destroys the cluster, and after the expunge the network that it has left.
+fn destroy_everything(rehearsal: &mut Rehearsal, cloud: &Cloud) {
+    rehearsal.run(&["destroy", "--yes"]);
+    cloud.expunge_destroyed_machines();
+    rehearsal.run(&["destroy", "--yes"]);
     for (command, item) in KINDS {
         // The image and its tags stay.
         let left: Vec<_> =
