@@ -111,7 +111,8 @@ async fn twenty_commands_run_on_one_connection_though_the_server_allows_ten_at_o
 async fn a_command_that_takes_too_long_is_ended_on_the_machine() {
     let (server, session) = logged_in().await;
     let mark = server.scratch().join("ended");
-    let script = format!("trap 'touch {}; exit' TERM; echo started; sleep 60 & wait", mark.display());
+    // The shell writes the file itself. TERM comes several times, and would end a program such as `touch`.
+    let script = format!("trap ': >{}; exit' TERM; echo started; sleep 60 & wait", mark.display());
     // On a busy host, the command may not have started when its time is over. Then it gets more. Other lines
     // come from the start-up files of the login shell, which may take longer.
     for seconds in [2, 10, 40] {
