@@ -3,7 +3,7 @@
 # make test       everything that CI runs
 # make test-long  the same with many more repetitions, and third-party clients on machines
 # make test-real PACKAGES=DIR
-#                 applications and day-two commands with real Mesos and Marathon: docs/real-programs.md
+#                 applications and day-two commands with real Mesos and Marathon: docs/reference/real-programs.md
 # make check      formatting, lints and unit tests: quick, for every change
 # make bench      what the work takes in calls, time and memory: the tables of bench/README.md
 # make build      the programs, in target/debug

@@ -1,4 +1,4 @@
-# A cluster as people described it for Terraform 0.6. docs/coming-from-packer-and-terraform.md shows what replaces it.
+# A cluster as people described it for Terraform 0.6. docs/start/coming-from-packer-and-terraform.md shows what replaces it.
 
 variable "cs_api_url" {
     description = "Address of the CloudStack API. Usually given as TF_VAR_cs_api_url"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs applications and the day-two commands on a cluster with real Mesos and Marathon: run.sh PACKAGES [PART…]
-# docs/real-programs.md describes the packages, the parts and the variables.
+# docs/reference/real-programs.md describes the packages, the parts and the variables.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 
@@ -45,7 +45,7 @@ finish() {
     exit "$status"
 }
 for part in "${parts[@]}"; do
-    declare -F "part_$part" >/dev/null || { echo "there is no part $part: see docs/real-programs.md" >&2 && exit 64; }
+    declare -F "part_$part" >/dev/null || { echo "there is no part $part: see docs/reference/real-programs.md" >&2 && exit 64; }
 done
 trap finish EXIT
 trap 'exit 130' INT TERM

@@ -3,7 +3,7 @@
 //! The engine and the image builder report their progress only through events. The command line shows them as a live tree,
 //! as lines or as JSON. A journal stores them for `mesostack timeline`.
 //!
-//! The JSON form is a documented interface (docs/events.md). Additions keep the version [`SCHEMA`]; changes and removals
+//! The JSON form is a documented interface (docs/reference/events.md). Additions keep the version [`SCHEMA`]; changes and removals
 //! need a new one.
 
 mod steps;

@@ -108,7 +108,7 @@ fn every_section_of_a_file_is_read() {
 
 #[test]
 fn the_documented_example_parses() {
-    let page = include_str!("../../../../docs/devcloud-faults.md");
+    let page = include_str!("../../../../docs/devcloud/devcloud-faults.md");
     let example =
         page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).expect("an example");
     let file = FaultsFile::parse(example).unwrap_or_else(|problems| panic!("{problems:?}"));

@@ -1,6 +1,6 @@
 //! The settings of the connection to the cloud, each with its source.
 //!
-//! Keys are sent only to the address that belongs to them. docs/settings.md has the order of the sources.
+//! Keys are sent only to the address that belongs to them. docs/reference/settings.md has the order of the sources.
 
 use std::{fmt, path::PathBuf, time::Duration};
 

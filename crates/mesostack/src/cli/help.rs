@@ -86,7 +86,7 @@ mod tests {
 
     #[test]
     fn docs_json_md_has_a_row_for_every_command() {
-        let page = include_str!("../../../../docs/json.md");
+        let page = include_str!("../../../../docs/reference/json.md");
         let rows = page.lines().filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
         let rows = rows.collect::<Vec<_>>();
         let missing = leaves(&Cli::command(), "")

@@ -46,7 +46,7 @@ fn problem(complaint: &miette::Report, document: &Document) -> Option<Problem> {
             document.source.problem(path, format!("could not get the API keys: {}", with_causes(missing)));
         return Some(problem.help(
             "keys can come from the environment, a cloudmonkey profile, a cloudstack.ini or a command; \
-             docs/settings.md describes them",
+             docs/reference/settings.md describes them",
         ));
     }
     let refused = cause::<cloudstack::Error>(complaint).filter(|error| error.is_unauthorized())?;

@@ -1,7 +1,7 @@
 //! The contents of `mesostack.toml`, parsed and checked.
 //!
 //! Each section has a file: its struct, its keys with their defaults, its checks. To add a key, add a field, read it in the
-//! section's `read`, and add a row to docs/mesostack.toml.md.
+//! section's `read`, and add a row to docs/reference/mesostack.toml.md.
 //!
 //! Everything that can be checked without the cloud is checked here: names, ranges, ports, numbers, unknown keys. Errors
 //! point at the line of the file.

@@ -36,7 +36,7 @@ impl Proposal {
             let mut advice =
                 problems.iter().filter_map(|problem| problem.help.as_deref()).collect::<Vec<_>>();
             if advice.is_empty() {
-                advice.push("docs/mesostack.toml.md describes every key");
+                advice.push("docs/reference/mesostack.toml.md describes every key");
             }
             return Err(UnusableKeys { message: messages.join("; "), help: advice.join("; ") });
         }

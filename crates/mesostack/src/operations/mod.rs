@@ -70,7 +70,7 @@ pub trait Command: fmt::Debug {
     /// Starts a journal for a part of the operation.
     fn start_journal(&self, operation: &Operation<'_>) -> Journal;
 
-    /// Shows an event of `docs/events.md`: its fields to programs, or its text to people.
+    /// Shows an event of `docs/reference/events.md`: its fields to programs, or its text to people.
     ///
     /// # Errors
     /// The output cannot be written.

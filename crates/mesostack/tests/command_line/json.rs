@@ -1,4 +1,4 @@
-//! docs/json.md has the fields that the commands print.
+//! docs/reference/json.md has the fields that the commands print.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::{mesostack, plans::TestZone, run};
 
-const PAGE: &str = include_str!("../../../../docs/json.md");
+const PAGE: &str = include_str!("../../../../docs/reference/json.md");
 
 /// Returns the documented fields of a command: all names in the last column that are not in parentheses.
 fn documented(command: &str) -> BTreeSet<String> {
@@ -22,7 +22,7 @@ fn documented(command: &str) -> BTreeSet<String> {
         .clone()
         .find(|(cell, _)| *cell == command)
         .or_else(|| rows.clone().find(|(cell, _)| is_row(cell)));
-    let (_, fields) = row.unwrap_or_else(|| panic!("docs/json.md has no row for {command}"));
+    let (_, fields) = row.unwrap_or_else(|| panic!("docs/reference/json.md has no row for {command}"));
     let mut depth = 0;
     let outside = fields.chars().filter(|c| {
         depth += i32::from(*c == '(') - i32::from(*c == ')');

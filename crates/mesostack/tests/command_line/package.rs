@@ -19,7 +19,7 @@ const FILES: &[&str] = &[
     "share/doc/mesostack/LICENSE-APACHE",
     "share/doc/mesostack/README.md",
     "share/doc/mesostack/THIRD-PARTY-LICENSES",
-    "share/doc/mesostack/docs/install.md",
+    "share/doc/mesostack/docs/start/install.md",
     "share/doc/mesostack/examples/mesostack.toml",
     "share/doc/mesostack/mesostack.cdx.json",
     "share/fish/vendor_completions.d/mesostack.fish",

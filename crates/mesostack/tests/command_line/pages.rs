@@ -1,5 +1,5 @@
 //! The shell commands of the documentation, run word for word in one simulated zone. The rehearsal on real machines runs those
-//! of docs/first-cluster.md.
+//! of docs/start/first-cluster.md.
 //!
 //! A block that begins with ```` ```sh ```` is run. The rehearsal runs those with ```` ```sh machines ````. One that needs the internet, a real machine or a clone begins with
 //! ```` ```sh not-tested ````.
@@ -45,7 +45,9 @@ fn blocks(page: &str) -> Vec<Block> {
 /// Returns the pages with their names.
 fn pages() -> Vec<(String, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let found = fs::read_dir(root.join("docs")).unwrap().map(|entry| entry.unwrap().path());
+    let folders = ["", "start", "guides", "reference", "devcloud"].map(|part| root.join("docs").join(part));
+    let found = folders.iter().flat_map(|folder| fs::read_dir(folder).unwrap());
+    let found = found.map(|entry| entry.unwrap().path());
     let mut found = found.chain([root.join("README.md")]).collect::<Vec<_>>();
     found.retain(|path| path.extension().is_some_and(|extension| extension == "md"));
     found.sort();

@@ -1,17 +1,17 @@
-//! The page docs/first-cluster.md, run word for word: its file, and every block of shell commands. Blocks of other pages that
+//! The page docs/start/first-cluster.md, run word for word: its file, and every block of shell commands. Blocks of other pages that
 //! begin with ```` ```sh machines ```` follow.
 
 use std::{path::Path, process::Command, time::Instant};
 
 use crate::rehearsal::{Rehearsal, program};
 
-pub(crate) const PAGE: &str = include_str!("../../../../docs/first-cluster.md");
+pub(crate) const PAGE: &str = include_str!("../../../../docs/start/first-cluster.md");
 
 /// Other pages with commands for a running cluster.
 const OTHER_PAGES: [&str; 3] = [
-    include_str!("../../../../docs/security.md"),
-    include_str!("../../../../docs/heal.md"),
-    include_str!("../../../../docs/backup.md"),
+    include_str!("../../../../docs/guides/security.md"),
+    include_str!("../../../../docs/guides/heal.md"),
+    include_str!("../../../../docs/guides/backup.md"),
 ];
 
 /// Names in the page that are examples, and what stands for them in the test.

@@ -1,4 +1,4 @@
-//! The three commands of docs/coming-from-packer-and-terraform.md, from the files of examples/from-2015 to a cluster.
+//! The three commands of docs/start/coming-from-packer-and-terraform.md, from the files of examples/from-2015 to a cluster.
 
 use std::{fs, path::Path};
 
@@ -7,7 +7,7 @@ use crate::{
     rehearsal::Rehearsal,
 };
 
-const PAGE: &str = include_str!("../../../../docs/coming-from-packer-and-terraform.md");
+const PAGE: &str = include_str!("../../../../docs/start/coming-from-packer-and-terraform.md");
 
 /// The keys of `[security]` that switch a measure on.
 pub(crate) const MEASURES: [&str; 4] = ["tls", "password", "authentication", "firewall"];

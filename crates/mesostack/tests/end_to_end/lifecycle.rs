@@ -29,7 +29,7 @@ const LAST_MOMENT: Duration = Duration::from_millis(2_500);
 /// The time until a killed run's lease has expired: 10 s, and the pause before the next lease.
 const LEASE_EXPIRY: Duration = Duration::from_secs(13);
 
-/// The file of docs/first-cluster.md with another number of agents.
+/// The file of docs/start/first-cluster.md with another number of agents.
 fn file(examples: &Examples, agents: u16) -> String {
     let file = examples.file().replace("agents = 3", &format!("agents = {agents}"));
     assert!(file.contains(&format!("agents = {agents}")), "{file}");

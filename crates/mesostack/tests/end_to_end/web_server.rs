@@ -1,4 +1,4 @@
-//! The web server of docs/first-cluster.md, while its cluster is changed.
+//! The web server of docs/start/first-cluster.md, while its cluster is changed.
 
 use std::{
     net::IpAddr,

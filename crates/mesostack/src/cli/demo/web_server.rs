@@ -1,4 +1,4 @@
-//! The application of the demo: the web server of docs/first-cluster.md.
+//! The application of the demo: the web server of docs/start/first-cluster.md.
 
 use std::time::Duration;
 
@@ -73,7 +73,7 @@ mod tests {
 
     #[test]
     fn the_web_server_is_that_of_the_tutorial() {
-        let page = include_str!("../../../../../docs/first-cluster.md");
+        let page = include_str!("../../../../../docs/start/first-cluster.md");
         let (_, rest) = page.split_once("web.json <<'END'").unwrap();
         let (file, _) = rest.split_once("END").unwrap();
         assert_eq!(serde_json::from_str::<Value>(file).unwrap(), definition());

@@ -137,8 +137,8 @@ async fn connect(document: &Document) -> Result<(Client, Vec<Check>), Vec<Check>
     let settings = match found {
         Ok(Ok(settings)) => settings,
         Ok(Err(error)) => {
-            let cure =
-                help_of(&error).unwrap_or_else(|| "docs/settings.md lists the sources of keys".to_owned());
+            let cure = help_of(&error)
+                .unwrap_or_else(|| "docs/reference/settings.md lists the sources of keys".to_owned());
             return Err(vec![Check::failed("API keys", messages(&error), cure)]);
         }
         Err(_) => {

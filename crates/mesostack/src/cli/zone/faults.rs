@@ -47,7 +47,7 @@ pub(super) async fn faults(run: &Run, faults: &ZoneFaults) -> miette::Result<Exi
 /// A file of faults with all its problems.
 #[derive(Debug, thiserror::Error, Diagnostic)]
 #[error("{name} is not a valid file of faults")]
-#[diagnostic(help("docs/devcloud-faults.md describes it"))]
+#[diagnostic(help("docs/devcloud/devcloud-faults.md describes it"))]
 struct InvalidFaultsFile {
     name: String,
     #[source_code]

@@ -1,4 +1,4 @@
-//! docs/mesostack.toml.md and examples/mesostack.toml agree with the keys and defaults of the code.
+//! docs/reference/mesostack.toml.md and examples/mesostack.toml agree with the keys and defaults of the code.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use toml::de::DeTable;
 use super::super::{base_path::BasePath, document::read_spec, section::Findings};
 use super::*;
 
-const REFERENCE: &str = include_str!("../../../../../docs/mesostack.toml.md");
+const REFERENCE: &str = include_str!("../../../../../docs/reference/mesostack.toml.md");
 const EXAMPLE: &str = include_str!("../../../../../examples/mesostack.toml");
 
 /// Returns all keys, such as `cluster.masters`, with their defaults.
@@ -48,12 +48,14 @@ fn the_reference_lists_every_key_with_its_default() {
             None => format!("`{key}` is not a key of [{section}]"),
             Some(_) => continue,
         };
-        differences.push(format!("docs/mesostack.toml.md:{line}: {difference}"));
+        differences.push(format!("docs/reference/mesostack.toml.md:{line}: {difference}"));
     }
     for (path, default) in missing {
         let (section, key) = path.split_once('.').expect("a section");
         let default = default.map(|default| format!("`{default}` ")).unwrap_or_default();
-        differences.push(format!("docs/mesostack.toml.md: add to [{section}]: | `{key}` | {default}| … |"));
+        differences.push(format!(
+            "docs/reference/mesostack.toml.md: add to [{section}]: | `{key}` | {default}| … |"
+        ));
     }
     assert_no_differences(&differences);
 }
