@@ -67,7 +67,7 @@ install_packages() {
 
 set_up_packages() {
     if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
-        say "not a Debian or Ubuntu host: no packages installed; machines need root and the packages named in README.md"
+        say "not a Debian or Ubuntu host: no packages installed; machines need root and the packages named in docs/start/install.md"
         return
     fi
     local missing

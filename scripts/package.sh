@@ -43,7 +43,6 @@ if [ -z "$programs" ]; then
     programs=$staging/installed/bin
 fi
 version=$("$programs/mesostack" --version | cut -d' ' -f2)
-homepage=$(sed -n 's/^repository = "\(.*\)"/\1/p' Cargo.toml)
 # The same sources give the same archives.
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct 2>/dev/null || date +%s)
 export SOURCE_DATE_EPOCH
@@ -81,7 +80,7 @@ components() {
 # Writes a table of the components, and then each licence text once, with the components that have it.
 licences() {
     local name version licence folder files=()
-    printf 'mesostack contains these components. To link it with another C library, build it from its source:\n%s\n\n' "$homepage"
+    printf 'mesostack contains these components. To link it with another C library, build it from its source.\n\n'
     while read -r name version licence; do
         printf '%-32s %-16s %s\n' "$name" "$version" "$licence"
         for folder in "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/"$name-$version"; do
@@ -116,7 +115,7 @@ completions() { install -D -m 644 <("$programs/mesostack" completions "$1") "$tr
 completions bash bash-completion/completions/mesostack
 completions zsh zsh/site-functions/_mesostack
 completions fish fish/vendor_completions.d/mesostack.fish
-cp -r README.md CHANGELOG.md LICENSE-MIT LICENSE-APACHE docs examples "$doc"
+cp -r --parents {README,CHANGELOG,CONTRIBUTING,ARCHITECTURE,bench/README}.md LICENSE-MIT LICENSE-APACHE docs examples "$doc"
 { c_library && crates; } >"$staging/components"
 licences <"$staging/components" >"$doc/THIRD-PARTY-LICENSES"
 components "$version" <"$staging/components" >"$doc/mesostack.cdx.json"
@@ -145,7 +144,6 @@ Installed-Size: $(du -sk "$debian/usr" | cut -f1)
 Recommends: $(scripts/host-setup.sh zone-packages | paste -sd, | sed 's/,/, /g')
 Section: admin
 Priority: optional
-Homepage: $homepage
 Description: builds a Mesos image on Apache CloudStack, and deploys a cluster from it
  One program and one file describe, deploy, grow and watch a cluster of ZooKeeper,
  Mesos and Marathon. The recommended packages run a local zone for rehearsals.
