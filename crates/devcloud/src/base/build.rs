@@ -105,7 +105,7 @@ fn build(result: &Path, fill: impl FnOnce(&Path) -> Result<(), BaseError>) -> Re
 
 /// Builds the base template in the directory `tree`.
 pub(super) fn base_template(recipe: &Recipe, tree: &Path, progress: &dyn Fn(&str)) -> Result<(), BaseError> {
-    progress("building the base template (Debian 12) with mmdebstrap; this is done once");
+    progress("mmdebstrap to build the base template (Debian 12); this is done once");
     let what = "build the base template with mmdebstrap (does this host reach its Debian mirror?)";
     mmdebstrap(what, &recipe.packages, "minbase", &PACKAGES.join(","), tree, progress)?;
     finish(recipe, tree)
@@ -147,10 +147,8 @@ pub(super) fn mmdebstrap(
     let mut last = Vec::new();
     if let Some(said) = child.stderr.take() {
         for line in BufReader::new(said).lines().map_while(Result::ok) {
-            // Lines with "I: " name mmdebstrap's own steps. The rest is progress bars and output of other
-            // programs.
-            if let Some(step) = line.strip_prefix("I: ") {
-                progress(step);
+            if let Some(step) = step_of(&line) {
+                progress(&step);
             }
             last.push(line);
             if last.len() > 15 {
@@ -163,6 +161,12 @@ pub(super) fn mmdebstrap(
         return Ok(());
     }
     Err(BaseError::Step { what, output: last.join("\n") })
+}
+
+/// Describes the step that a line of mmdebstrap announces. Other lines are remarks, progress bars and output of other programs.
+fn step_of(line: &str) -> Option<String> {
+    let step = line.strip_prefix("I: ")?.strip_suffix("...")?;
+    Some(format!("mmdebstrap, which is {step}"))
 }
 
 fn finish(recipe: &Recipe, tree: &Path) -> Result<(), BaseError> {
@@ -223,5 +227,20 @@ pub(super) fn remove(tree: &Path) -> Result<(), BaseError> {
     match fs::remove_dir_all(tree) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error).at("remove", tree),
         _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_steps_of_mmdebstrap_are_reported() {
+        assert_eq!(step_of("I: extracting archives...").unwrap(), "mmdebstrap, which is extracting archives");
+        for other in
+            ["I: success in 117.2078 seconds", "I: automatically chosen format: directory", "Unpacking..."]
+        {
+            assert_eq!(step_of(other), None, "{other}");
+        }
     }
 }

@@ -33,7 +33,7 @@ pub(super) fn inputs(packages: &HostPackages) -> impl serde::Serialize {
 
 /// Builds the layer in the directory `layer`.
 pub(super) fn build(packages: &HostPackages, layer: &Path, progress: &dyn Fn(&str)) -> Result<(), BaseError> {
-    progress("fetching Debian's cloud kernel with mmdebstrap; this is done once");
+    progress("mmdebstrap to fetch Debian's cloud kernel; this is done once");
     fs::create_dir_all(layer).at("make", layer)?;
     let unpacked = layer.join("unpacked");
     let what = "fetch the kernel with mmdebstrap (does this host reach its Debian mirror?)";

@@ -23,7 +23,7 @@ pub const NAME: &str = "Debian 12";
 
 /// Provides the base template as a layer in `layers`. Builds it into `cache` if it is not there yet.
 ///
-/// Reports each step to `progress`. Blocks, for a minute or more if it builds.
+/// Reports each step to `progress`, in words that follow "waits for". Blocks, for a minute or more if it builds.
 ///
 /// # Errors
 /// Returns an error if mmdebstrap fails, with the end of its output, or if a directory cannot be written.
@@ -34,7 +34,7 @@ pub fn prepare(cache: &Path, layers: &Path, progress: &dyn Fn(&str)) -> Result<B
         &cache.join(&layer.0),
         &layers.join(&layer.0),
         |tree| build::base_template(&recipe, tree, progress),
-        || progress("copying the base template into the zone"),
+        || progress("its copy of the base template"),
     )?;
     Ok(BaseTemplate {
         name: NAME.to_owned(),
@@ -52,7 +52,7 @@ pub(crate) fn prepare_kernel(cache: &Path, layers: &Path, progress: &dyn Fn(&str
         &cache.join(format!("{KERNEL_LAYER}-{}", recipe::digest(&kernel::inputs(&packages)))),
         &layers.join(KERNEL_LAYER),
         |tree| kernel::build(&packages, tree, progress),
-        || progress("copying the kernel into the zone"),
+        || progress("its copy of the kernel"),
     )
     .map(drop)
 }

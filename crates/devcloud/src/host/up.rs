@@ -63,7 +63,7 @@ pub async fn up_as(
         return status(places, &options.name);
     }
     prepare(places, &place, options, &settings, progress.clone()).await?;
-    progress("opening the zone");
+    progress("its API to answer");
     start_serving(&place, options, cloudstack).await?;
     drop(lock_held);
     status(places, &options.name)
