@@ -33,6 +33,8 @@ pub(super) fn scrape_configuration(export: &Export) -> String {
     let mut text = format!(
         "# Cluster {cluster}, written by `mesostack export prometheus-config`. Use this file as prometheus.yml, or name it in\n\
          # scrape_config_files (Prometheus 2.43 or later).\n\
+         # As prometheus.yml, it loads the rules of `mesostack export alerts > mesos-alerts.yml` with this line:\n\
+         # rule_files: [mesos-alerts.yml]\n\
          scrape_configs:\n  - job_name: {}\n{access}    static_configs:\n",
         json!(cluster)
     );

@@ -2,15 +2,23 @@
 
 use cloudstack::Id;
 
+/// The kind of resource that the provider imports only from version 0.7.0 on. With earlier ones, its block fails the whole plan.
+const ADDRESS: &str = "cloudstack_ipaddress";
+
 /// Writes a block for each resource. The provider finds a resource of a project as `PROJECT/ID`.
 pub(super) fn import_blocks(resources: &[(&'static str, String, Id)], project: Option<&str>) -> String {
     let project = project.map(|project| format!("{project}/")).unwrap_or_default();
     let block = |(kind, name, id): &(&str, String, Id)| {
-        format!(
+        let block = format!(
             "import {{\n  to = {kind}.{}\n  id = {}\n}}\n",
             identifier(name),
             serde_json::json!(format!("{project}{id}").replace("${", "$${").replace("%{", "%%{"))
-        )
+        );
+        if *kind != ADDRESS {
+            return block;
+        }
+        let commented = block.lines().map(|line| format!("# {line}\n")).collect::<String>();
+        format!("# The provider imports public addresses from version 0.7.0-rc1 on.\n{commented}")
     };
     resources.iter().map(block).collect::<Vec<_>>().join("\n")
 }
@@ -34,5 +42,12 @@ mod tests {
         let in_project = import_blocks(&example("/key").resources, Some("Web ${Team}"));
         assert!(in_project.contains(r#"id = "Web $${Team}/id-1""#), "{in_project}");
         assert_eq!(identifier("1 größer"), "_1_gr__er");
+    }
+
+    #[test]
+    fn the_block_of_the_public_address_is_a_comment_with_the_provider_s_version() {
+        let blocks = import_blocks(&[(ADDRESS, "mesos".to_owned(), Id::from("id-2"))], None);
+        assert!(blocks.lines().all(|line| line.starts_with("# ")), "{blocks}");
+        assert!(blocks.contains("0.7.0") && blocks.contains("to = cloudstack_ipaddress.mesos"), "{blocks}");
     }
 }
