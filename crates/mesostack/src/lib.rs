@@ -6,6 +6,7 @@ pub mod adopt;
 pub mod backup;
 pub mod cluster;
 pub mod config;
+mod counted;
 mod drawing;
 pub mod events;
 pub mod export;
@@ -25,6 +26,7 @@ pub mod transfer;
 pub mod verify;
 
 pub use self::{
+    counted::counted,
     operations::{heal, upgrade},
     parent_folder::parent_folder,
 };

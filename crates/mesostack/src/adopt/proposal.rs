@@ -353,7 +353,11 @@ impl fmt::Display for Proposal {
             Some(address) => writeln!(f, ", public address {address}")?,
             None => writeln!(f)?,
         }
-        writeln!(f, "taken over as they are:")?;
+        match (nodes.is_empty(), self.obstacles.is_empty()) {
+            (false, _) => writeln!(f, "taken over as they are:")?,
+            (true, true) => writeln!(f, "already adopted: no further machine is taken over")?,
+            (true, false) => writeln!(f, "no machine is taken over")?,
+        }
         let width = nodes.iter().map(|node| node.machine.name.chars().count()).max().unwrap_or_default();
         for node in nodes {
             let address = node.address.map(|address| address.to_string()).unwrap_or_default();

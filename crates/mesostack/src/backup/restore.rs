@@ -19,6 +19,7 @@ use super::{
     servers::{self, Script},
 };
 use crate::{
+    counted,
     events::{Listener, Steps},
     node::{Members, NodeEndpoint, Status},
 };
@@ -54,7 +55,7 @@ impl RestoreTarget<'_> {
         Steps { phase: "restore", listener: Arc::clone(&self.listener) }
     }
 
-    /// Checks that all masters can be reached and have their ZooKeeper from mesostack. Changes nothing that is in use.
+    /// Checks that all masters can be reached and have their ZooKeeper from mesostack. Changes nothing.
     ///
     /// # Errors
     /// A master is not reached, or was set up by others.
@@ -107,8 +108,10 @@ impl RestoreTarget<'_> {
         let mut differences = Vec::new();
         if let Some(NodeCounts { nodes, ephemeral }) = other_counts {
             let (found, expected) = (nodes.saturating_sub(ephemeral + 2), backup.contents.nodes);
-            differences
-                .push(format!("ZooKeeper had {found} nodes after its start, and the backup has {expected}"));
+            differences.push(format!(
+                "ZooKeeper had {} after its start, and the backup has {expected}",
+                counted(found, "node")
+            ));
         }
         if backup.manifest.marathon.is_some() {
             differences.extend(self.differences_in_marathon(&backup.definitions).await?);

@@ -29,6 +29,7 @@ const PRELUDE: &str = include_str!("scripts/prelude.sh");
 pub(super) enum Script {
     List,
     Prepare,
+    Clear,
     Stop,
     Replace,
     StartZooKeeper,
@@ -42,6 +43,7 @@ impl Script {
         match self {
             Self::List => ("looking at ZooKeeper's data", include_str!("scripts/list.sh")),
             Self::Prepare => ("preparing the restore", include_str!("scripts/prepare.sh")),
+            Self::Clear => ("removing the copy of an earlier restore", include_str!("scripts/clear.sh")),
             Self::Stop => ("stopping Marathon, Mesos and ZooKeeper", include_str!("scripts/stop.sh")),
             Self::Replace => ("replacing ZooKeeper's data", include_str!("scripts/replace.sh")),
             Self::StartZooKeeper => ("starting ZooKeeper", include_str!("scripts/start-zookeeper.sh")),
@@ -104,7 +106,7 @@ pub(super) async fn run_on_all(
     try_join_all(masters.iter().map(|at| run(nodes, at, script))).await
 }
 
-/// Prepares all masters for a restore. Nothing is stopped or replaced yet.
+/// Reads the state of all masters before a restore. Changes nothing.
 pub(super) async fn prepare(nodes: &dyn Masters, masters: &[NodeEndpoint]) -> Result<Vec<Readiness>, Error> {
     let outputs = run_on_all(nodes, masters, Script::Prepare).await?;
     let parsed = outputs.iter().map(|output| Readiness::parse(output)).collect::<Option<_>>();
@@ -118,6 +120,7 @@ pub(super) async fn send(
     readiness: &Readiness,
     files: &Path,
 ) -> Result<(), Error> {
+    run(nodes, at, Script::Clear).await?;
     nodes.upload(at, files, &format!("{}/restored", readiness.data), Instant::now() + SCRIPT_TIMEOUT).await
 }
 

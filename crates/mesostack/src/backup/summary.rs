@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::{Manifest, MarathonPart, ZooKeeperPart};
+use crate::counted;
 
 /// Origin of a backup.
 #[derive(Debug, Serialize)]
@@ -34,18 +35,26 @@ impl<'a> Summary<'a> {
         let ZooKeeperPart { version, nodes, .. } = self.zookeeper;
         let _ = writeln!(
             text,
-            "ZooKeeper  {}: {nodes} nodes",
-            version.as_deref().unwrap_or("unknown version").escape_debug()
+            "ZooKeeper  {}: {}",
+            version.as_deref().unwrap_or("unknown version").escape_debug(),
+            counted(nodes, "node")
         );
         let _ = match self.marathon {
             Some(MarathonPart { version, applications, pods: 0, .. }) => {
-                writeln!(text, "Marathon   {}: {applications} applications", version.escape_debug())
+                writeln!(
+                    text,
+                    "Marathon   {}: {}",
+                    version.escape_debug(),
+                    counted(applications, "application")
+                )
             }
             Some(MarathonPart { version, applications, pods, .. }) => {
                 writeln!(
                     text,
-                    "Marathon   {}: {applications} applications, {pods} pods",
-                    version.escape_debug()
+                    "Marathon   {}: {}, {}",
+                    version.escape_debug(),
+                    counted(applications, "application"),
+                    counted(pods, "pod")
                 )
             }
             None => writeln!(text, "Marathon   did not answer: only its state in ZooKeeper is there"),

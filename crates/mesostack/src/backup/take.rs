@@ -19,6 +19,7 @@ use super::{
     zookeeper::select,
 };
 use crate::{
+    counted,
     events::{Listener, Steps},
     node::NodeEndpoint,
     parent_folder,
@@ -76,7 +77,7 @@ impl BackupSource<'_> {
         let marathon = self.nodes.marathon(self.masters, soon).await;
         let folder = parent_folder(target);
         let copying = self.copy(&leader, marathon.as_ref(), folder);
-        let detail = |(_, copy, _): &(_, Copy, _)| Some(format!("{} nodes", copy.contents.nodes));
+        let detail = |(_, copy, _): &(_, Copy, _)| Some(counted(copy.contents.nodes, "node"));
         // The files disappear with their folder.
         let (_stage, copy, definitions) = steps
             .run("copy ZooKeeper's data and Marathon's applications", copying.boxed_local(), detail)
@@ -112,7 +113,7 @@ impl BackupSource<'_> {
             }
             newest.ok_or(problem)
         };
-        let detail = |(_, copy): &(_, Copy)| Some(format!("{} nodes", copy.contents.nodes));
+        let detail = |(_, copy): &(_, Copy)| Some(counted(copy.contents.nodes, "node"));
         let (_stage, copy) =
             steps.run("copy the newest data of the remaining masters", copying.boxed_local(), detail).await?;
         self.write(&steps, target, copy, None, None).await

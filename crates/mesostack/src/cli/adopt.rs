@@ -36,7 +36,7 @@ pub(super) async fn adopt(run: &Run, arguments: Adopt) -> miette::Result<Exit> {
     let time_budget = run.time_budget();
     let state = arguments.state.as_deref().map(TerraformState::read).transpose()?;
     let opened = run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), Cluster::open(run)).await?;
-    if arguments.dry_run {
+    if run.is_dry_run {
         let (_, _, proposal) = read(run, &opened, time_budget, (&arguments, state.as_ref())).await?;
         run.print_answer(&proposal, || proposal.to_string())?;
         check_obstacles(&opened, &proposal)?;

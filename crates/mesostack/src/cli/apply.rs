@@ -8,8 +8,9 @@ use mesostack::{
         Applied, Observed, OperatorKey, Plan, find_or_make_key, interface_url, lease::Lease, plan_destruction,
     },
     config::{MARATHON_PORT, MESOS_PORT},
+    counted,
     events::Event,
-    operations::{Operation, protect::Change},
+    operations::{Operation, observe_existing, protect::Change},
     protection::Protection,
     timeline::Estimate,
 };
@@ -22,6 +23,7 @@ use super::{
     cluster::Cluster,
     exit::Exit,
     lease::with_lease,
+    plan::print_plan,
     protection,
     report::{ErrorContext, Interrupted},
     run::{Run, TimeBudget},
@@ -46,7 +48,8 @@ pub(super) struct PlanCommand<'a> {
     pub(super) confirmation: Confirmation,
     /// True to check the health of a cluster without changes.
     pub(super) checks_health: bool,
-    pub(super) lease: &'a Lease,
+    /// The lease; a dry run has none.
+    pub(super) lease: Option<&'a Lease>,
     pub(super) time_budget: TimeBudget,
 }
 
@@ -66,16 +69,14 @@ pub(super) async fn apply(run: &Run, arguments: Apply) -> miette::Result<Exit> {
         let (observed, plan) =
             run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), cluster.plan()).await?;
         if observed.network.is_some() {
-            lease.expect_leftover_groups();
+            lease.inspect(|lease| lease.expect_leftover_groups());
         }
         let destroy_volumes = arguments.removals.destroy_volumes;
-        let confirmation = Confirmation { yes: arguments.confirmation.yes || saved.is_some() };
+        let confirmation =
+            Confirmation { yes: arguments.confirmation.yes || saved.is_some(), ..arguments.confirmation };
         let inspect =
             async |plan| inspected(run, cluster, (&observed, plan), destroy_volumes, time_budget).await;
-        let part = |plan: Plan| match arguments.only {
-            Some(Part::Infrastructure) => plan.infrastructure_only(),
-            None => plan,
-        };
+        let part = |plan| Part::select(arguments.only, plan);
         let plan = match &saved {
             Some(saved) => {
                 let plan = inspect(plan).await?;
@@ -109,7 +110,7 @@ pub(super) async fn replace(run: &Run, arguments: Replace) -> miette::Result<Exi
     with_lease(run, cluster, lease_options, async |run, cluster, lease| {
         let (observed, plan) =
             run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), cluster.plan()).await?;
-        lease.expect_leftover_groups();
+        lease.inspect(|lease| lease.expect_leftover_groups());
         let plan = inspected(run, cluster, (&observed, plan), arguments.destroy_volumes, time_budget).await?;
         let command = PlanCommand {
             name: "replace",
@@ -129,10 +130,10 @@ pub(super) async fn destroy(run: &Run, arguments: Destroy) -> miette::Result<Exi
     let mut cluster = run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), open(run)).await?;
     cluster.desired.changes.delete_data_disks = arguments.delete_data_disks;
     with_lease(run, cluster, (arguments.lease_options, time_budget), async |run, cluster, lease| {
-        let observed = run
-            .run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), cluster.observe_existing())
-            .await?;
-        lease.expect_leftover_groups();
+        // Resources of a cluster can be left without its network.
+        let observing = observe_existing(&cluster.client, &cluster.desired, &cluster.document.source);
+        let observed = run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), observing).await?;
+        lease.inspect(|lease| lease.expect_leftover_groups());
         let plan = plan_destruction(&cluster.desired, &observed);
         let plan = inspected(run, cluster, (&observed, plan), arguments.destroy_volumes, time_budget).await?;
         let command = PlanCommand {
@@ -168,7 +169,7 @@ async fn inspected(
     run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), inspecting).await
 }
 
-/// Shows the plan, asks for confirmation and applies it.
+/// Shows the plan, asks for confirmation and applies it. A dry run only shows it.
 pub(super) async fn confirm_and_apply(
     run: &Run,
     cluster: &Cluster,
@@ -176,6 +177,14 @@ pub(super) async fn confirm_and_apply(
     observed: Observed,
     plan: &Plan,
 ) -> miette::Result<Exit> {
+    if run.is_dry_run {
+        let mut plan = plan.clone();
+        plan.remarks.extend(lock_out_warning(run, cluster, (&observed, &plan), command.time_budget).await?);
+        print_plan(run, cluster, &plan)?;
+        plan.volume_loss.check()?;
+        let remains = command.name == "apply" && plan.unresolved_drift().next().is_some();
+        return Ok(Exit::of_preview(remains || !plan.is_empty()));
+    }
     let estimated = cluster.estimated(plan);
     let estimate = estimated.estimate;
     if plan.obstacles.is_empty() || run.options.json {
@@ -204,16 +213,7 @@ pub(super) async fn confirm_and_apply(
     }
     check_steps_on_nodes(&observed, plan)?;
     let mut question = command.question.to_owned();
-    if let Some(address) = run
-        .run_cancellable(command.time_budget.step_deadline(OBSERVE_TIMEOUT), async {
-            Ok(cluster.locked_out_address(&observed, plan).await)
-        })
-        .await?
-    {
-        let message = format!(
-            "after this, the cluster cannot be reached from here: access.allow does not include {address}, the address of this \
-             run"
-        );
+    if let Some(message) = lock_out_warning(run, cluster, (&observed, plan), command.time_budget).await? {
         run.progress.listener().on_event(Event::Warning { message });
         question = format!("{question} You will lose your own access.");
     }
@@ -242,6 +242,23 @@ pub(super) async fn confirm_and_apply(
         run.print_note(&format!("the cluster still differs from the file:{lines}"));
     }
     Ok(exit)
+}
+
+/// Returns a warning if the plan blocks the access of this run to the cluster.
+async fn lock_out_warning(
+    run: &Run,
+    cluster: &Cluster,
+    (observed, plan): (&Observed, &Plan),
+    time_budget: TimeBudget,
+) -> miette::Result<Option<String>> {
+    let asking = async { Ok(cluster.locked_out_address(observed, plan).await) };
+    let address = run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), asking).await?;
+    Ok(address.map(|address| {
+        format!(
+            "after this, the cluster cannot be reached from here: access.allow does not include {address}, the address of this \
+             run"
+        )
+    }))
 }
 
 /// Returns the health problems of a cluster that matches the file. Returns `None` if the nodes cannot be asked.
@@ -315,9 +332,7 @@ async fn apply_plan(
     let PlanCommand { name, confirmation, lease, time_budget, .. } = *command;
     let terminal =
         Terminal { run, cluster, confirmation, lease_options: LeaseOptions::default(), time_budget };
-    Operation { lease: Some(lease), ..terminal.operation(name) }
-        .apply_with_extra_agents(observed, plan, estimate)
-        .await
+    Operation { lease, ..terminal.operation(name) }.apply_with_extra_agents(observed, plan, estimate).await
 }
 
 /// Names the interfaces of a cluster that was applied as a whole.
@@ -340,7 +355,9 @@ fn addresses(command: &PlanCommand<'_>, applied: &Applied, protection: Option<Pr
 fn text(cluster: &str, applied: &Applied) -> String {
     let took = readable(Duration::from_secs_f64(applied.seconds.max(0.0)));
     format!(
-        "cluster {cluster}: {} steps done in {took}, with {} calls and {} jobs",
-        applied.steps, applied.calls, applied.jobs
+        "cluster {cluster}: {} done in {took}, with {} and {}",
+        counted(applied.steps, "step"),
+        counted(applied.calls, "call"),
+        counted(applied.jobs, "job")
     )
 }

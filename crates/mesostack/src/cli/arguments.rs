@@ -48,6 +48,7 @@ pub(crate) struct Cli {
 
 /// Options of every command.
 #[derive(Args, Clone, Debug)]
+#[command(next_help_heading = "Global options")]
 pub(crate) struct GlobalOptions {
     /// The file that describes the image and the cluster
     #[arg(long, short, global = true, value_name = "PATH", env = environment::FILE.name, hide_env = true, default_value = "mesostack.toml")]
@@ -204,11 +205,32 @@ pub(crate) enum Command {
 }
 
 impl Command {
+    /// Returns whether the command only shows what it would change.
+    pub(crate) fn is_dry_run(&self) -> bool {
+        match self {
+            Self::Upgrade(Upgrade { plan, confirmation, .. })
+            | Self::Heal(Heal { plan, confirmation, .. }) => *plan || confirmation.dry_run,
+            Self::Apply(Apply { confirmation, .. })
+            | Self::Replace(Replace { confirmation, .. })
+            | Self::Destroy(Destroy { confirmation, .. })
+            | Self::Adopt(Adopt { confirmation, .. })
+            | Self::Rotate(Rotate { confirmation, .. })
+            | Self::Restore(Restore { confirmation, .. })
+            | Self::Recover(Recover { confirmation, .. })
+            | Self::Image(Image::Delete { confirmation, .. } | Image::Gc { confirmation, .. })
+            | Self::Keypair(Keypair::Delete { confirmation, .. }) => confirmation.dry_run,
+            _ => false,
+        }
+    }
+
     /// Returns whether the command changes the cloud or this host. Such a command shows its progress; others print only their
     /// result.
     pub(crate) fn makes_changes(&self) -> bool {
         match self {
+            _ if self.is_dry_run() => false,
             Self::Apply(_)
+            | Self::Upgrade(_)
+            | Self::Adopt(_)
             | Self::Replace(_)
             | Self::Destroy(_)
             | Self::Copy(_)
@@ -217,9 +239,7 @@ impl Command {
             | Self::Recover(_)
             | Self::Rotate(_) => true,
             Self::Backup(backup) => !backup.check,
-            Self::Upgrade(upgrade) => !upgrade.plan,
-            Self::Heal(heal) => !heal.plan && !heal.unit,
-            Self::Adopt(adopt) => !adopt.dry_run,
+            Self::Heal(heal) => !heal.unit,
             Self::Image(image) => {
                 matches!(image, Image::Build { .. } | Image::Delete { .. } | Image::Gc { .. })
             }
@@ -258,12 +278,15 @@ pub(crate) struct Validate {
     pub(crate) offline: bool,
 }
 
-/// Confirmation on the command line.
+/// Options of the commands that ask before they change something. [`Command::is_dry_run`] lists these commands.
 #[derive(Args, Clone, Copy, Debug)]
 pub(crate) struct Confirmation {
     /// Do not ask for confirmation; required if there is no terminal
     #[arg(long, short = 'y', visible_alias = "auto-approve")]
     pub(crate) yes: bool,
+    /// Only show what the command would change; takes no lease and asks for no confirmation
+    #[arg(long)]
+    pub(crate) dry_run: bool,
 }
 
 fn duration(text: &str) -> Result<Duration, String> {
@@ -310,6 +333,25 @@ mod tests {
         assert_eq!(duration("15 m"), Ok(Duration::from_secs(900)));
         for wrong in ["", "90", "0s", "-5s", "soon"] {
             assert!(duration(wrong).is_err(), "{wrong}");
+        }
+    }
+
+    /// Lists the command lines of all commands with `--dry-run`. Each has a word for each required argument.
+    fn dry_runs(command: &clap::Command, path: &str) -> Vec<String> {
+        let path = format!("{path}{} ", command.get_name());
+        let required = command.get_positionals().filter(|argument| argument.is_required_set());
+        let own = command.get_arguments().any(|option| option.get_id() == "dry_run");
+        let own = own.then(|| format!("{path}{}--dry-run", "x ".repeat(required.count())));
+        command.get_subcommands().flat_map(|below| dry_runs(below, &path)).chain(own).collect()
+    }
+
+    #[test]
+    fn every_command_that_accepts_a_dry_run_makes_one() {
+        let lines = dry_runs(&Cli::command(), "");
+        assert!(lines.contains(&"mesostack image delete x --dry-run".to_owned()), "{lines:?}");
+        for line in lines {
+            let command = Cli::try_parse_from(line.split(' ')).unwrap().command;
+            assert!(command.is_dry_run() && !command.makes_changes(), "{line}");
         }
     }
 }

@@ -5,6 +5,7 @@ use std::{fmt::Write, net::Ipv4Addr, time::Duration};
 use futures::{StreamExt, stream};
 use mesostack::{
     config::{MARATHON_PORT, MESOS_PORT, Node, Role},
+    counted,
     node::{self, AuditFacts, NodeEndpoint, SshNodes, ZooKeeperData},
     protection::Protection,
     transfer::NodeSelection,
@@ -145,9 +146,9 @@ async fn plain_request(address: Ipv4Addr, port: u16) -> Option<String> {
 }
 
 fn text(audit: &Audit) -> String {
-    let mut text = match (audit.protected, audit.nodes) {
-        (true, nodes) => format!("{nodes} nodes checked: protected as the file says"),
-        (false, nodes) => format!("{nodes} nodes checked:"),
+    let mut text = match (audit.protected, counted(audit.nodes, "node")) {
+        (true, nodes) => format!("{nodes} checked: protected as the file says"),
+        (false, nodes) => format!("{nodes} checked:"),
     };
     for Problem { place, message, cure } in &audit.problems {
         let _ = write!(text, "\n  ! {place}: {message}\n      {cure}");

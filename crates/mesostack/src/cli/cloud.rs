@@ -1,11 +1,12 @@
 //! Makes the API client for the section `[cloud]` of a file.
 
-use cloudstack::{BuildError, Client};
+use cloudstack::{BuildError, Client, SharedWriteDeadline, WriteDeadline};
 use mesostack::{
     cluster::{Obstacle, find_zone, in_project},
     config::{Cloud, Document},
     events::Event,
 };
+use tokio::time::Instant;
 
 use super::{
     connection::ConnectionSettings,
@@ -16,7 +17,12 @@ use super::{
 /// Makes the client for a file's cloud and project. A project costs one API call.
 pub(crate) async fn connect(run: &Run, document: &Document) -> miette::Result<Client> {
     let settings = ConnectionSettings::find(document).await?;
-    let client = client(&settings, &document.spec.cloud).await?;
+    let mut client = client(&settings, &document.spec.cloud).await?;
+    if run.is_dry_run {
+        // After this deadline, the client refuses to send a writing call.
+        let now = WriteDeadline { local: Instant::now(), server: client.now() };
+        client = client.with_write_deadline(SharedWriteDeadline::new(now));
+    }
     let connected = Connected { client: client.clone(), address: settings.endpoint.to_string() };
     if run.connected.set(connected).is_ok() {
         for message in settings.address_warning.clone().into_iter().chain(settings.warning()) {

@@ -158,9 +158,29 @@ impl Cluster {
         SavedPlan::of(plan, &self.desired, observed, cloud.as_str()).context("could not save the plan")
     }
 
-    /// Reads the existing resources of the cluster. Returns an error if the zone does not exist.
+    /// Reads the existing resources of the cluster. Returns an error if the zone or the cluster does not exist.
     pub(crate) async fn observe_existing(&self) -> miette::Result<Observed> {
-        operations::observe_existing(&self.client, &self.desired, &self.document.source).await
+        let observed =
+            operations::observe_existing(&self.client, &self.desired, &self.document.source).await?;
+        if observed.network.is_some() {
+            return Ok(observed);
+        }
+        let message =
+            format!("there is no cluster {} in zone {} yet", self.desired.cluster(), self.spec().cloud.zone);
+        let help = "`mesostack apply` creates it, and `mesostack list` shows the account's clusters";
+        Err(UserError::new(message, help).into())
+    }
+
+    /// Replaces the error about a missing private key by its cause: refused API keys, or a cluster that does not exist yet.
+    pub(crate) async fn explain_missing_key<T>(
+        &self,
+        run: &Run,
+        needs_key: miette::Result<T>,
+    ) -> miette::Result<T> {
+        if needs_key.is_err() {
+            run.run_cancellable(run.deadline(operations::OBSERVE_TIMEOUT), self.observe_existing()).await?;
+        }
+        needs_key
     }
 
     /// Says that OpenSSH cannot read the operator's key, and what to do. Returns `None` if it can.

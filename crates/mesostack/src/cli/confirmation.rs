@@ -11,13 +11,13 @@ use super::{
 };
 
 impl Confirmation {
-    /// Asks for confirmation, unless `--yes` was given. Returns the answer.
+    /// Asks for confirmation, unless `--yes` was given. Returns the answer, which is no in a dry run.
     ///
     /// # Errors
     /// There is no terminal, or the command was interrupted.
     pub(crate) async fn confirm(self, run: &Run, text: &str) -> miette::Result<bool> {
-        if self.yes {
-            return Ok(true);
+        if self.yes || run.is_dry_run {
+            return Ok(!run.is_dry_run);
         }
         run.progress.finish();
         tokio::select! {

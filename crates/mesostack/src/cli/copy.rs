@@ -7,6 +7,7 @@ use std::{
 
 use futures::{StreamExt, stream};
 use mesostack::{
+    counted,
     events::{Event, Work},
     node::{NodeEndpoint, SshNodes},
     transfer::{self, Count, Download, NodeSelection, Place, Upload},
@@ -152,7 +153,7 @@ async fn copy_all(
         let mut names = failed.iter().map(|(node, _)| node.as_str()).collect::<Vec<_>>();
         names.sort_unstable();
         names.dedup();
-        let message = format!("{} of {all} copies failed, on {}", failed.len(), names.join(", "));
+        let message = format!("{} of {} failed, on {}", failed.len(), counted(all, "copy"), names.join(", "));
         let help = "the others are complete; the same command copies all of them again";
         let first = failed.into_iter().next().map(|(_, error)| error);
         let error = UserError::new(message, help);

@@ -9,7 +9,7 @@ pub(crate) enum Exit {
     Done,
     /// Something failed.
     Failed,
-    /// `plan`: there are changes.
+    /// `plan` and a dry run: there are changes.
     Changes,
     /// `status`: the cluster is not healthy. `verify`: a check failed. `backup`: Marathon did not answer.
     Unhealthy,
@@ -24,6 +24,11 @@ pub(crate) enum Exit {
 }
 
 impl Exit {
+    /// Returns the result of a command that only shows changes.
+    pub(crate) fn of_preview(has_changes: bool) -> Self {
+        if has_changes { Self::Changes } else { Self::Done }
+    }
+
     /// Returns the exit code.
     pub(crate) fn code(self) -> u8 {
         match self {
@@ -49,7 +54,7 @@ impl From<Exit> for ExitCode {
 pub(crate) const MEANINGS: &[(u8, &str)] = &[
     (0, "success; plan: no changes; status: healthy"),
     (1, "failed, completely or in part; the message gives the reason and the next step"),
-    (2, "plan: there are changes; heal --plan: there are repairs"),
+    (2, "plan, --dry-run (but for adopt): there are changes"),
     (3, "status, heal, verify: not healthy; audit: not protected; backup: Marathon did not answer"),
     (4, "another run has the lease of the cluster; nothing was changed"),
     (64, "wrong command line"),

@@ -7,7 +7,7 @@ use clap::{Command, CommandFactory};
 use super::{arguments::Cli, environment, exit};
 
 /// Groups of commands, in the order of the help.
-const GROUPS: &[(&str, &[&str])] = &[
+pub(super) const GROUPS: &[(&str, &[&str])] = &[
     ("Image", &["image"]),
     (
         "Cluster",

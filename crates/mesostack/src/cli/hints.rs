@@ -2,10 +2,23 @@
 
 use std::{ffi::OsString, path::Path};
 
+use clap::error::{ContextKind, ErrorKind};
+
 use super::help;
 
 /// Commands whose last arguments belong to another program.
 const COMMANDS_THAT_RUN_OTHERS: [&str; 2] = ["ssh", "exec"];
+
+/// Commands of Terraform, Packer and similar tools, with what to do here.
+const OTHER_COMMANDS: &[(&[&str], &str)] = &[
+    (&["create", "deploy", "provision", "up"], "`mesostack apply` creates a cluster"),
+    (&["delete", "down", "remove"], "`mesostack destroy` removes a cluster"),
+    (&["diff", "preview", "refresh"], "`mesostack plan` compares the file with the cloud"),
+    (&["show", "state", "nodes"], "`mesostack output` lists the nodes, and `mesostack status` their health"),
+    (&["import"], "`mesostack adopt` takes over a running cluster"),
+    (&["taint"], "`mesostack replace NODE` gives a node a new machine"),
+    (&["scale"], "change the numbers under [cluster] in the file, and run `mesostack apply`"),
+];
 
 /// Joins `--wait 10m` into `--wait=10m`. Without the sign, `10m` would be the next argument.
 pub(super) fn join_wait(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
@@ -29,14 +42,70 @@ fn is_duration(text: &str) -> bool {
     text.starts_with(|first: char| first.is_ascii_digit()) && text.parse::<jiff::SignedDuration>().is_ok()
 }
 
-/// Says what a word on the command line is called here, if another tool has it.
-pub(super) fn hint(arguments: impl Iterator<Item = OsString>) -> Option<String> {
+/// Says what a word on the command line is called here, if another tool has it. `error` is what clap says about the line.
+pub(super) fn hint(arguments: impl Iterator<Item = OsString>, error: &clap::Error) -> Option<String> {
     let words = arguments.skip(1).take_while(|word| word != "--").collect::<Vec<_>>();
     let mut program = help::command();
     program.build();
     let command =
         words.iter().fold(&program, |command, word| command.find_subcommand(word).unwrap_or(command));
-    words.iter().find_map(|word| hint_for(word.to_str()?, command))
+    let for_option = words.iter().find_map(|word| hint_for(word.to_str()?, command));
+    for_option.or_else(|| hint_for_short_file(&words, command)).or_else(|| hint_for_error(error, command))
+}
+
+/// Explains a `-f` that is not followed by a file. Other tools have it for `--follow` and `--force`.
+fn hint_for_short_file(words: &[OsString], command: &clap::Command) -> Option<String> {
+    let at = words.iter().position(|word| word == "-f")?;
+    let is_file = |word: &Path| word.exists() || word.extension().is_some();
+    if words.get(at + 1).is_some_and(|next| is_file(Path::new(next))) {
+        return None;
+    }
+    let meant = ["follow", "force", "yes"].into_iter().find(|long| has_option(command, long))?;
+    Some(format!("`-f` is short for `--file PATH`: write `--{meant}`"))
+}
+
+/// Explains a word that `command` has refused.
+fn hint_for_error(error: &clap::Error, command: &clap::Command) -> Option<String> {
+    let word = error.get(ContextKind::InvalidSubcommand).or(error.get(ContextKind::InvalidArg))?.to_string();
+    let path = command.get_bin_name().unwrap_or(command.get_name());
+    match (error.kind(), command.get_name(), word.as_str()) {
+        (ErrorKind::InvalidSubcommand, "mesostack", word) => hint_for_command(word, command),
+        (ErrorKind::UnknownArgument, name, "--dry-run") => {
+            let instead = match name {
+                "plan" => "it changes nothing anyway",
+                "build" => "`mesostack image validate` checks a build",
+                _ => "the commands that ask for confirmation have it",
+            };
+            Some(format!("`{path}` has no option `--dry-run`: {instead}"))
+        }
+        (ErrorKind::UnknownArgument, _, "--plan" | "--check" | "--preview")
+            if has_option(command, "dry-run") =>
+        {
+            Some(format!("`{path}` has no option `{word}`: write `--dry-run`"))
+        }
+        (ErrorKind::UnknownArgument, "output", word)
+            if !word.starts_with('-') || word == "-r" || word == "--raw" =>
+        {
+            Some(format!("`{path}` prints all values; for one, write `{path} --json | jq -r .public_ip`"))
+        }
+        _ => None,
+    }
+}
+
+/// Names the commands that an unknown one may stand for, such as `image build` for `build`.
+fn hint_for_command(word: &str, program: &clap::Command) -> Option<String> {
+    let other = OTHER_COMMANDS.iter().filter(|(words, _)| words.contains(&word));
+    let nested = program.get_subcommands().filter(|group| {
+        group.get_name() != "help" && group.find_subcommand(word).is_some_and(|found| !found.is_hide_set())
+    });
+    let nested = nested.map(|group| format!("`mesostack {} {word}`", group.get_name())).collect::<Vec<_>>();
+    let nested = (!nested.is_empty()).then(|| format!("did you mean {}?", nested.join(" or ")));
+    let hints = other.map(|(_, hint)| (*hint).to_owned()).chain(nested).collect::<Vec<_>>();
+    (!hints.is_empty()).then(|| format!("mesostack has no command `{word}`: {}", hints.join("; ")))
+}
+
+fn has_option(command: &clap::Command, long: &str) -> bool {
+    command.get_arguments().any(|option| option.get_long() == Some(long))
 }
 
 /// Returns true if clap has read a word such as `-force` as `-f` with the name of a file.
@@ -49,13 +118,12 @@ pub(super) fn is_misread_as_file(file: &Path, mut arguments: impl Iterator<Item 
 fn hint_for(word: &str, command: &clap::Command) -> Option<String> {
     let (name, value) = word.split_once('=').map_or((word, None), |(name, value)| (name, Some(value)));
     let long = name.strip_prefix('-')?;
-    let has_option = |long| command.get_arguments().any(|option| option.get_long() == Some(long));
     let instead = match (name, value) {
         ("-auto-approve", _) => "write `--yes`".to_owned(),
         ("-out", Some(file)) => format!("write `--out {file}`"),
         ("-out", None) => "write `--out FILE`".to_owned(),
-        _ if has_option(long) => format!("write `-{word}`"),
-        ("-force", _) if has_option("yes") => "write `--yes`".to_owned(),
+        _ if has_option(command, long) => format!("write `-{word}`"),
+        ("-force", _) if has_option(command, "yes") => "write `--yes`".to_owned(),
         ("-force", _) => "leave it out".to_owned(),
         ("-no-color", _) => "set the variable NO_COLOR".to_owned(),
         ("-input", _) => "nothing is asked without a terminal, and `--yes` confirms".to_owned(),
@@ -79,9 +147,37 @@ mod tests {
         line.split(' ').map(OsString::from)
     }
 
+    /// Returns the hint for a line. clap accepts some wrong lines, such as one with `-force`.
+    fn hint(line: &str) -> Option<String> {
+        let error = help::command().try_get_matches_from(words(line)).err();
+        super::hint(words(line), &error.unwrap_or_else(|| clap::Error::new(ErrorKind::UnknownArgument)))
+    }
+
+    #[test]
+    fn commands_and_short_options_of_other_tools_get_a_hint() {
+        for (line, instead) in [
+            ("mesostack logs -f master-1", "write `--follow`"),
+            ("mesostack logs master-1 -f", "write `--follow`"),
+            ("mesostack destroy -f", "write `--yes`"),
+            ("mesostack build", "did you mean `mesostack image build`?"),
+            ("mesostack --json up", "`mesostack apply` creates a cluster; did you mean `mesostack zone up`?"),
+            ("mesostack taint agent-1", "`mesostack replace NODE`"),
+            ("mesostack output public_ip", "`mesostack output --json | jq -r .public_ip`"),
+            ("mesostack output -raw public_ip", "jq -r .public_ip"),
+            ("mesostack image build --dry-run", "`mesostack image validate`"),
+            ("mesostack zone down --dry-run", "`mesostack zone down` has no option `--dry-run`"),
+            ("mesostack destroy --plan", "write `--dry-run`"),
+        ] {
+            assert!(hint(line).is_some_and(|hint| hint.contains(instead)), "{line}: {:?}", hint(line));
+        }
+        // clap's own messages are right for these.
+        for line in ["mesostack logs -f other.toml", "mesostack aply", "mesostack image show"] {
+            assert_eq!(hint(line), None, "{line}");
+        }
+    }
+
     #[test]
     fn words_of_terraform_get_a_hint_and_commands_for_nodes_none() {
-        let hint = |line: &str| hint(words(line));
         let no = "mesostack has no option";
         assert_eq!(hint("mesostack plan -out=x"), Some(format!("{no} `-out`: write `--out x`")));
         assert_eq!(

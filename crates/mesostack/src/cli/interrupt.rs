@@ -30,6 +30,7 @@ impl SignalTexts {
     pub(crate) fn of(command: &Command) -> Self {
         let first = Some("stopping; press Ctrl-C again to stop at once");
         match command {
+            _ if command.is_dry_run() => Self { first, second: None },
             // Ctrl-C is the usual end of a tunnel.
             Command::Open(_) => Self::default(),
             Command::Apply(_) | Command::Replace(_) | Command::Upgrade(_) | Command::Destroy(_) => Self {

@@ -27,14 +27,22 @@ pub(super) async fn keypair(run: &Run, command: Keypair) -> miette::Result<Exit>
         });
         let warning = match users.await?.as_slice() {
             [] => String::new(),
+            [only] => format!("{only} was created with key pair {name}; it keeps the key."),
             [first, others @ ..] => {
-                let others =
-                    if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
-                format!("{first}{others} were created with key pair {name}; they keep the key.")
+                format!(
+                    "{first} and {} more were created with key pair {name}; they keep the key.",
+                    others.len()
+                )
             }
         };
         if !warning.is_empty() {
             run.print_note(&warning);
+        }
+        if run.is_dry_run {
+            let finding = async { key_pair::find(&client, name).await.context("nothing can be deleted") };
+            let pair = run.run_cancellable(run.deadline(TIMEOUT), finding).await?;
+            run.print_answer(&pair, || format!("  - {}", text(&pair)))?;
+            return Ok(Exit::Changes);
         }
         if !confirmation.confirm(run, &format!("Delete key pair {name} from the cloud?")).await? {
             run.print_note("nothing was deleted");

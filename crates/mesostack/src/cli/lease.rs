@@ -25,20 +25,23 @@ use super::{
 /// Longest wait for another run if neither `--wait` nor `--deadline` limits it. The largest clusters take hours.
 const MAX_WAIT: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Acquires the lease, does `work` and releases the lease.
+/// Acquires the lease, does `work` and releases the lease. A dry run does `work` without a lease.
 ///
 /// If the lease is lost, the run that `work` gets is stopped, and its client cannot change anything any more.
 pub(super) async fn with_lease(
     run: &Run,
     mut cluster: Cluster,
     (options, time_budget): (LeaseOptions, TimeBudget),
-    work: impl AsyncFnOnce(&Run, &Cluster, &Lease) -> miette::Result<Exit>,
+    work: impl AsyncFnOnce(&Run, &Cluster, Option<&Lease>) -> miette::Result<Exit>,
 ) -> miette::Result<Exit> {
+    if run.is_dry_run {
+        return Box::pin(work(run, &cluster, None)).await;
+    }
     let lease =
         acquire(run, &cluster.client, cluster.desired.cluster(), options, time_budget.run_deadline()).await?;
     cluster.client = lease.client();
     let leased_run = Run { stop: lease.stop().clone(), ..run.clone() };
-    let ended = lease.run_with_renewal(work(&leased_run, &cluster, &lease)).await;
+    let ended = lease.run_with_renewal(work(&leased_run, &cluster, Some(&lease))).await;
     release_lease(lease, ended, |text| run.print_note(text)).await
 }
 

@@ -46,6 +46,8 @@ mod plan;
 mod private_key;
 mod protection;
 mod recover;
+#[cfg(test)]
+mod reference;
 mod report;
 mod restore;
 mod run;
@@ -132,9 +134,13 @@ fn start(cli: Cli) -> miette::Result<Exit> {
         let look = OutputMode::choose(cli.global.json && cli.command.makes_changes(), quiet, logging);
         let progress = Progress::start(look);
         interrupt::watch(stop.clone(), progress.clone(), SignalTexts::of(&cli.command)).into_diagnostic()?;
-        let run = Run::new(cli.global, stop.clone(), progress);
+        let run =
+            Run { is_dry_run: cli.command.is_dry_run(), ..Run::new(cli.global, stop.clone(), progress) };
         let ended = perform(&run, cli.command).boxed_local().await;
         run.progress.finish();
+        if run.is_dry_run && ended.is_ok() {
+            run.print_note("dry run: nothing was changed");
+        }
         match ended {
             Err(complaint) if stop.is_cancelled() => Err(Interrupted::with_cause(complaint).into()),
             Err(complaint) => Err(key_errors::locate_key_error(complaint, &run)),

@@ -16,7 +16,8 @@ pub(super) async fn rotate(run: &Run, arguments: Rotate) -> miette::Result<Exit>
 pub(super) async fn change(terminal: &Terminal<'_>, change: Change) -> miette::Result<Exit> {
     let (run, cluster) = (terminal.run, terminal.cluster.desired.cluster());
     match protect(&terminal.operation("secure"), change).await? {
-        None => return Ok(Exit::Failed),
+        None => return Ok(run.unconfirmed()),
+        Some(Protected::Unchanged) if run.is_dry_run => {}
         Some(Protected::Unchanged) => {
             run.print_result(&json!({ "cluster": cluster, "changed": false }), String::new)?;
             run.print_note("the services are protected as the file says");

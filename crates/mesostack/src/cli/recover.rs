@@ -11,7 +11,7 @@ pub(super) async fn recover(run: &Run, arguments: Recover) -> miette::Result<Exi
     let terminal = Terminal::open(run, arguments.confirmation, arguments.lease_options).await?;
     let request = Request { folder: Path::new(""), without_data: arguments.without_data };
     let recovered = recover::recover(&terminal.operation("recover"), request).await?;
-    let Some(Recovered { restored }) = recovered else { return Ok(Exit::Failed) };
+    let Some(Recovered { restored }) = recovered else { return Ok(run.unconfirmed()) };
     if let Some(restored) = &restored {
         print_restored(run, restored)?;
     }

@@ -21,7 +21,7 @@ pub(crate) fn print_error(error: &Report, json: bool) {
     let shown = if json {
         JSONReportHandler::new().render_report(&mut text, &distinct)
     } else {
-        handler().render_report(&mut text, &distinct.with_single_part())
+        handler().render_report(&mut text, &distinct.for_people())
     };
     if shown.is_err() {
         text = format!("error: {error}");
@@ -36,6 +36,8 @@ struct DistinctCauses<'a> {
     cause: Option<Box<Cause>>,
     /// Related error that the message already includes.
     part: Option<&'a dyn Diagnostic>,
+    /// True to show the error's code, such as `mesostack::spec::invalid`. Only programs use it.
+    has_code: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -59,14 +61,14 @@ impl<'a> DistinctCauses<'a> {
             next = cause.source();
         }
         let cause = new.into_iter().rev().fold(None, |source, text| Some(Box::new(Cause { text, source })));
-        Self { error, cause, part: None }
+        Self { error, cause, part: None, has_code: true }
     }
 
-    /// Shows a single related error in place of the error, if the error's message includes the related one.
-    fn with_single_part(self) -> Self {
+    /// Leaves out the code. Shows a single related error in place of the error, if the error's message includes it.
+    fn for_people(self) -> Self {
         let mut related = self.error.related().into_iter().flatten();
         let part = related.next().filter(|part| self.error.to_string().contains(&part.to_string()));
-        Self { part: part.filter(|_| related.next().is_none()), ..self }
+        Self { part: part.filter(|_| related.next().is_none()), has_code: false, ..self }
     }
 }
 
@@ -84,7 +86,7 @@ impl Error for DistinctCauses<'_> {
 
 impl Diagnostic for DistinctCauses<'_> {
     fn code<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
-        self.error.code()
+        self.error.code().filter(|_| self.has_code)
     }
 
     fn severity(&self) -> Option<Severity> {
@@ -140,7 +142,7 @@ mod tests {
     fn a_single_problem_of_a_file_is_printed_once_with_its_line_and_advice() {
         let error = Document::parse("[cloud\n", "mesostack.toml", ".".as_ref()).unwrap_err();
         let mut text = String::new();
-        handler().render_report(&mut text, &DistinctCauses::of(&error).with_single_part()).unwrap();
+        handler().render_report(&mut text, &DistinctCauses::of(&error).for_people()).unwrap();
         assert_eq!(text.matches("not valid TOML").count(), 1, "{text}");
         assert!(text.contains("mesostack.toml:1:"), "{text}");
     }
@@ -152,5 +154,14 @@ mod tests {
         handler().render_report(&mut text, &DistinctCauses::of(&outer)).unwrap();
         assert_eq!(text.matches("the list was refused").count(), 1, "{text}");
         assert_eq!(text.matches("broken pipe").count(), 1, "{text}");
+    }
+
+    #[test]
+    fn only_programs_get_the_code_of_an_error() {
+        let error = Document::parse("[cloud\n", "mesostack.toml", ".".as_ref()).unwrap_err();
+        let (mut text, mut json) = (String::new(), String::new());
+        handler().render_report(&mut text, &DistinctCauses::of(&error).for_people()).unwrap();
+        JSONReportHandler::new().render_report(&mut json, &DistinctCauses::of(&error)).unwrap();
+        assert!(!text.contains("mesostack::") && json.contains("mesostack::spec::invalid"), "{text}{json}");
     }
 }

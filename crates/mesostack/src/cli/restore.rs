@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
-use mesostack::operations::restore::{self, LONGEST, Request, Restored, read_backup, restore_applications};
+use mesostack::{
+    counted,
+    operations::restore::{self, LONGEST, Request, Restored, read_backup, restore_applications},
+};
 
 use super::{arguments::Restore, exit::Exit, report::UserError, run::Run, terminal::Terminal};
 
@@ -19,27 +22,29 @@ pub(super) async fn restore(run: &Run, arguments: Restore) -> miette::Result<Exi
     let operation = terminal.operation("restore");
     if arguments.apps_only {
         let sent = restore_applications(&operation, &backup, arguments.replace).await?;
-        let Some(sent) = sent else { return Ok(Exit::Failed) };
+        let Some(sent) = sent else { return Ok(run.unconfirmed()) };
         run.print_result(&sent, || match sent.created.len() + sent.replaced.len() {
             0 => format!("{}Marathon has all applications of the backup", sent.text()),
-            count => format!("{count} definitions sent; Marathon starts their tasks"),
+            count => format!("{} sent; Marathon starts the tasks", counted(count, "definition")),
         })?;
         return Ok(Exit::Done);
     }
     let request =
         Request { file, backup: &backup, folder: Path::new(""), destroy_volumes: arguments.destroy_volumes };
-    let Some(restored) = restore::restore(&operation, request).await? else { return Ok(Exit::Failed) };
+    let Some(restored) = restore::restore(&operation, request).await? else { return Ok(run.unconfirmed()) };
     print_restored(run, &restored)?;
     Ok(Exit::Done)
 }
 
 pub(super) fn print_restored(run: &Run, restored: &Restored) -> miette::Result<()> {
     let Restored { cluster, restored: file, nodes, applications, .. } = restored;
-    let applications = applications.map(|count| format!(" and {count} applications")).unwrap_or_default();
+    let applications =
+        applications.map(|count| format!(" and {}", counted(count, "application"))).unwrap_or_default();
     run.print_result(restored, || {
         format!(
-            "cluster {cluster} has the state of {}: {nodes} nodes of ZooKeeper{applications}",
-            file.display()
+            "cluster {cluster} has the state of {}: {} of ZooKeeper{applications}",
+            file.display(),
+            counted(nodes, "node")
         )
     })
 }

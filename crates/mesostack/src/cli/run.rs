@@ -15,13 +15,15 @@ use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::{arguments::GlobalOptions, report::Interrupted};
+use super::{arguments::GlobalOptions, exit::Exit, report::Interrupted};
 use crate::progress::Progress;
 
 /// A run of the program.
 #[derive(Clone, Debug)]
 pub(crate) struct Run {
     pub(crate) options: GlobalOptions,
+    /// True if the command ends where it would ask for confirmation. It takes no lease, and its client sends no writing call.
+    pub(crate) is_dry_run: bool,
     /// Cancelled by the first Ctrl-C.
     pub(crate) stop: CancellationToken,
     pub(crate) progress: Progress,
@@ -41,12 +43,24 @@ pub(crate) struct Connected {
 
 impl Run {
     pub(crate) fn new(options: GlobalOptions, stop: CancellationToken, progress: Progress) -> Self {
-        Self { options, stop, progress, document: Arc::default(), connected: Arc::default() }
+        Self {
+            options,
+            is_dry_run: false,
+            stop,
+            progress,
+            document: Arc::default(),
+            connected: Arc::default(),
+        }
     }
 
     /// Returns the same run with another file.
     pub(crate) fn with_file(&self, file: PathBuf) -> Self {
         Self { options: GlobalOptions { file, ..self.options.clone() }, ..self.clone() }
+    }
+
+    /// Returns the result of a command that got no confirmation. A dry run never gets one.
+    pub(crate) fn unconfirmed(&self) -> Exit {
+        if self.is_dry_run { Exit::Changes } else { Exit::Failed }
     }
 
     /// Returns the deadline of the command. `usual` is its time limit without `--deadline`.
@@ -100,12 +114,15 @@ impl Run {
         }
     }
 
-    /// Prints the result of a command that changes something: the last JSON line, or text.
+    /// Prints the result of a command that changes something: the last JSON line, or text. A dry run prints it as its answer.
     pub(crate) fn print_result(
         &self,
         result: &impl Serialize,
         text: impl FnOnce() -> String,
     ) -> miette::Result<()> {
+        if self.is_dry_run {
+            return self.print_answer(result, text);
+        }
         self.progress.finish();
         if !self.options.json {
             let text = text();
@@ -115,12 +132,17 @@ impl Run {
     }
 
     /// Prints an event: a JSON line with this name, or text on standard error.
+    ///
+    /// The only event of a dry run is the overview before the question. It is printed as the answer.
     pub(crate) fn print_event(
         &self,
         event: &str,
         what: &impl Serialize,
         text: impl FnOnce() -> String,
     ) -> miette::Result<()> {
+        if self.is_dry_run {
+            return self.print_answer(what, text);
+        }
         self.progress.finish();
         if self.options.json {
             return print(&json_line(event, what)?);

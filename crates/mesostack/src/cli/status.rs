@@ -52,14 +52,8 @@ impl Report {
 
 pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::Result<Exit> {
     let cluster = run.run_cancellable(run.deadline(TIMEOUT), Cluster::open(run)).await?;
-    let mut reader = match HealthReader::new(run, &cluster, arguments.deep) {
-        Ok(reader) => reader,
-        Err(no_key) => {
-            // Refused API keys are the first problem of a new user, and a missing private key follows from them.
-            run.run_cancellable(run.deadline(TIMEOUT), cluster.observe_existing()).await?;
-            return Err(no_key);
-        }
-    };
+    let mut reader =
+        cluster.explain_missing_key(run, HealthReader::new(run, &cluster, arguments.deep)).await?;
     if arguments.watch {
         return watch(run, &cluster, reader).await;
     }

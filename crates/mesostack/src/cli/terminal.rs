@@ -84,6 +84,10 @@ impl Command for Terminal<'_> {
         self.run.print_note(text);
     }
 
+    fn is_dry_run(&self) -> bool {
+        self.run.is_dry_run
+    }
+
     async fn confirm(&self, question: &str) -> miette::Result<bool> {
         self.confirmation.confirm(self.run, question).await
     }

@@ -5,6 +5,7 @@ use std::{fmt::Write, path::Path, time::Duration};
 use console::Term;
 use mesostack::{
     config::{Cloud, Credentials},
+    counted,
     events::Outcome,
     timeline::{Journals, PathReason, Record, Summary, html, svg},
 };
@@ -115,13 +116,13 @@ fn list(rows: &[Row]) -> String {
         let Row { number, summary, .. } = row;
         let _ = writeln!(
             text,
-            "{number:4}  {}  {:12}  {:12}  {:>10}  {} of {} steps, in zone {}",
+            "{number:4}  {}  {:12}  {:12}  {:>10}  {} of {}, in zone {}",
             start_time(summary),
             summary.run.command,
             ended(row),
             readable(summary.took),
             summary.done,
-            summary.steps,
+            counted(summary.steps, "step"),
             summary.run.zone,
         );
     }
@@ -155,12 +156,18 @@ fn text(row: &Row, width: usize) -> String {
         ended(row),
         readable(summary.took)
     );
-    let calls = summary.ended.map(|ended| format!(", {} calls", ended.calls)).unwrap_or_default();
-    let _ = writeln!(text, "{} of {} steps done, {} jobs{calls}", summary.done, summary.steps, summary.jobs);
+    let calls = summary.ended.map(|ended| format!(", {}", counted(ended.calls, "call"))).unwrap_or_default();
     let _ = writeln!(
         text,
-        "\ncritical path: {} steps, {} of {}",
-        summary.path.len(),
+        "{} of {} done, {}{calls}",
+        summary.done,
+        counted(summary.steps, "step"),
+        counted(summary.jobs, "job")
+    );
+    let _ = writeln!(
+        text,
+        "\ncritical path: {}, {} of {}",
+        counted(summary.path.len(), "step"),
         readable(summary.critical),
         readable(summary.took)
     );
@@ -246,7 +253,7 @@ mod tests {
         let shown = text(&row, 80);
         let expected = "\
 run 3: apply of mesos in zone z, 2026-11-25 04:00:00 UTC: incomplete after 8.0 s
-1 of 2 steps done, 1 jobs
+1 of 2 steps done, 1 job
 
 critical path: 2 steps, 8.0 s of 8.0 s
   create network  █████···············      2.0 s

@@ -2,6 +2,7 @@
 
 use mesostack::{
     config::Role,
+    counted,
     operations::upgrade::{self, Options, Overview, Request, Upgraded, previous_image},
 };
 
@@ -42,11 +43,11 @@ pub(super) async fn upgrade(run: &Run, arguments: arguments::Upgrade) -> miette:
     let terminal = Terminal { run, cluster, confirmation, lease_options, time_budget };
     let operation = terminal.operation("upgrade");
     let request = Request { options, destroy_volumes: arguments.destroy_volumes };
-    if arguments.plan {
+    if run.is_dry_run {
         let (plan, upgrade) = upgrade::preview(&operation, request).await?;
         let overview = Overview { upgrade: &upgrade, plan: &plan };
         run.print_answer(&overview, || overview.text(&options))?;
-        return Ok(if overview.is_empty() { Exit::Done } else { Exit::Changes });
+        return Ok(Exit::of_preview(!overview.is_empty()));
     }
     let Some(upgraded) = upgrade::upgrade(&operation, request).await? else { return Ok(Exit::Failed) };
     run.print_result(&upgraded, || text(&upgraded))?;
@@ -57,6 +58,6 @@ fn text(upgraded: &Upgraded) -> String {
     let image = &upgraded.image;
     match upgraded.replaced.len() {
         0 => format!("all nodes have the image {} ({})", image.name, image.id),
-        count => format!("{count} nodes upgraded to the image {} ({})", image.name, image.id),
+        count => format!("{} upgraded to the image {} ({})", counted(count, "node"), image.name, image.id),
     }
 }

@@ -13,7 +13,7 @@ use super::{
 /// Prints an error about the arguments of this process.
 pub(super) fn print_usage_error(error: &clap::Error) {
     // clap would suggest to pass the word on, as `-- -auto-approve`.
-    let hint = hints::hint(std::env::args_os());
+    let hint = hints::hint(std::env::args_os(), error);
     if has_json_option(std::env::args_os()) {
         print_error(&hint.map_or_else(|| in_parts(error), Report::msg), true);
         return;

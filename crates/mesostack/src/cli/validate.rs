@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use mesostack::{
     cluster::{self, obstacles_error},
+    counted,
     image::{Error as ImageError, recipe::Additions},
     node::replaced_flags,
 };
@@ -75,7 +76,12 @@ pub(super) async fn validate(run: &Run, arguments: arguments::Validate) -> miett
             "; nothing was checked in the cloud"
         };
         let groups = in_groups(&valid.groups);
-        format!("{} is valid{cloud}: {} masters, {} agents{groups}", valid.file, valid.masters, valid.agents)
+        format!(
+            "{} is valid{cloud}: {}, {}{groups}",
+            valid.file,
+            counted(valid.masters, "master"),
+            counted(valid.agents, "agent")
+        )
     })?;
     Ok(Exit::Done)
 }

@@ -52,7 +52,7 @@ struct StepDocument<'a> {
 impl Serialize for Plan {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let steps = self.steps.iter().map(|step| {
-            let (sign, text) = step.line().unzip();
+            let (sign, text) = self.line(step).unzip();
             StepDocument {
                 name: step.action.name(),
                 phase: step.action.phase().name(),

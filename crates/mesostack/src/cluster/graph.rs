@@ -13,6 +13,7 @@ use super::{
     plan::{Plan, Step},
     steps::{Phase, Sign},
 };
+use crate::counted;
 
 /// Plans with more steps are drawn as large ones.
 const LARGE_PLAN: usize = 60;
@@ -193,7 +194,7 @@ fn details(plan: &Plan, one: &StepBox) -> Vec<String> {
 
 /// Returns the title, such as `plan of cluster mesos: 27 to add, 0 to change, 0 to remove; 41 steps`.
 fn title(plan: &Plan) -> String {
-    format!("plan of cluster {}: {}; {} steps", plan.cluster, plan.totals(), plan.steps.len())
+    format!("plan of cluster {}: {}; {}", plan.cluster, plan.totals(), counted(plan.steps.len(), "step"))
 }
 
 /// Removes links that longer paths imply. A link that requires success is implied only by a path of such

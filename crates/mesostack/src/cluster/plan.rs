@@ -1,6 +1,6 @@
 //! A plan: steps, their order, and the obstacles. Plans are shown before anything is changed.
 
-use std::{fmt, net::Ipv4Addr};
+use std::{collections::BTreeMap, fmt, net::Ipv4Addr};
 
 use serde::Serialize;
 
@@ -9,7 +9,7 @@ use super::{
     state::{Obstacle, VolumeLoss},
     steps::{Action, Phase, Sign},
 };
-use crate::node::RoleChange;
+use crate::{counted, node::RoleChange};
 
 /// A graph of steps from the observed cluster to the wanted one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -36,6 +36,8 @@ pub struct Plan {
     pub role_change: Option<RoleChange>,
     /// The effects of agents that leave on applications. [`inspect`](super::inspect) finds them.
     pub service: ServiceEffects,
+    /// The names that adopted machines and substitutes have in the cloud, by the host names of their nodes.
+    pub names_in_cloud: BTreeMap<String, String>,
 }
 
 /// Virtual machines, and what they take together.
@@ -51,14 +53,13 @@ pub struct Resources {
 impl fmt::Display for Resources {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { machines, processors, memory_mib, disk_gib } = self;
-        let plural = |count: u64, one: &str| format!("{count} {one}{}", if count == 1 { "" } else { "s" });
         let memory = if memory_mib % 1024 == 0 {
             format!("{} GiB", memory_mib / 1024)
         } else {
             format!("{memory_mib} MiB")
         };
         let (machines, processors) =
-            (plural(*machines, "new virtual machine"), plural(*processors, "processor"));
+            (counted(machines, "new virtual machine"), counted(processors, "processor"));
         write!(f, "{machines}: {processors}, {memory} of memory")?;
         if *disk_gib > 0 { write!(f, ", {disk_gib} GiB of disk") } else { Ok(()) }
     }
@@ -143,7 +144,20 @@ impl Plan {
 
     /// Returns the lines that a plan shows, in the order of the steps.
     pub fn lines(&self) -> Vec<(Sign, String)> {
-        self.steps.iter().filter_map(Step::line).collect()
+        self.steps.iter().filter_map(|step| self.line(step)).collect()
+    }
+
+    /// Returns the line of a step. A machine that is removed also has its name in the cloud, if that is another one.
+    pub(super) fn line(&self, step: &Step) -> Option<(Sign, String)> {
+        let (sign, text) = step.line()?;
+        let removed = step
+            .action
+            .host_name()
+            .filter(|_| matches!(step.action, Action::Discard(_) | Action::Destroy(_)));
+        Some(match removed.and_then(|host_name| self.names_in_cloud.get_key_value(host_name)) {
+            Some((node, name)) => (sign, text.replacen(node, &format!("{name} of node {node}"), 1)),
+            None => (sign, text),
+        })
     }
 
     /// Returns the lines about Marathon's role, its applications and persistent volumes.

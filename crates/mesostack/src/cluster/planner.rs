@@ -335,6 +335,11 @@ fn empty_plan(desired: &Desired, observed: &Observed) -> Plan {
     Plan {
         cluster: desired.cluster().to_owned(),
         public_address: observed.public_address().map(|address| address.address),
+        names_in_cloud: observed
+            .machines
+            .iter()
+            .filter_map(|machine| Some((machine.reference.name.clone(), machine.name_in_cloud.clone()?)))
+            .collect(),
         ..Plan::default()
     }
 }

@@ -15,6 +15,7 @@ use super::{
     problem::Problem,
     section::{Findings, Located, Section, defaults},
 };
+use crate::counted;
 
 /// Each master is a ZooKeeper server, and their ids are 1 to 255.
 const MAX_MASTERS: u16 = 255;
@@ -163,8 +164,9 @@ impl Cluster {
                 Err(InvalidAddressBlock::TooManyNodes(most)) => {
                     let (count, first) = (block.count, block.first);
                     let message = format!(
-                        "{} has only {most} addresses from `{key} = {first}` on, and {count} {role}s need one",
-                        network.range
+                        "{} has only {} from `{key} = {first}` on, and {count} {role}s need one",
+                        network.range,
+                        counted(most, "address")
                     );
                     let nodes = format!("cluster.{role}s");
                     let (span, label) = match found.spans.first_written(&["network.range"]) {
@@ -206,7 +208,11 @@ impl Cluster {
             block.is_some_and(|block| first_shared_offset(block, agents).is_some())
         };
         let message = if list.len() != usize::from(self.masters) {
-            format!("`cluster.master_addresses` has {} addresses for {} masters", list.len(), self.masters)
+            format!(
+                "`cluster.master_addresses` has {} for {}",
+                counted(list.len(), "address"),
+                counted(self.masters, "master")
+            )
         } else if let Some(address) = list.iter().find(|address| !is_usable(address)) {
             format!("no master can have the address {address} in {}", network.range)
         } else if let Some((at, address)) =

@@ -264,7 +264,7 @@ fn nodes_need_distinct_addresses_in_the_range() {
         "has only 0 addresses",
         "range",
     );
-    refused(&with(&["cluster: first_agent = 254"]), "has only 1 addresses", "first_agent");
+    refused(&with(&["cluster: first_agent = 254"]), "has only 1 address from", "first_agent");
     refused(
         &with(&["cluster: masters = 81"]),
         "master-81 and agent-1 would get the same address",

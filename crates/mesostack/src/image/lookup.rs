@@ -13,7 +13,9 @@ use super::error::{Error, Result};
 use crate::{
     cluster::{
         BuildDisk, IMAGE_BUILD_SERVICES, Obstacle, ResourceRef, find_newest, find_only,
-        network_offering_problem, resource_ref, unsuitable, zone_in_templates, zone_problem,
+        network_offering_problem, resource_ref,
+        templates::{is_simulator, simulated_zone_help},
+        unsuitable, zone_in_templates, zone_problem,
     },
     config::Spec,
 };
@@ -26,6 +28,15 @@ pub(super) struct BuildInputs {
     pub(super) base: Template,
     pub(super) disk: BuildDisk,
     pub(super) network: BuildNetwork,
+}
+
+impl BuildInputs {
+    /// Returns an obstacle if the zone only simulates machines. They neither answer nor power themselves off.
+    pub(super) fn simulation_obstacle(&self) -> Option<Obstacle> {
+        let message = "this zone's virtual machines are simulated: no image can be built";
+        is_simulator(&self.base.hypervisor)
+            .then(|| Obstacle::new("cloud.zone", message).with_help(simulated_zone_help(&self.base.name)))
+    }
 }
 
 /// Network of the build machine.

@@ -55,7 +55,16 @@ pub fn recipe(spec: &Spec, recipe: &Recipe) -> Result<()> {
 /// # Errors
 /// [`Error::Obstacles`] with every problem of both checks, or [`Error::Cloud`] if a call fails.
 pub async fn against_cloud(client: &Client, spec: &Spec, of: &Recipe) -> Result<()> {
-    let (offline, online) = (recipe(spec, of), look_up(client, spec).await.map(|_| ()));
+    against_zone(client, spec, of).await.map(drop)
+}
+
+/// Runs [`against_cloud`]. Returns the reason why the zone builds no image all the same, if it is simulated.
+///
+/// # Errors
+/// Those of [`against_cloud`].
+pub async fn against_zone(client: &Client, spec: &Spec, of: &Recipe) -> Result<Option<Obstacle>> {
+    let offline = recipe(spec, of);
+    let online = look_up(client, spec).await.map(|inputs| inputs.simulation_obstacle());
     match (offline, online) {
         (Err(Error::Obstacles { obstacles: mut all }), Err(Error::Obstacles { obstacles })) => {
             all.extend(obstacles);

@@ -11,6 +11,7 @@ use crate::{
         zone_problem,
     },
     config::login_of,
+    counted,
     image::Release,
 };
 
@@ -106,7 +107,7 @@ pub fn service_offerings(key: &'static str, offerings: &[ServiceOffering]) -> Qu
     let details = |offering: &ServiceOffering| {
         let (processors, memory) =
             (offering.cpu_number.unwrap_or_default(), offering.memory.unwrap_or_default());
-        format!("{processors} processors, {memory} MiB")
+        format!("{}, {memory} MiB", counted(processors, "processor"))
     };
     let choices = fixed.into_iter().map(|offering| choice(&offering.id, &offering.name, details(offering)));
     let choices = choices.collect::<Vec<_>>();

@@ -106,6 +106,20 @@ impl Proposal {
         }
     }
 
+    /// Lets the cluster use the base template, if the zone is simulated and so builds no image. Returns whether it is.
+    ///
+    /// An image that has a name keeps it.
+    pub fn use_base_if_simulated(&mut self, templates: &[cloudstack::resource::Template]) -> bool {
+        let Some(base) = self.text("image.base").map(str::to_owned) else { return false };
+        let mut bases = templates.iter().filter(|template| cloudstack::is_same_name(&template.name, &base));
+        let is_simulated =
+            bases.any(|template| crate::cluster::templates::is_simulator(&template.hypervisor));
+        if is_simulated && self.get("image.name").is_none() {
+            self.set("image.name", base);
+        }
+        is_simulated
+    }
+
     /// Changes paths so that they start at the folder of `mesostack.toml`.
     pub fn move_paths(&mut self, folder: &Path) {
         if let Some(path) = self.text("access.private_key") {

@@ -274,15 +274,27 @@ pub async fn users(client: &Client, name: &str) -> Result<Vec<String>, Error> {
 pub async fn delete(client: &Client, name: &str) -> Result<(), Error> {
     match client.call(&DeleteSshKeyPair::new(name)).await {
         Ok(_) => Ok(()),
-        Err(source) if source.is_not_found() => {
-            let pairs = list(client).await.unwrap_or_default();
-            let nearest = pairs
-                .into_iter()
-                .map(|pair| (strsim::jaro_winkler(&pair.name, name), pair.name))
-                .filter(|(likeness, _)| *likeness > 0.7)
-                .max_by(|(one, _), (other, _)| one.total_cmp(other));
-            Err(Error::NoSuchKeyPair { name: name.to_owned(), meant: nearest.map(|(_, name)| name) })
-        }
+        Err(source) if source.is_not_found() => Err(not_among(&list(client).await.unwrap_or_default(), name)),
         Err(source) => Err(Error::Cloud { doing: format!("delete key pair {name}"), source }),
     }
+}
+
+/// Finds a key pair by its name.
+///
+/// # Errors
+/// There is no such key pair, or the call fails.
+pub async fn find(client: &Client, name: &str) -> Result<KeyPair, Error> {
+    let pairs = list(client).await?;
+    let found = pairs.iter().find(|pair| cloudstack::is_same_name(&pair.name, name));
+    found.cloned().ok_or_else(|| not_among(&pairs, name))
+}
+
+/// Returns the error for a missing key pair, with the most similar name.
+fn not_among(pairs: &[KeyPair], name: &str) -> Error {
+    let nearest = pairs
+        .iter()
+        .map(|pair| (strsim::jaro_winkler(&pair.name, name), &pair.name))
+        .filter(|(likeness, _)| *likeness > 0.7)
+        .max_by(|(one, _), (other, _)| one.total_cmp(other));
+    Error::NoSuchKeyPair { name: name.to_owned(), meant: nearest.map(|(_, name)| name.clone()) }
 }

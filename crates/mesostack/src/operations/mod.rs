@@ -79,6 +79,11 @@ pub trait Command: fmt::Debug {
     /// Shows a text to people.
     fn note(&self, text: &str);
 
+    /// Returns true if operations only show their effects. They then take no lease, and end in place of their question.
+    fn is_dry_run(&self) -> bool {
+        false
+    }
+
     /// Asks the user a question, and returns true for yes.
     ///
     /// # Errors
@@ -106,8 +111,11 @@ pub struct Operation<'a> {
 }
 
 impl Operation<'_> {
-    /// Acquires the lease, does `work` and releases the lease.
+    /// Acquires the lease, does `work` and releases the lease. A dry run does `work` without a lease.
     async fn with_lease<T>(&self, work: impl AsyncFnOnce(&Operation<'_>) -> Result<T>) -> Result<T> {
+        if self.command.is_dry_run() {
+            return work(self).boxed_local().await;
+        }
         let lease = self.command.acquire_lease(self).await?;
         let leased = Operation {
             client: lease.client(),
@@ -167,11 +175,14 @@ impl Operation<'_> {
         self.command.show(event, &serde_json::to_value(fields).into_diagnostic()?, text)
     }
 
-    /// Asks whether to begin, and returns true for yes.
+    /// Asks whether to begin, and returns true for yes. A dry run does not ask, and does not begin.
     ///
     /// # Errors
     /// The user cannot be asked, or does not answer in time.
     pub async fn confirm(&self, question: &str) -> Result<bool> {
+        if self.command.is_dry_run() {
+            return Ok(false);
+        }
         let is_confirmed = self.cancellable(CONFIRMATION_TIMEOUT, self.command.confirm(question)).await?;
         if !is_confirmed {
             self.command.note("nothing was changed");

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use miette::{Result, miette};
+use serde_json::json;
 
 use super::{
     DeadlinePassed, Interrupted, OBSERVE_TIMEOUT, Operation, Repairs, UserError, check_machines_are_real,
@@ -87,6 +88,9 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
         let help = "nothing was changed. Run `mesostack apply` first: its plan says what it needs";
         let checked = operation.check(&observed, plan.clone()).await?;
         let checked = checked.map_err(|refusal| operation.refused(refusal, help))?;
+        if operation.command.is_dry_run() {
+            show_effects(operation, &checked, current, goal)?;
+        }
         let Some(question) = question(&checked, current, goal) else { return Ok(Some(Protected::Unchanged)) };
         if !operation.confirm(&question).await? {
             return Ok(None);
@@ -154,19 +158,33 @@ async fn change_state(
     target.apply(observed, &plan, None).await.map(drop)
 }
 
-/// Returns the question before the first change. Returns `None` without a change.
-fn question(plan: &Plan, current: Protection, goal: Goal) -> Option<String> {
+/// Shows the effects that the question names in other runs.
+fn show_effects(operation: &Operation<'_>, plan: &Plan, current: Protection, goal: Goal) -> Result<()> {
+    let fields = json!({
+        "cluster": plan.cluster, "measures": goal.measures.names(), "restarts": current.next(goal).is_some(),
+        "new_passwords": goal.generation != current.generation, "plan": plan,
+    });
     let overview = overview(current, goal);
-    if plan.is_empty() {
-        return overview;
-    }
-    Some(format!(
-        "First, as `mesostack apply` would do:\n{plan}\n\n{}",
-        overview.as_deref().unwrap_or("Continue?")
-    ))
+    let overview = overview.as_deref().unwrap_or("The services are protected as the file says.");
+    operation.show("protection", &fields, &after_plan(plan, overview))
 }
 
-/// Question that names what changes for users. Returns `None` without a change.
+/// Returns the question before the first change. Returns `None` without a change.
+fn question(plan: &Plan, current: Protection, goal: Goal) -> Option<String> {
+    let question = overview(current, goal).map(|text| text + "\nChange the protection of the services?");
+    let question = question.or_else(|| (!plan.is_empty()).then(|| "Continue?".to_owned()))?;
+    Some(after_plan(plan, &question))
+}
+
+/// Puts a plan before a text, if it has steps.
+fn after_plan(plan: &Plan, text: &str) -> String {
+    match plan.is_empty() {
+        true => text.to_owned(),
+        false => format!("First, as `mesostack apply` would do:\n{plan}\n\n{text}"),
+    }
+}
+
+/// Names what changes for users. Returns `None` without a change.
 fn overview(current: Protection, goal: Goal) -> Option<String> {
     current.next(goal)?;
     let (added, removed) = (goal.measures.without(current.required), current.required.without(goal.measures));
@@ -180,7 +198,7 @@ fn overview(current: Protection, goal: Goal) -> Option<String> {
     if goal.generation != current.generation {
         text += " All passwords change; `mesostack credentials` prints the new ones.";
     }
-    Some(text + "\nChange the protection of the services?")
+    Some(text)
 }
 
 fn describe(transition: Transition) -> &'static str {

@@ -202,11 +202,14 @@ fn masters_in(operation: &Operation<'_>, observed: &Observed, state: MachineStat
     names.filter(|name| name.starts_with("master-")).map(str::to_owned).collect()
 }
 
-/// Saves the newest data that a master still has.
+/// Saves the newest data that a master still has. A dry run only returns the name of the file.
 async fn save(operation: &Operation<'_>, observed: &Observed, folder: &Path) -> Result<PathBuf> {
     let (nodes, cluster) = (operation.nodes()?, operation.desired.cluster());
     let masters = operation.inventory(observed).masters()?;
     let file = folder.join(backup::default_name(&format!("{cluster}-before-recovery"), Timestamp::now()));
+    if operation.command.is_dry_run() {
+        return Ok(file);
+    }
     let taking =
         BackupSource { cluster, nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
     let taken =

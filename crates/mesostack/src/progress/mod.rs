@@ -10,6 +10,7 @@ mod plain;
 mod run_state;
 mod screen;
 mod size;
+mod title;
 mod tree;
 mod width;
 

@@ -8,11 +8,12 @@ use std::{
 
 use jiff::{Zoned, civil::Time};
 use mesostack::{
+    counted,
     events::{Event, Listener, StopReason, Work},
     timeline::StepDurations,
 };
 
-use super::{readable, run_state::RunState};
+use super::{readable, run_state::RunState, title::title};
 
 /// Time without output after which a line shows the state of the run.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
@@ -62,7 +63,7 @@ impl Listener for Lines {
     }
 }
 
-/// Prints the state of the run after each [`SILENCE`], until the listener is dropped.
+/// Prints the state of the run after each [`HEARTBEAT_INTERVAL`] without a line, until the listener is dropped.
 fn print_heartbeats(lines: &Weak<Lines>) {
     loop {
         let Some(lines) = lines.upgrade() else { return };
@@ -89,20 +90,19 @@ fn print_heartbeats(lines: &Weak<Lines>) {
 fn line(at: Time, event: &Event, output: bool) -> Option<String> {
     let text = match event {
         Event::PhaseStarted { phase, steps: 0 } => format!("{phase}: started"),
-        Event::PhaseStarted { phase, steps: 1 } => format!("{phase}: started, 1 step"),
-        Event::PhaseStarted { phase, steps } => format!("{phase}: started, {steps} steps"),
+        Event::PhaseStarted { phase, steps } => format!("{phase}: started, {}", counted(steps, "step")),
         Event::PhaseDone { phase, took } => format!("{phase}: done in {}", readable(*took)),
-        Event::Started { phase, work } => format!("{phase}: {}", work.0),
-        Event::Waiting { work, node: None, waits_for } => format!("{}: waits for {waits_for}", work.0),
+        Event::Started { phase, work } => format!("{phase}: {}", title(work)),
+        Event::Waiting { work, node: None, waits_for } => format!("{}: waits for {waits_for}", title(work)),
         Event::Waiting { work, node: Some(node), waits_for } => {
-            format!("{}: waits for {node}: {waits_for}", work.0)
+            format!("{}: {node} waits for {waits_for}", title(work))
         }
         Event::Done { work, detail: Some(detail), took } => {
-            format!("{}: done in {}: {detail}", work.0, readable(*took))
+            format!("{}: done in {}: {detail}", title(work), readable(*took))
         }
-        Event::Done { work, detail: None, took } => format!("{}: done in {}", work.0, readable(*took)),
-        Event::Failed { work, error } => format!("{}: failed: {error}", work.0),
-        Event::Output { work, line } if output => format!("{} | {line}", work.0),
+        Event::Done { work, detail: None, took } => format!("{}: done in {}", title(work), readable(*took)),
+        Event::Failed { work, error } => format!("{}: failed: {error}", title(work)),
+        Event::Output { work, line } if output => format!("{} | {line}", title(work)),
         Event::Warning { message } => format!("warning: {message}"),
         Event::Stopping { why, running, grace } => stopping_text(*why, running, *grace),
         _ => return None,
@@ -113,7 +113,7 @@ fn line(at: Time, event: &Event, output: bool) -> Option<String> {
 /// Describes the steps that a stopping run waits for.
 fn stopping_text(why: StopReason, running: &[Work], grace: Duration) -> String {
     const FEW: usize = 8;
-    let few = running.iter().take(FEW).map(|work| work.0.as_ref()).collect::<Vec<_>>().join(", ");
+    let few = running.iter().take(FEW).map(title).collect::<Vec<_>>().join(", ");
     let why = match why {
         StopReason::DeadlinePassed => "the deadline has passed, stopping",
         StopReason::Interrupted | StopReason::Failed => "stopping",
@@ -156,6 +156,14 @@ mod tests {
             (
                 Event::Waiting { work: work(), node: None, waits_for: "job 12".into() },
                 "09:05:07 start master-1: waits for job 12",
+            ),
+            (
+                Event::Waiting {
+                    work: Work::new("await health"),
+                    node: Some("master-1".into()),
+                    waits_for: "ZooKeeper to answer".into(),
+                },
+                "09:05:07 check the nodes' health: master-1 waits for ZooKeeper to answer",
             ),
             (
                 Event::Done {

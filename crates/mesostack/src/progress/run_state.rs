@@ -13,7 +13,7 @@ use mesostack::{
     timeline::{StepDurations, StepRemaining, remaining_time},
 };
 
-use super::{readable, size, width::printable};
+use super::{readable, size, title::title, width::printable};
 
 /// Phases with more steps than this get one line for each kind of step, not one for each step.
 const GROUPED_ABOVE: usize = 60;
@@ -86,7 +86,7 @@ impl Running {
         let Some((node, missing)) = self.nodes.iter().next() else { return self.state.clone() };
         let all = self.nodes.len() + self.ready;
         let ready = if all > 1 { format!("{} of {all} ready, ", self.ready) } else { String::new() };
-        Some(format!("{ready}waits for {node}: {missing}"))
+        Some(format!("{ready}{node} waits for {missing}"))
     }
 }
 
@@ -138,13 +138,15 @@ impl RunState {
                 running.ready += 1;
             }),
             Event::JobStarted { work, command, .. } => {
-                self.set_state(&work, Some(format!("waits for {command}")))
+                self.set_state(&work, Some(format!("waits for the job {command}")))
             }
             Event::JobDone { work, .. } => self.set_state(&work, None),
             Event::Copied { work, bytes, total } => {
                 self.set_state(&work, Some(format!("{} of {}", size(bytes), size(total))));
             }
-            Event::Output { work, line } => self.set_state(&work, Some(format!("| {}", line.trim_end()))),
+            Event::Output { work, line } => {
+                self.set_state(&work, Some(format!("last output: {}", line.trim_end())))
+            }
             Event::Done { work, detail, took } => return self.end_step(&work, took, Ok(detail)),
             Event::Failed { work, error } => return self.end_step(&work, Duration::ZERO, Err(error)),
             Event::Warning { message } => return vec![format!("! {message}")],
@@ -178,7 +180,7 @@ impl RunState {
         let phase = self.phases.iter_mut().find(|known| Some(&known.name) == phase.as_ref());
         let mut lines = Vec::new();
         if let Err(error) = &ended {
-            lines.push(format!("  ✗ {}: {error}", work.0));
+            lines.push(format!("  ✗ {}: {error}", title(work)));
         }
         let Some(phase) = phase else {
             lines.extend(ended.ok().map(|detail| done(work, detail, took)));
@@ -251,7 +253,7 @@ impl RunState {
 
 fn done(work: &Work, detail: Option<String>, took: Duration) -> String {
     let detail = detail.map(|detail| format!("  {detail}")).unwrap_or_default();
-    format!("  ✓ {}{detail} ({})", work.0, readable(took))
+    format!("  ✓ {}{detail} ({})", title(work), readable(took))
 }
 
 impl Graph {
@@ -373,7 +375,7 @@ pub(super) mod tests {
             run.on_event(Event::Waiting { work, node: Some(node.into()), waits_for }, SECOND);
         }
         run.on_event(Event::NodeReady { work, node: "agent-1".into() }, SECOND);
-        assert_eq!(run.running[0].status().unwrap(), "1 of 3 ready, waits for agent-2: its leader");
+        assert_eq!(run.running[0].status().unwrap(), "1 of 3 ready, agent-2 waits for its leader");
     }
 
     #[test]

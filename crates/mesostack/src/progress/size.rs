@@ -1,11 +1,13 @@
 //! Formats amounts of data for the user.
 
+use mesostack::counted;
+
 /// Formats a number of bytes: `412 bytes`, `1.2 MB`.
 pub(crate) fn size(bytes: u64) -> String {
     let units = [(1_000_000_000_000, "TB"), (1_000_000_000, "GB"), (1_000_000, "MB"), (1_000, "kB")];
     match units.into_iter().find(|(unit, _)| bytes >= *unit) {
         Some((unit, name)) => format!("{:.1} {name}", bytes as f64 / unit as f64),
-        None => format!("{bytes} bytes"),
+        None => counted(bytes, "byte"),
     }
 }
 

@@ -2,11 +2,12 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use mesostack::timeline::RoughDuration;
+use mesostack::{counted, timeline::RoughDuration};
 
 use super::{
     readable,
     run_state::{Phase, RunState, Running},
+    title::title,
     width::{cut, fit_columns},
 };
 
@@ -47,7 +48,7 @@ impl RunState {
             None => String::new(),
         };
         let command = if self.command.is_empty() { String::new() } else { format!("{}: ", self.command) };
-        Some(format!("{command}{done} of {all} steps, {elapsed}{left}"))
+        Some(format!("{command}{done} of {}, {elapsed}{left}", counted(all, "step")))
     }
 
     /// Returns a line about the run and its longest running step, for logs.
@@ -85,7 +86,7 @@ type Line = (String, String, String);
 impl Running {
     fn line(&self, now: Duration) -> Line {
         let elapsed = readable(now.saturating_sub(self.since));
-        (self.work.0.to_string(), self.status().unwrap_or_default(), elapsed)
+        (title(&self.work), self.status().unwrap_or_default(), elapsed)
     }
 }
 

@@ -6,7 +6,10 @@ use super::{
     layout::{Bar, Layout, Row},
     record::{Record, StepEnd},
 };
-use crate::drawing::{self, WIDTH, escaped, shortened};
+use crate::{
+    counted,
+    drawing::{self, WIDTH, escaped, shortened},
+};
 
 const LABELS: f64 = 250.0;
 /// Space for the duration at the right of a bar.
@@ -87,12 +90,12 @@ impl Scale {
 
 fn legend(out: &mut String, record: &Record, picture: &Layout) {
     let critical = super::path_duration(record, &picture.path);
-    let calls = record.ended.map(|ended| format!(", {} calls", ended.calls)).unwrap_or_default();
+    let calls = record.ended.map(|ended| format!(", {}", counted(ended.calls, "call"))).unwrap_or_default();
     let text = format!(
-        "{} steps, {} jobs{calls}; critical path {} steps, {}",
-        record.steps.len(),
-        record.jobs(),
-        picture.path.len(),
+        "{}, {}{calls}; critical path {}, {}",
+        counted(record.steps.len(), "step"),
+        counted(record.jobs(), "job"),
+        counted(picture.path.len(), "step"),
         readable(critical)
     );
     let _ = writeln!(out, "<text class=\"faint\" x=\"12\" y=\"40\">{}</text>", escaped(&text));

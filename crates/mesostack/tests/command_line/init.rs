@@ -65,6 +65,7 @@ fn a_small_network_gets_addresses_that_fit() {
     let (code, output, errors) = run(mesostack(folder.path()).args(arguments));
     assert_eq!(code, 0, "{errors}");
     assert!(output.contains("cluster.first_agent = 30: the default does not fit"), "{output}");
+    assert!(output.contains("  mesostack image build\n") && output.contains("  mesostack adopt"), "{output}");
 }
 
 #[test]

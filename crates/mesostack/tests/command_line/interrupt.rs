@@ -28,16 +28,16 @@ const FILE: &str = "[cloud]\nzone = \"devcloud\"\n[access]\nallow = [\"127.0.0.1
 /// Starts a zone whose machines need an hour to start.
 fn slow_zone() -> (Runtime, String, (String, String)) {
     let slow = JobFault::Slow(Duration::from_secs(3_600).into());
-    zone(Faults::seeded(1).job("startVirtualMachine", When::Always, slow))
+    zone(Faults::seeded(1).job("startVirtualMachine", When::Always, slow), Simulator::default())
 }
 
 /// Starts a zone on a local port. Returns its runtime, its URL and the keys of an account.
-fn zone(faults: Faults) -> (Runtime, String, (String, String)) {
+fn zone(faults: Faults, simulator: Simulator) -> (Runtime, String, (String, String)) {
     let runtime = Runtime::new().unwrap();
     let (zone, listener) = runtime.block_on(async {
         let config = ZoneConfig { faults, ..ZoneConfig::default() };
         let records = Records::memory(MemoryRecords::default());
-        let zone = Zone::open(config, Arc::new(Simulator::default()), records).await.unwrap();
+        let zone = Zone::open(config, Arc::new(simulator), records).await.unwrap();
         (zone, TcpListener::bind("127.0.0.1:0").await.unwrap())
     });
     let url = format!("http://{}/client/api", listener.local_addr().unwrap());
@@ -199,7 +199,8 @@ fn a_killed_run_is_named_and_a_plan_tells_of_a_run_at_work() {
 fn an_image_build_cleans_up_after_two_signals_of_one_request() {
     const FILE: &str = "[cloud]\nzone = \"devcloud\"\n[access]\nallow = [\"127.0.0.1\"]\n[image]\naccess = \"none\"\n\
                         packages = { debs = [{ url = \"http://packages.invalid/mesos.deb\", sha256 = \"SUM\" }] }\n";
-    let (runtime, url, keys) = zone(Faults::default());
+    // A zone that names the simulator as its hypervisor builds no image.
+    let (runtime, url, keys) = zone(Faults::default(), Simulator::default().with_hypervisor("KVM"));
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("mesostack.toml"), FILE.replace("SUM", &"0".repeat(64))).unwrap();
     let mut build = Command::new(env!("CARGO_BIN_EXE_mesostack"));

@@ -56,7 +56,7 @@ fn the_page_has_the_fields_of_cluster_commands() {
     ask("plan", &["plan"]);
     ask("apply", &["apply", "--only", "infrastructure", "--yes"]);
     ask("`apply` with nothing to do", &["apply", "--only", "infrastructure", "--yes"]);
-    ask("upgrade --plan", &["upgrade", "--plan"]);
+    ask("upgrade --dry-run", &["upgrade", "--plan"]);
     ask("output", &["output"]);
     ask("export", &["export", "hosts"]);
     ask("list", &["list"]);

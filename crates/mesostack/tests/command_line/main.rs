@@ -4,6 +4,8 @@
 
 mod bad_input;
 mod demo;
+mod dry_run;
+mod first_steps;
 mod help;
 mod init;
 mod interrupt;

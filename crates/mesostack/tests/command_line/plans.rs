@@ -178,7 +178,7 @@ impl TestZone {
     }
 
     /// Completes an apply. The set-up of the nodes is only pretended.
-    fn finish(&self) {
+    pub(super) fn finish(&self) {
         let text = std::fs::read_to_string(self.path("mesostack.toml")).unwrap();
         let (spec, _) = Spec::parse(&text, "mesostack.toml", self.folder.path()).unwrap();
         let key = OperatorKey::of(&find_or_make_key(&self.path("key")).unwrap());

@@ -315,6 +315,19 @@ async fn misfits_name_the_key_and_its_right_value() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn texts_about_an_adopted_cluster_name_its_machines_as_the_cloud_does() {
+    let file = adopting_file(3, 3);
+    let cluster = adopted(Variant::FixedAddresses, &file).await;
+    let request = Request::replacing(file.clone(), "agent-1");
+    let (replacement, desired, observed) = cluster.plan(&cluster.client(), request).await;
+    for plan in [replacement, cluster::plan_destruction(&desired, &observed)] {
+        assert!(plan.to_string().contains("- virtual machine slave-0 of node mesos-agent-1"), "{plan}");
+    }
+    let again = read(&cluster, &cluster.client(), &file, None).await.expect("a proposal").to_string();
+    assert!(again.contains("already adopted") && !again.contains("as they are"), "{again}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn destroy_removes_an_adopted_cluster() {
     let file = adopting_file(3, 3);
     let cluster = adopted(Variant::FixedAddresses, &file).await;

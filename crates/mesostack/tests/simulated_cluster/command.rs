@@ -26,6 +26,7 @@ pub(crate) struct TestCommand {
     nodes: Arc<FakeNodes>,
     lease_request: LeaseRequest,
     journals: Arc<Journals>,
+    pub(crate) is_dry_run: bool,
     /// The events with their fields, in their order.
     pub(crate) events: RefCell<Vec<(String, Value)>>,
     pub(crate) questions: RefCell<Vec<String>>,
@@ -51,6 +52,7 @@ impl TestCommand {
             nodes: cluster.nodes.clone(),
             lease_request: cluster.lease_request(),
             journals: Arc::default(),
+            is_dry_run: false,
             events: RefCell::default(),
             questions: RefCell::default(),
         }
@@ -109,6 +111,10 @@ impl Command for TestCommand {
     }
 
     fn note(&self, _: &str) {}
+
+    fn is_dry_run(&self) -> bool {
+        self.is_dry_run
+    }
 
     async fn confirm(&self, question: &str) -> Result<bool> {
         self.questions.borrow_mut().push(question.to_owned());

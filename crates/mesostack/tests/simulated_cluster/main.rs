@@ -11,6 +11,7 @@ mod command;
 mod counts;
 mod crashes;
 mod data_disks;
+mod dry_run;
 mod failures;
 mod firewalls;
 mod heal;

@@ -100,6 +100,11 @@ impl Disk {
             .count()
     }
 
+    /// Runs `ls -lR` on the disk, to compare it with an earlier state.
+    pub(crate) fn listing(&self) -> Vec<u8> {
+        self.run("ls -lR --full-time \"$root\"")
+    }
+
     pub(crate) fn has_unfinished_restore(&self) -> bool {
         self.0.join("etc/systemd/system/zookeeper.service.d/mesostack-restore.conf").exists()
     }

@@ -1,5 +1,4 @@
-# Removes what an interrupted restore has left. Prints the data folder, all epochs, and whether ZooKeeper is kept from starting.
-rm -rf -- "$new"
+# Prints the data folder, all epochs, and whether ZooKeeper is kept from starting. Changes nothing: a dry run has no lease.
 printf '%s\n' "$data"
 for folder in "$live" "$old"; do
     for file in "$folder/acceptedEpoch" "$folder/currentEpoch"; do

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use mesostack::cluster;
 
 use super::{Confirmation, LeaseOptions, Moves, names};
 
@@ -39,7 +40,7 @@ pub(crate) struct RemovalOptions {
     /// The plan marks them with a minus. Without this option, it marks them with a question mark, and they stay.
     #[arg(long)]
     pub(crate) prune: bool,
-    /// Replace the firewall rules that others made for an adopted cluster, and leave their extra public address
+    /// Replace the firewall rules that others made for an adopted cluster, and stop using their extra public address
     ///
     /// New rules exist before the old ones are removed. The old address answers until `--prune` releases it.
     #[arg(long, conflicts_with = "prune")]
@@ -59,6 +60,9 @@ pub(crate) struct RemovalOptions {
 pub(crate) struct Plan {
     #[command(flatten)]
     pub(crate) removals: RemovalOptions,
+    /// Show only this part of the work
+    #[arg(long, value_enum, value_name = "PART", conflicts_with = "surge")]
+    pub(crate) only: Option<Part>,
     /// Save the plan to a file for `mesostack apply FILE`; the file contains no secrets
     #[arg(long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
@@ -104,6 +108,16 @@ pub(crate) struct Apply {
 pub(crate) enum Part {
     /// Network, public address, rules and machines, without setting up the nodes
     Infrastructure,
+}
+
+impl Part {
+    /// Returns that part of a plan, or the whole plan without a part.
+    pub(crate) fn select(part: Option<Self>, plan: cluster::Plan) -> cluster::Plan {
+        match part {
+            Some(Self::Infrastructure) => plan.infrastructure_only(),
+            None => plan,
+        }
+    }
 }
 
 /// `mesostack timeline`

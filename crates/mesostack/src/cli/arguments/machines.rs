@@ -40,7 +40,7 @@ pub(crate) struct Upgrade {
     /// Upgrade only these nodes
     #[arg(long, value_enum, value_name = "NODES")]
     pub(crate) only: Option<UpgradedNodes>,
-    /// Show what would be replaced, and in which order; exits with 2 if there is something
+    /// The same as --dry-run
     #[arg(long)]
     pub(crate) plan: bool,
     /// Agents that are away at the same time: a number, or a share of all agents
@@ -82,9 +82,6 @@ pub(crate) struct Adopt {
     /// Without it, the key is taken from known_hosts, or shown for comparison.
     #[arg(long, value_name = "NODE=KEY")]
     pub(crate) host_key: Vec<GivenHostKey>,
-    /// Only show what would be taken over
-    #[arg(long)]
-    pub(crate) dry_run: bool,
     #[command(flatten)]
     pub(crate) lease_options: LeaseOptions,
     #[command(flatten)]

@@ -87,7 +87,7 @@ pub(super) async fn demo(run: &Run, arguments: Demo) -> miette::Result<Exit> {
     }
     let only = packages.is_none().then_some(Part::Infrastructure);
     let (removals, lease_options, confirmation) =
-        (RemovalOptions::default(), LeaseOptions::default(), Confirmation { yes: true });
+        (RemovalOptions::default(), LeaseOptions::default(), Confirmation { yes: true, dry_run: false });
     let applying =
         apply::apply(&run, Apply { removals, plan: None, only, secure: false, lease_options, confirmation });
     times.extend(timed("apply", applying.boxed_local()).await?.1);

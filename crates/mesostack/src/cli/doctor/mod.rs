@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use mesostack::{
     cluster::{self, Desired, Observed, OperatorKey, Validation, find_key, in_project},
     config::Document,
+    counted,
 };
 use remote::{Identity, KeyError};
 use tokio::{
@@ -78,8 +79,12 @@ async fn examine(run: &Run) -> Vec<Check> {
 
 fn file(document: &Document) -> Check {
     let (source, cluster) = (&document.source, &document.spec.cluster);
-    let message =
-        format!("{} is valid: {} masters, {} agents", source.name(), cluster.masters, cluster.agents);
+    let message = format!(
+        "{} is valid: {}, {}",
+        source.name(),
+        counted(cluster.masters, "master"),
+        counted(cluster.all_agents(), "agent")
+    );
     if document.warnings.is_empty() {
         return Check::ok("file", message);
     }

@@ -4,6 +4,7 @@ mod unit;
 
 use mesostack::{
     config::Document,
+    counted,
     heal::{Healer, Overview, given_up_text},
 };
 
@@ -15,7 +16,7 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
     }
     let terminal = Terminal::open(run, arguments.confirmation, arguments.lease_options).await?;
     let operation = terminal.operation("heal");
-    let mut healer = Healer::new(operation.clone())?;
+    let mut healer = terminal.cluster.explain_missing_key(run, Healer::new(operation.clone())).await?;
     if arguments.watch {
         let question = "Watch the cluster, and repair it without further questions?";
         if !arguments.confirmation.confirm(run, question).await? {
@@ -25,7 +26,7 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
         return Ok(Exit::Done);
     }
     let overview = healer.overview().await?;
-    if arguments.plan {
+    if run.is_dry_run {
         run.print_answer(&overview, || text(&overview))?;
         return Ok(if overview.repairs.is_empty() { exit(overview.healthy) } else { Exit::Changes });
     }
@@ -36,7 +37,7 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
     let healed = healer.repair_all().await?;
     run.print_result(&healed, || match (healed.healthy, healed.repairs.len()) {
         (true, 0) => String::new(),
-        (true, count) => format!("the cluster is healthy after {count} repairs"),
+        (true, count) => format!("the cluster is healthy after {}", counted(count, "repair")),
         (false, _) => "the cluster is not healthy: `mesostack status` shows why".to_owned(),
     })?;
     Ok(exit(healed.healthy))

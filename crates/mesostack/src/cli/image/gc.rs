@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use jiff::Timestamp;
 use mesostack::{
+    counted,
     events::{Event, Work},
     image::{
         build::BuildId,
@@ -46,6 +47,16 @@ pub(super) async fn gc(
     for left in &alive {
         run.print_note(&format!("kept: {}", kept_reason(left)));
     }
+    if run.is_dry_run {
+        let builds = dead.iter().map(|left| {
+            json!({ "id": left.build, "resources": left.things.iter().map(ToString::to_string).collect::<Vec<_>>() })
+        });
+        run.print_answer(&json!({ "builds": builds.collect::<Vec<_>>() }), || match dead.is_empty() {
+            true => "nothing to remove".to_owned(),
+            false => describe(&dead),
+        })?;
+        return Ok(Exit::of_preview(!dead.is_empty()));
+    }
     if dead.is_empty() {
         run.print_result(&json!({ "removed": [], "later": [] }), || "nothing to remove".to_owned())?;
         return Ok(Exit::Done);
@@ -86,8 +97,7 @@ pub(super) async fn gc(
     let removed: Vec<_> = dead.iter().map(|left| &left.build).collect();
     run.print_result(&json!({ "removed": removed, "later": later }), || {
         let rest = if later.is_empty() { "" } else { ", except for resources that are removed later" };
-        let builds = if dead.len() == 1 { "one build" } else { "the builds" };
-        format!("removed the resources of {builds}{rest}")
+        format!("removed the resources of {}{rest}", counted(dead.len(), "build"))
     })?;
     Ok(Exit::Done)
 }

@@ -79,6 +79,10 @@ pub(super) async fn delete(run: &Run, wanted: &str, confirmation: Confirmation) 
         catalogue::find_image(&images, wanted, &document.spec.cloud.zone).context("nothing was deleted")?;
     let question = format!("Delete image {} ({})?", image.name, image.id);
     // An image with machines is refused below, without a question.
+    if image.machines.is_empty() && run.is_dry_run {
+        run.print_answer(image, || format!("  - image {} ({})", image.name, image.id))?;
+        return Ok(Exit::Changes);
+    }
     if image.machines.is_empty() && !confirmation.confirm(run, &question).await? {
         run.print_note("nothing was deleted");
         return Ok(Exit::Failed);

@@ -54,10 +54,15 @@ async fn validate_image(run: &Run) -> miette::Result<Exit> {
             run.progress.listener().on_event(Event::Warning { message });
         }
         let client = connect(run, &document).await?;
-        let checked = validate::against_cloud(&client, spec, &recipe).await;
-        build::locate_obstacles(checked, &document.source)?.context("the image could not be checked")?;
+        let checked = validate::against_zone(&client, spec, &recipe).await;
+        let simulated =
+            build::locate_obstacles(checked, &document.source)?.context("the image could not be checked")?;
         run.print_answer(&json!({ "image": spec.image.name, "recipe": recipe.digest() }), || {
-            format!("image {} can be built; recipe {}", spec.image.name, recipe.digest())
+            let (name, digest) = (&spec.image.name, recipe.digest());
+            match simulated {
+                Some(obstacle) => format!("image {name} is valid, but {}; recipe {digest}", obstacle.message),
+                None => format!("image {name} can be built; recipe {digest}"),
+            }
         })
     })
     .await?;

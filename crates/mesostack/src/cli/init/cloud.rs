@@ -143,6 +143,7 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client) -> miette::
     choose_base(interview, &bases).await?;
     // The chosen base can be the template of the old machines.
     name_image(interview, &templates);
+    interview.is_simulated = interview.proposal.use_base_if_simulated(&templates);
     for key in ["cluster.master_offering", "cluster.agent_offering", "image.offering"] {
         // The build needs what a master needs.
         let masters = interview.proposal.text("cluster.master_offering").map(str::to_owned);

@@ -22,6 +22,8 @@ pub(super) struct Interview<'a> {
     /// Chosen values with the reasons, for the output.
     pub(super) chosen: Vec<String>,
     pub(super) is_interactive: bool,
+    /// True if the zone only simulates machines.
+    pub(super) is_simulated: bool,
     /// Keys that the command line sets.
     fixed: Vec<String>,
 }
@@ -34,6 +36,7 @@ impl<'a> Interview<'a> {
             proposal,
             chosen: Vec::new(),
             is_interactive: has_terminal && !arguments.yes && !run.options.json,
+            is_simulated: false,
             fixed: arguments.set.iter().map(|(key, _)| key.clone()).collect(),
         }
     }
@@ -165,8 +168,8 @@ fn list(question: &Question) -> String {
     let more = question.choices.len().saturating_sub(MAX_LISTED);
     match (names.is_empty(), more) {
         (true, _) => format!("the cloud shows no usable {}", question.kind),
-        (_, 0) => format!("there is {names}"),
-        _ => format!("there is {names} and {more} more"),
+        (_, 0) => format!("the cloud has {names}"),
+        _ => format!("the cloud has {names} and {more} more"),
     }
 }
 
@@ -194,6 +197,6 @@ mod tests {
         ] {
             assert_eq!(parse_choice(answer, &question), index, "{answer}");
         }
-        assert_eq!(list(&question), "there is a, 2, b");
+        assert_eq!(list(&question), "the cloud has a, 2, b");
     }
 }

@@ -55,7 +55,7 @@ pub(super) async fn init(run: &Run, arguments: Init) -> miette::Result<Exit> {
         profile::write(&mut interview, name, arguments.force).await?;
     }
     let own = cloud::complete(&mut interview, &path).await?;
-    let Interview { mut proposal, mut chosen, .. } = interview;
+    let Interview { mut proposal, mut chosen, is_simulated, .. } = interview;
     let places = proposal.choose_free_places().into_iter();
     chosen.extend(places.map(|(key, first)| format!("{key} = {first}: the default does not fit")));
     let folder = path.parent().unwrap_or(Path::new(""));
@@ -75,7 +75,7 @@ pub(super) async fn init(run: &Run, arguments: Init) -> miette::Result<Exit> {
         not_carried_over: proposal.remarks().iter().map(|remark| printable(&remark.to_string())).collect(),
         warnings,
     };
-    run.print_answer(&written, || describe(&written))?;
+    run.print_answer(&written, || describe(&written, is_simulated, arguments.from_terraform.is_some()))?;
     Ok(Exit::Done)
 }
 
@@ -123,7 +123,7 @@ fn write(path: &Path, text: &str, force: bool) -> std::io::Result<()> {
     written.map(drop).map_err(|error| error.error)
 }
 
-fn describe(written: &Written) -> String {
+fn describe(written: &Written, is_simulated: bool, is_from_terraform: bool) -> String {
     let mut text = format!("wrote {}\n", written.file);
     for (heading, lines) in [
         ("chosen", &written.chosen),
@@ -140,9 +140,20 @@ fn describe(written: &Written) -> String {
     } else {
         format!(" --file {}", mesostack::export::shell_quote(&written.file))
     };
-    text.push_str(&format!(
-        "\nnext:\n  mesostack{file} image build\n  mesostack{file} validate\n  mesostack{file} apply\n"
-    ));
+    let (heading, commands): (_, &[_]) = match is_simulated {
+        true => (
+            "next, since a simulated zone builds no image and runs no node",
+            &["validate", "apply --only infrastructure"],
+        ),
+        false => ("next", &["image build", "validate", "apply"]),
+    };
+    text.push_str(&format!("\n{heading}:\n"));
+    text.extend(commands.iter().map(|command| format!("  mesostack{file} {command}\n")));
+    if is_from_terraform {
+        text.push_str(&format!(
+            "\nor, to take over the cluster that Terraform has made:\n  mesostack{file} adopt --dry-run\n"
+        ));
+    }
     text
 }
 

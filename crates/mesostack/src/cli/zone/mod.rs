@@ -10,7 +10,10 @@ use std::time::{Duration, Instant};
 
 use devcloud::host::{self, Options, Status, ZoneDirectories};
 use ipnet::Ipv4Net;
-use mesostack::events::{Event, Work};
+use mesostack::{
+    counted,
+    events::{Event, Work},
+};
 use secrecy::ExposeSecret;
 use serde::Serialize;
 use serde_json::json;
@@ -107,7 +110,7 @@ fn text(zone: &Zone) -> String {
         None => format!("not running; `mesostack zone up --name {name}` starts it again"),
     };
     let simulated = if zone.simulated { ", simulated" } else { "" };
-    let machines = format!("{} running, {} routers{simulated}", zone.machines, zone.routers);
+    let machines = format!("{} running, {}{simulated}", zone.machines, counted(zone.routers, "router"));
     let page = zone.api_url.trim_end_matches("client/api");
     format!(
         "zone       {name}, {served}\nAPI        {}\npage       {page}\npublic     {}\nmachines   {machines}\nkeys       mesostack zone credentials --name {name}\n",

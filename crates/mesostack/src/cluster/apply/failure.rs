@@ -5,9 +5,12 @@ use std::fmt;
 use miette::Diagnostic;
 use serde::{Serialize, Serializer};
 
-use crate::cluster::{
-    engine::{DetachedJob, StepError},
-    state::join_first_few,
+use crate::{
+    cluster::{
+        engine::{DetachedJob, StepError},
+        state::join_first_few,
+    },
+    counted,
 };
 
 /// A failed step.
@@ -102,7 +105,7 @@ impl fmt::Display for Unfinished {
         } else if *interrupted {
             f.write_str("interrupted: ")?;
         }
-        write!(f, "{done} steps done, {left} left")?;
+        write!(f, "{} done, {left} left", counted(done, "step"))?;
         match failures.len() {
             0 => {}
             1 => f.write_str(", one failed")?,

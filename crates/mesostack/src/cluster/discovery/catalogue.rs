@@ -15,7 +15,7 @@ use crate::{
         planner::{self, limits},
         state::{
             Catalogue, Observed, Obstacle, ResourceRef, Size,
-            templates::{is_unmanaged, marathon_version, task_features},
+            templates::{is_simulator, is_unmanaged, marathon_version, simulated_zone_help, task_features},
         },
     },
     config::BuildAccess,
@@ -237,9 +237,16 @@ impl Catalogue {
         let named = here.filter(is_wanted).collect::<Vec<_>>();
         if named.is_empty() {
             let message = format!("there is no image called {wanted} in this zone");
-            self.problems.push(
-                Obstacle::new("image.name", message).with_help("build it with `mesostack image build`"),
-            );
+            let simulated = templates
+                .iter()
+                .find(|template| self.in_zone(template) && is_simulator(&template.hypervisor));
+            let help = match simulated {
+                Some(template) => {
+                    format!("a simulated zone builds no image: {}", simulated_zone_help(&template.name))
+                }
+                None => "build it with `mesostack image build`".to_owned(),
+            };
+            self.problems.push(Obstacle::new("image.name", message).with_help(help));
             return;
         }
         let ready = named.iter().copied().filter(|template| template.is_ready).collect::<Vec<_>>();

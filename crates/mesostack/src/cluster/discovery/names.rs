@@ -89,10 +89,11 @@ pub(crate) fn unsuitable(
 fn not_found(path: &str, kind: &str, wanted: &str, existing: &[ResourceRef]) -> Obstacle {
     let there = match join_names(existing) {
         None => format!("the cloud shows no {kind}"),
-        Some(names) => format!("there is {names}"),
+        Some(names) => format!("the cloud has {names}"),
     };
     let names = existing.iter().map(|thing| thing.name.as_str()).collect::<Vec<_>>();
     let help = match most_similar(wanted, &names) {
+        Some(near) if names.iter().all(|name| *name == near) => format!("did you mean {near}?"),
         Some(near) => format!("did you mean {near}? {there}"),
         None => there,
     };

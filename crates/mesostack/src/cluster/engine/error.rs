@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::{
     cluster::state::{VolumesAtRisk, join_first_few, removed::KEPT_UNTIL},
-    node,
+    counted, node,
 };
 
 /// The reason why a step failed.
@@ -36,7 +36,7 @@ pub enum StepError {
         seconds: u64,
     },
     /// Nodes did not become healthy in time.
-    #[error("{} of {of} nodes: {}", lacking.len(), join_first_few(lacking.iter().map(|(node, lacks)| format!("{node}: {lacks}"))))]
+    #[error("{} of {}: {}", lacking.len(), counted(of, "node"), join_first_few(lacking.iter().map(|(node, lacks)| format!("{node}: {lacks}"))))]
     Unhealthy {
         /// The nodes, each with the reason.
         lacking: Vec<(String, String)>,

@@ -1,9 +1,12 @@
 //! Groups of agents: their tags, and why their agents come and go.
 
 use super::machines::MachineChanges;
-use crate::cluster::{
-    desired::{Desired, WantedMachine},
-    state::{Observed, identity},
+use crate::{
+    cluster::{
+        desired::{Desired, WantedMachine},
+        state::{Observed, identity},
+    },
+    counted,
 };
 
 /// Returns the tags that record the groups of new agents.
@@ -26,7 +29,7 @@ pub(super) fn obsolete_tags(
 /// Returns why an agent of this group is removed.
 pub(super) fn removal_reason(desired: &Desired, group: Option<&str>) -> String {
     let cluster = &desired.spec.cluster;
-    let agents = |count: u16| if count == 1 { "1 agent".to_owned() } else { format!("{count} agents") };
+    let agents = |count: u16| counted(count, "agent");
     match group.map(|name| (name, cluster.group(name))) {
         None if cluster.groups.is_empty() => format!("the file asks for {}", agents(cluster.agents)),
         None => format!("the file asks for {} without a group", agents(cluster.agents)),

@@ -8,7 +8,7 @@ use crate::{
         state::{Observed, Obstacle},
     },
     config::{self, AgentGroup, NodeName, Role},
-    node,
+    counted, node,
 };
 
 /// Reports requested agents that the cluster cannot have.
@@ -18,10 +18,14 @@ pub(in crate::cluster) fn check(desired: &Desired, observed: &Observed, obstacle
     let missing = |node: &&NodeName| desired.machine(&node::host_name_of(&desired.spec, **node)).is_none();
     for node in desired.changes.replace.iter().filter(missing) {
         let count = match node.role {
-            Role::Master => format!("{} masters", desired.spec.cluster.masters),
+            Role::Master => counted(desired.spec.cluster.masters, "master"),
             Role::Agent => {
                 let group = desired.agent_choice(observed).group(node.number);
-                format!("{} agents{}", wanted_count(desired, group).unwrap_or_default(), in_group(group))
+                format!(
+                    "{}{}",
+                    counted(wanted_count(desired, group).unwrap_or_default(), "agent"),
+                    in_group(group)
+                )
             }
         };
         let message = format!("the cluster has no {node}, or will remove it because the file says {count}");

@@ -10,6 +10,7 @@ use crate::{
         state::{MachineState, Observed, identity},
     },
     config::{Node, Role},
+    counted,
     node::{self, AgentInfo, Ensemble, RestartEffect, Unit},
 };
 
@@ -125,10 +126,7 @@ pub(in crate::cluster) fn new_id_reason(
 
 /// Returns why masters are removed.
 pub(super) fn for_fewer_masters(desired: &Desired) -> String {
-    match desired.spec.cluster.masters {
-        1 => "the file asks for 1 master".to_owned(),
-        count => format!("the file asks for {count} masters"),
-    }
+    format!("the file asks for {}", counted(desired.spec.cluster.masters, "master"))
 }
 
 /// Returns why masters are reconfigured one at a time.

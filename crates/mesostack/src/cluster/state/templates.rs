@@ -46,6 +46,14 @@ pub(crate) fn is_simulator(hypervisor: &str) -> bool {
     hypervisor.eq_ignore_ascii_case("Simulator")
 }
 
+/// Says how a cluster is made in a simulated zone, which builds no image. `template` is a template that the zone has.
+pub(crate) fn simulated_zone_help(template: &str) -> String {
+    format!(
+        "write `name = \"{template}\"` under [image], and run `mesostack apply --only infrastructure`; `mesostack zone up` without \
+         `--simulator` starts a zone with real virtual machines"
+    )
+}
+
 /// Returns true if a template has the tags or the description of mesostack's images.
 pub(crate) fn is_own_image(template: &Template) -> bool {
     template.display_text.contains(BY_MESOSTACK)

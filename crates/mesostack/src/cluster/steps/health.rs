@@ -59,7 +59,7 @@ impl StepKind for AwaitHealth {
         let waits = ready.into_iter().map(async |machine| {
             let node = machine.node.name();
             let report = |lacks: &str| run.engine.emit_waiting_for_node(work, &machine.node, lacks);
-            report("its services");
+            report("its services to start");
             let healthy = async {
                 let at = run.endpoint(&machine.host_name, &machine.node)?;
                 run.wait_until_healthy(&at, deadline, &report).await?;

@@ -245,7 +245,7 @@ impl RunContext<'_> {
             if !NetworkState::of(state).is_changing(|| machines.iter().any(is_changing)) {
                 return Ok(());
             }
-            self.engine.emit_waiting(work, format!("the network, which is {state}"));
+            self.engine.emit_waiting(work, format!("the network to leave the state {state}"));
             if Instant::now() >= deadline {
                 let what = format!("the network did not leave the state {state}");
                 return Err(StepError::Timeout { what, seconds: limit.as_secs() });

@@ -15,6 +15,7 @@ use crate::cluster::{
 use crate::{
     cluster::{desired::WantedMachine, engine::StepError, state::identity},
     config::majority,
+    counted,
     events::Work,
 };
 
@@ -76,7 +77,7 @@ impl StepKind for InitializeRegistry {
             return Err(StepError::TooFewMastersForRegistry { there, masters, needed });
         }
         run.update_tags(work, &tags, &[]).await?;
-        Ok(Some(format!("{there} of {masters} masters")))
+        Ok(Some(format!("{there} of {}", counted(masters, "master"))))
     }
 
     #[cfg(test)]

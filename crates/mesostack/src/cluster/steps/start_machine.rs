@@ -17,6 +17,7 @@ use crate::{
         },
         state::{MachineState, identity},
     },
+    counted,
     events::Work,
 };
 
@@ -96,7 +97,12 @@ impl RunContext<'_> {
         loop {
             let error = match self.try_to_start(work, host_name).await {
                 Ok(()) if recreated == 0 => return Ok(None),
-                Ok(()) => return Ok(Some(format!("recreated after the state `Error` ({recreated} times)"))),
+                Ok(()) => {
+                    return Ok(Some(format!(
+                        "recreated after the state `Error` ({})",
+                        counted(recreated, "time")
+                    )));
+                }
                 Err(NotStarted::Other(error)) => return Err(error),
                 Err(NotStarted::InErrorState(error)) => error,
             };
@@ -182,7 +188,7 @@ impl RunContext<'_> {
             let state = machine.state.as_str();
             match MachineState::of(state) {
                 MachineState::Changing if Instant::now() < deadline => {
-                    self.engine.emit_waiting(work, format!("the machine, which is {state}"));
+                    self.engine.emit_waiting(work, format!("the machine to leave the state {state}"));
                     sleep(Duration::from_secs(2)).await;
                 }
                 MachineState::Changing => {

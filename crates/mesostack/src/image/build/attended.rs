@@ -12,6 +12,7 @@ use super::{
 };
 use crate::{
     config::BuildAccess,
+    counted,
     events::{Event, Work},
     image::{
         error::{Error, Result},
@@ -153,7 +154,7 @@ impl Build<'_> {
             run.until_stopped(doing, shell.deliver(self.recipe.files(), run.deadline))
                 .await?
                 .map_err(|source| Error::Machine { doing: doing.to_owned(), source })?;
-            Ok(((), Some(format!("{} files", self.recipe.files().len()))))
+            Ok(((), Some(counted(self.recipe.files().len(), "file"))))
         })
         .await?;
         let key = self.identity.public_openssh();

@@ -57,7 +57,6 @@ use super::{
     validate,
 };
 use crate::{
-    cluster::{Obstacle, templates::is_simulator},
     config::{BuildAccess, Spec},
     events::{Event, Listener},
 };
@@ -145,8 +144,10 @@ impl Builder {
             .step("look up", async {
                 let place =
                     run.until_stopped("look up the names in the file", look_up(&self.client, spec)).await??;
-                if self.access.needs_real_machines() {
-                    check_machines_are_real(spec, &place)?;
+                if let Some(obstacle) =
+                    place.simulation_obstacle().filter(|_| self.access.needs_real_machines())
+                {
+                    return Err(Error::Obstacles { obstacles: vec![obstacle] });
                 }
                 let base = place.base.name.clone();
                 Ok((place, Some(format!("base {base}"))))
@@ -177,22 +178,6 @@ impl Builder {
             }
         }
     }
-}
-
-/// Checks that the build machine will run, before anything is created or connected to. A build that only waits for the machine
-/// to power off connects to nothing.
-fn check_machines_are_real(spec: &Spec, inputs: &BuildInputs) -> Result<()> {
-    let base = &inputs.base;
-    if spec.image.access == BuildAccess::None || !is_simulator(&base.hypervisor) {
-        return Ok(());
-    }
-    let message = "this zone's virtual machines are simulated: no image can be built";
-    let help = format!(
-        "write `name = \"{}\"` under [image], and run `mesostack apply --only infrastructure`; `mesostack zone up` without \
-         `--simulator` starts a zone with real ones",
-        base.name
-    );
-    Err(Error::Obstacles { obstacles: vec![Obstacle::new("cloud.zone", message).with_help(help)] })
 }
 
 impl Build<'_> {

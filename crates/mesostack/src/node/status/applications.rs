@@ -10,7 +10,10 @@ use mesos::{Address, DefinitionKind, Health, Instance, Marathon, Queue, QueueEnt
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 use tokio::time::Instant;
 
-use crate::node::{NodeEndpoint, SshNodes, ports::MARATHON_PORT};
+use crate::{
+    counted,
+    node::{NodeEndpoint, SshNodes, ports::MARATHON_PORT},
+};
 
 /// Longest wait for an offer in an ordinary deployment. Marathon asks for new offers every five seconds.
 const OFFER_TIME: SignedDuration = SignedDuration::from_secs(20);
@@ -222,11 +225,7 @@ impl fmt::Display for ApplicationCause {
             Self::Ends => f.write_str("its tasks end, and Marathon delays the next launch"),
             Self::NoFittingOffer(declined) => {
                 let reasons = declined.iter().map(|(reason, agents)| {
-                    format!(
-                        "{} on {agents} {}",
-                        reason_text(reason),
-                        if *agents == 1 { "agent" } else { "agents" }
-                    )
+                    format!("{} on {}", reason_text(reason), counted(agents, "agent"))
                 });
                 write!(f, "no offer fits: {}", reasons.collect::<Vec<_>>().join(", "))
             }

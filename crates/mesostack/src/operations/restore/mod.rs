@@ -99,7 +99,7 @@ pub(super) struct Prepared<'a> {
 }
 
 impl<'a> Prepared<'a> {
-    /// Checks a restore, and shows its effects. Changes nothing that is in use.
+    /// Checks a restore, and shows its effects. Changes nothing.
     pub(super) async fn new(operation: &'a Operation<'a>, request: Request<'a>) -> Result<Self> {
         let (desired, backup) = (&operation.desired, request.backup);
         let observed = operation.observe_existing().await?;

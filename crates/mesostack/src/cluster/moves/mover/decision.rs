@@ -19,6 +19,7 @@ use crate::{
         },
         state::move_tags::{MoveRecord, application_digest},
     },
+    counted,
     node::{WorkloadChange, Workloads},
 };
 
@@ -310,7 +311,11 @@ impl Mover {
                         .as_ref()
                         .map(|last| format!(" (last failure: {})", last.message))
                         .unwrap_or_default();
-                    format!("{} has {ready} of {goal} healthy instances after {seconds} s{failure}", spec.id)
+                    format!(
+                        "{} has {ready} of {} after {seconds} s{failure}",
+                        spec.id,
+                        counted(goal, "healthy instance")
+                    )
                 }
             };
             self.fail(MoveFailure::Other(why), now);
@@ -334,7 +339,9 @@ impl Mover {
         progress.is_placing |= application.awaits_placement(spec);
         if !has_instances || is_raised {
             let (id, goal) = (&spec.id, application.goal(spec));
-            progress.waits_for.get_or_insert_with(|| format!("{id} to have {goal} healthy instances"));
+            progress
+                .waits_for
+                .get_or_insert_with(|| format!("{id} to have {}", counted(goal, "healthy instance")));
         }
         is_raised || application.error.is_some() && self.failure.is_none()
     }

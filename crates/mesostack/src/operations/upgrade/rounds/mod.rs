@@ -19,6 +19,7 @@ use crate::{
         plan_agent_replacements, plan_upgrade_tags, resources_of_other_frameworks, upgrade_target_remark,
     },
     config::{Node, NodeName, Role, Spec},
+    counted,
     image::{catalogue, manifest::Label},
     node::{self, NodeEndpoint, Status},
     operations::{HEALTH_INTERVAL, HEALTH_TIMEOUT, Repairs},
@@ -39,7 +40,11 @@ pub struct Overview<'a> {
 impl Overview<'_> {
     /// Describes the upgrade for people.
     pub fn text(&self, options: &Options) -> String {
-        let upgrade = self.upgrade.describe(options);
+        let mut upgrade = self.upgrade.describe(options);
+        for node in self.upgrade.masters.iter().chain(&self.upgrade.agents) {
+            let name = self.plan.names_in_cloud.get(&format!("{}-{node}", self.plan.cluster));
+            upgrade.extend(name.map(|name| format!("\n  {node} is the virtual machine {name}")));
+        }
         match self.plan.is_empty() {
             true => {
                 let remarks =
@@ -272,7 +277,7 @@ impl<C: Command> Rounds<'_, C> {
         volume_loss: &VolumeLoss,
     ) -> Result<(), C::Error> {
         let left = upgrade.masters.len() + upgrade.agents.len();
-        self.command.note(&format!("replacing {batch} ({left} nodes left)"));
+        self.command.note(&format!("replacing {batch} ({} left)", counted(left, "node")));
         let replace = batch.nodes.iter().copied().collect();
         let changes = RequestedChanges { replace, ..RequestedChanges::default() };
         let desired = self.desired.clone().with_changes(changes);

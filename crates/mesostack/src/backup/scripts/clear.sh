@@ -1,0 +1,2 @@
+# Removes the copy that an interrupted restore has left.
+rm -rf -- "$new"
