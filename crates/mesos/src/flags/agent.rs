@@ -1,4 +1,4 @@
-//! Flags of mesos-agent, in Apache Mesos 1.11.0 and ClusterD 0.9.
+//! Flags of mesos-agent, in Apache Mesos 1.11.0 and ClusterD 0.9. Only later builds of ClusterD have `http_cors_allowed_origins`.
 
 use super::{
     Table,
@@ -44,8 +44,8 @@ pub(super) const TABLE: Table = &[
         "minimum_egress_rate_limit", "minimum_ingress_rate_limit", "network_link_speed", "xfs_quota_headroom",
     ]),
     (List, &[
-        "agent_subsystems", "containerizers", "hooks", "http_authenticators", "image_providers", "isolation",
-        "nvidia_gpu_devices", "perf_events",
+        "agent_subsystems", "containerizers", "hooks", "http_authenticators", "http_cors_allowed_origins",
+        "image_providers", "isolation", "nvidia_gpu_devices", "perf_events",
     ]),
     (Json, &[
         "acls", "agent_features", "allowed_devices", "bounding_capabilities", "default_container_dns",

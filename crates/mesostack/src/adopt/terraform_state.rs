@@ -11,7 +11,10 @@ use std::{
 use miette::Diagnostic;
 use serde::Deserialize;
 
-use crate::config::decode_text;
+use crate::config::{decode_text, read_bytes};
+
+/// The largest state file in bytes.
+const MAX_FILE_SIZE: u64 = 256 << 20;
 
 /// Contents of a state file that matter to a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -131,7 +134,7 @@ impl TerraformState {
     /// # Errors
     /// The file cannot be read, or does not describe a cluster.
     pub fn read(path: &Path) -> Result<Self, StateError> {
-        let text = std::fs::read(path).and_then(|bytes| decode_text(&bytes));
+        let text = read_bytes(path, MAX_FILE_SIZE).and_then(|bytes| decode_text(&bytes));
         let text = text.map_err(|source| StateError::Unreadable { path: path.to_owned(), source })?;
         Self::parse(&text, path)
     }

@@ -5,7 +5,7 @@
 use std::{fmt, path::PathBuf, time::Duration};
 
 use cloudstack::credentials::{self, Connection};
-use mesostack::config::{Credentials, Document, without_passwords};
+use mesostack::config::{Credentials, Document, expand_path, without_passwords};
 use url::{Host, Url};
 
 use super::{environment, report::ErrorContext};
@@ -105,8 +105,10 @@ impl ConnectionSettings {
             .ca_file
             .clone()
             .map(|path| Sourced::new(path, file.place("cloud.ca_file").unwrap_or_default()));
-        let their_file =
-            found.ca_file.clone().map(|path| Sourced::new(path, beside_keys(found.names.verify_tls)));
+        let their_file = found
+            .ca_file
+            .as_ref()
+            .map(|path| Sourced::new(expand_path(path), beside_keys(found.names.verify_tls)));
         let mut unused = unused_variables(&endpoint, &found, variable);
         if let Some(theirs) = found.endpoint.as_ref().filter(|theirs| **theirs != endpoint.value) {
             let value = Some(without_passwords(theirs.as_str()));

@@ -42,6 +42,7 @@ mod logs;
 mod man_pages;
 mod open;
 mod output;
+mod paths;
 mod plan;
 mod private_key;
 mod protection;
@@ -116,7 +117,7 @@ pub(crate) fn main() -> ExitCode {
 }
 
 fn parse() -> Result<Cli, clap::Error> {
-    let mut command = help::command();
+    let mut command = paths::expanded(help::command());
     let matches = command.try_get_matches_from_mut(hints::join_wait(std::env::args_os()))?;
     let cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
     if hints::is_misread_as_file(&cli.global.file, std::env::args_os()) {

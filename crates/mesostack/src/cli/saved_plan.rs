@@ -10,6 +10,7 @@ use std::{
 use super::report::{ErrorContext, UserError};
 use mesostack::{
     cluster::{LARGEST_SAVED_PLAN, SavedPlan},
+    config::decode_text,
     parent_folder,
 };
 
@@ -50,9 +51,10 @@ pub(super) fn read(path: &Path) -> miette::Result<SavedPlan> {
     Ok(SavedPlan::parse(&text)?)
 }
 
-/// Reads a file, up to one byte more than the largest saved plan.
+/// Reads a file, up to one byte more than the largest saved plan. Text of Windows becomes UTF-8.
 fn read_all(path: &Path) -> std::io::Result<Vec<u8>> {
     let mut text = Vec::new();
     File::open(path)?.take(LARGEST_SAVED_PLAN + 1).read_to_end(&mut text)?;
-    Ok(text)
+    let is_whole = text.len() as u64 <= LARGEST_SAVED_PLAN;
+    Ok(decode_text(&text).ok().filter(|_| is_whole).map_or(text, String::into_bytes))
 }

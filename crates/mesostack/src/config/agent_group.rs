@@ -135,6 +135,18 @@ impl Spec {
         }
     }
 
+    /// Lists the sections with flags that agents get, each with all flags of its agents.
+    pub(super) fn agent_sections(&self) -> Vec<(String, FlagValues)> {
+        let of_all_agents = &self.program_flags.agent;
+        let is_used = self.cluster.agents > 0 || self.cluster.all_agents() == 0;
+        let without_group = is_used.then(|| ("mesos.agent".to_owned(), of_all_agents.clone()));
+        let groups = self.cluster.groups.iter().filter(|group| group.agents > 0);
+        let groups = groups.map(|group| {
+            (AgentGroup::path_of(&group.name, "mesos"), of_all_agents.replaced_by(&group.flags))
+        });
+        without_group.into_iter().chain(groups).collect()
+    }
+
     /// Returns the specification with the flags that this node gets.
     pub(crate) fn for_node(&self, node: &Node) -> Cow<'_, Self> {
         let Cow::Owned(flags) = self.agent_flags(node) else { return Cow::Borrowed(self) };

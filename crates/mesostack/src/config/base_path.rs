@@ -1,6 +1,9 @@
 //! Paths in the file: relative to its folder, with `~` and variables as in a shell, or as `file:` URLs.
 
-use std::{path::PathBuf, process::Command};
+use std::{
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 use url::Url;
 
@@ -11,7 +14,25 @@ pub(super) struct BasePath {
     pub(super) home: Option<PathBuf>,
 }
 
+/// Expands `~` and variables in a path from the command line, from the environment or from another program's file.
+///
+/// A relative path stays relative. A path that exists as it is written stays, and so does one that cannot be expanded.
+pub fn expand_path(path: impl AsRef<Path>) -> PathBuf {
+    let base_path = BasePath { folder: PathBuf::new(), home: std::env::home_dir() };
+    path.as_ref().to_str().map_or_else(|| path.as_ref().to_owned(), |text| base_path.resolve(text))
+}
+
 impl BasePath {
+    /// Turns the name of a program into a path of this machine. A name without a slash stays, for the search in `PATH`.
+    pub(super) fn resolve_program(&self, text: &str) -> String {
+        let from_here = Self { folder: PathBuf::new(), ..self.clone() }.resolve(text);
+        let beside_file = self.resolve(text);
+        let is_name = !from_here.to_string_lossy().contains('/');
+        // Earlier releases started at the current folder.
+        let is_only_here = from_here.exists() && !beside_file.exists();
+        if is_name || is_only_here { from_here } else { beside_file }.display().to_string()
+    }
+
     /// Turns the path of a file to read into a path of this machine. A part that cannot be expanded stays, so that the error
     /// of reading shows it.
     pub(super) fn resolve(&self, text: &str) -> PathBuf {
@@ -94,6 +115,20 @@ mod tests {
             ("~/$CARGO_PKG_NAME/${CARGO_PKG_NAME}2$", "/home/ada/mesostack/mesostack2$"),
         ] {
             assert_eq!(base_path.resolve(text), PathBuf::from(path), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_program_is_a_path_or_a_name_for_the_search() {
+        let base_path = BasePath { folder: "/srv/mesos".into(), home: Some("/home/ada".into()) };
+        for (text, program) in [
+            ("pass", "pass"),
+            ("$CARGO_PKG_NAME", "mesostack"),
+            ("~/bin/keys", "/home/ada/bin/keys"),
+            ("bin/keys", "/srv/mesos/bin/keys"),
+            ("./Cargo.toml", "./Cargo.toml"),
+        ] {
+            assert_eq!(base_path.resolve_program(text), program);
         }
     }
 

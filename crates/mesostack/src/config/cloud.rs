@@ -122,7 +122,7 @@ fn read_credentials(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Credent
     match (profile, ini, command) {
         (Some(profile), ..) => Credentials::Profile(profile.value),
         (_, Some((_, ini)), _) => ini,
-        (.., Some(command)) => read_command(keys, command),
+        (.., Some(command)) => read_command(keys, command, base_path),
         (None, None, None) => Credentials::DefaultChain,
     }
 }
@@ -137,9 +137,15 @@ fn read_ini(mut keys: Section<'_, '_>, base_path: &BasePath) -> Credentials {
     Credentials::Ini { file: file.map(|file| base_path.resolve(&file.value)).unwrap_or_default(), section }
 }
 
-fn read_command(keys: &mut Section<'_, '_>, command: Located<Vec<Located<String>>>) -> Credentials {
+fn read_command(
+    keys: &mut Section<'_, '_>,
+    command: Located<Vec<Located<String>>>,
+    base_path: &BasePath,
+) -> Credentials {
     if command.value.is_empty() {
         keys.found.add_problem(Problem::new(command.span, "`cloud.command` is empty: name a program"));
     }
-    Credentials::Command(command.value.into_iter().map(|part| part.value).collect())
+    let mut words = command.value.into_iter().map(|word| word.value);
+    let program = words.next().map(|program| base_path.resolve_program(&program));
+    Credentials::Command(program.into_iter().chain(words).collect())
 }

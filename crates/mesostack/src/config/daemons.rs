@@ -2,10 +2,12 @@
 
 use std::{collections::BTreeMap, fmt};
 
+use mesos::flags::Program;
+
 use super::{
     additions::read_environment,
     problem::Problem,
-    program_flags::{is_plain, megabytes},
+    program_flags::{is_flag, is_plain, megabytes},
     section::Section,
 };
 
@@ -90,20 +92,32 @@ fn read_variables(environment: &mut Section<'_, '_>, daemon: &'static str) -> Va
         if let Some((reason, help)) = refusal(daemon, name, value) {
             let problem = Problem::new(section.found.spans.of(&path), format!("`{path}` {reason}"));
             section.found.add_problem(problem.help(help));
+        } else if let Some(program) = program_reading(daemon, name) {
+            let effect = if program == Program::Marathon { "does not start with" } else { "ignores" };
+            let message =
+                format!("`{path}` is passed on unchecked; {} {effect} a flag that it lacks", program.name());
+            section.found.warn(&path, message);
         }
     }
     Variables(variables)
 }
 
+/// Returns the daemon's program if it reads this variable as a flag.
+fn program_reading(daemon: &str, name: &str) -> Option<Program> {
+    let program = match daemon {
+        "master" => Program::Master,
+        "agent" => Program::Agent,
+        "marathon" => Program::Marathon,
+        _ => return None,
+    };
+    name.starts_with(program.prefix()).then_some(program)
+}
+
 /// Returns why a daemon cannot get a variable, and what to do instead.
 fn refusal(daemon: &str, name: &str, value: &str) -> Option<(&'static str, String)> {
-    let flags = match daemon {
-        "master" | "agent" if name.starts_with("MESOS_") => Some(format!("mesos.{daemon}")),
-        "marathon" if name.starts_with("MARATHON_") => Some(daemon.to_owned()),
-        _ => None,
-    };
-    if let Some(section) = flags {
-        return Some(("would be read as a flag", format!("move it to [{section}]")));
+    if let Some(program) = program_reading(daemon, name).filter(|program| is_flag(*program, name)) {
+        let parent = if program == Program::Marathon { "" } else { "mesos." };
+        return Some(("would be read as a flag", format!("move it to [{parent}{daemon}]")));
     }
     if ["IP", "PORT", "ADVERTISE_IP", "ADVERTISE_PORT"]
         .contains(&name.strip_prefix("LIBPROCESS_").unwrap_or_default())

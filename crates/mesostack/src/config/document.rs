@@ -5,15 +5,16 @@ use std::{mem::take, path::Path};
 use toml::de::DeTable;
 
 use super::{
-    Access, Cloud, Cluster, Daemons, Deadlines, GivenCertificate, Image, Logs, Network, Parallel,
-    ProgramFlags, RegistryLogins, Security, Spec, Tasks,
+    Access, Cloud, Cluster, Daemons, Deadlines, Image, Logs, Network, Parallel, ProgramFlags, RegistryLogins,
+    Security, Spec, Tasks,
     base_path::BasePath,
-    encoding, file_checks,
+    file_checks, flag_checks, isolation_checks,
     packages::reject_dead_repository,
-    problem::{Error, Problem, Warning},
+    problem::{Error, MAX_SHOWN, Problem, Warning},
+    program_flags,
     section::{Findings, Section},
     source::Source,
-    task_checks,
+    task_checks, text_file,
 };
 
 /// A specification and the file it was read from.
@@ -34,7 +35,7 @@ impl Document {
     /// [`Error::Unreadable`] if the file cannot be read. [`Error::Invalid`] with all problems of its contents.
     pub fn read(path: &Path) -> Result<Self, Error> {
         let unreadable = |source| Error::Unreadable { path: path.to_owned(), source };
-        let text = std::fs::read(path).and_then(|bytes| encoding::decode(&bytes)).map_err(unreadable)?;
+        let text = text_file::read_text(path).map_err(unreadable)?;
         let folder = path.parent().map(Path::to_owned).unwrap_or_default();
         let folder =
             std::path::absolute(if folder.as_os_str().is_empty() { Path::new(".") } else { &folder })
@@ -44,10 +45,20 @@ impl Document {
         let unusable = document.spec.program_flags.load_files().into_iter();
         let unusable = unusable.chain(document.spec.cluster.load_files());
         problems.extend(unusable.map(|(path, reason)| document.source.problem(&path, reason)));
-        if let Some(Err((key, reason))) =
-            document.spec.security.certificate.as_mut().map(GivenCertificate::load)
-        {
-            problems.push(document.source.problem(key, reason));
+        let conflicts = program_flags::login_conflicts(&document.spec).into_iter();
+        problems.extend(conflicts.map(|(path, reason, help)| {
+            document.source.problem(&path, format!("`{path}` {reason}")).help(help)
+        }));
+        let has_tls = document.spec.security.measures.tls;
+        if let Some(certificate) = &mut document.spec.security.certificate {
+            let warning = |message| document.source.warning("security.certificate", message);
+            match certificate.load() {
+                Ok(warnings) => document.warnings.extend(warnings.into_iter().map(warning)),
+                Err((_, reason)) if !has_tls && certificate.is_read() => {
+                    document.warnings.push(warning(reason))
+                }
+                Err((key, reason)) => problems.push(document.source.problem(key, reason)),
+            }
         }
         let logins = document.spec.tasks.as_mut().and_then(|tasks| tasks.registry_logins.as_mut());
         if let Some(Err(reason)) = logins.map(RegistryLogins::load) {
@@ -77,10 +88,14 @@ impl Document {
         }
         let mut found = Findings::default();
         let spec = read_spec(table.get_ref(), &mut found, &base_path);
-        let (problems, warnings) = (take(&mut found.problems), take(&mut found.warnings));
+        let (problems, mut warnings) = (take(&mut found.problems), take(&mut found.warnings));
         let source = Source::new(name, text, found);
         if !problems.is_empty() {
             return Err(source.report(problems));
+        }
+        if let Some((span, _)) = warnings.get(MAX_SHOWN + 1).cloned() {
+            let more = warnings.drain(MAX_SHOWN..).count();
+            warnings.push((span, format!("{more} more warnings are not shown")));
         }
         let warnings = warnings
             .into_iter()
@@ -142,6 +157,11 @@ pub(super) fn read_spec(table: &DeTable<'_>, found: &mut Findings, base_path: &B
     let spec = read_sections(table, found, base_path);
     spec.cluster.check(&spec.network, &spec.access, found);
     task_checks::check(&spec, found);
+    // A flag that was refused would be missing in these checks.
+    if found.problems.is_empty() {
+        flag_checks::check(&spec, found);
+        isolation_checks::check(&spec, found);
+    }
     table.iter().for_each(|(_, value)| reject_dead_repository(value, found));
     // `image.packages` can be reported for the same reason already.
     found.problems.dedup_by(|one, other| one == other);

@@ -2,12 +2,14 @@
 
 use std::{
     fs::{self, File},
+    io,
+    os::unix::fs::FileTypeExt,
     path::Path,
 };
 
 use remote::{Identity, KeyError};
 
-use super::{PackageSource, Packages, Spec, problem::Problem, source::Source};
+use super::{Credentials, PackageSource, Packages, Spec, problem::Problem, source::Source};
 
 /// Finds named files that cannot be used. A missing private key is no problem: `apply` makes one.
 pub(super) fn check_files(spec: &Spec, source: &Source) -> Vec<Problem> {
@@ -30,18 +32,38 @@ pub(super) fn check_files(spec: &Spec, source: &Source) -> Vec<Problem> {
         }
         _ => None,
     });
-    for (path, file) in certificates.chain(packages) {
-        if let Err(error) = File::open(file) {
+    let ini = match &spec.cloud.credentials {
+        // Commands that need no keys work without this file.
+        Credentials::Ini { file, .. } if is_device(file) => {
+            Some(("cloud.ini.file".to_owned(), file.as_path()))
+        }
+        _ => None,
+    };
+    for (path, file) in certificates.chain(packages).chain(ini) {
+        if let Err(error) = File::open(file).and_then(|_| reject_device(file)) {
             problems.push(source.problem(&path, format!("cannot read {}: {error}", file.display())));
         }
     }
     problems
 }
 
+/// Returns true for a device such as /dev/zero, which can have no end.
+fn is_device(path: &Path) -> bool {
+    fs::metadata(path)
+        .is_ok_and(|file| file.file_type().is_char_device() || file.file_type().is_block_device())
+}
+
+fn reject_device(path: &Path) -> io::Result<()> {
+    if is_device(path) { Err(io::Error::other("it is a device, not a file")) } else { Ok(()) }
+}
+
 /// Returns a message and advice if the key exists and cannot be used. A passphrase is asked for when the key is needed.
 fn check_private_key(path: &Path) -> Option<(String, Option<String>)> {
     if !fs::exists(path).unwrap_or(true) {
         return None;
+    }
+    if let Err(error) = reject_device(path) {
+        return Some((format!("cannot read {}: {error}", path.display()), None));
     }
     let error = Identity::load(path).err()?;
     let help = match &error {

@@ -11,6 +11,7 @@ mod additions;
 mod addresses;
 mod agent_group;
 mod base_path;
+mod certificate;
 mod cloud;
 mod cluster;
 mod container_image;
@@ -18,9 +19,10 @@ mod daemons;
 mod deadlines;
 mod disk_size;
 mod document;
-mod encoding;
 mod file_checks;
+mod flag_checks;
 mod image;
+mod isolation_checks;
 mod logs;
 mod name_rules;
 mod network;
@@ -39,11 +41,14 @@ mod task_checks;
 mod tasks;
 #[cfg(test)]
 mod tests;
+mod text_file;
 
 pub use self::{
     access::{Access, AgentAccess, Bootstrap},
     additions::{AddedFile, AddedPackage, Additions},
     agent_group::AgentGroup,
+    base_path::expand_path,
+    certificate::GivenCertificate,
     cloud::{Cloud, Credentials},
     cluster::Cluster,
     container_image::ContainerImage,
@@ -60,16 +65,17 @@ pub use self::{
     ports::{MARATHON_PORT, MESOS_PORT},
     problem::{Error, Invalid, Problem, Warning},
     program_flags::{FlagValues, ProgramFlags},
-    security::{GivenCertificate, Measures, Security},
+    security::{Measures, Security},
     settings::{Setting, without_passwords},
     source::Source,
     tasks::{RegistryLogins, TaskFeatures, Tasks},
+    text_file::{decode_text, read_text},
 };
 pub(crate) use self::{
     document::check_keys,
-    encoding::decode as decode_text,
     program_flags::{FlagValue, MesosValue, entries},
     similarity::most_similar,
+    text_file::read_bytes,
 };
 
 /// A cluster and its image, as `mesostack.toml` describes them.

@@ -2,7 +2,12 @@
 
 use std::{fmt, io, ops::Range, path::PathBuf};
 
-use miette::{Diagnostic, NamedSource, SourceSpan};
+use miette::{Diagnostic, NamedSource, SourceCode, SourceSpan};
+
+/// The most problems or warnings of a file that are shown.
+pub(super) const MAX_SHOWN: usize = 20;
+/// The longest line of a file whose lines are shown with the problems, in bytes.
+const MAX_SHOWN_LINE: usize = 8192;
 
 /// The reason why a file cannot be used.
 #[derive(Debug, thiserror::Error, Diagnostic)]
@@ -37,14 +42,11 @@ impl Error {
 }
 
 /// A file with all problems of its contents.
-#[derive(Debug, Diagnostic)]
-#[diagnostic(code(mesostack::spec::invalid))]
+#[derive(Debug)]
 pub struct Invalid {
     pub(super) name: String,
-    #[source_code]
     pub(super) source: NamedSource<String>,
     /// Sorted by line.
-    #[related]
     pub(super) problems: Vec<Problem>,
 }
 
@@ -65,6 +67,26 @@ impl fmt::Display for Invalid {
 }
 
 impl std::error::Error for Invalid {}
+
+impl Diagnostic for Invalid {
+    fn code<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
+        Some(Box::new("mesostack::spec::invalid"))
+    }
+
+    fn help<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
+        let more = self.problems.len().checked_sub(MAX_SHOWN).filter(|more| *more > 0)?;
+        Some(Box::new(format!("the first {MAX_SHOWN} are shown, and {more} are not")))
+    }
+
+    fn source_code(&self) -> Option<&dyn SourceCode> {
+        let fits = self.source.inner().lines().all(|line| line.len() <= MAX_SHOWN_LINE);
+        fits.then_some(&self.source as &dyn SourceCode)
+    }
+
+    fn related<'a>(&'a self) -> Option<Box<dyn Iterator<Item = &'a dyn Diagnostic> + 'a>> {
+        Some(Box::new(self.problems.iter().take(MAX_SHOWN).map(|problem| problem as &dyn Diagnostic)))
+    }
+}
 
 /// A problem of a file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Diagnostic)]

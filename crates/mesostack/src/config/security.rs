@@ -1,13 +1,6 @@
 //! The section `[security]`: what protects a cluster's services from others.
 
-use std::{fmt, path::PathBuf};
-
-use secrecy::{ExposeSecret, SecretString};
-
-use super::{ProgramFlags, base_path::BasePath, encoding, problem::Problem, section::Section};
-
-/// The largest file with a certificate, a key or logins, in bytes.
-const MAX_FILE_SIZE: u64 = 64 * 1024;
+use super::{GivenCertificate, ProgramFlags, base_path::BasePath, problem::Problem, section::Section};
 
 /// Protection of a cluster's services.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -29,31 +22,6 @@ pub struct Measures {
     pub authentication: bool,
     /// Nodes let in the cluster's own connections only.
     pub firewall: bool,
-}
-
-/// A certificate of the user's, with its private key.
-#[derive(Clone)]
-pub struct GivenCertificate {
-    certificate: PathBuf,
-    private_key: Option<PathBuf>,
-    /// Certificates and key in one text. Empty until [`load`](Self::load).
-    contents: SecretString,
-}
-
-impl PartialEq for GivenCertificate {
-    fn eq(&self, other: &Self) -> bool {
-        self.certificate == other.certificate
-            && self.private_key == other.private_key
-            && self.contents.expose_secret() == other.contents.expose_secret()
-    }
-}
-
-impl Eq for GivenCertificate {}
-
-impl fmt::Debug for GivenCertificate {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.certificate.display())
-    }
 }
 
 impl Measures {
@@ -140,59 +108,9 @@ impl Security {
             keys.found.warn_at(span, "without TLS, the password of the interfaces can be read on the way");
         }
         keys.reject_unknown_keys();
-        let certificate = certificate.map(|certificate| GivenCertificate {
-            certificate,
-            private_key,
-            contents: String::new().into(),
-        });
+        let certificate = certificate.map(|certificate| GivenCertificate::new(certificate, private_key));
         Self { measures, certificate }
     }
-}
-
-impl GivenCertificate {
-    /// Returns the certificates and the key as HAProxy reads them.
-    pub(crate) fn contents(&self) -> &SecretString {
-        &self.contents
-    }
-
-    /// Reads the files. Returns a problem with the key of the file that it is about.
-    pub(super) fn load(&mut self) -> Result<(), (&'static str, String)> {
-        let read = |key, path| read_text_file(path).map_err(|reason| (key, reason));
-        let mut text = read("security.certificate", &self.certificate)?;
-        if let Some(path) = &self.private_key {
-            text.push_str(&read("security.private_key", path)?);
-        }
-        let lacks = |what: &str| !text.contains(what);
-        if lacks("-----BEGIN CERTIFICATE-----") {
-            let message = format!("{} contains no certificate in PEM format", self.certificate.display());
-            return Err(("security.certificate", message));
-        }
-        if lacks("PRIVATE KEY-----") {
-            let message = format!(
-                "{} contains no private key; name its file as `private_key`",
-                self.certificate.display()
-            );
-            return Err(("security.certificate", message));
-        }
-        if text.contains("ENCRYPTED") {
-            let message = "the private key has a passphrase, which the gateway could not ask for".to_owned();
-            return Err(("security.certificate", message));
-        }
-        self.contents = text.into();
-        Ok(())
-    }
-}
-
-/// Reads a small text file, with the encoding and the line ends of any system.
-pub(super) fn read_text_file(path: &std::path::Path) -> Result<String, String> {
-    let failed = |reason: String| format!("cannot read {}: {reason}", path.display());
-    let size = std::fs::metadata(path).map_err(|error| failed(error.to_string()))?.len();
-    if size > MAX_FILE_SIZE {
-        return Err(failed(format!("it has {size} bytes, and at most {MAX_FILE_SIZE} are possible")));
-    }
-    let text = std::fs::read(path).and_then(|bytes| encoding::decode(&bytes));
-    let text = text.map_err(|error| failed(error.to_string()))?;
-    Ok(format!("{}\n", text.trim_start_matches('\u{feff}').replace("\r\n", "\n").trim()))
 }
 
 #[cfg(test)]
@@ -205,30 +123,5 @@ mod tests {
         let both = Measures { password: true, ..tls };
         assert_eq!((both.and(tls), tls.or(both), both.without(tls).names()), (tls, both, vec!["password"]));
         assert!(tls.without(both).is_empty());
-    }
-
-    #[test]
-    fn a_certificate_needs_a_key_that_can_be_read() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let write = |name: &str, text: &str| {
-            let path = folder.path().join(name);
-            std::fs::write(&path, text).expect("a file");
-            path
-        };
-        let pem = |what: &str| format!("\u{feff}-----BEGIN {what}-----\r\nAAAA\r\n-----END {what}-----\r\n");
-        let load = |certificate: &str, key: Option<&str>| {
-            let certificate = write("certificate", certificate);
-            let private_key = key.map(|key| write("key", key));
-            let mut given = GivenCertificate { certificate, private_key, contents: String::new().into() };
-            given.load().map(|()| given.contents.expose_secret().to_owned()).map_err(|(key, _)| key)
-        };
-        let whole = load(&pem("CERTIFICATE"), Some(&pem("PRIVATE KEY"))).expect("a certificate");
-        assert!(whole.starts_with("-----BEGIN CERTIFICATE-----\nAAAA\n") && !whole.contains('\r'));
-        assert_eq!(load(&pem("CERTIFICATE"), None), Err("security.certificate"));
-        assert_eq!(load(&pem("PRIVATE KEY"), None), Err("security.certificate"));
-        assert_eq!(
-            load(&pem("CERTIFICATE"), Some(&pem("ENCRYPTED PRIVATE KEY"))),
-            Err("security.certificate")
-        );
     }
 }

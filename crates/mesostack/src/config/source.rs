@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, ops::Range, sync::Arc};
 use miette::NamedSource;
 
 use super::{
-    problem::{Error, Invalid, Problem},
+    problem::{Error, Invalid, Problem, Warning},
     section::Findings,
 };
 
@@ -96,6 +96,11 @@ impl Source {
         let problem = Problem::new(self.span_of(path), message);
         let is_written = self.spans.first_written(&[path]).is_some();
         if is_written { problem } else { problem.label(format!("the file has no `{path}`")) }
+    }
+
+    /// Makes a warning about the value at `path`.
+    pub(super) fn warning(&self, path: &str, message: String) -> Warning {
+        Warning { message, location: (self.name.clone(), self.line(self.span_of(path).start)) }
     }
 
     /// Returns the line of a byte, from 1.

@@ -35,7 +35,7 @@ fn conflicts(
         let reason = "must be \"linux\" for limits and for Docker images".to_owned();
         found.push(("launcher", reason, format!("remove the flag, or write {keys} in [tasks]")));
     }
-    let entries = |flag| flags.text(flag).map(|text| text.split(',').map(str::trim).collect::<Vec<_>>());
+    let entries = |flag| flags.text(flag).map(|text| text.split(',').collect::<Vec<_>>());
     let needed: [(_, _, _, &[&str]); 3] = [
         ("limits", features.limits, "isolation", &["cgroups/cpu", "cgroups/mem"]),
         ("docker", features.docker, "isolation", &["filesystem/linux", "docker/runtime"]),
@@ -48,7 +48,8 @@ fn conflicts(
         };
         let missing = needed.iter().copied().filter(|name| !has(name)).collect::<Vec<_>>().join(" and ");
         if !missing.is_empty() {
-            let help = format!("add {missing} to the list, or write `{key} = false` in [tasks]");
+            let help =
+                format!("add {missing} to the list without a space, or write `{key} = false` in [tasks]");
             found.push((flag, format!("lacks {missing}, which `tasks.{key}` needs"), help));
         }
     }
@@ -68,9 +69,13 @@ fn conflicts(
         let reason = "makes every task of ClusterD 0.9 fail on cgroup v2".to_owned();
         found.push(("agent_subsystems", reason, "remove the flag: mesostack creates the cgroups".to_owned()));
     }
-    if flags.text("systemd_enable_support") == Some("true") {
-        let reason = "keeps ClusterD from starting on cgroup v2".to_owned();
-        found.push(("systemd_enable_support", reason, "remove the flag".to_owned()));
+    for flag in ["cgroups_limit_swap", "systemd_enable_support"].into_iter().filter(|flag| flags.is_on(flag))
+    {
+        found.push((
+            flag,
+            "keeps ClusterD from starting on cgroup v2".to_owned(),
+            "remove the flag".to_owned(),
+        ));
     }
     found
 }

@@ -5,8 +5,11 @@ use std::{fmt, path::PathBuf};
 use secrecy::{ExposeSecret, SecretString};
 
 use super::{
-    FlagValues, Packages, base_path::BasePath, problem::Problem, section::Section, security::read_text_file,
+    FlagValues, Packages, base_path::BasePath, problem::Problem, section::Section, text_file::read_for_nodes,
 };
+
+/// The largest file with logins, in bytes.
+const MAX_LOGINS_SIZE: u64 = 64 * 1024;
 
 /// Settings for the applications of a production cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -121,10 +124,10 @@ impl RegistryLogins {
     /// Reads the file, and keeps its logins. Its other settings describe the user's machine.
     pub(super) fn load(&mut self) -> Result<(), String> {
         let path = self.path.display();
-        let json =
-            serde_json::from_str::<serde_json::Value>(&read_text_file(&self.path)?).map_err(|error| {
-                format!("{path} is not JSON: line {}, column {}", error.line(), error.column())
-            })?;
+        let json = serde_json::from_str::<serde_json::Value>(&read_for_nodes(&self.path, MAX_LOGINS_SIZE)?)
+            .map_err(|error| {
+            format!("{path} is not JSON: line {}, column {}", error.line(), error.column())
+        })?;
         let advice =
             "write the file with `docker --config FOLDER login REGISTRY`, without a credential helper";
         let Some(auths) = json["auths"].as_object().filter(|auths| !auths.is_empty()) else {

@@ -5,6 +5,7 @@ mod agent_groups;
 mod any_file;
 mod disk_sizes;
 mod documents;
+mod flags;
 mod tasks;
 
 use std::{net::Ipv4Addr, path::Path};

@@ -23,7 +23,7 @@ use serde::Serialize;
 use tempfile::NamedTempFile;
 use tokio::{fs, task::spawn_blocking};
 
-use crate::parent_folder;
+use crate::{config::read_text, parent_folder};
 
 #[cfg(test)]
 mod tests;
@@ -205,9 +205,8 @@ fn write_private_key(mut file: NamedTempFile, private: &str, path: &Path) -> io:
 /// [`Error::Unreadable`] or [`Error::NotPublic`] for an unusable file. [`Error::Cloud`] if the name or the
 /// key is registered already.
 pub async fn register(client: &Client, name: &str, public_key: &Path) -> Result<KeyPair, Error> {
-    let text = fs::read_to_string(public_key)
-        .await
-        .map_err(|source| Error::Unreadable { path: public_key.to_owned(), source })?;
+    let text =
+        read_text(public_key).map_err(|source| Error::Unreadable { path: public_key.to_owned(), source })?;
     let line = single_public_key(&text)
         .map_err(|reason| Error::NotPublic { path: public_key.to_owned(), reason })?;
     client

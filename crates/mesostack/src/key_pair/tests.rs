@@ -125,7 +125,8 @@ async fn a_public_key_is_registered_from_its_file_and_deleted_by_its_name() {
     let cloud = SimulatedCloud::start().await;
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("key.pub");
-    std::fs::write(&path, format!("{} me@here\n", Identity::generate().public_openssh())).unwrap();
+    // As an editor of Windows saves it.
+    std::fs::write(&path, format!("\u{feff}{} me@here\r\n", Identity::generate().public_openssh())).unwrap();
     register(&cloud.client, "laptop", &path).await.unwrap();
     let error = delete(&cloud.client, "labtop").await.unwrap_err();
     assert!(error.to_string().contains("did you mean \"laptop\"?"), "{error}");

@@ -172,3 +172,31 @@ fn the_option_file_overrides_the_environment() {
     assert_eq!(validate("wrong.toml", &[]), 1);
     assert_eq!(validate("wrong.toml", &["--file", "right.toml"]), 0);
 }
+
+#[test]
+fn a_problem_in_a_very_long_line_is_reported_without_the_line() {
+    let text = format!("{RIGHT}[cluster]\n{}unknown = 1\n", " ".repeat(70_000));
+    let (code, errors) = with_file(&text, &["validate", "--offline"]);
+    assert!(
+        code == 1 && errors.contains("`cluster.unknown` is not a key") && errors.len() < 1000,
+        "{errors}"
+    );
+}
+
+#[test]
+fn a_tilde_and_variables_are_expanded_in_options_that_name_files() {
+    let folder = tempfile::tempdir().unwrap();
+    let program = || {
+        let mut command = mesostack(folder.path());
+        command.env("HOME", folder.path().join("home")).env("SITE", "lab");
+        command
+    };
+    let values = ["--set", "cloud.zone=z", "--set", "access.allow=192.0.2.1"];
+    let (code, _, errors) = run(program().args(["init", "--yes", "--out=~/$SITE.toml"]).args(values));
+    assert!(code == 0 && folder.path().join("home/lab.toml").exists(), "{errors}");
+    for (option, variable) in [(Some("--file=~/lab.toml"), "none"), (None, "home/${SITE}.toml")] {
+        let arguments = ["validate", "--offline"].into_iter().chain(option);
+        let (code, _, errors) = run(program().args(arguments).env("MESOSTACK_FILE", variable));
+        assert_eq!(code, 0, "{errors}");
+    }
+}

@@ -286,6 +286,10 @@ fn a_saved_plan_can_be_applied_once() {
     }
     let mode = std::fs::metadata(place.path("plan.json")).unwrap().permissions().mode();
     assert_ne!(mode & 0o044, 0, "others may read it: {mode:o}");
+    // As PowerShell passes it on.
+    let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    let windows = windows.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+    std::fs::write(place.path("plan.json"), windows).unwrap();
 
     let (code, _, errors) = place.run(&["apply", "plan.json", "--only", "infrastructure"]);
     assert_eq!(code, 0, "{errors}");

@@ -11,7 +11,7 @@ use std::{
 use clap_complete::{
     ArgValueCandidates, ArgValueCompleter, CompletionCandidate, PathCompleter, engine::ValueCompleter,
 };
-use mesostack::config::{Credentials, Document, Node};
+use mesostack::config::{Credentials, Document, Node, expand_path, read_text};
 
 use crate::cli::{environment, image};
 
@@ -60,7 +60,7 @@ pub(crate) fn zones() -> ArgValueCandidates {
 pub(crate) fn profiles() -> ArgValueCandidates {
     ArgValueCandidates::new(|| {
         let config = cloudstack::credentials::cmk_default_path();
-        let text = config.and_then(|path| std::fs::read_to_string(path).ok()).unwrap_or_default();
+        let text = config.and_then(|path| read_text(&path).ok()).unwrap_or_default();
         candidates(profile_names(&text))
     })
 }
@@ -94,8 +94,8 @@ fn node_names() -> Vec<String> {
 fn document() -> Option<(PathBuf, Document)> {
     let words: Vec<_> = std::env::args_os().filter_map(|word| word.into_string().ok()).collect();
     let variable = std::env::var_os(environment::FILE.name).map(PathBuf::from);
-    let path = file_option(&words).or(variable).unwrap_or_else(|| PathBuf::from("mesostack.toml"));
-    let text = std::fs::read_to_string(&path).ok()?;
+    let path = file_option(&words).or(variable).map_or_else(|| PathBuf::from("mesostack.toml"), expand_path);
+    let text = read_text(&path).ok()?;
     let path = std::path::absolute(path).ok()?;
     let document = Document::parse(&text, "mesostack.toml", path.parent()?).ok()?;
     Some((path, document))

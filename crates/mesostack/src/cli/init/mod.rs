@@ -6,11 +6,7 @@ mod interview;
 mod own_address;
 mod profile;
 
-use std::{
-    io::Write,
-    os::unix::fs::PermissionsExt,
-    path::{Path, PathBuf},
-};
+use std::{io::Write, os::unix::fs::PermissionsExt, path::Path};
 
 use mesostack::{
     config::Document,
@@ -160,12 +156,4 @@ fn describe(written: &Written, is_simulated: bool, is_from_terraform: bool) -> S
 /// Returns a text with names of the cloud or of files, without anything that could steer the terminal.
 fn printable(text: &str) -> String {
     text.chars().filter(|c| !c.is_control()).collect()
-}
-
-/// Returns the path of a file in the user's home, for text that starts with `~/`.
-fn expand_home(text: &str) -> PathBuf {
-    match (text.strip_prefix("~/"), std::env::home_dir()) {
-        (Some(rest), Some(home)) => home.join(rest),
-        _ => PathBuf::from(text),
-    }
 }

@@ -74,7 +74,7 @@ impl From<FileProblem> for FaultsFileProblem {
 
 /// Reads a file of faults.
 pub(super) fn read(path: &Path) -> miette::Result<FaultsFile> {
-    let text = std::fs::read_to_string(path).context(format!("could not read {}", path.display()))?;
+    let text = mesostack::config::read_text(path).context(format!("could not read {}", path.display()))?;
     FaultsFile::parse(&text).map_err(|problems| {
         let name = path.display().to_string();
         let text = NamedSource::new(&name, text).with_language("toml");

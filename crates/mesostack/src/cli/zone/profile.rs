@@ -32,7 +32,7 @@ impl Profile<'_> {
             return Err(UserError::new(message, "choose a name without brackets and line breaks").into());
         }
         let failure = || format!("could not write {}", config.display());
-        let before = match std::fs::read_to_string(config) {
+        let before = match mesostack::config::read_text(config) {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             read => read.context(format!("could not read {}", config.display()))?,
         };

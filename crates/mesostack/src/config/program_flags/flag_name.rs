@@ -24,6 +24,11 @@ pub(super) fn find_flag(program: Program, key: &str) -> Option<NamedFlag> {
     Some(NamedFlag { flag, negated: true })
 }
 
+/// Returns true if a key or a variable names a flag of the program.
+pub(in crate::config) fn is_flag(program: Program, key: &str) -> bool {
+    find_flag(program, key).is_some()
+}
+
 /// Returns a key in lower case with underscores, without leading dashes and without the prefix of environment variables.
 pub(super) fn normalized(program: Program, key: &str) -> String {
     let name = key.trim().trim_start_matches('-').to_lowercase().replace(['-', ' '], "_");

@@ -4,8 +4,11 @@ use std::{fmt, path::PathBuf};
 
 use mesos::flags::{Flag, Program, ValueType};
 
+use super::limits;
+use crate::config::text_file::read_for_nodes;
+
 /// The largest file in bytes. Each node gets a copy.
-const MAX_FILE_SIZE: usize = 256 * 1024;
+const MAX_FILE_SIZE: u64 = 256 * 1024;
 
 /// A local file. [`Debug`](fmt::Debug) prints only its path, since the contents can be secret.
 #[derive(Clone, PartialEq, Eq)]
@@ -30,16 +33,7 @@ impl LocalFile {
     /// Reads the file for a flag, and checks for mistakes that the program would reject.
     pub(super) fn load(&mut self, program: Program, flag: Flag) -> Result<(), String> {
         let path = self.path.display();
-        let bytes = std::fs::read(&self.path).map_err(|error| format!("cannot read {path}: {error}"))?;
-        if bytes.len() > MAX_FILE_SIZE {
-            return Err(format!(
-                "{path} has {} bytes; at most {MAX_FILE_SIZE} are possible, since every node gets a copy",
-                bytes.len()
-            ));
-        }
-        let text = String::from_utf8(bytes).map_err(|_| format!("{path} is not UTF-8 text"))?;
-        // Windows programs write a byte order mark and CRLF.
-        let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+        let text = read_for_nodes(&self.path, MAX_FILE_SIZE)?;
         let text = text.trim();
         if text.is_empty() {
             return Err(format!("{path} is empty"));
@@ -50,6 +44,11 @@ impl LocalFile {
         }
         if let Some(wrong) = credentials_problem(flag.name, text, json.ok().as_ref()) {
             return Err(format!("{path} {wrong}"));
+        }
+        if let Some(allowed) =
+            limits::allowed_instead(program, flag, text).filter(|_| flag.kind == ValueType::Json)
+        {
+            return Err(format!("the contents of {path} must be {allowed}"));
         }
         if program == Program::Marathon && !is_plain(text) {
             return Err(format!(

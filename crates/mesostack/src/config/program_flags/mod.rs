@@ -4,8 +4,11 @@
 //! text that the program reads.
 
 mod flag_name;
+mod limits;
 mod local_file;
+mod logins;
 mod mesos_value;
+mod near_misses;
 mod reserved;
 #[cfg(test)]
 mod tests;
@@ -16,36 +19,22 @@ use std::{collections::BTreeMap, fmt};
 
 use mesos::flags::{Flag, Program};
 
+pub(super) use self::{
+    flag_name::is_flag,
+    local_file::is_plain,
+    logins::{Conflict, conflicts as login_conflicts},
+    units::megabytes,
+};
 pub(crate) use self::{
     local_file::LocalFile,
     mesos_value::{MesosValue, entries},
 };
-pub(super) use self::{local_file::is_plain, units::megabytes};
 use super::{
     base_path::BasePath,
-    problem::Problem,
-    section::{Located, Section},
+    problem::{MAX_SHOWN, Problem},
+    section::Section,
     similarity::most_similar,
 };
-
-/// Flags that say who logs in, how, and with which rights. Time limits of authentication are not among them.
-const SET_UP_AUTHENTICATION: [&str; 15] = [
-    "acls",
-    "authenticate_agents",
-    "authenticate_frameworks",
-    "authenticate_http_frameworks",
-    "authenticatee",
-    "authenticators",
-    "credential",
-    "credentials",
-    "http_authenticators",
-    "http_credentials",
-    "http_framework_authenticators",
-    "mesos_authentication",
-    "mesos_authentication_principal",
-    "mesos_authentication_secret",
-    "mesos_authentication_secret_file",
-];
 
 /// The flags that the file sets, by program.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -83,6 +72,10 @@ impl FlagValue {
             Self::File(file) => file.contents(),
         }
     }
+
+    fn is_on(&self) -> bool {
+        matches!(self, Self::Switch(true)) || matches!(self, Self::Text(text) if text == "true")
+    }
 }
 
 impl FlagValues {
@@ -97,6 +90,26 @@ impl FlagValues {
             FlagValue::Text(text) => Some(text),
             FlagValue::Switch(_) | FlagValue::File(_) => None,
         }
+    }
+
+    /// Returns the text value of a flag, unless Mesos reads the value from a file of the node.
+    pub(super) fn plain_text(&self, name: &str) -> Option<&str> {
+        self.text(name).filter(|text| !text.starts_with("file://"))
+    }
+
+    /// Returns the contents of a flag's file, once it is read.
+    fn contents(&self, name: &str) -> Option<&str> {
+        let FlagValue::File(file) = self.0.get(name)? else { return None };
+        file.contents.as_deref().map(str::trim)
+    }
+
+    pub(super) fn contains(&self, name: &str) -> bool {
+        self.0.contains_key(name)
+    }
+
+    /// Returns true if the file turns a switch on.
+    pub(super) fn is_on(&self, name: &str) -> bool {
+        self.0.get(name).is_some_and(FlagValue::is_on)
     }
 
     /// Returns these flags, replaced by those in `others` that have the same name.
@@ -144,17 +157,8 @@ impl ProgramFlags {
         Self { master, agent, marathon }
     }
 
-    /// Returns the first flag that sets up authentication or authorization, such as `mesos.master.credentials`.
-    pub(crate) fn first_about_authentication(&self) -> Option<String> {
-        let programs = [
-            (Program::Master, &self.master),
-            (Program::Agent, &self.agent),
-            (Program::Marathon, &self.marathon),
-        ];
-        programs.into_iter().find_map(|(program, flags)| {
-            let (name, _) = flags.iter().find(|(name, _)| SET_UP_AUTHENTICATION.contains(name))?;
-            Some(format!("{}.{name}", section_of(program)))
-        })
+    fn programs(&self) -> [(Program, &FlagValues); 3] {
+        [(Program::Master, &self.master), (Program::Agent, &self.agent), (Program::Marathon, &self.marathon)]
     }
 
     /// Reads the files that are values of flags. Returns the problems, by the path of the flag.
@@ -185,7 +189,11 @@ pub(super) fn read_program(program: Program, section: Section<'_, '_>, base_path
         let path = section.path_of(&key.value);
         section.found.spans.insert(path.clone(), written.span());
         let Some(named) = flag_name::find_flag(program, &key.value) else {
-            section.found.add_problem(unknown_flag(program, &path, key));
+            let problem = Problem::new(key.span, format!("`{path}` is not a flag of {}", program.name()));
+            // The search for a similar flag takes time.
+            let help =
+                (section.found.problems.len() < MAX_SHOWN).then(|| advice_for_unknown(program, &key.value));
+            section.found.add_problem(Problem { help, ..problem.label("unknown flag") });
             continue;
         };
         let name = named.flag.name;
@@ -201,6 +209,17 @@ pub(super) fn read_program(program: Program, section: Section<'_, '_>, base_path
         }
         match value::read_value(program, &named, written, &path, base_path) {
             Ok(Some(value)) => {
+                if let FlagValue::Text(text) = &value {
+                    if let Some(allowed) = limits::allowed_instead(program, named.flag, text) {
+                        let problem = Problem::new(written.span(), format!("`{path}` must be {allowed}"));
+                        section
+                            .found
+                            .add_problem(problem.label(format!("{} would not start", program.name())));
+                    }
+                    for warning in near_misses::warnings(program, name, text) {
+                        section.found.warn_at(written.span(), format!("`{path}`: {warning}"));
+                    }
+                }
                 values.insert(name, value);
             }
             Ok(None) => {}
@@ -210,19 +229,26 @@ pub(super) fn read_program(program: Program, section: Section<'_, '_>, base_path
     FlagValues(values)
 }
 
-/// Makes the problem for a key that is not a flag of the program, with a suggestion.
-fn unknown_flag(program: Program, path: &str, key: Located<String>) -> Problem {
-    let problem = Problem::new(key.span, format!("`{path}` is not a flag of {}", program.name()));
-    let others = Program::ALL.into_iter().filter(|other| *other != program);
-    let others = others.filter(|other| flag_name::find_flag(*other, &key.value).is_some());
+/// Returns advice for a key that is not a flag of the program.
+fn advice_for_unknown(program: Program, key: &str) -> String {
+    let others = Program::ALL.into_iter().filter(|other| *other != program && is_flag(*other, key));
     let others = others.map(|other| format!("[{}]", section_of(other))).collect::<Vec<_>>();
+    if !others.is_empty() {
+        return format!("move it to {}", others.join(" or "));
+    }
+    let environment = format!("[environment.{}]", section_of(program).trim_start_matches("mesos."));
+    let name = flag_name::normalized(program, key);
+    let is_variable = key.starts_with(|first: char| first.is_ascii_uppercase() || first == '_')
+        && !key.starts_with(program.prefix())
+        && key.contains('_');
+    if is_variable || ["glog_", "java_", "libprocess_"].iter().any(|start| name.starts_with(start)) {
+        let heap = if name.contains("java") { "; [heap] has the sizes of Java's heaps" } else { "" };
+        return format!("environment variables belong in {environment}{heap}");
+    }
     let names = program.flags().map(|flag: Flag| flag.name).collect::<Vec<_>>();
-    let help = match most_similar(&flag_name::normalized(program, &key.value), &names) {
-        _ if !others.is_empty() => format!("move it to {}", others.join(" or ")),
-        Some(similar) => format!("did you mean `{similar}`?"),
-        None => format!("`{} --help` on a node lists the flags", program.name().to_lowercase()),
-    };
-    problem.label("unknown flag").help(help)
+    let similar = most_similar(&name, &names).map(|similar| format!("did you mean `{similar}`? "));
+    let variable = program.variable(&name);
+    format!("{}{variable} in {environment} passes a flag of another version", similar.unwrap_or_default())
 }
 
 /// Reports keys of `[mesos]` itself.

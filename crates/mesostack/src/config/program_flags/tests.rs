@@ -49,7 +49,8 @@ fn toml_values_and_the_form_of_mesos_mean_the_same() {
         r#"
 [mesos.agent]
 attributes = { rack = "r1", ssd = true, row = 7 }
-resources = { cpus = 4, mem = "8GB", disk = 20480, ports = ["31000-32000", "5000-5100"], gpus = 0.5 }
+resources = { cpus = 4, mem = "8GB", disk = 20480, ports = ["31000-32000", "5000-5100"], seats = 0.5 }
+launcher = "linux"
 containerizers = ["mesos", "docker"]
 isolation = ["filesystem/linux", "docker/runtime"]
 image_providers = "docker"
@@ -65,7 +66,8 @@ executor_environment_variables = { LANG = "C.UTF-8", N = "1" }
         r#"
 [mesos.agent]
 attributes = "rack:r1;row:7;ssd:true"
-resources = "cpus:4;disk:20480;gpus:0.5;mem:8192;ports:[31000-32000,5000-5100]"
+resources = "cpus:4;disk:20480;seats:0.5;mem:8192;ports:[31000-32000,5000-5100]"
+launcher = "linux"
 containerizers = "mesos,docker"
 isolation = "filesystem/linux,docker/runtime"
 image_providers = "docker"
@@ -196,7 +198,7 @@ fn secrets_must_be_in_other_files_and_are_not_printed() {
     write("agent.json", "{\"principal\": \"agent\", \"secret\": \"s3cr3t\"}\n");
     let text = format!(
         "{MINIMAL}[mesos.agent]\ncredential = {{ file = \"agent.json\" }}\n[marathon]\n\
-         mesos_authentication_secret = {{ file = \"marathon\" }}\n"
+         mesos_authentication_secret = {{ file = \"marathon\" }}\n[mesos.master]\ncredentials = '/etc/principals'\n"
     );
     write("mesostack.toml", &text);
     let path = folder.path().join("mesostack.toml");

@@ -29,9 +29,20 @@ pub(super) fn mesos_duration(text: &str) -> Option<String> {
     }
 }
 
+/// Returns true for a duration above zero in the form of Mesos.
+pub(super) fn is_mesos_duration(text: &str) -> bool {
+    TIMES.iter().any(|(unit, ..)| {
+        text.strip_suffix(unit).is_some_and(|number| number.parse::<f64>().is_ok_and(|number| number > 0.0))
+    })
+}
+
+pub(super) fn nanoseconds(text: &str) -> Option<f64> {
+    Some(sum(&parts(text, TIMES)?))
+}
+
 /// Converts a duration to a whole number of units of `unit` nanoseconds. Returns `None` if that is not possible.
 pub(super) fn whole_units(text: &str, unit: f64) -> Option<String> {
-    let number = sum(&parts(text, TIMES)?) / unit;
+    let number = nanoseconds(text)? / unit;
     (number.fract() == 0.0).then(|| number.to_string())
 }
 

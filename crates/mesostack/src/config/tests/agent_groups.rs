@@ -31,13 +31,13 @@ fn groups_follow_the_agents_without_a_group() {
 fn flags_of_a_group_add_to_those_of_all_agents_or_replace_them() {
     let spec = accepted(&group(&format!(
         "{GPU}[cluster.group.mesos]\nattributes = {{ ssd = true, rack = \"r2\" }}\ngc_delay = \"1days\"\n\
-         [mesos.agent]\nattributes = {{ rack = \"r1\", row = 7 }}\ngc_delay = \"2days\"\nimage_providers = \"docker\"\n"
+         [mesos.agent]\nattributes = {{ rack = \"r1\", row = 7 }}\ngc_delay = \"2days\"\ndefault_role = \"web\"\n"
     )))
     .spec;
     assert_eq!(attributes(&spec, 1), "rack:r1;row:7");
     assert_eq!(attributes(&spec, 2), "group:gpu;row:7;rack:r2;ssd:true");
     let flags = spec.agent_flags(&spec.agents()[1]).into_owned();
-    assert_eq!((flags.text("gc_delay"), flags.text("image_providers")), (Some("1days"), Some("docker")));
+    assert_eq!((flags.text("gc_delay"), flags.text("default_role")), (Some("1days"), Some("web")));
 }
 
 #[test]

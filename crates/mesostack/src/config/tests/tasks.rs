@@ -82,10 +82,10 @@ fn time_limits_of_authentication_leave_it_on() {
 
 #[test]
 fn flags_that_replace_those_of_mesostack_are_named() {
-    let flags = "[tasks]\n[mesos.master]\nauthenticate_agents = true\noffer_timeout = '1mins'\n[mesos.agent]\n\
+    let flags = "[tasks]\n[mesos.master]\nacls = { permissive = true }\noffer_timeout = '1mins'\n[mesos.agent]\n\
                  work_dir = '/data'\nlauncher = 'linux'\ncgroups_enable_cfs = false\nattributes = { a = 'b' }\n";
     let remarks = replaced_flags(&accepted(&file(flags)).spec);
-    assert!(remarks[0].starts_with("`mesos.master.authenticate_agents` replaces mesostack's authentication"));
+    assert!(remarks[0].starts_with("`mesos.master.acls` replaces mesostack's authentication"));
     let others = [
         "`mesos.agent.cgroups_enable_cfs` replaces mesostack's value, true",
         "`mesos.agent.work_dir` replaces mesostack's value, /var/lib/mesos/agent",

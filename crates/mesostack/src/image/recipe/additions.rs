@@ -48,14 +48,16 @@ impl Additions {
         for package in &additions.install {
             match package {
                 AddedPackage::Name(name) => loaded.packages.push(name.clone()),
-                AddedPackage::File(path) => match read(path, "image.install", check_package) {
-                    Ok(contents) => loaded.add_package(path, contents),
-                    Err(obstacle) => obstacles.push(obstacle),
-                },
+                AddedPackage::File(path) => {
+                    match read(path, "image.install").and_then(|bytes| check_package(path, bytes)) {
+                        Ok(contents) => loaded.add_package(path, contents),
+                        Err(obstacle) => obstacles.push(obstacle),
+                    }
+                }
             }
         }
         for file in &additions.files {
-            match read(&file.source, "image.files", |_| None) {
+            match read(&file.source, "image.files") {
                 Ok(contents) => {
                     loaded.record(&file.path, &contents);
                     let staged = loaded.upload("file", &file.source, 0o600, contents);
@@ -65,7 +67,7 @@ impl Additions {
             }
         }
         for script in &additions.scripts {
-            match read(script, "image.scripts", check_script) {
+            match read(script, "image.scripts").and_then(|bytes| as_script(script, bytes)) {
                 Ok(contents) => {
                     let name = file_name(script);
                     loaded.record(&name, &contents);
@@ -162,12 +164,8 @@ fn file_name(path: &Path) -> String {
     path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned()
 }
 
-/// Reads a file, or says what is wrong with it. `check` returns a problem and advice.
-fn read(
-    path: &Path,
-    key: &str,
-    check: impl Fn(&[u8]) -> Option<(&'static str, String)>,
-) -> Result<Vec<u8>, Obstacle> {
+/// Reads a file that `key` names.
+fn read(path: &Path, key: &str) -> Result<Vec<u8>, Obstacle> {
     let shown = path.display();
     let unreadable = |error| Obstacle::new(key, format!("cannot read {shown}: {error}"));
     let size = fs::metadata(path).map_err(unreadable)?.len();
@@ -175,31 +173,28 @@ fn read(
         let message = format!("{shown} has {} MiB; at most {} are copied", size >> 20, LARGEST_FILE >> 20);
         return Err(Obstacle::new(key, message).with_help("let a script download it"));
     }
-    let contents = fs::read(path).map_err(unreadable)?;
-    match check(&contents) {
-        Some((problem, help)) => Err(Obstacle::new(key, format!("{shown} {problem}"))
-            .with_help(help.replace("FILE", &shown.to_string()))),
-        None => Ok(contents),
-    }
+    config::read_bytes(path, LARGEST_FILE).map_err(unreadable)
 }
 
-fn check_package(contents: &[u8]) -> Option<(&'static str, String)> {
-    let is_package = contents.starts_with(b"!<arch>\ndebian-binary");
-    (!is_package).then(|| ("is not a Debian package", "`dpkg --info FILE` shows what is wrong".to_owned()))
+fn check_package(path: &Path, contents: Vec<u8>) -> Result<Vec<u8>, Obstacle> {
+    if contents.starts_with(b"!<arch>\ndebian-binary") {
+        return Ok(contents);
+    }
+    let obstacle = Obstacle::new("image.install", format!("{} is not a Debian package", path.display()));
+    Err(obstacle.with_help(format!("`dpkg --info {}` shows what is wrong", path.display())))
 }
 
-fn check_script(contents: &[u8]) -> Option<(&'static str, String)> {
-    if contents.starts_with(b"\xef\xbb\xbf") {
-        return Some(("starts with a byte order mark", "save it as UTF-8 without one".to_owned()));
-    }
-    if !contents.starts_with(b"#!") {
-        return Some((
-            "does not start with #!",
-            "write its interpreter into the first line: #!/bin/sh".to_owned(),
-        ));
-    }
-    let has_windows_ends = contents.windows(2).any(|pair| pair == b"\r\n");
-    has_windows_ends.then(|| {
-        ("has the line ends of Windows (CRLF)", r"this removes them: sed -i 's/\r$//' FILE".to_owned())
-    })
+/// Returns a script as Linux runs it: without a byte order mark, and with the line ends of Unix. Data that is not text stays.
+fn as_script(path: &Path, contents: Vec<u8>) -> Result<Vec<u8>, Obstacle> {
+    let script =
+        config::decode_text(&contents).map_or(contents, |text| text.replace("\r\n", "\n").into_bytes());
+    let first_line = script.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    let (problem, help) = match first_line {
+        [b'#', b'!', .., b'\r'] => {
+            ("has the line ends of Windows, and is not UTF-8 text", "save it as UTF-8")
+        }
+        [b'#', b'!', ..] => return Ok(script),
+        _ => ("does not start with #!", "write its interpreter into the first line: #!/bin/sh"),
+    };
+    Err(Obstacle::new("image.scripts", format!("{} {problem}", path.display())).with_help(help))
 }

@@ -51,7 +51,12 @@ impl Key {
         if key.starts_with("http://") || key.starts_with("https://") {
             Ok(Self::Url(key.to_owned()))
         } else {
-            Ok(Self::Local(LocalFile::read(Path::new(key)).await?))
+            let file = LocalFile::read(Path::new(key)).await?;
+            // GnuPG reads neither a byte order mark nor UTF-16. A binary key is no text.
+            Ok(Self::Local(match crate::config::decode_text(&file.contents) {
+                Ok(text) => LocalFile::new(file.name, text.into_bytes()),
+                Err(_) => file,
+            }))
         }
     }
 }
@@ -161,7 +166,7 @@ fn find_packager(given: Option<&Path>) -> Result<PathBuf> {
         return Ok(path.to_owned());
     }
     if let Some(path) = std::env::var_os(STANDIN_VARIABLE).filter(|path| !path.is_empty()) {
-        return Ok(path.into());
+        return Ok(crate::config::expand_path(path));
     }
     let beside = std::env::current_exe().ok().and_then(|own| Some(own.parent()?.join(STANDIN_PROGRAM)));
     match beside {

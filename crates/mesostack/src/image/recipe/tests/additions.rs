@@ -84,27 +84,25 @@ fn every_part_of_the_additions_is_in_the_digest_and_files_are_in_the_manifest() 
 }
 
 #[test]
+fn a_script_from_windows_is_the_same_script() {
+    let folder = tempfile::tempdir().unwrap();
+    let loaded = |text| Additions::load(&additions(folder.path(), &[("harden.sh", text)])).unwrap();
+    assert_eq!(loaded("\u{feff}#!/bin/sh\r\necho x\r\n"), loaded("#!/bin/sh\necho x\n"));
+}
+
+#[test]
 fn all_unusable_files_are_reported_at_once() {
     let folder = tempfile::tempdir().unwrap();
-    let mut wrong = additions(
-        folder.path(),
-        &[
-            ("plain.sh", "echo x\n"),
-            ("windows.sh", "#!/bin/sh\r\necho x\r\n"),
-            ("marked.sh", "\u{feff}#!/bin/sh\n"),
-        ],
-    );
+    let mut wrong = additions(folder.path(), &[("plain.sh", "echo x\n")]);
     wrong.scripts.push(folder.path().join("none.sh"));
     wrong.install.push(AddedPackage::File(folder.path().join("ca.crt")));
     let Err(Error::Obstacles { obstacles }) = Additions::load(&wrong) else { panic!("they are refused") };
     let found =
         obstacles.iter().map(|one| format!("{} {}", one.path, one.message)).collect::<Vec<_>>().join("\n");
-    for expected in
-        ["plain.sh does not start with #!", "(CRLF)", "byte order mark", "none.sh: No such file", "Debian"]
-    {
+    for expected in ["plain.sh does not start with #!", "none.sh: No such file", "Debian"] {
         assert!(found.contains(expected), "{expected}: {found}");
     }
-    assert_eq!(obstacles.len(), 5, "{found}");
+    assert_eq!(obstacles.len(), 3, "{found}");
 }
 
 #[test]

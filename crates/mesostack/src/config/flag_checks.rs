@@ -1,0 +1,163 @@
+//! Checks that flags fit each other. `program_flags/limits.rs` checks each value by itself.
+
+use std::collections::BTreeSet;
+
+use super::{
+    FlagValues, ProgramFlags, Spec,
+    problem::Problem,
+    program_flags::{Conflict, login_conflicts},
+    section::Findings,
+};
+
+/// Flags that name parts of Mesos, with the parts that need no module.
+const BUILT_IN: [(&str, &[&str]); 11] = [
+    ("allocator", &["hierarchical", "HierarchicalDRF"]),
+    ("authenticatee", &["crammd5"]),
+    ("authenticators", &["crammd5"]),
+    ("authorizer", &["local"]),
+    ("authorizers", &["local"]),
+    ("container_logger", &[]),
+    ("disk_profile_adaptor", &[]),
+    ("hooks", &[]),
+    ("qos_controller", &[]),
+    ("resource_estimator", &[]),
+    ("secret_resolver", &[]),
+];
+
+/// Reports flags with which a program does not start, or is not let into the cluster.
+pub(super) fn check(spec: &Spec, found: &mut Findings) {
+    let flags = &spec.program_flags;
+    let mut conflicts = login_conflicts(spec);
+    conflicts.extend(of_modules("mesos.master", &flags.master));
+    for (section, agent) in spec.agent_sections() {
+        let own = of_modules(&section, &agent).into_iter().chain(of_domains(&section, &flags.master, &agent));
+        conflicts.extend(own);
+    }
+    conflicts.extend(of_master(spec).into_iter().chain(of_marathon(flags)));
+    let without_logins = flags.first_without_logins().filter(|_| spec.security.measures.authentication);
+    let reason = "needs logins, and the file has none: `security.authentication` stays on and provides them. Remove the \
+                  flag: a cluster that lacks this measure would refuse its own nodes";
+    report(conflicts, Vec::from_iter(without_logins.map(|flag| (flag, reason.to_owned()))), found);
+}
+
+/// Adds problems and warnings about flags, each once. A flag that a group inherits is reported where it is written.
+pub(super) fn report(conflicts: Vec<Conflict>, warnings: Vec<(String, String)>, found: &mut Findings) {
+    let written = |path: String| match path.rsplit_once(".mesos.") {
+        Some((_, flag)) if found.spans.first_written(&[&path]).is_none() => format!("mesos.agent.{flag}"),
+        _ => path,
+    };
+    let conflicts = conflicts.into_iter().map(|(path, reason, help)| (written(path), reason, help));
+    let conflicts = conflicts.collect::<BTreeSet<_>>();
+    let warnings =
+        warnings.into_iter().map(|(path, reason)| (written(path), reason)).collect::<BTreeSet<_>>();
+    for (path, reason, help) in conflicts {
+        found.add_problem(Problem::new(found.spans.of(&path), format!("`{path}` {reason}")).help(help));
+    }
+    for (path, reason) in warnings {
+        found.warn(&path, format!("`{path}` {reason}"));
+    }
+}
+
+fn of_modules(section: &str, flags: &FlagValues) -> Vec<Conflict> {
+    let conflict =
+        |flag: &str, reason: String, help: &str| (format!("{section}.{flag}"), reason, help.to_owned());
+    match (flags.contains("modules"), flags.contains("modules_dir")) {
+        (true, true) => {
+            vec![conflict("modules", "and `modules_dir` exclude each other".into(), "remove one of them")]
+        }
+        (false, false) => {
+            let missing = BUILT_IN.into_iter().filter_map(|(flag, built_in)| {
+                let name = flags.plain_text(flag).filter(|name| !built_in.contains(name))?;
+                let other = built_in.first().map(|name| format!(", or write \"{name}\"")).unwrap_or_default();
+                let help = format!("load it with `modules` or `modules_dir`{other}");
+                Some(conflict(
+                    flag,
+                    format!("names `{name}`, which is no part of Mesos without a module"),
+                    &help,
+                ))
+            });
+            missing.collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn of_domains(section: &str, master: &FlagValues, agent: &FlagValues) -> Option<Conflict> {
+    let (path, reason, help) = match (master.contains("domain"), agent.contains("domain")) {
+        (_, false) if master.is_on("require_agent_domain") => (
+            "mesos.master.require_agent_domain".to_owned(),
+            "keeps out agents without a domain",
+            format!("add `domain` to [{section}]"),
+        ),
+        (false, true) => (
+            format!("{section}.domain"),
+            "makes masters without a domain refuse the agent",
+            "add `domain` to [mesos.master]".to_owned(),
+        ),
+        _ => return None,
+    };
+    Some((path, reason.to_owned(), help))
+}
+
+fn of_master(spec: &Spec) -> Vec<Conflict> {
+    let flags = &spec.program_flags.master;
+    let mut found = Vec::new();
+    let mut add =
+        |flag: &str, reason: String, help: String| found.push((format!("mesos.master.{flag}"), reason, help));
+    let sorters = ["role_sorter", "framework_sorter"].map(|flag| flags.text(flag).unwrap_or("drf"));
+    let is_built_in = flags.text("allocator").is_none_or(|name| BUILT_IN[0].1.contains(&name));
+    if is_built_in && !matches!(sorters, ["drf", "drf"] | ["random", "random"]) {
+        let flag = if flags.contains("role_sorter") { "role_sorter" } else { "framework_sorter" };
+        let help = "`role_sorter` and `framework_sorter` must both be \"drf\", or both \"random\"";
+        add(flag, "keeps the masters from starting".to_owned(), help.to_owned());
+    }
+    if let Some(roles) = flags.plain_text("roles") {
+        let weighted = flags.plain_text("weights").into_iter().flat_map(|weights| weights.split(','));
+        let weighted = weighted.filter_map(|weight| Some(weight.split_once('=')?.0));
+        let of_tasks = spec.tasks.as_ref().map(|tasks| tasks.role.as_str());
+        let mut used = weighted.chain(of_tasks.or(spec.program_flags.marathon.text("mesos_role")));
+        if let Some(role) = used.find(|role| *role != "*" && !roles.split(',').any(|known| known == *role)) {
+            add(
+                "roles",
+                format!("lacks {role}, which Marathon or `weights` uses"),
+                format!("add {role} to the list"),
+            );
+        }
+    }
+    found
+}
+
+fn of_marathon(flags: &ProgramFlags) -> Vec<Conflict> {
+    let flags = &flags.marathon;
+    let mut found = Vec::new();
+    let mut add = |flag: &str, reason: String, help: &str| {
+        found.push((format!("marathon.{flag}"), reason, help.to_owned()))
+    };
+    for (flag, other) in [("plugin_conf", "plugin_dir"), ("plugin_dir", "plugin_conf")] {
+        if flags.contains(flag) && !flags.contains(other) {
+            add(flag, format!("needs `{other}`"), "set both or neither");
+        }
+    }
+    if flags.contains("mesos_authentication_secret") && flags.contains("mesos_authentication_secret_file") {
+        let reason = "and `mesos_authentication_secret` exclude each other".to_owned();
+        add("mesos_authentication_secret_file", reason, "remove one of them");
+    }
+    let number =
+        |flag, default| flags.text(flag).and_then(|text| text.parse::<i128>().ok()).unwrap_or(default);
+    let (deployments, versions) =
+        (number("max_running_deployments", 100), number("group_versions_cache_size", 1000));
+    if versions <= 2 * deployments {
+        let flag = ["max_running_deployments", "group_versions_cache_size"]
+            .into_iter()
+            .find(|flag| flags.contains(flag));
+        let reason = format!(
+            "keeps Marathon from starting: {deployments} deployments need more than {versions} versions"
+        );
+        add(
+            flag.unwrap_or_default(),
+            reason,
+            "`group_versions_cache_size` must be above twice `max_running_deployments`",
+        );
+    }
+    found
+}

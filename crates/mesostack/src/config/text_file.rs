@@ -1,0 +1,115 @@
+//! The reader of files that users write: UTF-8, and UTF-16 as Windows programs write it.
+
+use std::{
+    fs::File,
+    io::{self, Read},
+    path::Path,
+};
+
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+
+/// The largest text file in bytes, where no other limit applies.
+const MAX_TEXT_SIZE: u64 = 4 << 20;
+
+/// Reads a text file of at most 4 MiB, like [`decode_text`].
+///
+/// # Errors
+/// The file cannot be read, is too large, or has another encoding.
+pub fn read_text(path: &Path) -> io::Result<String> {
+    decode_text(&read_bytes(path, MAX_TEXT_SIZE)?)
+}
+
+/// Reads a file of at most `limit` bytes. It can be a pipe or a device, whose size is not known before.
+pub(crate) fn read_bytes(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    File::open(path)?.take(limit + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > limit {
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("it has more than {limit} bytes")));
+    }
+    Ok(bytes)
+}
+
+/// Decodes a file's bytes: UTF-8 or UTF-16. A byte order mark is removed.
+///
+/// # Errors
+/// Other encodings are refused with the line: several of them have the same bytes for different letters.
+pub fn decode_text(bytes: &[u8]) -> io::Result<String> {
+    let invalid = |message: String| Err(io::Error::new(io::ErrorKind::InvalidData, message));
+    if matches!(bytes, [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..]) {
+        return invalid("it is UTF-32 text; save the file as UTF-8".to_owned());
+    }
+    let (text, encoding, has_errors) = decode_lossy(bytes);
+    if !has_errors {
+        return Ok(text);
+    }
+    let line =
+        1 + text.chars().take_while(|c| *c != char::REPLACEMENT_CHARACTER).filter(|c| *c == '\n').count();
+    invalid(format!("line {line} is not {} text; save the file as UTF-8", encoding.name()))
+}
+
+/// Decodes like [`decode_text`], and replaces other bytes. Returns the encoding too, and whether bytes were replaced.
+pub(super) fn decode_lossy(bytes: &[u8]) -> (String, &'static Encoding, bool) {
+    // Without a byte order mark, every second byte of ASCII letters in UTF-16 is zero.
+    let assumed = match bytes {
+        [1..=127, 0, 1..=127, 0, ..] => UTF_16LE,
+        [0, 1..=127, 0, 1..=127, ..] => UTF_16BE,
+        _ => UTF_8,
+    };
+    let (text, encoding, has_errors) = assumed.decode(bytes);
+    // A tool that adds a mark does not look for one.
+    let text = text.trim_start_matches('\u{feff}');
+    let is_old_mac = !text.contains('\n') && text.contains('\r');
+    (if is_old_mac { text.replace('\r', "\n") } else { text.to_owned() }, encoding, has_errors)
+}
+
+/// Returns a text as nodes get it: with the line ends of Unix, without outer white space, and with a last line end.
+pub(super) fn for_nodes(text: &str) -> String {
+    format!("{}\n", text.replace("\r\n", "\n").trim())
+}
+
+/// Reads a file whose text goes to the nodes. An error names the file.
+pub(super) fn read_for_nodes(path: &Path, limit: u64) -> Result<String, String> {
+    let text = read_bytes(path, limit).and_then(|bytes| decode_text(&bytes));
+    text.map(|text| for_nodes(&text)).map_err(|error| format!("cannot read {}: {error}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_reads_the_same_in_each_encoding() {
+        let text = "zone = \"zürich\"\n";
+        let units = |mark: &str, write: fn(u16) -> [u8; 2]| {
+            mark.encode_utf16().chain(text.encode_utf16()).flat_map(write).collect::<Vec<_>>()
+        };
+        for bytes in [
+            text.as_bytes().to_vec(),
+            format!("\u{feff}{text}").into_bytes(),
+            format!("\u{feff}\u{feff}{text}").into_bytes(),
+            units("\u{feff}", u16::to_le_bytes),
+            units("\u{feff}", u16::to_be_bytes),
+            units("", u16::to_le_bytes),
+            units("", u16::to_be_bytes),
+            text.replace('\n', "\r").into_bytes(),
+        ] {
+            assert_eq!(decode_text(&bytes).expect("text"), text);
+        }
+    }
+
+    #[test]
+    fn another_encoding_is_refused() {
+        let error = |bytes| decode_text(bytes).expect_err("another encoding").to_string();
+        assert_eq!(
+            error(b"[cloud]\nzone = \"z\xfcrich\""),
+            "line 2 is not UTF-8 text; save the file as UTF-8"
+        );
+        assert!(error(b"\xff\xfe\0\0a\0\0\0").contains("UTF-32"));
+    }
+
+    #[test]
+    fn a_file_without_an_end_is_refused() {
+        let error = read_bytes(Path::new("/dev/zero"), 100).expect_err("too large");
+        assert_eq!(error.to_string(), "it has more than 100 bytes");
+    }
+}
