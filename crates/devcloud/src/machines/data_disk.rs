@@ -13,8 +13,7 @@ use crate::driver::{CapturedLayer, DataDisk, LayerId};
 
 /// Makes a file system from a stack of layers (`$1`, the topmost first) in the file `$2`. The stack is
 /// mounted at `$3`, visible only to this program.
-const MAKE_FILE_SYSTEM: &str = r#"mount -t overlay overlay -o "ro,index=off,lowerdir=$1" "$3" &&
-exec mke2fs -q -F -t ext4 -d "$3" "$2""#;
+const MAKE_FILE_SYSTEM: &str = include_str!("scripts/make-file-system.sh");
 
 impl Disks {
     /// Returns the path of a volume's file.

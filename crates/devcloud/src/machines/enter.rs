@@ -17,8 +17,7 @@ const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 /// Registers the process `$0` as the init process of a container named "machine", visible only to this
 /// program, and then runs the rest. There may be no systemd-machined on this host to register with.
-const REGISTER_MACHINE: &str = r#"mount -t tmpfs -o mode=755 tmpfs /run/systemd && mkdir /run/systemd/machines &&
-printf 'LEADER=%s\nCLASS=container\n' "$0" > /run/systemd/machines/machine && exec "$@""#;
+const REGISTER_MACHINE: &str = include_str!("scripts/register-machine.sh");
 
 /// Machine that can run commands, with the process id of its init process.
 #[derive(Debug)]

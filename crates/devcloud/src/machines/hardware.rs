@@ -15,13 +15,7 @@ const SEEN_AT: &str = "/run/devcloud";
 
 /// Script that a machine runs as its first process. It mounts the files and then becomes the machine's init.
 /// A file that can't be mounted is skipped.
-pub(crate) const FIRST_PROCESS: &str = r#"from=/run/devcloud
-put() { mount --bind "$from/$1" "$2" 2>/dev/null; }
-put meminfo /proc/meminfo
-put cpuinfo /proc/cpuinfo
-for list in online present possible; do put processors "/sys/devices/system/cpu/$list"; done
-umount -l "$from" 2>/dev/null && rmdir "$from"
-for init in /usr/lib/systemd/systemd /lib/systemd/systemd /sbin/init; do [ ! -x "$init" ] || exec "$init"; done"#;
+pub(crate) const FIRST_PROCESS: &str = include_str!("scripts/first-process.sh");
 
 /// Files of one machine.
 #[derive(Debug)]

@@ -23,9 +23,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Runs systemd-nspawn with the data disks that the file `$0` lists, and the script `$1` in the machine.
 /// Repeats that if the exit status says that the machine has rebooted.
-const START_SCRIPT: &str = r#"first=$1; shift; while :; do
-disks=; [ ! -e "$0" ] || while read -r path device volume; do disks="$disks --bind=$device:$path"; done < "$0"
-"$@" $disks /bin/sh -c "$first"; ended=$?; [ $ended -eq 133 ] || exit $ended; done"#;
+const START_SCRIPT: &str = include_str!("scripts/start-machine.sh");
 
 /// Directory in which systemd-nspawn keeps data about machines.
 const NSPAWN_RUN: &str = "/run/systemd/nspawn";

@@ -1,4 +1,4 @@
-//! What a user who may not expunge can free before a machine is destroyed, and what the machine keeps afterwards.
+//! Machines of users who may not expunge: the name, address and rules that they free or keep.
 
 use devcloud::ZoneConfig;
 use devcloud::simulator::{Capacity, Latencies};
