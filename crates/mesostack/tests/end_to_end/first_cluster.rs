@@ -3,7 +3,7 @@
 
 use std::{path::Path, process::Command, time::Instant};
 
-use crate::rehearsal::{Rehearsal, program};
+use crate::rehearsal::{IMAGE_FILES, Rehearsal, program};
 
 pub(crate) const PAGE: &str = include_str!("../../../../docs/start/first-cluster.md");
 
@@ -27,7 +27,7 @@ impl Examples {
     pub(crate) fn file(&self) -> String {
         let files = blocks(PAGE, "toml");
         assert_eq!(files.len(), 1, "the page has one file");
-        format!("{}\n[image]\npackages = \"standin\"\n", self.fill_in(&files[0]))
+        format!("{}\n[image]\npackages = \"standin\"\nfiles = {IMAGE_FILES}\n", self.fill_in(&files[0]))
     }
 
     pub(crate) fn fill_in(&self, text: &str) -> String {

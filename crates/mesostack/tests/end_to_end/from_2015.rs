@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use crate::{
     first_cluster::{Examples, blocks, run},
-    rehearsal::Rehearsal,
+    rehearsal::{IMAGE_FILES, Rehearsal},
 };
 
 const PAGE: &str = include_str!("../../../../docs/start/coming-from-packer-and-terraform.md");
@@ -28,11 +28,13 @@ pub(crate) fn run_all_commands(rehearsal: &Rehearsal, examples: &Examples) {
         fs::copy(files.join(name), rehearsal.folder().join(name)).unwrap();
     }
     let open = MEASURES.map(|measure| format!(" --set security.{measure}=false")).concat();
+    let settings =
+        format!("--set image.packages=standin --set cluster.agents=2 --set 'image.files={IMAGE_FILES}'");
     let commands = [blocks(PAGE, "sh"), blocks(PAGE, "sh machines")].concat().concat();
     assert_eq!(commands.lines().count(), 3, "{commands}");
     let commands = examples
         .fill_in(&commands)
-        .replace("mesostack init", &format!("mesostack init --set image.packages=standin{open}"))
+        .replace("mesostack init", &format!("mesostack init {settings}{open}"))
         .replace("mesostack apply", "mesostack apply --yes");
     let checks = [
         "mesostack status",

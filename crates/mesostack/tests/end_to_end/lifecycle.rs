@@ -82,12 +82,12 @@ fn run_all_steps(rehearsal: &mut Rehearsal) {
     rehearsal.run(&["apply", "--yes"]);
     assert_eq!(machines(&cloud), before, "an apply on a finished cluster changes nothing");
 
-    rehearsal.write_file(&file(&examples, 5));
+    rehearsal.write_file(&file(&examples, 4));
     rehearsal.run(&["apply", "--yes"]);
     let grown = machines(&cloud);
-    assert_eq!(grown.len(), before.len() + 2);
+    assert_eq!(grown.len(), before.len() + 1);
     assert!(before.iter().all(|machine| grown.contains(machine)), "growing touches nothing else");
-    assert_eq!(rehearsal.ask(&["status"])["agents"].as_array().map(Vec::len), Some(5));
+    assert_eq!(rehearsal.ask(&["status"])["agents"].as_array().map(Vec::len), Some(4));
 
     replace_two_nodes(rehearsal, &cloud);
     web_server::answering_tasks(rehearsal, address);

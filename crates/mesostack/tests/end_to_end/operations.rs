@@ -96,7 +96,15 @@ impl Cluster {
 
     fn upgrade(&mut self) {
         let before = self.templates();
-        self.rehearsal.run(&["image", "build"]);
+        // The first image has most packages already, which halves the time of the build.
+        let file = fs::read_to_string(self.rehearsal.folder().join("mesostack.toml")).unwrap();
+        let mut second: toml::Table = file.parse().unwrap();
+        second["image"]
+            .as_table_mut()
+            .unwrap()
+            .insert("base".into(), before.first().unwrap().as_str().into());
+        fs::write(self.rehearsal.folder().join("second.toml"), second.to_string()).unwrap();
+        self.rehearsal.run(&["image", "build", "--file", "second.toml"]);
         self.rehearsal.run(&["upgrade", "--yes"]);
         let after = self.templates();
         assert!(after.len() == 1 && after.is_disjoint(&before), "{before:?}, then {after:?}");

@@ -12,6 +12,11 @@ use serde_json::Value;
 
 use crate::{first_cluster::Examples, host};
 
+/// Settings of systemd with which Java starts in half the processor time. The tests start ZooKeeper about 50 times.
+const JAVA_SETTINGS: &str = "[Manager]\nDefaultEnvironment=JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1\n";
+/// The value of `image.files` that puts these settings into the image.
+pub(crate) const IMAGE_FILES: &str = r#"[{source="java.conf",path="/etc/systemd/system.conf.d/java.conf"}]"#;
+
 /// A zone that is removed on drop, also when the test fails.
 #[derive(Debug)]
 pub(crate) struct Rehearsal {
@@ -31,6 +36,7 @@ impl Rehearsal {
             number,
             folder: tempfile::tempdir().unwrap(),
         };
+        std::fs::write(rehearsal.folder().join("java.conf"), JAVA_SETTINGS).unwrap();
         // Removes the remains of an earlier run that was killed.
         rehearsal.run(&["zone", "down", "--name", zone]);
         rehearsal.zone_up();

@@ -4,7 +4,10 @@ use std::{sync::Arc, time::Duration};
 
 use devcloud::faults::{CallFault, Faults, FaultyTransport, ReturnedReply, When};
 
-use crate::test_cluster::{TestCluster, file, file_with_bastion};
+use crate::{
+    sample::{is_long, seed},
+    test_cluster::{TestCluster, file, file_with_bastion},
+};
 
 /// All commands with which a run changes something.
 const WRITES: [&str; 17] = [
@@ -71,8 +74,10 @@ async fn a_call_repeated_at_once_creates_nothing_twice() {
 
 #[tokio::test(start_paused = true)]
 async fn a_call_repeated_late_creates_nothing_twice() {
-    for command in WRITES {
-        for apart in [30, 900, 4_000] {
+    for (command, turn) in WRITES.into_iter().zip(seed()..) {
+        // A short run has one of the delays for each command.
+        let delays = [30, 900, 4_000].into_iter().zip(0..);
+        for (apart, _) in delays.filter(|(_, nth)| is_long() || *nth == turn % 3) {
             let cluster = TestCluster::new().await;
             let transport = transport_that_repeats(&cluster, command, apart, ReturnedReply::First);
             let applied = cluster.apply_over(cluster.client_over(transport.clone()), &file(2, 1)).await;

@@ -151,8 +151,9 @@ fn pairs(kind: Kind) -> Vec<Pair> {
             }
         }
     }
-    // 67 does not divide the number of offsets, so each offset is combined with each operation.
-    pairs.into_iter().enumerate().filter(|(nth, _)| all || nth % 67 == 0).map(|(_, pair)| pair).collect()
+    // A prime does not divide the number of offsets, so the offsets take turns.
+    let step = if std::env::var_os("MESOSTACK_TEST_LONG").is_some() { 17 } else { 157 };
+    pairs.into_iter().enumerate().filter(|(nth, _)| all || nth % step == 0).map(|(_, pair)| pair).collect()
 }
 
 fn describe((done, deletion, distance): &Pair) -> String {

@@ -13,19 +13,14 @@ use super::{DIRECTORY, RAISED, World, text};
 /// Time limit for a boot, which is emulated on most hosts of tests.
 const BOOT_TIMEOUT: Duration = Duration::from_secs(900);
 
-/// Prepares a container to become a template with a boot option.
-const PREPARE_TEMPLATE: &str = r#"set -e; cloud-init status --wait >/dev/null; mkdir -p /etc/default/grub.d
-echo 'GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX systemd.unified_cgroup_hierarchy=0"' > /etc/default/grub.d/50-test.cfg"#;
+/// Prepares a container to become a template with a boot option, whose machines print what they see at each boot.
+const PREPARE_TEMPLATE: &str = include_str!("prepare-qemu-template.sh");
 
-/// User-data that counts the boots in a file, and prints what the guest sees at each boot.
-const USER_DATA: &str = r#"#cloud-config
-bootcmd:
-  - |
-    echo >> /root/boots
-    modprobe -a overlay br_netfilter veth nf_tables && modules=loaded
-    echo "seen: kernel=$(uname -r | cut -d- -f3-) modules=$modules memory=$(stat -f -c %T /sys/fs/cgroup/memory)" \
-      "root=$(findmnt -no FSTYPE /) bytes=$(blockdev --getsize64 /dev/nvme0n1) boots=$(wc -l < /root/boots)" > /dev/console
-"#;
+/// User-data that says that it has arrived. It asks for the one host key that takes no time to make.
+const USER_DATA: &str = "#cloud-config
+ssh_genkeytypes: [ed25519]
+bootcmd: ['echo user-data: arrived >/dev/console']
+";
 
 /// Waits for a line of the guest's console that has `mark`, and returns the text after it.
 async fn console_after(mark: &str) -> String {
@@ -76,8 +71,8 @@ async fn a_qemu_machine_has_its_own_kernel_boot_options_and_disk() {
     let refused = world.fails("createSnapshot", &[("volumeid", &disk)]).await;
     assert!(refused.contains("root disk of a QEMU machine"), "{refused}");
 
-    // The guest hears the power button once it has booted, which cloud-init reports.
-    console_after(" finished at ").await;
+    assert_eq!(console_after("user-data:").await, "arrived");
+    console_after("the power button works").await;
     world.run("stopVirtualMachine", &[("id", &id)]).await;
     let console = host::console(&places, &name, "guest").await.expect("a console");
     assert!(console.contains("reboot: Power down"), "it did not power off by itself: {console}");

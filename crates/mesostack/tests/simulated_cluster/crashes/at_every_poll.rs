@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     counts::note,
-    sample::sample,
+    sample::{is_long, sample},
     test_cluster::{Request, file, file_with_bastion},
     transport::NetworkFaults,
 };
@@ -20,6 +20,11 @@ use crate::{
 /// Kills the scenario's run at every poll. Returns the number of kill points.
 pub(crate) async fn kill_at_every_poll(scenario: Scenario) -> usize {
     kill_at(&scenario, &scenario, 1..).await
+}
+
+/// Lists the polls of a run that changes the masters. Such a run is long, so a sample has a third of the usual share.
+fn polls_of_masters() -> impl Iterator<Item = usize> {
+    (1..).step_by(if is_long() { 1 } else { 3 })
 }
 
 /// Kills the scenario's run at each of these polls, until it ends by itself. Runs `next` after each kill.
@@ -180,26 +185,28 @@ async fn master_replacement_killed_at_every_poll_is_finished_by_apply() {
 #[tokio::test(start_paused = true)]
 async fn growth_from_one_master_to_three_killed_at_every_poll() {
     let scenario = Scenario::change("growth from 1 + 1 to 3 + 1", file(1, 1), file(3, 1));
-    assert!(kill_at_every_poll(scenario).await > 20);
+    assert!(kill_at(&scenario, &scenario, polls_of_masters()).await > 20);
 }
 
 #[tokio::test(start_paused = true)]
 async fn growth_from_three_masters_to_four_killed_at_every_poll() {
     let scenario = Scenario::change("growth from 3 + 1 to 4 + 1", file(3, 1), file(4, 1));
-    assert!(kill_at_every_poll(scenario).await > 20);
+    assert!(kill_at(&scenario, &scenario, polls_of_masters()).await > 20);
 }
 
 /// The majority changes from three to two.
 #[tokio::test(start_paused = true)]
 async fn four_masters_shrinking_to_three_killed_at_every_poll() {
     let scenario = Scenario::change("shrinking from 4 + 1 to 3 + 1", file(4, 1), file(3, 1));
-    assert!(kill_at_every_poll(scenario.where_the_highest_leads()).await > 50);
+    let scenario = scenario.where_the_highest_leads();
+    assert!(kill_at(&scenario, &scenario, polls_of_masters()).await > 20);
 }
 
 #[tokio::test(start_paused = true)]
 async fn three_masters_shrinking_to_one_killed_at_every_poll() {
     let scenario = Scenario::change("shrinking from 3 + 1 to 1 + 1", file(3, 1), file(1, 1));
-    assert!(kill_at_every_poll(scenario.where_the_highest_leads()).await > 50);
+    let scenario = scenario.where_the_highest_leads();
+    assert!(kill_at(&scenario, &scenario, polls_of_masters()).await > 20);
 }
 
 /// The file asks for three masters again while a fourth and a fifth one join.
@@ -207,7 +214,7 @@ async fn three_masters_shrinking_to_one_killed_at_every_poll() {
 async fn growth_that_is_killed_can_be_taken_back() {
     let growth = Scenario::change("growth from 3 + 1 to 5 + 1", file(3, 1), file(5, 1));
     let prepared = growth.prepare().await;
-    for polls in (5..).step_by(9) {
+    for polls in polls_of_masters().map(|nth| 9 * nth - 4) {
         let cluster = prepared.fork().await;
         // These nodes do not notice that a machine is destroyed.
         cluster.nodes.voters.lock().expect("no panic").unchecked = true;

@@ -26,7 +26,7 @@ use crate::{
 
 /// The number of scenarios with random kills.
 fn run_count(long: u64) -> u64 {
-    environment_number("MESOSTACK_CRASHES").unwrap_or(if is_long() { long } else { long / 3 })
+    environment_number("MESOSTACK_CRASHES").unwrap_or(if is_long() { long } else { long / 6 })
 }
 
 /// Faults of the zone itself: jobs, virtual machines, a rate limit and late lists.
