@@ -182,6 +182,17 @@ async fn an_upgrade_can_be_limited_to_agents() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_upgrade_of_fewer_than_three_masters_is_refused_before_an_agent_leaves() {
+    for masters in [1, 2] {
+        let cluster = TestCluster::with_upgrade_model(&file(masters, 2)).await;
+        cluster.build_newer_image("mesos-agent-1", "marathon 1.11.24").await;
+        let refused = cluster.try_upgrade(cluster.client(), &file(masters, 2), &OPTIONS).await;
+        assert!(refused.expect_err("a refusal").to_string().contains("fewer than three"));
+        assert_eq!(cluster.model(|model| model.most_away), 0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn no_more_agents_leave_than_the_others_have_room_for() {
     let cluster = TestCluster::with_upgrade_model(&file(3, 6)).await;
     cluster.build_newer_image("mesos-agent-6", "marathon 1.11.24").await;

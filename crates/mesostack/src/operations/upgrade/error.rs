@@ -25,6 +25,13 @@ pub enum Error {
     #[error("there is only one image called {0}")]
     #[diagnostic(help("`mesostack image list` lists the images; `--image ID` selects one"))]
     NoEarlierImage(String),
+    /// The cluster has one master or two.
+    #[error("the masters cannot be replaced: the quorum of fewer than three needs all of them")]
+    #[diagnostic(help(
+        "set `masters = 3` in the file and run `mesostack apply` first. `mesostack upgrade --only agents` leaves the masters as \
+         they are"
+    ))]
+    TooFewMasters,
     /// The images could not be listed.
     #[error("could not list the images")]
     Images(#[source] image::Error),

@@ -116,6 +116,9 @@ impl<C: Command> Rounds<'_, C> {
         upgrade: &Upgrade,
         deadline: Instant,
     ) -> Result<(), C::Error> {
+        if !upgrade.masters.is_empty() && self.desired.spec.cluster.masters < 3 {
+            return Err(Error::TooFewMasters.into());
+        }
         // The overview has the remarks only with a plan that has steps.
         if let Some(remark) = upgrade_target_remark(self.desired, observed).filter(|_| plan.is_empty()) {
             self.command.note(&remark);
