@@ -127,6 +127,18 @@ async fn heal_tells_mesos_of_a_destroyed_agent_and_attaches_its_disk_again() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_extra_agent_that_was_left_does_not_take_the_place_of_a_lost_agent_with_a_disk() {
+    let cluster = TestCluster::running(&file_with_disks(2)).await;
+    let disks = cluster.data_disks().await;
+    // An agent without a data disk, like an extra one.
+    cluster.apply(file(1, 3)).await;
+    cluster.destroy_machine("mesos-agent-1").await;
+    cluster.apply(file_with_disks(2)).await;
+    assert_eq!((cluster.data_disks().await, cluster.kept().await), (disks, vec![]));
+    cluster.assert_complete(&file_with_disks(2)).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_disk_is_kept_without_its_agent_until_it_is_deleted() {
     let (cluster, two, one) = (TestCluster::new().await, file_with_disks(2), file_with_disks(1));
     cluster.apply(&two).await;

@@ -71,7 +71,8 @@ impl<'a> AgentChoice<'a> {
 
     /// Returns the numbers of the agents that the cluster is to have, with their groups.
     pub(in crate::cluster) fn numbers(self) -> Groups<'a> {
-        let kept = self.kept();
+        let mut kept = self.kept();
+        kept.extend(self.lost_with_data_disk(&kept));
         let tags = self.observed.tags().map(|(key, _)| key);
         let recorded = tags.filter_map(|key| identity::node_of_group_tag(&self.spec.cluster.name, key));
         let lost = recorded.map(|node| node.number).filter(|number| {
@@ -88,6 +89,25 @@ impl<'a> AgentChoice<'a> {
         let mut chosen = choose_numbers(&self.spec.cluster.agent_counts().collect::<Vec<_>>(), &known);
         chosen.extend(self.moves.extra_agents());
         chosen
+    }
+
+    /// Returns the lost agents with a data disk whose group has a later agent without one.
+    ///
+    /// That can be an extra agent of an interrupted run. It must not take their place, since their volumes would stay unused.
+    fn lost_with_data_disk(self, kept: &Groups<'a>) -> Groups<'a> {
+        let has_disk = |number| self.observed.mounted_data_disk(&self.host_name(number)).is_some();
+        let disks = self.observed.data_disks.by_agent.keys();
+        let numbers = disks.filter_map(|name| Some(identity::node_of(&self.spec.cluster.name, name)?.number));
+        let mut lost = self.with_groups(numbers.filter(|number| {
+            !kept.contains_key(number)
+                && has_disk(*number)
+                && !self.changes.remove.contains(&agent(*number))
+                && self.observed.tag(&identity::pending_removal_tag(&self.host_name(*number))).is_none()
+        }));
+        lost.retain(|number, group| {
+            kept.range(*number..).any(|(later, other)| other == group && !has_disk(*later))
+        });
+        lost
     }
 
     /// Returns the agents that exist or are being replaced, without extra ones and those that the command removes.
