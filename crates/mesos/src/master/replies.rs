@@ -57,6 +57,18 @@ pub struct RegisteredAgent {
     pub version: String,
 }
 
+impl RegisteredAgent {
+    /// Returns true if frameworks get offers of the agent: it is connected, and not deactivated.
+    pub fn takes_tasks(&self) -> bool {
+        self.active && !self.deactivated
+    }
+
+    /// Returns the IPv4 address in the agent's pid.
+    pub fn ip_address(&self) -> Option<std::net::Ipv4Addr> {
+        self.address.as_ref()?.host.parse().ok()
+    }
+}
+
 /// The agents that the leading master knows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct KnownAgents {

@@ -109,7 +109,7 @@ pub(super) fn write(target: &Path, mut manifest: Manifest, files: &[NewFile]) ->
             let (path, bytes, data) = file.open()?;
             let mut data = Hashing { from: data, hash: Sha256::new() };
             io::copy(&mut data, &mut io::sink())?;
-            manifest.files.push(FileEntry { path, bytes, sha256: hexadecimal(&data.hash.finalize()) });
+            manifest.files.push(FileEntry { path, bytes, sha256: hex::encode(data.hash.finalize()) });
         }
         let mut archive = Builder::new(GzEncoder::new(BufWriter::new(new.as_file()), Compression::default()));
         let mut add = |path: &str, bytes: u64, data: &mut dyn Read| {
@@ -192,7 +192,7 @@ fn read_from(from: impl Read, path: &Path, unpack_to: Option<&Path>) -> Result<B
             }
         }
         io::copy(&mut data, &mut io::sink()).map_err(in_file)?;
-        if hexadecimal(&data.hash.finalize()) != file.sha256 {
+        if hex::encode(data.hash.finalize()) != file.sha256 {
             return Err(damaged(format!("{} has another checksum than the manifest", file.path)));
         }
     }
@@ -244,10 +244,6 @@ fn read_text(from: &mut impl Read, limit: u64) -> io::Result<Vec<u8>> {
 
 fn read_list(from: &mut impl Read) -> io::Result<Vec<Value>> {
     Ok(serde_json::from_slice(&read_text(from, MAX_DEFINITIONS)?)?)
-}
-
-fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// A reader that computes the checksum.

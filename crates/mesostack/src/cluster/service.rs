@@ -88,7 +88,7 @@ pub(super) async fn inspect_service(
     };
     let records = observed.tags().filter_map(MoveRecord::of_tag).collect::<Vec<_>>();
     take_back(&records, &mut capacity.agents, &mut run_specs);
-    let offered = capacity.agents.iter().filter(|agent| agent.agent.active && !agent.agent.deactivated);
+    let offered = capacity.agents.iter().filter(|agent| agent.agent.takes_tasks());
     let offered = offered.filter_map(address_of).collect::<BTreeSet<_>>();
     let mut found = forecast(&capacity.agents, &run_specs, &removed, &replaced);
     if desired.moves.surge && !replaced.is_empty() && !found.full_groups.is_empty() {

@@ -64,8 +64,7 @@ impl AgentInfo {
         if word.len() <= MAX_ENCODED_LENGTH && !word.contains(|c: char| c.is_whitespace() || !c.is_ascii()) {
             return (!word.is_empty()).then_some(word);
         }
-        let digest = Sha256::digest(word.as_bytes());
-        let digest = digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect::<String>();
+        let digest = hex::encode(&Sha256::digest(word.as_bytes())[..8]);
         Some(format!("{DIGEST_PREFIX}{digest}"))
     }
 

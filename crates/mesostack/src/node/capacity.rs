@@ -23,7 +23,7 @@ fn groups_keep_agents(known: &[AgentResources], away: &BTreeSet<Ipv4Addr>) -> bo
     for (one, group) in known.iter().filter_map(|one| Some((one, one.attributes.get(GROUP)?))) {
         if goes(one) {
             *gone.entry(group).or_default() += 1;
-        } else if one.agent.active && !one.agent.deactivated {
+        } else if one.agent.takes_tasks() {
             stay.insert(group);
         }
     }
@@ -33,7 +33,7 @@ fn groups_keep_agents(known: &[AgentResources], away: &BTreeSet<Ipv4Addr>) -> bo
 /// Returns whether the remaining agents have as much left as the agents that are `away` use, and each group keeps an agent.
 pub(crate) fn others_have_capacity(known: &[AgentResources], away: &BTreeSet<Ipv4Addr>) -> bool {
     let goes = |one: &AgentResources| agent_address(one).is_some_and(|address| away.contains(&address));
-    let stay = known.iter().filter(|one| one.agent.active && !one.agent.deactivated && !goes(one));
+    let stay = known.iter().filter(|one| one.agent.takes_tasks() && !goes(one));
     let stay = stay.collect::<Vec<_>>();
     if !groups_keep_agents(known, away) {
         return false;
@@ -76,9 +76,7 @@ impl TaskUse {
             return false;
         }
         let stays = |one: &&AgentResources| {
-            one.agent.active
-                && !one.agent.deactivated
-                && agent_address(one).is_none_or(|address| !away.contains(&address))
+            one.agent.takes_tasks() && agent_address(one).is_none_or(|address| !away.contains(&address))
         };
         let stay = known.iter().filter(stays).collect::<Vec<_>>();
         RESOURCES.iter().zip(self.0).all(|(name, all)| {
@@ -91,7 +89,7 @@ impl TaskUse {
 
 /// Returns the address that an agent has registered with.
 pub(crate) fn agent_address(known: &AgentResources) -> Option<Ipv4Addr> {
-    known.agent.address.as_ref()?.host.parse().ok()
+    known.agent.ip_address()
 }
 
 fn amount(amounts: &BTreeMap<String, String>, name: &str) -> f64 {

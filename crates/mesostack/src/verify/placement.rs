@@ -30,7 +30,7 @@ pub(super) struct Placement {
 /// Chooses the active agents of each group with the most free memory. The first of them gets all probes.
 /// With `every_agent`, each agent gets all probes.
 pub(super) fn choose(agents: &[Node], every_agent: bool, registered: &[AgentResources]) -> Placement {
-    let active = registered.iter().filter(|one| one.agent.active && !one.agent.deactivated);
+    let active = registered.iter().filter(|one| one.agent.takes_tasks());
     let active = active.filter_map(|one| Some((one.agent.address.as_ref()?.host.as_str(), one)));
     let active = active.collect::<BTreeMap<_, _>>();
     let mut groups = BTreeMap::<_, Vec<_>>::new();

@@ -23,6 +23,6 @@ impl Desired {
 pub(in crate::cluster) fn hosts_mark(lines: &str, host_key: Option<&str>) -> Option<String> {
     (!lines.is_empty()).then(|| {
         let digest = Sha256::digest(format!("{lines}{}", host_key.unwrap_or_default()));
-        digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+        hex::encode(&digest[..8])
     })
 }

@@ -105,8 +105,7 @@ pub(in crate::cluster) fn forecast(
     }
     let gone = removed.iter().map(|node| node.address).collect::<BTreeSet<_>>();
     let stays = |agent: &AgentCapacity| address_of(agent).is_some_and(|address| !gone.contains(&address));
-    let mut room =
-        Room::new(agents, &by_id, |agent| agent.agent.active && !agent.agent.deactivated && stays(agent));
+    let mut room = Room::new(agents, &by_id, |agent| agent.agent.takes_tasks() && stays(agent));
     let mut forecast = Forecast::default();
     for (at, spec) in run_specs.iter().enumerate() {
         let of = |node: &Node| tasks.get(&node.address)?.get(&at);

@@ -139,7 +139,7 @@ pub(super) fn by_id(agents: &[AgentCapacity]) -> HashMap<&str, &AgentCapacity> {
 
 /// Returns the address that an agent has registered with.
 pub(in crate::cluster) fn address_of(agent: &AgentCapacity) -> Option<Ipv4Addr> {
-    agent.agent.address.as_ref()?.host.parse().ok()
+    agent.agent.ip_address()
 }
 
 /// Returns the applications and pods with the largest instances first, since those are the hardest to place.

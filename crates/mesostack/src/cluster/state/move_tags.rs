@@ -24,7 +24,7 @@ pub(in crate::cluster) enum MoveRecord {
 
 /// Returns the name of an application in tags. Its id can be longer than a key.
 pub(in crate::cluster) fn application_digest(id: &str) -> String {
-    Sha256::digest(id).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(&Sha256::digest(id)[..8])
 }
 
 /// Returns true if the tag with this key is a [`MoveRecord`].

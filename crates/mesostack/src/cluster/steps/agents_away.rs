@@ -79,7 +79,7 @@ fn missing_agent<'a>(
     expected: impl Iterator<Item = &'a Node>,
     away: &BTreeSet<Ipv4Addr>,
 ) -> Option<String> {
-    let active = known.iter().filter(|agent| agent.agent.active && !agent.agent.deactivated);
+    let active = known.iter().filter(|agent| agent.agent.takes_tasks());
     let active = active.filter_map(agent_address).collect::<BTreeSet<_>>();
     let mut expected = expected.filter(|node| !away.contains(&node.address));
     expected.find(|node| !active.contains(&node.address)).map(Node::name)

@@ -185,9 +185,7 @@ impl RunContext<'_> {
     ) -> Result<(), StepError> {
         let workloads = self.nodes()?.workloads(&self.reachable_masters()).await;
         let mut agents = workloads.iter().flat_map(|workloads| &workloads.capacity.agents);
-        if agents.any(|known| {
-            address_of(known) == Some(agent.address) && known.agent.active && !known.agent.deactivated
-        }) {
+        if agents.any(|known| address_of(known) == Some(agent.address) && known.agent.takes_tasks()) {
             self.update_tags(work, &BTreeMap::new(), &[identity::pending_removal_tag(host_name)]).await?;
         }
         Ok(())

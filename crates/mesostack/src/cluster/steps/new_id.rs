@@ -75,9 +75,7 @@ fn others_have_capacity_for(known: &[AgentResources], away: &BTreeSet<Ipv4Addr>,
     let mut away = away.clone();
     away.insert(agent);
     let stays = |one: &AgentResources| {
-        one.agent.active
-            && !one.agent.deactivated
-            && agent_address(one).is_none_or(|address| !away.contains(&address))
+        one.agent.takes_tasks() && agent_address(one).is_none_or(|address| !away.contains(&address))
     };
     known.iter().any(stays) && others_have_capacity(known, &away)
 }

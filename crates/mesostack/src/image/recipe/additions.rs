@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, fs, path::Path};
 
 use sha2::{Digest, Sha256};
 
-use super::{BUILD_DIRECTORY, File, Step, packages::hex, quote, script, sources::install};
+use super::{BUILD_DIRECTORY, File, Step, quote, script, sources::install};
 use crate::{
     cluster::Obstacle,
     config::{self, AddedPackage},
@@ -92,7 +92,7 @@ impl Additions {
         let numbered = (2..).map(|number| format!("{name} ({number})"));
         let mut names = std::iter::once(name.to_owned()).chain(numbered);
         let free = names.find(|name| !self.digests.contains_key(name)).unwrap_or_default();
-        self.digests.insert(free, hex(&Sha256::digest(contents)));
+        self.digests.insert(free, hex::encode(Sha256::digest(contents)));
     }
 
     /// Adds a file for the build machine, and returns its path there. The number keeps files of the same name apart.

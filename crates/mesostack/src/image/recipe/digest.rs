@@ -2,7 +2,7 @@
 
 use sha2::{Digest, Sha256};
 
-use super::{File, Step, packages::hex};
+use super::{File, Step};
 
 /// SHA-256 over the steps, the files and `texts`, the scripts that are completed with data of a build.
 pub(super) fn digest(steps: &[Step], files: &[File], texts: &[&str]) -> String {
@@ -25,5 +25,5 @@ pub(super) fn digest(steps: &[Step], files: &[File], texts: &[&str]) -> String {
         part(&mut hash, &file.mode.to_be_bytes());
         part(&mut hash, &file.contents);
     }
-    hex(&hash.finalize())
+    hex::encode(hash.finalize())
 }

@@ -77,7 +77,7 @@ impl std::fmt::Debug for LocalFile {
 
 impl LocalFile {
     fn new(name: String, contents: Vec<u8>) -> Self {
-        Self { name, sha256: hex(&Sha256::digest(&contents)), contents: contents.into() }
+        Self { name, sha256: hex::encode(Sha256::digest(&contents)), contents: contents.into() }
     }
 
     async fn read(path: &Path) -> Result<Self> {
@@ -87,11 +87,6 @@ impl LocalFile {
         let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned();
         Ok(Self::new(name, contents))
     }
-}
-
-/// Formats bytes as lower-case hexadecimal digits.
-pub(super) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 impl ResolvedPackages {

@@ -13,14 +13,14 @@ mod tasks;
 mod web_interface;
 
 use super::{
-    packages::{Key, LocalFile, hex},
+    packages::{Key, LocalFile},
     *,
 };
 
 fn local(name: &str, contents: &[u8]) -> Source {
     Source::Local(LocalFile {
         name: name.into(),
-        sha256: hex(&Sha256::digest(contents)),
+        sha256: hex::encode(Sha256::digest(contents)),
         contents: contents.to_vec().into(),
     })
 }

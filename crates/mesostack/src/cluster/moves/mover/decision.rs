@@ -195,7 +195,7 @@ impl Mover {
             self.coming.0.remove(&address);
         }
         // The step that awaits the successor of a marked agent comes after all others.
-        let offered = view.agents.iter().filter(|agent| agent.agent.active && !agent.agent.deactivated);
+        let offered = view.agents.iter().filter(|agent| agent.agent.takes_tasks());
         let offered = offered.filter_map(address_of).collect::<BTreeSet<_>>();
         self.departures.retain(|agent, (departure, stage)| {
             !(departure.is_marked && *stage == Stage::Away && offered.contains(agent))
@@ -416,7 +416,7 @@ impl Mover {
             if self.stage(address) == Some(Stage::Away) {
                 continue;
             }
-            if takes_no_task && is_busy && agent.active && !agent.deactivated {
+            if takes_no_task && is_busy && agent.takes_tasks() {
                 switches.push(WorkloadChange::Deactivate(agent.id.clone()));
                 self.records.insert(record);
                 deactivated.insert(address);

@@ -76,7 +76,7 @@ fn every_part_of_the_additions_is_in_the_digest_and_files_are_in_the_manifest() 
     );
 
     let recipe = recipe(&all);
-    let expected = hex(&Sha256::digest(b"certificate"));
+    let expected = hex::encode(Sha256::digest(b"certificate"));
     assert_eq!(recipe.added()["/usr/local/share/ca-certificates/my ca.crt"], expected);
     assert!(recipe.added().contains_key("harden.sh"));
     fs::write(folder.path().join("harden.sh"), "#!/bin/sh\ntrue\n").unwrap();

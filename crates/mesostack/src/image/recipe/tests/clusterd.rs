@@ -5,7 +5,7 @@ use std::{path::Path, process::Command};
 use sha2::{Digest as _, Sha256};
 use tempfile::TempDir;
 
-use super::{Recipe, Step, circumstances, hex, sandbox, server::Server};
+use super::{Recipe, Step, circumstances, sandbox, server::Server};
 use crate::config::Spec;
 
 /// Creates `$1/Debian` with one package, signed by a new key. `$2` is the key's expiry. The other arguments
@@ -155,7 +155,7 @@ async fn a_package_with_a_checksum_needs_no_key() {
     let archive = Archive::new("1y", &DAEMONS);
     let url = format!("http://{}/Debian/mesos.deb", archive.server.address());
     let package = |sum: &str| format!("package = {{ url = '{url}', sha256 = '{sum}' }}");
-    let sum = hex(&Sha256::digest(std::fs::read(archive.path("Debian/mesos.deb")).unwrap()));
+    let sum = hex::encode(Sha256::digest(std::fs::read(archive.path("Debian/mesos.deb")).unwrap()));
     archive.install_from(&package(&sum)).await.unwrap_or_else(|error| panic!("{error}"));
     let said = archive.install_from(&package(&"0".repeat(64))).await.unwrap_err();
     assert!(said.contains("does not have the SHA-256"), "{said}");
