@@ -98,7 +98,7 @@ pub(super) fn check_target(target: &Path) -> Result<(), Error> {
     Err(Error::WouldOverwrite { path: target.to_owned() })
 }
 
-/// Writes a backup. `target` has it completely, or is as it was.
+/// Writes a backup, and reads it as a check. `target` has it completely, or is as it was.
 pub(super) fn write(target: &Path, mut manifest: Manifest, files: &[NewFile]) -> Result<Manifest, Error> {
     let folder = parent_folder(target);
     // Only its owner can read the new file.
@@ -133,6 +133,8 @@ pub(super) fn write(target: &Path, mut manifest: Manifest, files: &[NewFile]) ->
     if bytes > MAX_BYTES {
         return Err(Error::TooLarge { path: target.to_owned() });
     }
+    // An earlier backup is replaced only by one that can be read.
+    read_from(BufReader::new(new.reopen().map_err(local(target))?), target, None)?;
     new.persist(target).map_err(|error| Error::Local { path: target.to_owned(), source: error.error })?;
     File::open(folder).and_then(|folder| folder.sync_all()).map_err(local(folder))?;
     Ok(manifest)

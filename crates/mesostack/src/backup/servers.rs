@@ -14,8 +14,7 @@ use super::{
 };
 use crate::{
     config::{NodeName, Role},
-    image::recipe::quote,
-    node::NodeEndpoint,
+    node::{NodeEndpoint, quote},
     transfer,
 };
 

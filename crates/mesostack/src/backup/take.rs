@@ -144,8 +144,6 @@ impl BackupSource<'_> {
         let writing = async {
             let written = tokio::task::spawn_blocking(move || {
                 let manifest = archive::write(&path, manifest, &files)?;
-                // What was written has to be what can be read.
-                archive::read(&path, None)?;
                 let bytes = std::fs::metadata(&path).map_err(local(&path))?.len();
                 Ok(Taken { file: path, bytes, manifest })
             });

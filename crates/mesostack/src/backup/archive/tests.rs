@@ -82,8 +82,11 @@ fn a_backup_that_fails_leaves_the_earlier_one() {
     let path = written(&folder);
     let before = fs::read(&path).unwrap();
     let gone = NewFile::Stored { name: "snapshot.0".to_owned(), path: folder.path().join("gone") };
-    assert!(write(&path, manifest(), &[gone]).is_err());
-    assert_eq!(fs::read(&path).unwrap(), before);
+    let unreadable = NewFile::Text { path: APPS, text: b"[".into() };
+    for file in [gone, unreadable] {
+        assert!(write(&path, manifest(), &[file]).is_err());
+        assert_eq!(fs::read(&path).unwrap(), before);
+    }
     let left = fs::read_dir(folder.path()).unwrap().filter(|entry| {
         entry.as_ref().unwrap().file_name().to_string_lossy().starts_with(".mesostack-backup")
     });
