@@ -58,6 +58,15 @@ pub const CLUSTER: &[&str] = &[
 /// Further commands for building images.
 pub const IMAGE: &[&str] = &[CreateTemplate::NAME, DeleteTemplate::NAME, UpdateTemplate::NAME];
 
+/// Further commands for agents with data disks.
+pub const DATA_DISKS: &[&str] = &[
+    AttachVolume::NAME,
+    CreateVolume::NAME,
+    DeleteVolume::NAME,
+    DetachVolume::NAME,
+    ListDiskOfferings::NAME,
+];
+
 #[cfg(test)]
 mod tests {
     use super::*;

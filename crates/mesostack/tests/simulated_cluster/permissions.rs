@@ -2,7 +2,10 @@
 
 use mesostack::permissions;
 
-use crate::test_cluster::{Request, TestCluster, file};
+use crate::{
+    data_disks::file_with_disks,
+    test_cluster::{Request, TestCluster, file},
+};
 
 #[tokio::test(start_paused = true)]
 async fn a_cluster_needs_no_other_commands() {
@@ -20,5 +23,15 @@ async fn a_cluster_needs_no_other_commands() {
     cluster.destroy_over(client.clone(), &file(3, 2)).await.expect("nothing is left of it");
     for command in client.counts().by_command.keys() {
         assert!(permissions::CLUSTER.contains(&command.as_str()), "{command}");
+    }
+    let replacement = Request::replacing(file_with_disks(1), "agent-1");
+    for request in [file_with_disks(1).into(), replacement] {
+        cluster.apply_over(client.clone(), request).await.expect("a cluster with a data disk");
+    }
+    for command in client.counts().by_command.keys() {
+        assert!(
+            [permissions::CLUSTER, permissions::DATA_DISKS].concat().contains(&command.as_str()),
+            "{command}"
+        );
     }
 }

@@ -103,22 +103,25 @@ pub(super) fn permissions(allowed: &BTreeSet<String>) -> Check {
         let missing = needed.iter().filter(|command| !allowed.contains(**command));
         missing.map(|command| (*command).to_owned()).collect::<Vec<_>>()
     };
-    let (cluster, image) = (missing(permissions::CLUSTER), missing(permissions::IMAGE));
+    let cluster = missing(permissions::CLUSTER);
     let cure = "ask an administrator to allow these commands for the role of your account";
     if !cluster.is_empty() {
         return Check::failed(NAME, format!("the role lacks {}", listed(&cluster)), cure);
     }
-    if !image.is_empty() {
-        return Check::warning(
-            NAME,
-            format!("the role cannot build images: it lacks {}", listed(&image)),
-            cure,
-        );
+    for (needed, purpose) in
+        [(permissions::IMAGE, "build images"), (permissions::DATA_DISKS, "use data disks")]
+    {
+        let lacking = missing(needed);
+        if !lacking.is_empty() {
+            return Check::warning(
+                NAME,
+                format!("the role cannot {purpose}: it lacks {}", listed(&lacking)),
+                cure,
+            );
+        }
     }
-    Check::ok(
-        NAME,
-        format!("the role allows all {} commands", permissions::CLUSTER.len() + permissions::IMAGE.len()),
-    )
+    let count = permissions::CLUSTER.len() + permissions::IMAGE.len() + permissions::DATA_DISKS.len();
+    Check::ok(NAME, format!("the role allows all {count} commands"))
 }
 
 /// Source of this machine's address.
@@ -218,12 +221,13 @@ mod tests {
 
     #[test]
     fn missing_permissions_are_named() {
-        let all = [permissions::CLUSTER, permissions::IMAGE].concat();
+        let all = [permissions::CLUSTER, permissions::IMAGE, permissions::DATA_DISKS].concat();
         let without = |missing: &str| {
             permissions(&all.iter().filter(|name| **name != missing).map(|name| (*name).to_owned()).collect())
         };
         assert_eq!(without("").outcome, Outcome::Ok);
         assert_eq!(without("createTemplate").outcome, Outcome::Warning);
+        assert_eq!(without("attachVolume").message, "the role cannot use data disks: it lacks attachVolume");
         let failed = without("deployVirtualMachine");
         assert_eq!(
             (failed.outcome, failed.message.as_str()),
