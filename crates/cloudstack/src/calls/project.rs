@@ -6,7 +6,7 @@ use crate::parameters::Parameters;
 const PARAMETER: &str = "projectid";
 
 /// Sorted names of the commands that accept a project. Other commands find the project by the id of their resource.
-const PROJECT_COMMANDS: [&str; 29] = [
+const PROJECT_COMMANDS: [&str; 30] = [
     "associateIpAddress",
     "createAffinityGroup",
     "createNetwork",
@@ -35,6 +35,7 @@ const PROJECT_COMMANDS: [&str; 29] = [
     "listVolumes",
     "registerSSHKeyPair",
     "registerTemplate",
+    "reserveIpAddress",
     "resetSSHKeyForVirtualMachine",
 ];
 

@@ -16,7 +16,7 @@ reply_struct! {
         "id" id: Id,
         /// The address itself.
         "ipaddress" ip_address: Option<Ipv4Addr>,
-        /// `Allocating`, `Allocated`, `Releasing`, `Free`.
+        /// `Allocating`, `Allocated`, `Reserved`, `Releasing`, `Free`.
         "state" state: String,
         /// True when it is the source NAT address of its network.
         "issourcenat" is_source_nat: bool,
@@ -71,6 +71,24 @@ command! {
 }
 
 command! {
+    /// Reserves a free address for the account, without a network. Succeeds if the account has reserved it already.
+    ReserveIpAddress("reserveIpAddress") changes PublicIpAddress;
+    required {
+        /// Id of the public address.
+        id: Id,
+    }
+}
+
+command! {
+    /// Ends the reservation of an address. Succeeds for a free address, and refuses an allocated one (431).
+    ReleaseIpAddress("releaseIpAddress") changes Success;
+    required {
+        /// Id of the public address.
+        id: Id,
+    }
+}
+
+command! {
     /// Lists public addresses. Only allocated ones are listed unless `allocated_only` is `false`.
     ListPublicIpAddresses("listPublicIpAddresses") lists PublicIpAddress;
     optional {
@@ -84,7 +102,7 @@ command! {
         is_source_nat: bool,
         /// `true` lists only addresses with static NAT, `false` only others.
         is_static_nat: bool,
-        /// `false` also lists free addresses.
+        /// `false` also lists reserved and free addresses.
         allocated_only: bool,
         /// Only addresses in this state, such as `Free`.
         state: String,

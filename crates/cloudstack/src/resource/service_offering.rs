@@ -1,5 +1,7 @@
 //! Service offerings: processors, memory and root disk of virtual machines.
 
+use std::collections::BTreeMap;
+
 use crate::command::command;
 use crate::id::Id;
 use crate::lenient::reply_struct;
@@ -23,6 +25,8 @@ reply_struct! {
         "memory" memory: Option<u64>,
         /// True when the deployment sets processors and memory, in its details.
         "iscustomized" is_customized: bool,
+        /// Details, such as the bounds of a custom size: `mincpunumber`, `maxcpunumber`, `minmemory` and `maxmemory`.
+        "serviceofferingdetails" details: BTreeMap<String, String>,
         /// Size of the root disk in GB; 0 means the size of the template.
         "rootdisksize" root_disk_size: Option<u64>,
         /// True when root disks are encrypted.

@@ -194,6 +194,8 @@ const EVENT_TYPES: &[EventType] = &[
     EventType::job("deleteNetwork", "NETWORK.DELETE", "Deleting Network: {}", "deleting network").reporting_start(),
     EventType::job("associateIpAddress", "NET.IPASSIGN", "Associating IP with ID: {}", "associating Ip").with_created_text("allocating Ip").reporting_start().with_details("IP ID: {}"),
     EventType::job("disassociateIpAddress", "NET.IPRELEASE", "Disassociating IP address with ID: {}", "disassociating Ip").reporting_start().with_details("IP ID: {}"),
+    EventType::synchronous("reserveIpAddress", "NET.IPRESERVE", "IpAddress", "reserving Ip"),
+    EventType::synchronous("releaseIpAddress", "NET.IPRELEASE", "IpAddress", "releasing Reserved Ip"),
     EventType::synchronous("enableStaticNat", "STATICNAT.ENABLE", "VirtualMachine", "enabling static nat"),
     EventType::job("disableStaticNat", "STATICNAT.DISABLE", "Disabling static NAT", "disabling static nat").reporting_start(),
     EventType::job("createPortForwardingRule", "NET.RULEADD", "Applying port forwarding rule with ID: {}", "applying port forwarding rule").with_created_text("creating port forwarding rule").reporting_start().with_details(RULE),

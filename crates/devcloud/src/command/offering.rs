@@ -7,7 +7,7 @@ use super::call::{format_time, merge_objects};
 use super::response_fields::ResponseFields;
 use super::{Call, Command, CommonParameters, Entity, Listing, Parameter};
 use crate::error::ApiError;
-use crate::model::{DiskOffering, Entity as _, QEMU_HOST_TAG, ServiceOffering, Size};
+use crate::model::{DiskOffering, Entity as _, QEMU_HOST_TAG, ServiceOffering, Size, SizeBounds};
 
 pub(super) const COMMANDS: &[Command] = &[
     Command::list(
@@ -43,6 +43,10 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::integer("cpuspeed").with_description("MHz"),
             Parameter::integer("memory").with_description("MiB"),
             Parameter::boolean("customized"),
+            Parameter::integer("mincpunumber"),
+            Parameter::integer("maxcpunumber"),
+            Parameter::integer("minmemory").with_description("MiB"),
+            Parameter::integer("maxmemory").with_description("MiB"),
             Parameter::long("rootdisksize").with_description("GiB"),
             Parameter::boolean("dynamicscalingenabled"),
             Parameter::boolean("offerha"),
@@ -57,10 +61,6 @@ pub(super) const COMMANDS: &[Command] = &[
         "domainid",
         "encryptroot",
         "gpucount",
-        "mincpunumber",
-        "maxcpunumber",
-        "minmemory",
-        "maxmemory",
         "serviceofferingdetails",
         "systemvmtype",
         "vgpuprofileid",
@@ -143,6 +143,7 @@ const SERVICE_OFFERING: ResponseFields = ResponseFields::of(&[
     &["provisioningtype", "offerha", "limitcpuuse", "isvolatile", "issystem", "defaultuse", "iscustomized"],
     &["rootdisksize", "dynamicscalingenabled", "diskofferingstrictness", "diskofferingid"],
     &["diskofferingname", "diskofferingdisplaytext", "encryptroot", "hasannotations", "hosttags"],
+    &["serviceofferingdetails"],
 ]);
 
 const DISK_OFFERING: ResponseFields = ResponseFields::of(&[
@@ -208,6 +209,21 @@ fn positive_number(call: &Call<'_>, name: &str, what: &str) -> Result<Option<u64
     call.arguments.integer(name).map(positive).transpose()
 }
 
+/// Parses the bounds of a custom offering. They need each other, and the speed.
+fn requested_bounds(call: &Call<'_>, speed_mhz: Option<u64>) -> Result<Option<SizeBounds>, ApiError> {
+    let [least, most, least_mib, most_mib] = ["mincpunumber", "maxcpunumber", "minmemory", "maxmemory"]
+        .map(|name| positive_number(call, name, name));
+    match (least?, most?, least_mib?, most_mib?, speed_mhz) {
+        (None, None, None, None, _) => Ok(None),
+        (Some(least), Some(most), Some(least_mib), Some(most_mib), Some(speed_mhz)) => {
+            Ok(Some(SizeBounds { processors: least..=most, memory_mib: least_mib..=most_mib, speed_mhz }))
+        }
+        _ => Err(ApiError::invalid(
+            "For creating a custom compute offering min/max cpu and min/max memory/cpu speed should all be null or all specified",
+        )),
+    }
+}
+
 fn create_service_offering(call: &mut Call<'_>) -> Result<Value, ApiError> {
     let arguments = call.arguments;
     let name = arguments.required_text("name")?.to_owned();
@@ -245,6 +261,7 @@ fn create_service_offering(call: &mut Call<'_>) -> Result<Value, ApiError> {
         display_text: arguments.text("displaytext").unwrap_or(&name).to_owned(),
         name,
         size,
+        bounds: requested_bounds(call, speed)?.filter(|_| size.is_none()),
         root_gigabytes: positive_number(call, "rootdisksize", "root disk size")?.unwrap_or(0),
         qemu,
         dynamically_scalable: arguments.boolean("dynamicscalingenabled") == Some(true),
@@ -305,14 +322,20 @@ fn delete_service_offering(call: &mut Call<'_>) -> Result<Value, ApiError> {
 }
 
 fn service_offering_view(offering: &ServiceOffering) -> Value {
-    let size = offering.size;
+    let (size, bounds) = (offering.size, offering.bounds.as_ref());
     merge_objects([json!({
         "id": offering.id,
         "name": offering.name,
         "displaytext": offering.display_text,
         "state": state_name(offering.active),
         "cpunumber": size.map(|size| size.processors),
-        "cpuspeed": size.map(|size| size.speed_mhz),
+        "cpuspeed": size.map(|size| u64::from(size.speed_mhz)).or(bounds.map(|bounds| bounds.speed_mhz)),
+        "serviceofferingdetails": bounds.map(|SizeBounds { processors, memory_mib, .. }| json!({
+            "mincpunumber": processors.start().to_string(),
+            "maxcpunumber": processors.end().to_string(),
+            "minmemory": memory_mib.start().to_string(),
+            "maxmemory": memory_mib.end().to_string(),
+        })),
         "memory": size.map(|size| size.memory_mib),
         "created": format_time(offering.created),
         "storagetype": "shared",

@@ -39,6 +39,24 @@ pub(super) const COMMANDS: &[Command] = &[
         ],
         disassociate,
     ),
+    Command::change(
+        "reserveIpAddress",
+        "Reserves a free public address for an account",
+        &[
+            Parameter::id("id", Entity::PublicIpAddress).required().without_owner_check(),
+            Parameter::text("account"),
+            Parameter::id("domainid", Entity::Domain),
+            Parameter::project(),
+        ],
+        reserve,
+    )
+    .with_response(&ADDRESS),
+    Command::change(
+        "releaseIpAddress",
+        "Ends the reservation of a public address",
+        &[Parameter::id("id", Entity::PublicIpAddress).required()],
+        release_reserved,
+    ),
     Command::list(
         "listPublicIpAddresses",
         "Lists public addresses",
@@ -229,6 +247,48 @@ fn disassociate(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     }))
 }
 
+fn address_by_id<'a>(call: &'a Call<'_>, id: Uuid) -> Result<&'a PublicIpAddress, ApiError> {
+    let address = call.model.public_ip_addresses.get(id);
+    address.ok_or_else(|| ApiError::invalid(format!("Unable to find IP address by ID={id}")))
+}
+
+fn reserve(call: &mut Call<'_>) -> Result<Value, ApiError> {
+    let (id, owner) = (call.arguments.required_id("id")?, call.owner()?);
+    let &PublicIpAddress { state, account, address, .. } = address_by_id(call, id)?;
+    match state {
+        AddressState::Reserved if account == Some(owner) => {}
+        AddressState::Reserved => {
+            return Err(ApiError::invalid(
+                "Unable to reserve a IP because it has already been reserved for another account.",
+            ));
+        }
+        AddressState::Free => {
+            call.check_limit(owner, Resource::PublicAddresses, 1)?;
+            call.model.take_address(owner, None, Some(address), call.now);
+            if let Some(address) = call.model.public_ip_addresses.edit(id) {
+                address.state = AddressState::Reserved;
+            }
+        }
+        other => return Err(ApiError::invalid(format!("Unable to reserve a IP in {} state.", other.name()))),
+    }
+    Ok(json!({ "ipaddress": view(call.view(), address_by_id(call, id)?) }))
+}
+
+fn release_reserved(call: &mut Call<'_>) -> Result<Value, ApiError> {
+    let id = call.arguments.required_id("id")?;
+    let address = address_by_id(call, id)?;
+    if address.network.is_some() {
+        return Err(ApiError::invalid(
+            "Unable to release a public IP in Allocated state, please use disassociateIpAddress instead",
+        ));
+    }
+    if let Some(owner) = address.account {
+        call.check_may_use(owner)?;
+        call.model.release(id);
+    }
+    Ok(json!({ "success": true }))
+}
+
 fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
     let scope = call.scope()?;
     let arguments = call.arguments;
@@ -242,6 +302,7 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
     let allocated_only = arguments.boolean("allocatedonly").unwrap_or(true) && !wants_free;
     let found = call.model.public_ip_addresses.iter().filter(|address| {
         let seen = match address.account {
+            Some(_) if address.state == AddressState::Reserved && allocated_only && state.is_none() => false,
             Some(owner) => scope.includes(owner),
             None => !allocated_only,
         };

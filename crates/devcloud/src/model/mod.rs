@@ -61,7 +61,7 @@ pub(crate) use self::limit::{RESOURCE_TYPES, Resource};
 pub(crate) use self::load_balancer_rule::{LoadBalancerRule, Member, StickinessPolicy};
 pub(crate) use self::network::{Network, NetworkState};
 pub(crate) use self::network_offering::{NetworkOffering, Service};
-pub(crate) use self::offering::{DiskOffering, QEMU_HOST_TAG, ServiceOffering, Size};
+pub(crate) use self::offering::{DiskOffering, QEMU_HOST_TAG, ServiceOffering, Size, SizeBounds};
 pub(crate) use self::placement::choose_host;
 pub(crate) use self::port_forwarding_rule::{PortForwardingRule, PortUser};
 pub(crate) use self::port_range::PortRange;

@@ -1,5 +1,7 @@
 //! Offerings: sizes of machines and data disks. Some exist in every zone; root admins can create more.
 
+use std::ops::RangeInclusive;
+
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -19,6 +21,9 @@ pub(crate) struct ServiceOffering {
     pub(crate) display_text: String,
     /// Size; `None` means that each deployment chooses it.
     pub(crate) size: Option<Size>,
+    /// Bounds for the size that a deployment chooses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) bounds: Option<SizeBounds>,
     /// Size of root disks in GiB; 0 means the template's size.
     pub(crate) root_gigabytes: u64,
     /// True if the offering has the host tag [`QEMU_HOST_TAG`].
@@ -36,6 +41,14 @@ pub(crate) struct Size {
     pub(crate) processors: u32,
     pub(crate) speed_mhz: u32,
     pub(crate) memory_mib: u64,
+}
+
+/// Bounds of a constrained custom offering. It fixes the speed of the processors.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct SizeBounds {
+    pub(crate) processors: RangeInclusive<u64>,
+    pub(crate) memory_mib: RangeInclusive<u64>,
+    pub(crate) speed_mhz: u64,
 }
 
 /// Size of a data disk.

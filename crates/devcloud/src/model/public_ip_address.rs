@@ -35,6 +35,8 @@ pub(crate) enum AddressState {
     Free,
     Allocating,
     Allocated,
+    /// The address belongs to an account and to no network.
+    Reserved,
 }
 
 impl AddressState {
@@ -43,6 +45,7 @@ impl AddressState {
             Self::Free => "Free",
             Self::Allocating => "Allocating",
             Self::Allocated => "Allocated",
+            Self::Reserved => "Reserved",
         }
     }
 }

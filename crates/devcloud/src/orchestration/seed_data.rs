@@ -91,6 +91,7 @@ fn seed_offerings(
                     name: configured.name.clone(),
                     display_text: configured.name.clone(),
                     size,
+                    bounds: None,
                     root_gigabytes: 0,
                     qemu: false,
                     dynamically_scalable: false,

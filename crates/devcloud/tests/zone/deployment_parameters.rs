@@ -212,3 +212,35 @@ async fn a_machine_that_a_root_admin_hides_is_not_listed_to_its_owner() {
     let shown = [("listall", "true"), ("displayvm", "true")];
     assert_eq!(admin.call("listVirtualMachines", &shown).await, json!({}));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_constrained_offering_bounds_processors_and_memory_and_fixes_the_speed() {
+    let world = kit::world().await;
+    let (user, admin) = (world.user(), world.admin());
+    let offering = [
+        ("name", "bounded"),
+        ("mincpunumber", "2"),
+        ("maxcpunumber", "4"),
+        ("minmemory", "1024"),
+        ("maxmemory", "4096"),
+        ("cpuspeed", "1500"),
+    ];
+    assert!(admin.refused("createServiceOffering", &offering[..5]).await.2.contains("all specified"));
+    let made = admin.call("createServiceOffering", &offering).await["serviceoffering"].clone();
+    assert_eq!((&made["iscustomized"], &made["cpuspeed"]), (&json!(true), &json!(1500)));
+    assert_eq!(made["serviceofferingdetails"]["maxmemory"], json!("4096"));
+    let mut machine = user.machine(&user.network("n").await, "m").await;
+    machine.retain(|(name, _)| name != "serviceofferingid");
+    machine.push(("serviceofferingid".to_owned(), text(&made["id"])));
+    let (processors, memory) = (("details[0].cpuNumber", "4"), ("details[0].memory", "1024"));
+    for (details, why) in [
+        (vec![(processors.0, "5"), memory], "between 2 and 4"),
+        (vec![processors, (memory.0, "1023")], "between 1024 and 4096"),
+        (vec![processors, memory, ("details[0].cpuSpeed", "1500")], "is not customizable"),
+    ] {
+        let (code, _, text) = user.refused("deployVirtualMachine", &borrowed(&machine, &details)).await;
+        assert!(code == 431 && text.contains(why), "{text}");
+    }
+    let deployed = user.run("deployVirtualMachine", &borrowed(&machine, &[processors, memory])).await.1;
+    assert_eq!(deployed["virtualmachine"]["cpuspeed"], json!(1500));
+}

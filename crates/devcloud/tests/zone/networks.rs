@@ -163,3 +163,32 @@ async fn an_unused_router_is_shut_down_and_restored_with_its_rules() {
     assert_eq!(router.egress.len(), 1);
     user.run("restartNetwork", &[("id", &network), ("cleanup", "true")]).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_reserved_address_belongs_to_its_account_and_to_no_network() {
+    let world = kit::two_accounts().await;
+    let (user, other) = (world.user(), world.caller("other"));
+    let free = user.call("listPublicIpAddresses", &[("state", "Free")]).await["publicipaddress"][0].clone();
+    let (id, address) = (text(&free["id"]), text(&free["ipaddress"]));
+    let by_id = [("id", id.as_str())];
+    for _ in 0..2 {
+        assert_eq!(user.call("reserveIpAddress", &by_id).await["ipaddress"]["state"], json!("Reserved"));
+    }
+    assert!(other.refused("reserveIpAddress", &by_id).await.2.contains("reserved for another account"));
+    assert_eq!(other.refused("releaseIpAddress", &by_id).await.0, 531);
+    assert_eq!(user.call("listPublicIpAddresses", &[]).await, json!({}));
+    let named = [("ipaddress", address.as_str()), ("allocatedonly", "false")];
+    assert_eq!(user.call("listPublicIpAddresses", &named).await["count"], json!(1));
+    assert_eq!(other.call("listPublicIpAddresses", &named).await, json!({}));
+
+    let network = user.network("n").await;
+    let associate = [("networkid", network.as_str()), named[0]];
+    assert_eq!(user.refused("associateIpAddress", &associate).await.0, 533);
+    for _ in 0..2 {
+        user.call("releaseIpAddress", &by_id).await;
+    }
+    user.run("associateIpAddress", &associate).await;
+    for command in ["reserveIpAddress", "releaseIpAddress"] {
+        assert!(user.refused(command, &by_id).await.2.contains("in Allocated state"), "{command}");
+    }
+}

@@ -381,6 +381,7 @@ pub(super) const FIELDS: &[(&str, &str, &str)] = &[
     ("securitygroupsenabled", "boolean", "whether the zone has security groups"),
     ("sentbytes", "long", "bytes sent"),
     ("service", "list", "the services"),
+    ("serviceofferingdetails", "map", "details of the service offering, such as the bounds of a custom size"),
     ("serviceofferingdisplaytext", "string", "the service offering's description"),
     ("serviceofferingid", "string", "the service offering's id"),
     ("serviceofferingname", "string", "the service offering's name"),

@@ -3,8 +3,9 @@
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::deploy::{requested_keys, wanted_size};
+use super::deploy::requested_keys;
 use super::host_name::check_unique_name;
+use super::size::wanted_size;
 use super::{user_data, view};
 use crate::command::{AcceptedJob, Call};
 use crate::driver::HostName;

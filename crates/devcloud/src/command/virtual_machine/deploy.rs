@@ -8,6 +8,7 @@ use uuid::Uuid;
 
 use super::host_name::check_unique_name;
 use super::lifecycle::wanted_host;
+use super::size::wanted_size;
 use super::{MACHINE, disks, password, user_data};
 use crate::command::{
     AcceptedJob, Call, Command, Entity, EventRecorder, JobKind, Parameter, affinity_group, network,
@@ -17,8 +18,8 @@ use crate::driver::{HostName, MacAddress};
 use crate::error::ApiError;
 use crate::fault_rules::must_fail;
 use crate::model::{
-    Format, MachineState, Network, Nic, Resource, Size, Template, VirtualMachine, Volume, VolumeKind,
-    first_free, usable,
+    Format, MachineState, Network, Nic, Resource, Template, VirtualMachine, Volume, VolumeKind, first_free,
+    usable,
 };
 use crate::queues::OperationQueue;
 
@@ -229,45 +230,6 @@ fn deploy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         });
     // CloudStack has only the `Scheduled` event if the machine is not started.
     Ok(if start { job } else { job.without_progress_events() })
-}
-
-/// Returns the size of a machine with this offering, and the machine's own size if the offering is customized. A
-/// customized size comes from `details`, with the previous size as default.
-pub(super) fn wanted_size(
-    call: &Call<'_>,
-    offering: Uuid,
-    before: Option<Size>,
-) -> Result<(Size, Option<Size>), ApiError> {
-    let offering = call.model.service_offerings.get(offering).filter(|offering| offering.active);
-    let offering = offering.ok_or_else(|| ApiError::invalid("The service offering is not active"))?;
-    let detail = |name: &str| {
-        let maps = call.arguments.map("details").iter().flatten();
-        maps.rev().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.as_str())
-    };
-    let names = ["cpuNumber", "cpuSpeed", "memory"];
-    if let Some(size) = offering.size {
-        if names.iter().any(|name| detail(name).is_some()) {
-            return Err(ApiError::invalid(
-                "cpuNumber or cpuSpeed or memory should not be specified for static service offering",
-            ));
-        }
-        return Ok((size, None));
-    }
-    let number = |name: &str, what: &str, before: Option<u64>| {
-        let said = detail(name).map(|text| text.parse::<u64>().ok());
-        let number = said.unwrap_or(before).filter(|number| (1..=2_147_483_647).contains(number));
-        number.ok_or_else(|| {
-            ApiError::invalid(format!("Invalid {what} value, specify a value between 1 and 2147483647"))
-        })
-    };
-    let processors = number("cpuNumber", "CPU cores", before.map(|size| size.processors.into()))?;
-    let speed = number("cpuSpeed", "CPU speed", Some(before.map_or(1000, |size| size.speed_mhz.into())))?;
-    let size = Size {
-        processors: u32::try_from(processors).unwrap_or(u32::MAX),
-        speed_mhz: u32::try_from(speed).unwrap_or(u32::MAX),
-        memory_mib: number("memory", "memory", before.map(|size| size.memory_mib))?,
-    };
-    Ok((size, Some(size)))
 }
 
 /// Checks `boottype` and `bootmode`. Machines always boot with BIOS in this zone.

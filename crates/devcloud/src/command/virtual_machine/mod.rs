@@ -10,6 +10,7 @@ mod list;
 pub(in crate::command) mod moving;
 pub(in crate::command) mod nic;
 mod password;
+mod size;
 mod user_data;
 
 use serde_json::Value;
