@@ -6,12 +6,12 @@
 
 mod counts;
 mod large;
-mod lower_bound;
 mod process;
 mod program;
 mod rehearsal;
-mod slow;
+mod speed;
 mod table;
+mod times;
 mod upgrade;
 
 use std::error::Error;
@@ -22,7 +22,7 @@ fn main() -> Outcome {
     let arguments = std::env::args().skip(1).collect::<Vec<_>>();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         [program::ZONE] => program::serve_zone(),
-        [] => ["counts", "slow", "large", "upgrade", "own"].into_iter().try_for_each(run),
+        [] => ["counts", "speed", "large", "upgrade", "own"].into_iter().try_for_each(run),
         ref some => some.iter().copied().try_for_each(run),
     }
 }
@@ -30,11 +30,11 @@ fn main() -> Outcome {
 fn run(which: &str) -> Outcome {
     match which {
         "counts" => simulated(counts::run()),
-        "slow" => simulated(slow::run()),
+        "speed" => simulated(speed::run()),
         "large" => simulated(large::run()),
         "upgrade" => simulated(upgrade::run()),
         "own" => program::run(),
-        other => Err(format!("there is no part {other}: counts, slow, large, upgrade, own").into()),
+        other => Err(format!("there is no part {other}: counts, speed, large, upgrade, own").into()),
     }
 }
 

@@ -60,12 +60,12 @@ pub(crate) fn serve_zone() -> Outcome {
 
 /// Prints the table.
 pub(crate) fn run() -> Outcome {
-    head("The program itself, with the zone in another process");
-    apply(3, 50, "", "some 200 MB", 40)?;
-    apply(3, 10_000, "agents = 'bastion'", "not possible", 400)
+    head("The program itself, with the zone in another process", "the zone");
+    apply(3, 50, "")?;
+    apply(3, 10_000, "agents = 'bastion'")
 }
 
-fn apply(masters: u16, agents: u16, access: &str, peers: &str, allowed: u64) -> Outcome {
+fn apply(masters: u16, agents: u16, access: &str) -> Outcome {
     let zone = ServedZone::start()?;
     let folder = tempfile::tempdir()?;
     let path = folder.path().join("mesostack.toml");
@@ -98,18 +98,11 @@ fn apply(masters: u16, agents: u16, access: &str, peers: &str, allowed: u64) -> 
     if !ended.success() {
         return Err(format!("apply {masters} + {agents}: {ended}").into());
     }
+    let (spent, took) = (spent.as_secs_f64(), started.elapsed().as_secs_f64());
     row(
-        format!("apply {masters} + {agents}, memory at most"),
-        peers,
-        format!("under {allowed} MB"),
-        format!(
-            "{} MB, and {:.2} s of processor time in {:.1} s (the zone: {} MB)",
-            most.most_mb(),
-            spent.as_secs_f64(),
-            started.elapsed().as_secs_f64(),
-            Status::of(&zone.process.id().to_string())?.most_mb(),
-        ),
-        most.most_mb() < allowed,
+        format!("apply {masters} + {agents}"),
+        format!("at most {} MB, and {spent:.2} s of processor time in {took:.1} s", most.most_mb()),
+        format!("{} MB", Status::of(&zone.process.id().to_string())?.most_mb()),
     );
     Ok(())
 }

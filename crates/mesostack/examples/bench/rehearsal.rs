@@ -183,16 +183,6 @@ impl Cost {
     pub(crate) fn polls(&self) -> u64 {
         self.calls.polls()
     }
-
-    /// The number of calls that are no polls of jobs.
-    pub(crate) fn without_polls(&self) -> u64 {
-        self.total() - self.polls()
-    }
-
-    /// The seconds spent waiting, rounded up. On simulated time only waiting takes time: for jobs, nodes and replies.
-    pub(crate) fn waiting_seconds(&self) -> u64 {
-        self.time.as_secs_f64().ceil() as u64
-    }
 }
 
 /// A configuration file with these numbers of masters and agents, and more lines for `[access]` and `[network]`.
@@ -236,17 +226,16 @@ impl Rehearsal {
         Ok((plan(&self.desired, &observed), observed))
     }
 
-    /// Plans and applies with the cluster's lease. Returns the plan.
-    pub(crate) async fn apply(&self) -> Outcome<Plan> {
+    /// Plans and applies with the cluster's lease.
+    pub(crate) async fn apply(&self) -> Outcome {
         let lease = self.lease().await?;
         let work = async {
             let (plan, observed) = self.plan().await?;
-            self.apply_plan(&lease, (&self.desired, &plan), observed).await?;
-            Outcome::Ok(plan)
+            self.apply_plan(&lease, (&self.desired, &plan), observed).await
         };
-        let plan = lease.run_with_renewal(work).await?;
+        lease.run_with_renewal(work).await?;
         lease.release().await;
-        Ok(plan)
+        Ok(())
     }
 
     pub(crate) async fn lease(&self) -> Outcome<Lease> {

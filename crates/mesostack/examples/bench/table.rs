@@ -1,22 +1,15 @@
-//! A Markdown table with the measured values, the limits, and the values of comparable tools.
+//! A Markdown table with measured values, and something to compare each with.
 
 use std::fmt::Display;
 
-/// Prints the title and the head of a table.
-pub(crate) fn head(title: &str) {
+/// Prints the title and the head of a table. `compared` is the heading of the last column.
+pub(crate) fn head(title: &str, compared: &str) {
     println!("\n{title}\n");
-    println!("| what | peers | to be reached | measured | |");
-    println!("| --- | --- | --- | --- | --- |");
+    println!("| what | measured | {compared} |");
+    println!("| --- | --- | --- |");
 }
 
-/// Prints a row, with a mark for a value within its limit.
-pub(crate) fn row(
-    what: impl Display,
-    peers: impl Display,
-    allowed: impl Display,
-    measured: impl Display,
-    reached: bool,
-) {
-    let reached = if reached { "✓" } else { "✗" };
-    println!("| {what} | {peers} | {allowed} | {measured} | {reached} |");
+/// Prints a row.
+pub(crate) fn row(what: impl Display, measured: impl Display, compared: impl Display) {
+    println!("| {what} | {measured} | {compared} |");
 }

@@ -1,11 +1,11 @@
-//! An upgrade of 3 + 1,000 nodes in the slow zone, compared with the shortest possible time.
+//! An upgrade of 3 + 1,000 nodes in the slow zone, compared with a formula for its shortest time.
 
 use std::{cmp::Reverse, collections::BinaryHeap, fmt, sync::Arc, time::Duration};
 
 use cloudstack::{JobLength, resource::*};
 use mesos::{Address, AgentResources, RegisteredAgent};
 use mesostack::{
-    cluster::{Desired, Observed, Plan, RequestedChanges, lease::Lease, plan},
+    cluster::{Desired, Observed, Plan, lease::Lease},
     config::Node,
     node::{MarathonStatus, MasterStatus, NodeEndpoint, Nodes, Status, ZooKeeperRole, ZooKeeperStatus},
     upgrade::{Command, MaxUnavailable, Options, Overview, Rounds},
@@ -14,28 +14,18 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::{
     Outcome,
-    lower_bound::{Times, shortest_time},
     rehearsal::{Rehearsal, file},
-    slow,
     table::{head, row},
+    times::Times,
 };
 
-/// In the slow zone itself, the router alone would need longer than the agents.
-const ROUTER_CHANGE: Duration = Duration::from_millis(400);
 const AGENTS: u16 = 1_000;
 /// Agents that are away at the same time: 5 %.
 const AWAY: usize = 50;
 
-/// The slow zone's times. Its router runs already, and takes [`ROUTER_CHANGE`] for each new and each removed machine.
-const TIMES: Times = Times {
-    round_trip: Duration::from_millis(100),
-    record: Duration::from_millis(100),
-    router: Duration::ZERO,
-    machine: Duration::from_secs(30),
-    node: Duration::from_secs(20),
-    health_check: Duration::from_millis(100),
-    workers: 125,
-};
+/// The slow zone's times with a faster router, which alone would otherwise need longer than the agents.
+const TIMES: Times =
+    Times { router: Duration::ZERO, router_change: Duration::from_millis(400), ..Times::SLOW };
 
 /// The time in which an agent's tasks move: 10 to 50 s.
 pub(crate) fn drain_time(agent: u16) -> Duration {
@@ -149,15 +139,19 @@ async fn build_image(rehearsal: &Rehearsal) -> Outcome {
     Ok(())
 }
 
-/// The shortest time of an agent's replacement: six calls, five of them with a job, and its machine, set-up and health check.
+/// The shortest time of a node's replacement: six calls, five of them with a job, and its machine, set-up and health check.
+fn node_time() -> Duration {
+    TIMES.round_trip * 6 + TIMES.record * 4 + TIMES.machine + TIMES.node + TIMES.health_check
+}
+
+/// The shortest time of an agent's replacement, with its drain.
 fn replacement_time(agent: u16) -> Duration {
-    let calls = TIMES.round_trip * 6 + TIMES.record * 4;
-    drain_time(agent) + calls + TIMES.machine + TIMES.node + TIMES.health_check
+    drain_time(agent) + node_time()
 }
 
 /// The shortest time for all nodes: an agent, the masters one after another, then the other agents, of which the next one leaves
 /// when another is back.
-fn critical_path(master: Duration) -> Duration {
+fn shortest_time() -> Duration {
     let mut away = BinaryHeap::from(vec![Reverse(Duration::ZERO); AWAY]);
     let mut end = Duration::ZERO;
     for agent in 2..=AGENTS {
@@ -165,22 +159,19 @@ fn critical_path(master: Duration) -> Duration {
         end = end.max(leaves + replacement_time(agent));
         away.push(Reverse(leaves + replacement_time(agent)));
     }
-    replacement_time(1) + master * 3 + end
+    replacement_time(1) + node_time() * 3 + end
 }
 
 /// Prints the table.
 pub(crate) async fn run() -> Outcome {
-    head("An upgrade of 3 + 1,000 behind the masters in the slow zone; tasks need 10 to 50 s to move");
+    head(
+        "An upgrade of 3 + 1,000 behind the masters in the slow zone; tasks need 10 to 50 s to move",
+        "shortest time, by a formula",
+    );
     let file = file(3, AGENTS, "agents = 'bastion'", "range = '10.0.0.0/16'");
-    let mut zone = slow::zone(&TIMES);
-    zone.latencies.program = ROUTER_CHANGE.into();
-    let rehearsal = Rehearsal::open(&zone, &file).await?;
+    let rehearsal = Rehearsal::open(&TIMES.zone(), &file).await?;
     rehearsal.apply().await?;
     build_image(&rehearsal).await?;
-    let (_, observed) = rehearsal.plan().await?;
-    let replace = ["master-1".parse()?].into();
-    let changes = RequestedChanges { replace, ..RequestedChanges::default() };
-    let master = shortest_time(&plan(&rehearsal.desired.clone().with_changes(changes), &observed), &TIMES);
     let options = Options { only: None, canary: 1, max_unavailable: MaxUnavailable::Percent(5), soak: None };
     let lease = rehearsal.lease().await?;
     let work = async {
@@ -192,19 +183,8 @@ pub(crate) async fn run() -> Outcome {
     let (taken, ()) = lease.run_with_renewal(rehearsal.measure(work)).await?;
     lease.release().await;
     rehearsal.assert_no_changes().await?;
-    let (least, took) = (critical_path(master).as_secs_f64(), taken.time.as_secs_f64());
-    row(
-        "upgrade, 50 agents away",
-        "-",
-        format!("within 10 % of the critical path of {least:.0} s"),
-        format!("{took:.0} s, {:.1} % more", (took / least - 1.0) * 100.0),
-        took <= least * 1.1,
-    );
-    println!(
-        "\n{} calls, {} of them polls: {:.1} for a node.",
-        taken.total(),
-        taken.polls(),
-        taken.total() as f64 / f64::from(AGENTS + 3)
-    );
+    let (least, took) = (shortest_time().as_secs_f64(), taken.time.as_secs_f64());
+    let measured = format!("{took:.0} s, {:.3} times as long; {} calls", took / least, taken.total());
+    row("upgrade, 50 agents away", measured, format!("{least:.0} s"));
     Ok(())
 }

@@ -153,6 +153,8 @@ impl<'a> Run<'a> {
             actions().any(Action::creates_machine),
             plan.replacements,
         );
+        let is_allocated = actions().any(|action| matches!(action, Action::RecordsWritten(_)));
+        engine.is_network_allocated.store(is_allocated, Ordering::Relaxed);
         let cluster = (&context.desired, &context.observed);
         Self {
             plan,
@@ -183,7 +185,11 @@ impl<'a> Run<'a> {
         };
         let step = async {
             let _lock = match group {
-                ConcurrencyGroup::NetworkQueue => Some(self.engine().network_rule_lock.lock().await),
+                ConcurrencyGroup::NetworkQueue
+                    if !self.engine().is_network_allocated.load(Ordering::Relaxed) =>
+                {
+                    Some(self.engine().network_rule_lock.lock().await)
+                }
                 _ => None,
             };
             action.run(&self.steps, &work).await

@@ -1,4 +1,4 @@
-//! Upper limits for the number of calls, from the fast rows of bench/README.md.
+//! Upper limits for the number of calls.
 
 use crate::test_cluster::{Request, TestCluster, file};
 

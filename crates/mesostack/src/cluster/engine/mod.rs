@@ -57,13 +57,17 @@ pub(super) struct Engine {
     pub(super) stop_token: CancellationToken,
     pub(super) machine_concurrency: AdaptiveConcurrency,
     pub(super) node_concurrency: AdaptiveConcurrency,
+    /// The slot of the network's queue.
+    rule_concurrency: AdaptiveConcurrency,
+    /// True until a run starts the first machine of a network without a router. Rules are only records until then.
+    pub(super) is_network_allocated: AtomicBool,
     /// The slots of agents that are being replaced.
     pub(super) departures: KeptSlots,
     /// Notified when the limit of a concurrency group has grown.
     pub(super) slots_added: Notify,
     vm_status_batch: VmStatusBatch,
-    /// Held while rules of the network are written, also by steps of other concurrency groups. CloudStack processes the rules
-    /// of one public address one after another, and lets concurrent jobs wait in steps of 5 s.
+    /// Held while rules of a running router are written, also by steps of other concurrency groups. CloudStack processes the
+    /// rules of one public address one after another, and lets concurrent calls wait in steps of 5 s.
     pub(super) network_rule_lock: Mutex<()>,
     /// True if the last job in the network's queue timed out.
     network_queue_stalled: AtomicBool,
@@ -86,6 +90,8 @@ impl Engine {
             stop_token,
             machine_concurrency: AdaptiveConcurrency::new(limits.machines, creates_machines),
             node_concurrency: AdaptiveConcurrency::new(limits.nodes, false),
+            rule_concurrency: AdaptiveConcurrency::new(1, false),
+            is_network_allocated: AtomicBool::new(false),
             departures: KeptSlots::new(replacements),
             slots_added: Notify::new(),
             vm_status_batch: VmStatusBatch::default(),
@@ -100,6 +106,7 @@ impl Engine {
         match group {
             ConcurrencyGroup::Machines => self.machine_concurrency.limit().max(1),
             ConcurrencyGroup::Nodes => self.node_concurrency.limit().max(1),
+            ConcurrencyGroup::NetworkQueue => self.rule_concurrency.limit(),
             ConcurrencyGroup::Departures => self.departures.left(),
             other => self.limits.concurrency_limit(other).max(1),
         }
@@ -132,15 +139,24 @@ impl Engine {
     ///
     /// Behind a job that timed out no other one ends, until that one has ended. So the next jobs get a short timeout, until one
     /// of them ends.
+    ///
+    /// CloudStack locks the address for a call, and not for its job. So in a network without a router, the next step sends its
+    /// call as soon as this one is answered.
     pub(super) async fn run_network_job<C: AsyncCommand>(
         &self,
         command: &C,
     ) -> Result<C::Outcome, cloudstack::Error> {
-        let deadline = match self.network_queue_stalled.load(Ordering::Relaxed) {
+        let is_stalled = self.network_queue_stalled.load(Ordering::Relaxed);
+        let deadline = match is_stalled {
             true => Instant::now() + self.limits.short_job.min(STALLED_QUEUE_TIMEOUT),
             false => self.short_job_deadline(),
         };
-        let result = self.client.run(command, JobLength::Short, deadline).await;
+        let started = self.client.start(command).await?;
+        let _released = (self.is_network_allocated.load(Ordering::Relaxed) && !is_stalled).then(|| {
+            self.slots_added.notify_one();
+            self.rule_concurrency.release_slot()
+        });
+        let result = self.client.wait::<C>(&started, JobLength::Short, deadline).await;
         let stalled = match &result {
             Ok(_) | Err(cloudstack::Error::Job { .. }) => Some(false),
             Err(cloudstack::Error::Deadline { .. }) => Some(true),

@@ -1,13 +1,13 @@
 //! The barrier between creating the network's resources and starting its first machine.
 
-use std::time::Duration;
+use std::{sync::atomic::Ordering, time::Duration};
 
 use serde::Serialize;
 
 use super::{RunContext, StepKind, StepResult};
 use crate::events::Work;
 
-/// Does nothing itself: it ends when every step before it has ended, well or not. Until then the network is only
+/// Makes no call: it ends when every step before it has ended, well or not. Until then the network is only
 /// `Allocated`, and creating a rule is quick. The first machine that starts also starts the router, which accepts no rules
 /// until it runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -21,7 +21,8 @@ impl StepKind for RecordsWritten {
         "everything written down".to_owned()
     }
 
-    async fn run(&self, _: &RunContext<'_>, _: &Work) -> StepResult {
+    async fn run(&self, run: &RunContext<'_>, _: &Work) -> StepResult {
+        run.engine.is_network_allocated.store(false, Ordering::Relaxed);
         Ok(None)
     }
 }
