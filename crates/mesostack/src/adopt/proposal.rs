@@ -107,6 +107,11 @@ pub fn propose(
         obstacles,
         next_plan: Plan::default(),
     };
+    if let (Some(address), None) = (proposal.public_address, desired.spec.network.public_address) {
+        let message =
+            format!("`destroy` would release it; `public_address = \"{address}\"` keeps it in the account");
+        proposal.differences.push(Difference { path: "network.public_address".to_owned(), message });
+    }
     // Wrong addresses and numbers would only cause further messages.
     if proposal.obstacles.is_empty() {
         let after = cluster::after_adoption(desired, observed, &proposal.adopted_nodes(), address);
@@ -304,9 +309,10 @@ fn differences(desired: &Desired, observed: &Observed, nodes: &[ProposedNode]) -
         if let Some(names) = listed(others) {
             add(path, format!("the {role}s have {names}; new ones get {wanted}", role = role_name(role)));
         }
+        let size = custom_size((desired, observed), role, machines(Some(role)));
         let root_disk = disks::root_disk((desired, observed), role, machines(Some(role)));
         let data_disks = disks::data_disks((desired, observed), role, machines(Some(role)));
-        for Difference { path, message } in root_disk.into_iter().chain(data_disks) {
+        for Difference { path, message } in size.into_iter().chain(root_disk).chain(data_disks) {
             add(&path, message);
         }
     }
@@ -328,6 +334,25 @@ fn differences(desired: &Desired, observed: &Observed, nodes: &[ProposedNode]) -
         );
     }
     differences
+}
+
+/// Reports that new nodes of a role would not get the custom size of its first machine.
+fn custom_size<'a>(
+    (desired, observed): (&Desired, &Observed),
+    role: Role,
+    mut machines: impl Iterator<Item = &'a VirtualMachine>,
+) -> Option<Difference> {
+    let wanted =
+        desired.machines.iter().find(|wanted| wanted.node.role == role && wanted.node.group.is_none())?;
+    observed.catalogue.offered_sizes.get(&wanted.offering).filter(|offered| offered.is_custom())?;
+    let size = machines.find(|machine| machine.offering.matches(&wanted.offering))?.size;
+    let (role, processors, mib) = (role_name(role), size.processors, size.memory_mib);
+    (wanted.size.is_empty() || size.differing_from(wanted.size).is_some()).then(|| Difference {
+        path: format!("cluster.{role}_processors"),
+        message: format!(
+            "`{role}_processors = {processors}` and `{role}_memory = \"{mib}MB\"` keep the custom size"
+        ),
+    })
 }
 
 fn role_name(role: Role) -> &'static str {

@@ -10,6 +10,7 @@
 //! - A third round reads the account's limits, only if something is missing. The root disks are listed only if the file
 //!   gives them a size.
 //! - Data disks take one more call, and another one if a disk is missing.
+//! - A given public address takes up to two more calls while the cluster does not have it.
 //!
 //! A cluster that does not exist takes 8 calls, with the limits. No resource is requested on its own.
 
@@ -19,6 +20,7 @@ mod build_disk;
 mod catalogue;
 pub(super) mod convert;
 mod data_disks;
+mod given_address;
 mod key_pairs;
 mod names;
 mod project;
@@ -52,6 +54,7 @@ use super::{
         identity, observed::cluster_address, removed::left_network_description, templates::is_simulator,
     },
 };
+use crate::config::AntiAffinity;
 
 impl Observed {
     /// Reads the cluster's resources, and the offerings and templates for new ones.
@@ -78,6 +81,7 @@ impl Observed {
             network,
             duplicate_networks,
             networks_of_same_name,
+            owner_of_same_name,
             zone_with_same_cluster_name,
             zone,
             left_networks,
@@ -89,10 +93,12 @@ impl Observed {
         observed.removed.networks = left_networks;
         Ok(Self {
             data_disks: data_disks::read(client, desired, &observed).await?,
+            given_address: given_address::read(client, desired, &observed).await?,
             key_pair: key_pairs.fingerprint,
             key_registered_as: key_pairs.other_name,
             duplicate_networks,
             networks_of_same_name,
+            owner_of_same_name,
             zone_with_same_cluster_name,
             ..observed
         })
@@ -151,6 +157,7 @@ impl Observed {
             network,
             duplicate_networks,
             networks_of_same_name,
+            owner_of_same_name,
             zone_with_same_cluster_name,
             balancers,
             key_pairs,
@@ -200,7 +207,7 @@ impl Observed {
                     // The zone is reported already; a second message about its addresses would not help.
                     allowance.free_address = None;
                 } else {
-                    catalogue.look_up_network_offering(&spec.network.offering, &network_offerings);
+                    catalogue.look_up_network_offering(&spec.network, &network_offerings);
                 }
                 Self { allowance, ..Self::default() }
             }
@@ -220,9 +227,11 @@ impl Observed {
         }
         observed.catalogue = catalogue;
         observed.data_disks = data_disks::read_with_offerings(client, desired, &observed).await?;
+        observed.given_address = given_address::read(client, desired, &observed).await?;
         observed.key_pair = key_pairs.fingerprint;
         observed.key_registered_as = key_pairs.other_name;
         observed.networks_of_same_name = networks_of_same_name;
+        observed.owner_of_same_name = owner_of_same_name;
         observed.zone_with_same_cluster_name = zone_with_same_cluster_name;
         observed.duplicate_networks = duplicate_networks;
         Ok(observed)
@@ -289,6 +298,7 @@ struct ClusterResources {
     network: Option<Network>,
     duplicate_networks: Vec<Id>,
     networks_of_same_name: Vec<Id>,
+    owner_of_same_name: Option<String>,
     zone_with_same_cluster_name: Option<ResourceRef>,
     /// Load balancer rules in all networks of the account.
     balancers: Vec<resource::LoadBalancerRule>,
@@ -306,6 +316,7 @@ impl ClusterResources {
             network,
             duplicate_networks,
             networks_of_same_name,
+            owner_of_same_name,
             zone_with_same_cluster_name,
             ..
         } = find_network(desired, networks)?;
@@ -313,6 +324,7 @@ impl ClusterResources {
             network,
             duplicate_networks,
             networks_of_same_name,
+            owner_of_same_name,
             zone_with_same_cluster_name,
             balancers,
             key_pairs,
@@ -346,6 +358,7 @@ struct FoundNetworks {
     network: Option<Network>,
     duplicate_networks: Vec<Id>,
     networks_of_same_name: Vec<Id>,
+    owner_of_same_name: Option<String>,
     /// Another zone with a network of a cluster of this name.
     zone_with_same_cluster_name: Option<ResourceRef>,
     /// The configured zone, as one of the networks in it names it.
@@ -393,7 +406,13 @@ fn find_network(desired: &Desired, networks: Vec<resource::Network>) -> Result<F
             (None, _) if same_name && display_text == identity::description(desired.cluster()) => {
                 described.push(network);
             }
-            _ => found.networks_of_same_name.extend(same_name.then_some(network.reference.id)),
+            (owner, _) if same_name => {
+                if found.networks_of_same_name.is_empty() {
+                    found.owner_of_same_name = owner.map(str::to_owned);
+                }
+                found.networks_of_same_name.push(network.reference.id);
+            }
+            _ => {}
         }
     }
     // All runs choose the same network.
@@ -420,11 +439,16 @@ async fn list_affinity_group(
     client: &Client,
     desired: &Desired,
 ) -> Result<Option<AffinityGroup>, cloudstack::Error> {
-    let groups = list_all(client, ListAffinityGroups::new().name(&desired.affinity_group)).await?;
-    Ok(groups
-        .into_iter()
-        .find(|group| group.name == desired.affinity_group)
-        .map(|group| convert::affinity_group(group, desired)))
+    let cluster = desired.cluster();
+    let groups =
+        list_all(client, ListAffinityGroups::new().keyword(identity::affinity_group(cluster, false))).await?;
+    let groups = groups.into_iter().filter(|group| identity::is_affinity_group(cluster, &group.name));
+    let groups = groups.map(|group| convert::affinity_group(group, desired));
+    // The group of others matters only if it has the name that the cluster needs.
+    let is_needed = |group: &AffinityGroup| {
+        group.name == desired.affinity_group && desired.spec.cluster.anti_affinity != AntiAffinity::None
+    };
+    Ok(groups.filter(|group| group.managed || is_needed(group)).max_by_key(is_needed))
 }
 
 /// Returns a load balancer rule that is not being removed. Its members are requested only for ports that the

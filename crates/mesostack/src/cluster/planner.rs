@@ -9,6 +9,7 @@
 mod adopted_nodes;
 mod adopted_rules;
 mod adoption;
+mod affinity_group;
 mod agent_groups;
 mod agent_replacements;
 mod agents;
@@ -18,15 +19,18 @@ mod destruction;
 mod drift;
 mod ensemble;
 mod former_masters;
+mod given_address;
 mod hosts;
 mod image_builds;
 mod insertions;
 mod key_pairs;
 mod limited;
 pub(super) mod limits;
+mod machine_sizes;
 mod machines;
 mod marathon;
 mod moves;
+mod network;
 mod obsolete_agent_rules;
 mod reasons;
 mod recovery;
@@ -41,7 +45,7 @@ mod upgrade_tags;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cloudstack::{Id, is_same_name};
+use cloudstack::Id;
 
 use self::ensemble::EnsembleState;
 pub(super) use self::reasons::new_id_reason;
@@ -59,21 +63,26 @@ use super::{
     plan::Plan,
     state::{Observed, Obstacle, identity},
     steps::{
-        AcquireAddress, AwaitNetwork, CreateAffinityGroup, CreateNetwork, DeleteNetwork, RecordsWritten,
+        AcquireAddress, AcquireGivenAddress, AwaitNetwork, CreateNetwork, DeleteNetwork, RecordsWritten,
         RegisterKeyPair, WriteTags,
     },
 };
-use crate::{config::Measures, node, protection::Protection};
+use crate::{
+    config::{AntiAffinity, Measures},
+    node,
+    protection::Protection,
+};
 
 /// Plans the steps that make the cluster as the file says, or reports what prevents that.
 pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     let desired = &desired.with_existing_agents(observed);
     let mut plan = empty_plan(desired, observed);
     let mut obstacles = Vec::new();
-    check_network(desired, observed, &mut obstacles);
+    network::check(desired, observed, &mut obstacles);
     recovery::check(desired, observed, &mut obstacles);
     check_key_pair(desired, observed, &mut obstacles);
-    check_affinity_group(desired, observed, &mut obstacles);
+    affinity_group::check(desired, observed, &mut obstacles);
+    given_address::check(desired, observed, &mut obstacles);
     agents::check(desired, observed, &mut obstacles);
     let mut machines = machines::classify(desired, observed, &mut obstacles).limited_to(&desired.changes);
     let ensemble_state = EnsembleState::of(desired, observed);
@@ -97,7 +106,10 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     data_disks::check(desired, observed, &machines, &mut obstacles);
     plan.obstacles = obstacles;
     plan.remarks.clone_from(&observed.allowance.remarks);
-    plan.remarks.extend(observed.masters_on_one_host(desired.cluster()));
+    if desired.spec.cluster.anti_affinity == AntiAffinity::Strict {
+        plan.remarks.extend(observed.masters_on_one_host(desired.cluster()));
+    }
+    plan.remarks.extend(machine_sizes::remarks(desired, &observed.catalogue));
     plan.remarks.extend(same_cluster_remark(desired, observed));
     plan.remarks.extend(protection_remark(desired, observed));
     plan.remarks.extend(upgrade_target_remark(desired, observed));
@@ -111,6 +123,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
         add_steps(desired, observed, (&machines, &ensemble_state), &leftovers, &unmanaged, &mut plan);
         data_disks::insert_steps(desired, observed, &mut plan);
         hosts::add_step(desired, observed, &mut plan);
+        plan.remarks.extend(rules::closed_for_a_moment(observed, &plan));
     }
     plan
 }
@@ -140,15 +153,21 @@ fn add_steps(
     delete_duplicate_networks(desired, observed, plan);
     let mut before =
         Prerequisites { network: network_steps(desired, observed, plan), ..Prerequisites::default() };
+    // No master may start while a group of another type has it.
+    let ungrouped = affinity_group::delete_step(desired, observed, plan);
+    before.network.extend(ungrouped);
     let discarded = removal::discard_steps(desired, observed, machines, &before, plan);
     let to_configure = machines::NodesToConfigure::of(desired, observed, (machines, ensemble_state));
     to_configure.describe_postponed(plan);
     let marks = machines::reconfiguration_marks(desired, observed, &to_configure);
     (before.deploy, before.tags) =
         tag_and_key_steps(desired, observed, (machines, ensemble_state), marks, (&before, &discarded), plan);
-    before.address = match observed.public_address() {
-        Some(_) => before.network.clone(),
-        None => vec![plan.add(AcquireAddress, before.network.clone(), [])],
+    before.deploy.extend(affinity_group::create_step((desired, observed), machines, ungrouped, plan));
+    let given = desired.spec.network.public_address;
+    before.address = match (observed.public_address(), given) {
+        (Some(_), _) => before.network.clone(),
+        (None, None) => vec![plan.add(AcquireAddress, before.network.clone(), [])],
+        (None, Some(address)) => vec![plan.add(AcquireGivenAddress { address }, before.network.clone(), [])],
     };
     let pruned = unmanaged.remove_rules(desired, &before, plan);
     let ports = rules::firewall_steps(desired, observed, leftovers, (&before, &pruned), plan);
@@ -164,7 +183,8 @@ fn add_steps(
     unmanaged.remove_others(desired, &before, &pruned.rules, plan);
     let written = (nothing_runs && machines.any_to_start()).then(|| {
         let everything = 0..plan.steps.len();
-        plan.add(RecordsWritten, [], everything)
+        // A router that starts without an address takes any free one.
+        plan.add(RecordsWritten, before.address.iter().copied().filter(|_| given.is_some()), everything)
     });
     let started =
         machines::start((desired, observed), machines, (&before, &discarded), &deployed, written, plan);
@@ -221,7 +241,7 @@ fn network_steps(desired: &Desired, observed: &Observed, plan: &mut Plan) -> Vec
     }
 }
 
-/// Adds the steps for tags, key pair and affinity group, which must exist before machines are created.
+/// Adds the steps for tags and key pair, which must exist before machines are created.
 fn tag_and_key_steps(
     desired: &Desired,
     observed: &Observed,
@@ -302,9 +322,6 @@ fn tag_and_key_steps(
         // The tag is written first: the key pair is deleted with the cluster only if the tag says so.
         ready.push(plan.add(RegisterKeyPair { name: key_pair.clone() }, tags, []));
     }
-    if observed.affinity_group.is_none() && machines.to_create.iter().any(|machine| machine.is_master()) {
-        ready.push(plan.add(CreateAffinityGroup { name: desired.affinity_group.clone() }, [], []));
-    }
     (ready, tags)
 }
 
@@ -341,39 +358,6 @@ fn empty_plan(desired: &Desired, observed: &Observed) -> Plan {
             .filter_map(|machine| Some((machine.reference.name.clone(), machine.name_in_cloud.clone()?)))
             .collect(),
         ..Plan::default()
-    }
-}
-
-fn check_network(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
-    let wanted = &desired.spec.network;
-    let Some(network) = &observed.network else {
-        if let Some(id) = observed.networks_of_same_name.first() {
-            let message =
-                format!("network {} ({id}) exists and does not belong to this cluster", wanted.name);
-            obstacles.push(Obstacle::new("network.name", message).with_help("choose another name"));
-        }
-        return;
-    };
-    if !is_same_name(&network.reference.name, &wanted.name) {
-        let message = format!(
-            "cluster {} is in network {}, but the file says {}",
-            desired.cluster(),
-            network.reference.name,
-            wanted.name
-        );
-        obstacles.push(
-            Obstacle::new("network.name", message)
-                .with_help("mesostack does not rename networks: write the existing name into the file"),
-        );
-    }
-    if let Some(range) = network.range
-        && range != wanted.range
-    {
-        let message = format!("the network has the range {range}, which cannot be changed");
-        obstacles.push(
-            Obstacle::new("network.range", message)
-                .with_help("restore the range in the file, or destroy the cluster first"),
-        );
     }
 }
 
@@ -418,14 +402,6 @@ fn check_key_pair_name(
         let help = "choose a shorter name, or register the key pair yourself with `mesostack keypair \
                     register`";
         obstacles.push(Obstacle::new("access.key_pair", message).with_help(help));
-    }
-}
-
-fn check_affinity_group(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
-    if observed.affinity_group.as_ref().is_some_and(|group| !group.managed) {
-        let message =
-            format!("affinity group {} exists and does not belong to this cluster", desired.affinity_group);
-        obstacles.push(Obstacle::new("cluster.name", message).with_help("choose another cluster.name"));
     }
 }
 

@@ -9,6 +9,7 @@ use super::{
     Node, Spec,
     base_path::BasePath,
     cluster::Cluster,
+    custom_size::CustomSize,
     disk_size::DiskSize,
     name_rules::MAX_HOST_NAME_LENGTH,
     problem::Problem,
@@ -30,6 +31,8 @@ pub struct AgentGroup {
     pub agents: u16,
     /// Service offering; `None` for that of the agents without a group.
     pub offering: Option<String>,
+    /// Processors and memory, for a custom offering.
+    pub size: CustomSize,
     /// Size of the root disks; `None` for that of the agents without a group.
     pub root_disk: Option<DiskSize>,
     /// Size of the data disks; `None` for that of the agents without a group.
@@ -213,6 +216,7 @@ fn read_group(
     });
     let agents = keys.optional_number("agents", 0..=u16::MAX);
     let offering = keys.optional_text("offering").map(|offering| offering.value);
+    let size = CustomSize::read(&mut keys, CustomSize::KEYS);
     let root_disk = DiskSize::read(&mut keys, "root_disk");
     let data_disk = DiskSize::read(&mut keys, "data_disk");
     let flags = read_program(Program::Agent, keys.section("mesos"), base_path);
@@ -226,6 +230,7 @@ fn read_group(
         name: name?,
         agents: agents.unwrap_or_default(),
         offering,
+        size,
         root_disk,
         data_disk,
         flags,

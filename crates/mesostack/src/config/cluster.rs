@@ -7,6 +7,7 @@ use super::{
     addresses::{AddressBlock, InvalidAddressBlock, check_block, first_shared_offset},
     agent_group::{self, AgentGroup, GROUPS},
     base_path::BasePath,
+    custom_size::CustomSize,
     disk_size::DiskSize,
     name_rules::{MAX_HOST_NAME_LENGTH, check_host_label},
     network::{Network, SHORTEST_PREFIX},
@@ -39,6 +40,12 @@ pub struct Cluster {
     pub master_offering: String,
     /// Service offering of the agents, except for groups with another one.
     pub agent_offering: String,
+    /// Processors and memory of the masters, for a custom offering.
+    pub master_size: CustomSize,
+    /// Processors and memory of the agents, for a custom offering.
+    pub agent_size: CustomSize,
+    /// Placement of the masters on hosts.
+    pub anti_affinity: AntiAffinity,
     /// Size of the masters' root disks; `None` for that of the offering or the image.
     pub master_root_disk: Option<DiskSize>,
     /// Size of the agents' root disks, except for groups with another one; `None` for that of the offering or the image.
@@ -55,8 +62,31 @@ pub struct Cluster {
     pub master_addresses: Vec<Ipv4Addr>,
 }
 
+/// Placement of the masters on the zone's hosts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AntiAffinity {
+    /// Each master has a host of its own, or does not start.
+    Strict,
+    /// Masters share a host only if they must.
+    NonStrict,
+    /// The masters have no affinity group.
+    None,
+}
+
+impl AntiAffinity {
+    /// Returns the word in the file.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Strict => "strict",
+            Self::NonStrict => "non-strict",
+            Self::None => "none",
+        }
+    }
+}
+
 impl Cluster {
     pub(super) fn read(mut keys: Section<'_, '_>, base_path: &BasePath) -> Self {
+        let placements = [AntiAffinity::Strict, AntiAffinity::NonStrict, AntiAffinity::None];
         let cluster = Self {
             name: keys.text("name", "mesos"),
             masters: keys.number("masters", 0..=MAX_MASTERS, 3),
@@ -64,6 +94,15 @@ impl Cluster {
             groups: agent_group::read(&mut keys, base_path),
             master_offering: keys.text("master_offering", "t1.medium"),
             agent_offering: keys.text("agent_offering", "t1.medium"),
+            master_size: CustomSize::read(
+                &mut keys,
+                ["master_processors", "master_memory", "master_processor_mhz"],
+            ),
+            agent_size: CustomSize::read(
+                &mut keys,
+                ["agent_processors", "agent_memory", "agent_processor_mhz"],
+            ),
+            anti_affinity: keys.choice("anti_affinity", placements.map(|one| (one.name(), one))),
             master_root_disk: DiskSize::read(&mut keys, "master_root_disk"),
             agent_root_disk: DiskSize::read(&mut keys, "agent_root_disk"),
             agent_data_disk: DiskSize::read(&mut keys, "agent_data_disk"),

@@ -1,8 +1,8 @@
 //! The section `[image]`: the template of all nodes, and how it is built.
 
 use super::{
-    access::read_login, additions::Additions, base_path::BasePath, disk_size::DiskSize, packages::Packages,
-    problem::Problem, section::Section,
+    access::read_login, additions::Additions, base_path::BasePath, custom_size::CustomSize,
+    disk_size::DiskSize, packages::Packages, problem::Problem, section::Section,
 };
 
 /// The template of all nodes, and how it is built.
@@ -14,6 +14,8 @@ pub struct Image {
     pub base: String,
     /// Service offering of the build machine.
     pub offering: String,
+    /// Processors and memory of the build machine, for a custom offering.
+    pub size: CustomSize,
     /// Size of the build machine's root disk, which becomes the size of the image.
     pub root_disk: Option<DiskSize>,
     /// Access to the build machine.
@@ -51,6 +53,7 @@ impl Image {
             name: keys.text("name", "mesos"),
             base: keys.text("base", "Debian 12"),
             offering: keys.text("offering", "t1.medium"),
+            size: CustomSize::read(&mut keys, CustomSize::KEYS),
             root_disk: DiskSize::read(&mut keys, "root_disk"),
             access: keys.choice("access", access),
             network: keys.optional_text("network").map(|network| network.value),

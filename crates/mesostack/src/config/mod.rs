@@ -15,6 +15,7 @@ mod certificate;
 mod cloud;
 mod cluster;
 mod container_image;
+mod custom_size;
 mod daemons;
 mod deadlines;
 mod disk_size;
@@ -50,8 +51,9 @@ pub use self::{
     base_path::expand_path,
     certificate::GivenCertificate,
     cloud::{Cloud, Credentials},
-    cluster::Cluster,
+    cluster::{AntiAffinity, Cluster},
     container_image::ContainerImage,
+    custom_size::CustomSize,
     daemons::{Daemons, Variables},
     deadlines::Deadlines,
     disk_size::{DiskSize, InvalidDiskSize},

@@ -36,6 +36,8 @@ pub struct Network {
     pub range: Ipv4Net,
     /// Name or id of the network offering.
     pub offering: String,
+    /// The cluster's public address; `None` for any free one.
+    pub public_address: Option<Ipv4Addr>,
 }
 
 impl Network {
@@ -44,6 +46,7 @@ impl Network {
             name: keys.text("name", "subnet01"),
             range: read_range(&mut keys),
             offering: keys.text("offering", "DefaultIsolatedNetworkOfferingWithSourceNatService"),
+            public_address: read_public_address(&mut keys),
         };
         keys.reject_unknown_keys();
         network
@@ -58,6 +61,18 @@ impl Default for Network {
     fn default() -> Self {
         defaults(Self::read)
     }
+}
+
+fn read_public_address(keys: &mut Section<'_, '_>) -> Option<Ipv4Addr> {
+    let text = keys.optional_text("public_address")?;
+    let address = text.value.trim().parse().ok();
+    if address.is_none() {
+        let problem = Problem::new(text.span, format!("`{}` is not an IPv4 address", text.value));
+        keys.found.add_problem(
+            problem.help("write one address of the zone's public range, such as \"203.0.113.7\""),
+        );
+    }
+    address
 }
 
 fn read_range(keys: &mut Section<'_, '_>) -> Ipv4Net {

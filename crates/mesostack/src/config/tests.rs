@@ -6,6 +6,7 @@ mod any_file;
 mod disk_sizes;
 mod documents;
 mod flags;
+mod small_clouds;
 mod tasks;
 
 use std::{net::Ipv4Addr, path::Path};

@@ -97,7 +97,7 @@ impl Export {
             resources.push(("cloudstack_ipaddress", desired.cluster().to_owned(), address.id.clone()));
         }
         if let Some(group) = &observed.affinity_group {
-            resources.push(("cloudstack_affinity_group", desired.affinity_group.clone(), group.id.clone()));
+            resources.push(("cloudstack_affinity_group", group.name.clone(), group.id.clone()));
         }
         let machines = observed.machines.iter().map(|machine| &machine.reference);
         resources.extend(

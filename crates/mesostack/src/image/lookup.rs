@@ -12,12 +12,12 @@ use cloudstack::{
 use super::error::{Error, Result};
 use crate::{
     cluster::{
-        BuildDisk, IMAGE_BUILD_SERVICES, Obstacle, ResourceRef, find_newest, find_only,
+        BuildDisk, IMAGE_BUILD_SERVICES, Obstacle, OfferedSizes, ResourceRef, find_newest, find_only,
         network_offering_problem, resource_ref,
         templates::{is_simulator, simulated_zone_help},
         unsuitable, zone_in_templates, zone_problem,
     },
-    config::Spec,
+    config::{CustomSize, Spec},
 };
 
 /// Resources that a build starts from.
@@ -25,6 +25,8 @@ use crate::{
 pub(super) struct BuildInputs {
     pub(super) zone: ResourceRef,
     pub(super) offering: ServiceOffering,
+    /// Processors and memory that the deployments send.
+    pub(super) size: CustomSize,
     pub(super) base: Template,
     pub(super) disk: BuildDisk,
     pub(super) network: BuildNetwork,
@@ -89,7 +91,9 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
         find_by_id_or_name("image.offering", "service offering", &image.offering, offerings.clone(), |it| {
             (&it.id, &it.name)
         });
-    let offering = obstacles.record(offering.and_then(require_fixed_size));
+    let offering = obstacles.record(offering);
+    let size =
+        offering.as_ref().and_then(|it| obstacles.record(OfferedSizes::of(it).request("image.", image.size)));
     // The list also contains templates that are not ready.
     let ready = templates.iter().filter(|it| it.is_ready && in_zone(&it.zone_id));
     let base = obstacles.record(find_newest("image.base", "ready template", &image.base, ready)).cloned();
@@ -121,9 +125,11 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
             obstacles.record(found).map(|it| BuildNetwork::Temporary { offering: it.id })
         }
     };
-    match (zone, offering, base, disk, network) {
-        (Some(zone), Some(offering), Some(base), Some(disk), Some(network)) if obstacles.0.is_empty() => {
-            Ok(BuildInputs { zone, offering, base, disk, network })
+    match (zone, offering.zip(size), base, disk, network) {
+        (Some(zone), Some((offering, size)), Some(base), Some(disk), Some(network))
+            if obstacles.0.is_empty() =>
+        {
+            Ok(BuildInputs { zone, offering, size, base, disk, network })
         }
         _ => Err(Error::Obstacles { obstacles: obstacles.0 }),
     }
@@ -169,16 +175,6 @@ fn pick_with_isolated_networks(wanted: &str, zones: Vec<Zone>) -> std::result::R
         None => Ok(resource_ref(&zone.id, &zone.name)),
         Some(why) => Err(unsuitable("cloud.zone", "zone", wanted, why, &suitable)),
     }
-}
-
-/// Refuses a customized offering: its size would have to be set for each machine.
-fn require_fixed_size(offering: ServiceOffering) -> std::result::Result<ServiceOffering, Obstacle> {
-    if !offering.is_customized {
-        return Ok(offering);
-    }
-    let message = format!("the service offering {} has no fixed size", offering.name);
-    let help = "name one with a fixed number of processors and amount of memory";
-    Err(Obstacle::new("image.offering", message).with_help(help))
 }
 
 #[cfg(test)]

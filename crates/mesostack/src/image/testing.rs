@@ -38,6 +38,8 @@ pub(crate) const EXPUNGE_DELAY: Duration = Duration::from_secs(3600);
 #[derive(Debug)]
 pub(crate) struct SimulatedCloud {
     pub(crate) client: Client,
+    /// Client with the keys of the root admin.
+    pub(crate) admin: Client,
     pub(crate) transport: Arc<RecordingTransport>,
     pub(crate) simulator: Arc<Simulator>,
 }
@@ -58,20 +60,22 @@ impl SimulatedCloud {
         let simulator = Arc::new(Simulator::new(Latencies::default(), Capacity::default()));
         let records = Records::memory(MemoryRecords::default());
         let zone = Zone::open(config, simulator.clone(), records).await.unwrap();
-        let keys = zone.credentials("mesostack").unwrap();
         let transport = Arc::new(RecordingTransport {
             zone: InProcess::new(zone.clone()),
             calls: Mutex::default(),
             fault: Mutex::default(),
         });
-        let credentials = Credentials { api_key: keys.api_key.into(), secret_key: keys.secret_key };
-        let client = Client::builder("http://zone.invalid/client/api".parse().unwrap(), credentials)
-            .transport(transport.clone())
-            .clock(move || zone.now())
-            .jitter_seed(1)
-            .build()
-            .unwrap();
-        Self { client, transport, simulator }
+        let [client, admin] = ["mesostack", "admin"].map(|account| {
+            let (keys, zone) = (zone.credentials(account).unwrap(), zone.clone());
+            let credentials = Credentials { api_key: keys.api_key.into(), secret_key: keys.secret_key };
+            Client::builder("http://zone.invalid/client/api".parse().unwrap(), credentials)
+                .transport(transport.clone())
+                .clock(move || zone.now())
+                .jitter_seed(1)
+                .build()
+                .unwrap()
+        });
+        Self { client, admin, transport, simulator }
     }
 
     /// Names of all resources that a build could have left.

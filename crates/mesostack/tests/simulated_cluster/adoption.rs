@@ -144,6 +144,7 @@ async fn adoption_names_the_disks_that_new_nodes_would_not_get() {
     let differences = async |lines: &str| {
         let proposal = read(&cluster, &cluster.client(), &(adopting_file(3, 3) + lines), None).await;
         let differences = proposal.expect("a proposal").differences.into_iter();
+        let differences = differences.filter(|it| it.path.starts_with("cluster."));
         differences.map(|it| format!("{}: {}", it.path, it.message)).collect::<Vec<_>>()
     };
     let root = "cluster.agent_root_disk: root disks have up to 100GB; new ones get 2GB. `agent_root_disk = \"100GB\"` keeps the size";
@@ -153,6 +154,40 @@ async fn adoption_names_the_disks_that_new_nodes_would_not_get() {
     let data = "cluster.agent_data_disk: data disks of up to 50GB are detached and kept when their nodes are replaced (of-slave-1); \
                 `agent_data_disk = \"50GB\"` gives new agents an empty one";
     assert_eq!(differences("").await, [root, data]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn adoption_names_the_keys_that_keep_a_custom_size_and_the_public_address() {
+    let cluster = TestCluster::new().await;
+    terraform_apply(&cluster, Variant::FixedAddresses).await;
+    let (provider, agent) = (Provider { client: cluster.client() }, cluster.machine("slave-1").await);
+    let offering = cluster.create_service_offering(&[("name", "custom")]).await;
+    provider.create("stopVirtualMachine", &[("id", agent.as_str())]).await;
+    let size = [("details[0].cpuNumber", "3"), ("details[0].memory", "3072")];
+    let machine = [("id", agent.as_str()), ("serviceofferingid", &offering)];
+    provider.create("scaleVirtualMachine", &[machine, size].concat()).await;
+    let file = adopting_file(3, 3) + "agent_offering = 'custom'\n";
+    let proposal = read(&cluster, &cluster.client(), &file, None).await.expect("a proposal");
+    let address = format!("public_address = \"{}\"", proposal.public_address.expect("an address"));
+    for advice in ["`agent_processors = 3` and `agent_memory = \"3072MB\"`", &address] {
+        assert!(proposal.to_string().contains(advice), "{proposal}");
+    }
+    let file = format!("{file}agent_processors = 3\nagent_memory = '3GB'\n[network]\n{address}\n");
+    let proposal = read(&cluster, &cluster.client(), &file, None).await.expect("a proposal");
+    let paths = proposal.differences.iter().map(|it| it.path.as_str()).collect::<Vec<_>>();
+    assert!(paths == ["cluster.agent_offering"] && proposal.obstacles.is_empty(), "{proposal:#?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_plan_beside_a_network_of_the_same_name_names_adopt_or_the_owner() {
+    let cluster = TestCluster::new().await;
+    terraform_apply(&cluster, Variant::FixedAddresses).await;
+    let (plan, ..) = cluster.plan(&cluster.client(), &adopting_file(3, 3)).await;
+    assert!(plan.obstacles[0].help.as_ref().is_some_and(|help| help.contains("`mesostack adopt`")), "{plan}");
+    adopt(&cluster, cluster.client(), &adopting_file(3, 3)).await.expect("adopted");
+    let (plan, ..) = cluster.plan(&cluster.client(), &(adopting_file(3, 3) + "name = 'other'")).await;
+    assert!(plan.obstacles[0].message.ends_with("belongs to cluster mesos"), "{plan}");
+    assert!(plan.obstacles[0].help.as_ref().is_some_and(|help| help.contains("name = \"mesos\"")), "{plan}");
 }
 
 /// Attaches a new data disk of 50 GB to a machine, and returns the disk's id.

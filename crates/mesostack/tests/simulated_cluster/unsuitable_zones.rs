@@ -21,26 +21,34 @@ async fn problems(cluster: &TestCluster, client: &cloudstack::Client, text: &str
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_offering_without_load_balancing_is_refused_and_the_right_ones_named() {
+async fn offerings_that_cannot_carry_the_rules_are_refused_and_the_right_ones_named() {
     let cluster = TestCluster::new().await;
-    let offering = [
-        ("name", "plain"),
-        ("displaytext", "plain"),
-        ("guestiptype", "Isolated"),
-        ("traffictype", "Guest"),
-        ("supportedservices", "Dhcp,Dns,UserData,SourceNat,Firewall,PortForwarding,StaticNat"),
-        ("serviceproviderlist[0].service", "Dhcp"),
-        ("serviceproviderlist[0].provider", "VirtualRouter"),
-        ("enable", "true"),
-    ];
-    let admin = cluster.client_for_account("admin");
-    admin.raw("createNetworkOffering", Effect::Write, &offering).await.expect("an offering");
-    let text = file(1, 1).replace("[cluster]", "[network]\noffering = \"plain\"\n[cluster]");
-    for problems in problems(&cluster, &cluster.client(), &text).await {
-        assert_eq!(problems.len(), 1, "{problems:?}");
-        assert_eq!(problems[0].path, "network.offering");
-        assert_eq!(problems[0].message, "the network offering plain lacks load balancing");
-        assert!(problems[0].help.as_ref().is_some_and(|help| help.contains(USUAL)), "{problems:?}");
+    let all = "Dhcp,Dns,Lb,UserData,SourceNat,Firewall,PortForwarding,StaticNat";
+    for (name, services, conserves, why) in [
+        ("plain", all.replace("Lb,", ""), "true", "lacks load balancing"),
+        ("nameless", all.replace("Dns,", ""), "true", "lacks DNS"),
+        ("separate", all.to_owned(), "false", "has conserve mode off, so the source NAT address cannot have"),
+    ] {
+        let offering = [
+            ("name", name),
+            ("guestiptype", "Isolated"),
+            ("traffictype", "Guest"),
+            ("supportedservices", &services),
+            ("conservemode", conserves),
+            ("enable", "true"),
+        ];
+        let admin = cluster.client_for_account("admin");
+        admin.raw("createNetworkOffering", Effect::Write, &offering).await.expect("an offering");
+        let text = format!("{}[network]\noffering = '{name}'\n", file(1, 1));
+        for problems in problems(&cluster, &cluster.client(), &text).await {
+            assert_eq!(problems.len(), 1, "{problems:?}");
+            assert_eq!(problems[0].path, "network.offering");
+            assert!(
+                problems[0].message.starts_with(&format!("the network offering {name} {why}")),
+                "{problems:?}"
+            );
+            assert!(problems[0].help.as_ref().is_some_and(|help| help.contains(USUAL)), "{problems:?}");
+        }
     }
     cluster.assert_empty().await;
 }

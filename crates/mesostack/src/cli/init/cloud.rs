@@ -10,7 +10,7 @@ use cloudstack::{
     },
 };
 use mesostack::{
-    config::login_of,
+    config::{CustomSize, login_of},
     import::{
         Question, base_templates, default_login, is_network_of, network_offerings, service_offerings,
         to_toml, zones,
@@ -151,6 +151,16 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client) -> miette::
             masters.filter(|_| key == "image.offering" && interview.proposal.get(key).is_none())
         {
             interview.proposal.set(key, masters);
+            for name in CustomSize::KEYS {
+                if let Some(given) = interview.proposal.get(&format!("cluster.master_{name}")).cloned() {
+                    interview.proposal.set(&format!("image.{name}"), given.value);
+                }
+            }
+        }
+        // The choices have no custom offerings.
+        let has_size = interview.proposal.get(&key.replace("offering", "processors")).is_some();
+        if has_size && interview.proposal.get(key).is_some() {
+            continue;
         }
         interview.choose(&service_offerings(key, &offerings)).await?;
     }

@@ -129,7 +129,13 @@ impl Diagnostic for Unfinished {
     }
 
     fn help<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
+        let lacks_hosts =
+            self.failures.iter().any(|failure| matches!(failure.error, StepError::NoHostForMaster { .. }));
         Some(Box::new(match self.deadline_passed {
+            _ if lacks_hosts => {
+                "`anti_affinity = \"non-strict\"` in [cluster] lets masters share a host, with which they would fail together. \
+                 Set it, or get more hosts; then run the command again"
+            }
             true => {
                 "nothing is lost: the same command continues from here; give it a longer --deadline, or none"
             }

@@ -19,7 +19,7 @@ pub(super) use self::{agents::AgentChoice, hosts::hosts_mark};
 pub use self::{agents::RequestedChanges, moves::MoveOptions};
 use crate::{
     cluster::state::{HasName, NameIndex, Observed, OpenPortRange, VirtualMachine, identity},
-    config::{self, DiskSize, Node, NodeName, Role, Spec},
+    config::{self, AntiAffinity, CustomSize, DiskSize, Node, NodeName, Role, Spec},
     node::{self, AgentInfo, Ensemble, Facts},
     protection::Protection,
 };
@@ -73,6 +73,10 @@ pub struct WantedMachine {
     pub offering: String,
     /// Configuration key that names the service offering.
     pub(crate) offering_path: Cow<'static, str>,
+    /// Processors and memory that the file gives.
+    pub size: CustomSize,
+    /// Start of the configuration keys that set them.
+    pub(crate) size_prefix: Cow<'static, str>,
     /// Size of the root disk; `None` for that of the offering or the image.
     pub root_disk: Option<DiskSize>,
     /// Configuration key that sets the size of the root disk.
@@ -92,7 +96,10 @@ impl Desired {
             key,
             changes: RequestedChanges::default(),
             moves: MoveOptions::default(),
-            affinity_group: identity::affinity_group(&spec.cluster.name),
+            affinity_group: identity::affinity_group(
+                &spec.cluster.name,
+                spec.cluster.anti_affinity == AntiAffinity::NonStrict,
+            ),
             open_ports: Vec::new(),
             load_balancer_rules: vec![
                 WantedLoadBalancerRule {
@@ -218,7 +225,17 @@ impl Desired {
             };
             let (host_name, offering) = (node::host_name(spec, &node), offering.to_owned());
             let (root_disk_path, root_disk) = spec.cluster.root_disk_of(&node);
-            WantedMachine { host_name, offering, offering_path, root_disk, root_disk_path, node }
+            let (size_prefix, size) = spec.cluster.custom_size_of(&node);
+            WantedMachine {
+                host_name,
+                offering,
+                offering_path,
+                size,
+                size_prefix,
+                root_disk,
+                root_disk_path,
+                node,
+            }
         };
         let machines = masters.into_iter().chain(agents).map(wanted).collect();
         Self { open_ports: openings, machines, ..self }
@@ -226,6 +243,11 @@ impl Desired {
 
     pub fn cluster(&self) -> &str {
         &self.spec.cluster.name
+    }
+
+    /// Returns true if the node's machine belongs in the masters' anti-affinity group.
+    pub(crate) fn is_in_affinity_group(&self, node: &Node) -> bool {
+        node.role == Role::Master && self.spec.cluster.anti_affinity != AntiAffinity::None
     }
 
     pub(crate) fn range(&self) -> Ipv4Net {

@@ -70,6 +70,7 @@ impl Observed {
             network: Some(network),
             duplicate_networks: Vec::new(),
             networks_of_same_name: Vec::new(),
+            owner_of_same_name: None,
             zone_with_same_cluster_name: None,
             balancers,
             key_pairs,

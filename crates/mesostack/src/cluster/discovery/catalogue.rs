@@ -14,11 +14,11 @@ use crate::{
         error::Error,
         planner::{self, limits},
         state::{
-            Catalogue, Observed, Obstacle, ResourceRef, Size,
+            Catalogue, Observed, Obstacle, OfferedSizes, ResourceRef, Size,
             templates::{is_simulator, is_unmanaged, marathon_version, simulated_zone_help, task_features},
         },
     },
-    config::BuildAccess,
+    config::{self, BuildAccess},
 };
 
 /// Result of checking a file against the cloud.
@@ -48,7 +48,7 @@ pub async fn validate(client: &Client, desired: &Desired) -> Result<Validation, 
     let mut catalogue = Catalogue::default();
     catalogue.look_up_zone(&spec.cloud.zone, &zones);
     if !catalogue.is_zone_unsuitable() {
-        catalogue.look_up_network_offering(&spec.network.offering, &network_offerings);
+        catalogue.look_up_network_offering(&spec.network, &network_offerings);
     }
     let TemplatesAndOfferings { templates, offerings } = &made_from;
     catalogue.look_up_offering("cluster.master_offering", &spec.cluster.master_offering, offerings);
@@ -66,6 +66,14 @@ pub async fn validate(client: &Client, desired: &Desired) -> Result<Validation, 
         build_offering.zip(base).map(|build| BuildDisk::choose(spec, build, offerings))
     {
         catalogue.problems.push(problem);
+    }
+    let build_size =
+        build_offering.map(|offering| OfferedSizes::of(offering).request("image.", spec.image.size));
+    let sizes = desired.machines.iter().map(|wanted| wanted.requested_size(&catalogue));
+    for problem in sizes.chain(build_size).filter_map(Result::err).collect::<Vec<_>>() {
+        if !catalogue.problems.contains(&problem) {
+            catalogue.problems.push(problem);
+        }
     }
     if let Some((name, networks)) = networks {
         let in_zone = |network: &&Network| {
@@ -141,7 +149,12 @@ impl Catalogue {
         self.zone.is_some() && self.problems.iter().any(|absent| absent.path == "cloud.zone")
     }
 
-    pub(super) fn look_up_network_offering(&mut self, wanted: &str, offerings: &[NetworkOffering]) {
+    pub(super) fn look_up_network_offering(
+        &mut self,
+        network: &config::Network,
+        offerings: &[NetworkOffering],
+    ) {
+        let wanted = network.offering.as_str();
         let suits =
             |offering: &&NetworkOffering| network_offering_problem(offering, CLUSTER_SERVICES).is_none();
         let suitable = offerings.iter().filter(suits);
@@ -165,6 +178,13 @@ impl Catalogue {
             self.problems.push(unsuitable(path, "network offering", wanted, &why, &suitable));
             return;
         }
+        if found.is_persistent && network.public_address.is_some() {
+            let message = format!(
+                "networks of the offering {wanted} are persistent, and get another public address at once"
+            );
+            let help = "choose an offering that is not persistent, or remove `network.public_address`";
+            self.problems.push(Obstacle::new("network.offering", message).with_help(help));
+        }
         self.network_offering = Some(resource_ref(&found.id, &found.name));
         self.egress_allowed = found.egress_default_policy.unwrap_or(false);
     }
@@ -173,20 +193,16 @@ impl Catalogue {
         let names =
             offerings.iter().map(|offering| resource_ref(&offering.id, &offering.name)).collect::<Vec<_>>();
         let Some(found) = self.look_up(path, "service offering", wanted, &names) else { return };
-        if offerings.iter().any(|offering| offering.id == found.id && offering.is_customized) {
-            let message = format!("service offering {wanted} has no fixed size");
-            let help = "choose one with a fixed number of processors and a fixed amount of memory";
-            self.problems.push(Obstacle::new(path, message).with_help(help));
-            return;
-        }
         if let Some(offering) = offerings.iter().find(|offering| offering.id == found.id) {
             let (processors, memory_mib) = (offering.cpu_number, offering.memory);
             let size = Size {
                 processors: processors.unwrap_or_default(),
+                processor_mhz: offering.cpu_speed.unwrap_or_default(),
                 memory_mib: memory_mib.unwrap_or_default(),
                 root_disk_gib: offering.root_disk_size.unwrap_or_default(),
             };
             self.sizes.insert(wanted.to_owned(), size);
+            self.offered_sizes.insert(wanted.to_owned(), OfferedSizes::of(offering));
         }
         self.offerings.insert(wanted.to_owned(), found);
     }

@@ -65,6 +65,7 @@ pub(in crate::cluster) fn virtual_machine(machine: resource::VirtualMachine, net
         host: machine.host_name.or(machine.host_id.map(|id| id.to_string())),
         size: Size {
             processors: machine.cpu_number.unwrap_or_default(),
+            processor_mhz: machine.cpu_speed.unwrap_or_default(),
             memory_mib: machine.memory.unwrap_or_default(),
             ..Size::default()
         },
@@ -200,7 +201,8 @@ pub(in crate::cluster) fn load_balancer_rule(
 
 pub(in crate::cluster) fn affinity_group(group: resource::AffinityGroup, desired: &Desired) -> AffinityGroup {
     let described = group.description.as_deref() == Some(&identity::description(desired.cluster()));
-    AffinityGroup { managed: group.type_ == identity::ANTI_AFFINITY && described, id: group.id }
+    let is_anti_affinity = group.type_.ends_with(identity::ANTI_AFFINITY);
+    AffinityGroup { managed: is_anti_affinity && described, id: group.id, name: group.name }
 }
 
 /// Returns the masters' affinity group as one of its members names it. Only this cluster's runs assign its
@@ -213,9 +215,12 @@ pub(in crate::cluster) fn affinity_group_of(
         .iter()
         .filter(|machine| identity::is_node_name(desired.cluster(), removed::host_name_of(machine)));
     let group = ours.find_map(|machine| {
-        machine.affinity_group.iter().find(|group| group.name == desired.affinity_group)
+        machine
+            .affinity_group
+            .iter()
+            .find(|group| identity::is_affinity_group(desired.cluster(), &group.name))
     })?;
-    Some(AffinityGroup { id: group.id.clone(), managed: true })
+    Some(AffinityGroup { id: group.id.clone(), name: group.name.clone(), managed: true })
 }
 
 #[cfg(test)]

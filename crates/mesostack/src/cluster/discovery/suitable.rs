@@ -6,6 +6,7 @@ use cloudstack::resource::{NetworkOffering, Zone};
 /// Services that a cluster needs from its network's router: CloudStack's name and the one for messages.
 pub(crate) const CLUSTER_SERVICES: &[(&str, &str)] = &[
     ("Dhcp", "DHCP"),
+    ("Dns", "DNS"),
     ("UserData", "user-data"),
     ("SourceNat", "source NAT"),
     ("Firewall", "a firewall"),
@@ -14,7 +15,7 @@ pub(crate) const CLUSTER_SERVICES: &[(&str, &str)] = &[
 ];
 
 /// Services that the build machine of an image needs.
-pub(crate) const IMAGE_BUILD_SERVICES: &[(&str, &str)] = CLUSTER_SERVICES.split_at(5).0;
+pub(crate) const IMAGE_BUILD_SERVICES: &[(&str, &str)] = CLUSTER_SERVICES.split_at(6).0;
 
 /// Returns the reason if a zone has no isolated networks.
 pub(crate) fn zone_problem(zone: &Zone) -> Option<&'static str> {
@@ -46,7 +47,12 @@ pub(crate) fn network_offering_problem(
     let has = |name: &str| offering.service.iter().any(|service| service.name.eq_ignore_ascii_case(name));
     let lacking = needed.iter().filter(|(service, _)| !has(service)).map(|(_, called)| *called);
     let lacking = lacking.collect::<Vec<_>>();
-    (!offering.service.is_empty() && !lacking.is_empty()).then(|| format!("lacks {}", lacking.join(", ")))
+    if !offering.service.is_empty() && !lacking.is_empty() {
+        return Some(format!("lacks {}", lacking.join(", ")));
+    }
+    let why =
+        "has conserve mode off, so the source NAT address cannot have port forwarding or load balancer rules";
+    (offering.conserve_mode == Some(false)).then(|| why.to_owned())
 }
 
 #[cfg(test)]
@@ -76,10 +82,11 @@ mod tests {
             (json!({ "state": "Disabled" }), "disabled"),
             (json!({ "guestiptype": "Shared" }), "Shared"),
             (json!({ "forvpc": true }), "VPCs"),
+            (json!({ "conservemode": false }), "conserve mode off"),
             (json!({ "specifyvlan": true }), "VLAN"),
             (
                 json!({ "service": [{ "name": "Dhcp" }, { "name": "UserData" }, { "name": "Firewall" }] }),
-                "lacks source NAT, port forwarding, load balancing",
+                "lacks DNS, source NAT, port forwarding, load balancing",
             ),
         ] {
             let problem = lacks(changes);

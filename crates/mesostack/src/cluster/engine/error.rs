@@ -180,6 +180,17 @@ pub enum StepError {
         /// The machine.
         host_name: String,
     },
+    /// No host takes a master of a strict anti-affinity group.
+    #[error(
+        "no host takes {host_name}: each master needs a host of its own with room, and the zone may have fewer such hosts than \
+         masters. The cloud says: {source}"
+    )]
+    NoHostForMaster {
+        /// The machine.
+        host_name: String,
+        /// The cloud's error.
+        source: Box<cloudstack::Error>,
+    },
     /// The step would destroy persistent volumes that the user has not given up.
     #[error(
         "{0}, so the agent is left as it is; run the command again to see its plan, and add --destroy-volumes"

@@ -1,6 +1,6 @@
 //! Replacement of many agents by an upgrade: each leaves as soon as another one is back.
 
-use super::machines::{can_launch, offering_and_template};
+use super::machines::{can_launch, made_from};
 use crate::{
     cluster::{
         RequestedChanges,
@@ -12,7 +12,7 @@ use crate::{
             SetUp, Start,
         },
     },
-    config::{Node, NodeName},
+    config::{CustomSize, Node, NodeName},
 };
 
 /// Plans new machines for agents of a cluster that matches the file. At most `at_a_time` of them are away at the same time, and
@@ -35,7 +35,7 @@ pub fn plan_agent_replacements(
     let mut plan = Plan { steps: Vec::new(), replacements: at_a_time, ..checked };
     for wanted in desired.machines.iter().filter(|wanted| desired.changes.replaces(&wanted.node)) {
         let machine = observed.machine(&wanted.host_name);
-        if let (Some(machine), Some(made_from)) = (machine, offering_and_template(wanted, observed)) {
+        if let (Some(machine), Some(made_from)) = (machine, made_from(wanted, observed)) {
             add_replacement(wanted, (machine, observed.replacement_mark(machine)), made_from, &mut plan);
         }
     }
@@ -47,7 +47,7 @@ pub fn plan_agent_replacements(
 fn add_replacement(
     wanted: &WantedMachine,
     (machine, mark): (&VirtualMachine, String),
-    (offering, template): (ResourceRef, ResourceRef),
+    (offering, size, template): (ResourceRef, CustomSize, ResourceRef),
     plan: &mut Plan,
 ) {
     let (host_name, node) = (wanted.host_name.clone(), wanted.node.clone());
@@ -65,11 +65,17 @@ fn add_replacement(
     last = plan.add(RenewHostKey { host_name: host_name.clone() }, [last], []);
     let mut reachable = Vec::new();
     if can_launch(wanted) {
-        let launch = Launch { host_name: host_name.clone(), node: node.clone(), offering, template };
+        let launch = Launch { host_name: host_name.clone(), node: node.clone(), offering, size, template };
         reachable.push(plan.add(launch, [last], []));
     } else {
-        let deploy =
-            Deploy { host_name: host_name.clone(), node: node.clone(), offering, template, apart: false };
+        let deploy = Deploy {
+            host_name: host_name.clone(),
+            node: node.clone(),
+            offering,
+            size,
+            template,
+            apart: false,
+        };
         last = plan.add(deploy, [last], []);
         if let Some(public_port) = node.ssh_port {
             let forward =

@@ -1,6 +1,6 @@
 //! Plan that removes the cluster.
 
-use super::{delete_duplicate_networks, empty_plan, key_pairs};
+use super::{delete_duplicate_networks, empty_plan, given_address, key_pairs};
 use crate::cluster::{
     desired::Desired,
     plan::Plan,
@@ -55,14 +55,14 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
         .collect::<Vec<_>>();
     let mut before = gone.clone();
     if let Some(group) = observed.affinity_group.as_ref().filter(|group| group.managed) {
-        let (name, group) = (desired.affinity_group.clone(), group.id.clone());
+        let (name, group) = (group.name.clone(), group.id.clone());
         match &observed.zone_with_same_cluster_name {
             // Affinity groups have no zone. The masters of the other cluster may be members.
             Some(zone) => {
                 let note = format!("the cluster of the same name in zone {} uses it too; kept", zone.name);
                 plan.add_unmanaged(format!("affinity group {name}"), note);
             }
-            None => before.push(plan.add(DeleteAffinityGroup { name, group }, gone.clone(), [])),
+            None => before.push(plan.add(DeleteAffinityGroup { name, group, why: None }, gone.clone(), [])),
         }
     }
     // Earlier key pairs of the file were registered for the cluster too.
@@ -74,6 +74,7 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
         let (name, network) = (network.reference.name.clone(), network.reference.id.clone());
         plan.add(DeleteNetwork { name, network }, before, disbanded);
     }
+    given_address::reserve_step(desired, observed, &mut plan);
     super::data_disks::insert_destruction(desired, observed, &mut plan);
     plan
 }

@@ -42,6 +42,9 @@ pub(super) fn describe_machines(
             let what =
                 format!("virtual machine {name}: {} instead of {}", machine.offering.name, wanted.offering);
             plan.add_changed(what, replace_hint(&wanted.node.name()));
+        } else if let Some(size) = machine.size.differing_from(wanted.size) {
+            let what = format!("virtual machine {name}: {size} instead of {}", wanted.size);
+            plan.add_changed(what, replace_hint(&wanted.node.name()));
         }
         let gib = machine.size.root_disk_gib;
         if let Some(size) = wanted.root_disk.filter(|size| gib > 0 && gib != size.gib()) {
@@ -55,7 +58,9 @@ pub(super) fn describe_machines(
         if template.is_some_and(|template| template.id != machine.template.id) {
             older.push(wanted.node.name());
         }
-        if wanted.is_master() && !machine.affinity_groups.contains(&desired.affinity_group) {
+        if desired.is_in_affinity_group(&wanted.node)
+            && !machine.affinity_groups.contains(&desired.affinity_group)
+        {
             outside.push(wanted.node.name());
         }
         if machine.uses_key_pair(key_pair) == Some(false) {

@@ -4,7 +4,7 @@
 use crate::cluster::{
     desired::{Desired, WantedMachine},
     plan::Resources,
-    state::{Allowance, Catalogue, LimitedResource, Observed, Obstacle, Quota, VirtualMachine},
+    state::{Allowance, Catalogue, GivenAddress, LimitedResource, Observed, Obstacle, Quota, VirtualMachine},
 };
 
 /// Resources that a plan adds.
@@ -34,11 +34,12 @@ impl Needs {
         };
         let size_of = |machine: &VirtualMachine| {
             let known = sizes.iter().find(|(offering, _)| machine.offering.matches(offering));
-            known.map_or(machine.size, |(_, size)| *size)
+            // A custom offering has no size.
+            known.map(|(_, size)| *size).filter(|size| size.processors > 0).unwrap_or(machine.size)
         };
         let templates = &observed.catalogue.template_sizes;
         let more = |wanted: &&WantedMachine| {
-            let size = sizes.get(&wanted.offering).copied().unwrap_or_default();
+            let size = wanted.new_size(&observed.catalogue);
             let before = gives_back(wanted);
             let given_back = before.map(size_of).unwrap_or_default();
             // Unknown sizes do not cause a refusal here; CloudStack checks the limit itself.
@@ -62,13 +63,15 @@ impl Needs {
             memory_mib += more_mib;
             storage_gib += more_gib;
         }
+        let has_address = observed.public_address().is_some()
+            || observed.given_address.as_ref().is_some_and(GivenAddress::is_in_account);
         Self {
             machines: missing.iter().filter(|wanted| gives_back(wanted).is_none()).count() as u64,
             processors,
             memory_mib,
             storage_gib,
             networks: u64::from(observed.network.is_none()),
-            addresses: u64::from(observed.public_address().is_none()),
+            addresses: u64::from(!has_address),
             ..Self::default()
         }
     }
@@ -182,7 +185,10 @@ mod tests {
         let desired = desired(3, 3);
         let mut observed = empty_zone(&desired);
         let offering = desired.spec.cluster.master_offering.clone();
-        observed.catalogue.sizes.insert(offering, Size { processors: 2, memory_mib: 2048, root_disk_gib: 0 });
+        observed
+            .catalogue
+            .sizes
+            .insert(offering, Size { processors: 2, memory_mib: 2048, ..Size::default() });
         let template = observed.catalogue.template.as_ref().expect("an image").id.clone();
         observed.catalogue.template_sizes.insert(template, 3);
         observed.allowance = allowed(vec![
@@ -253,10 +259,10 @@ mod tests {
         let larger = asking(&larger, Some("agent-1"));
         assert!(is_needed(&larger, &observed));
         // No configuration names the old offering any more, so the machine's own size counts.
-        observed.machines[1].size = Size { processors: 2, memory_mib: 2048, root_disk_gib: 0 };
+        observed.machines[1].size = Size { processors: 2, memory_mib: 2048, ..Size::default() };
         observed.machines[1].offering = named("t1.small");
         observed.catalogue.offerings.insert("t1.large".to_owned(), named("t1.large"));
-        let size = Size { processors: 4, memory_mib: 4096, root_disk_gib: 20 };
+        let size = Size { processors: 4, memory_mib: 4096, root_disk_gib: 20, ..Size::default() };
         observed.catalogue.sizes.insert("t1.large".to_owned(), size);
         let template = observed.machines[1].template.id.clone();
         observed.catalogue.template_sizes.insert(template, 3);

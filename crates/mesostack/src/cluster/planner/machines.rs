@@ -14,7 +14,7 @@ use crate::{
         state::{MachineState, Observed, Obstacle, ResourceRef, VirtualMachine, identity},
         steps::{AwaitHealth, Deploy, InitializeRegistry, Launch, MarkSetUp, RollOut, SetUp, Stage, Start},
     },
-    config::{Bootstrap, Role},
+    config::{Bootstrap, CustomSize, Role},
     node::{self, Ensemble},
 };
 
@@ -148,11 +148,11 @@ pub(super) fn deploy(
 ) -> BTreeMap<String, usize> {
     let mut deployed = BTreeMap::new();
     for wanted in machines.to_create.iter().filter(|wanted| !can_launch(wanted)) {
-        let Some((offering, template)) = offering_and_template(wanted, observed) else { continue };
+        let Some((offering, size, template)) = made_from(wanted, observed) else { continue };
         let after = steps_before_creation(desired, wanted, before, discarded);
         let (host_name, node) = (wanted.host_name.clone(), wanted.node.clone());
-        let apart = wanted.is_master();
-        let action = Deploy { host_name: host_name.clone(), node, offering, template, apart };
+        let apart = desired.is_in_affinity_group(&node);
+        let action = Deploy { host_name: host_name.clone(), node, offering, size, template, apart };
         let step = plan.add(action, after, []);
         plan.set_reason(step, reasons::for_creating(wanted, observed, machines));
         deployed.insert(host_name, step);
@@ -184,11 +184,11 @@ pub(super) fn start(
         started.insert(host_name, step);
     }
     for wanted in launched {
-        let Some((offering, template)) = offering_and_template(wanted, observed) else { continue };
+        let Some((offering, size, template)) = made_from(wanted, observed) else { continue };
         let mut after = steps_before_creation(desired, wanted, before, discarded);
         after.extend(written);
         let (host_name, node) = (wanted.host_name.clone(), wanted.node.clone());
-        let action = Launch { host_name: host_name.clone(), node, offering, template };
+        let action = Launch { host_name: host_name.clone(), node, offering, size, template };
         let step = plan.add(action, after, []);
         plan.set_reason(step, reasons::for_creating(wanted, observed, machines));
         started.insert(host_name, step);
@@ -196,13 +196,14 @@ pub(super) fn start(
     started
 }
 
-/// Returns the service offering and the template for a new machine.
-pub(super) fn offering_and_template(
+/// Returns the service offering, the custom size and the template for a new machine.
+pub(super) fn made_from(
     wanted: &WantedMachine,
     observed: &Observed,
-) -> Option<(ResourceRef, ResourceRef)> {
+) -> Option<(ResourceRef, CustomSize, ResourceRef)> {
     let catalogue = &observed.catalogue;
-    Some((catalogue.offerings.get(&wanted.offering)?.clone(), catalogue.template.clone()?))
+    let size = wanted.requested_size(catalogue).ok()?;
+    Some((catalogue.offerings.get(&wanted.offering)?.clone(), size, catalogue.template.clone()?))
 }
 
 /// Returns the steps that must finish before a machine is created, with the one that removes its predecessor.

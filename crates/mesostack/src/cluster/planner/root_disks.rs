@@ -24,9 +24,11 @@ impl Catalogue {
     }
 }
 
-/// Reports the sizes that new machines cannot get. Machines with the same problem share one obstacle.
+/// Reports the root disks, processors and memory that new machines cannot get. Machines with the same problem share one obstacle.
 pub(super) fn check(new: &[&WantedMachine], catalogue: &Catalogue, obstacles: &mut Vec<Obstacle>) {
-    for obstacle in new.iter().filter_map(|wanted| obstacle(wanted, catalogue)) {
+    let of_machine =
+        |wanted: &&WantedMachine| [obstacle(wanted, catalogue), wanted.requested_size(catalogue).err()];
+    for obstacle in new.iter().flat_map(of_machine).flatten() {
         if !obstacles.contains(&obstacle) {
             obstacles.push(obstacle);
         }
@@ -88,7 +90,7 @@ mod tests {
     fn first_plan(lines: &str, offered: u64, storage_limit: u64) -> Plan {
         let desired = desired_from_toml(&format!("masters = 1\n{lines}"), "'10.0.0.0/8'");
         let mut observed = empty_zone(&desired);
-        let size = Size { processors: 1, memory_mib: 1024, root_disk_gib: offered };
+        let size = Size { processors: 1, memory_mib: 1024, root_disk_gib: offered, ..Size::default() };
         observed.catalogue.sizes.insert("t1.medium".to_owned(), size);
         observed.catalogue.template_sizes.insert(named("mesos").id, 8);
         let quota = Quota { resource: LimitedResource::PrimaryStorage, limit: storage_limit, used: 0 };

@@ -21,7 +21,7 @@ use crate::cluster::{
         ResourceRef, VirtualMachine, open_ports,
     },
     steps::{
-        AssignLoadBalancerRule, ClosePorts, CreateLoadBalancerRule, CreatePortForwardingRule,
+        Action, AssignLoadBalancerRule, ClosePorts, CreateLoadBalancerRule, CreatePortForwardingRule,
         DeletePortForwardingRule, OpenEgress, OpenPorts, RuleKind, SSH,
     },
 };
@@ -191,6 +191,29 @@ pub(super) fn firewall_steps(
         plan.add(OpenEgress { range: desired.range() }, before.network.clone(), []);
     }
     FirewallSteps { closed, opened }
+}
+
+/// Warns of ports that are open before and after a plan, but not while their rule is replaced.
+pub(super) fn closed_for_a_moment(observed: &Observed, plan: &Plan) -> Option<String> {
+    let closed = |at: &usize| match &plan.steps[*at].action {
+        Action::ClosePorts(step) if step.why != CLOSED_FOR_A_MOMENT => {
+            observed.firewall_rules.iter().find(|rule| rule.id == step.rule)
+        }
+        _ => None,
+    };
+    let reopened = plan.steps.iter().filter_map(|step| match &step.action {
+        Action::OpenPorts(OpenPorts { opening }) => step
+            .after
+            .iter()
+            .filter_map(closed)
+            .any(|rule| rule.conflicts_with(opening))
+            .then(|| opening.to_string()),
+        _ => None,
+    });
+    let reopened = reopened.collect::<Vec<_>>().join("; ");
+    (!reopened.is_empty()).then(|| {
+        format!("new connections are refused for some seconds, since CloudStack cannot change a firewall rule: {reopened}")
+    })
 }
 
 /// Adds steps that create load balancer rules; returns them by public port.

@@ -13,7 +13,9 @@ use crate::{
         desired::Desired,
         state::{MachineState, NetworkState, Observed, ResourceRef, VirtualMachine},
     },
-    config::{AgentAccess, AgentGroup, Bootstrap, BuildAccess, Measures, Security, Spec, Tasks},
+    config::{
+        AgentAccess, AgentGroup, AntiAffinity, Bootstrap, BuildAccess, Measures, Security, Spec, Tasks,
+    },
 };
 
 /// Returns the file's settings.
@@ -69,7 +71,7 @@ pub(super) fn wanted_facts(desired: &Desired) -> Facts {
         [fact("agents", &group.agents.to_string())].into_iter().chain(offering)
     });
     let facts = file.into_iter().chain(asked).map(|(what, value)| (what.to_owned(), value));
-    facts.chain(groups).chain(disk_settings(spec)).collect()
+    facts.chain(groups).chain(disk_settings(spec)).chain(cloud_settings(spec)).collect()
 }
 
 /// Lists the keys about the nodes' disks that the file has, with their values.
@@ -88,6 +90,20 @@ fn disk_settings(spec: &Spec) -> Vec<(String, String)> {
     let offering =
         cluster.data_disk_offering.clone().map(|name| ("cluster.data_disk_offering".to_owned(), name));
     sizes.filter_map(|(path, size)| Some((path, size?.to_string()))).chain(offering).collect()
+}
+
+/// Lists custom sizes, anti-affinity and the given address, where the file differs from the defaults.
+fn cloud_settings(spec: &Spec) -> Vec<(String, String)> {
+    let cluster = &spec.cluster;
+    let of_roles = [("masters".to_owned(), cluster.master_size), ("agents".to_owned(), cluster.agent_size)];
+    let of_groups = cluster.groups.iter().map(|group| (format!("group {}", group.name), group.size));
+    let sizes = of_roles.into_iter().chain(of_groups).filter(|(_, size)| !size.is_empty());
+    let sizes = sizes.map(|(nodes, size)| (format!("the size of the {nodes}"), size.to_string()));
+    let placement = (cluster.anti_affinity != AntiAffinity::Strict)
+        .then(|| ("cluster.anti_affinity".to_owned(), cluster.anti_affinity.name().to_owned()));
+    let address =
+        spec.network.public_address.map(|address| ("network.public_address".to_owned(), address.to_string()));
+    sizes.chain(placement).chain(address).collect()
 }
 
 /// Returns a digest of all settings that matter to the cluster, with those that have no line of their own.
@@ -204,6 +220,7 @@ fn digest(spec: &Spec) -> String {
         text.extend(variables.iter().map(|(name, value)| format!("\nenvironment.{daemon}.{name}={value:?}")));
     }
     text.extend(disk_settings(spec).into_iter().map(|(path, value)| format!("\n{path}={value:?}")));
+    text.extend(cloud_settings(spec).into_iter().map(|(what, value)| format!("\n{what}={value:?}")));
     sha256(text.as_bytes())
 }
 

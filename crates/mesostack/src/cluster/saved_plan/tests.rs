@@ -54,6 +54,21 @@ fn changed_settings_are_reported_with_the_changed_steps() {
 }
 
 #[test]
+fn custom_sizes_anti_affinity_and_the_given_address_are_compared() {
+    let observed = complete_cluster(&desired(3, 3));
+    for (lines, what) in [
+        ("master_memory = '4GB'", "the size of the masters"),
+        ("agent_processors = 4", "the size of the agents"),
+        ("anti_affinity = 'none'", "cluster.anti_affinity"),
+        ("[network]\npublic_address = '198.18.0.10'", "network.public_address"),
+    ] {
+        let after = desired_from_toml(lines, "'10.0.0.0/8'");
+        let changed = difference(&saved(&desired(3, 3), &observed), &saved(&after, &observed)).file;
+        assert_eq!(changed.iter().map(|fact| fact.what.as_str()).collect::<Vec<_>>(), [what]);
+    }
+}
+
+#[test]
 fn settings_without_a_line_of_their_own_are_compared_too() {
     let before = desired(1, 1);
     let mut after = before.clone();

@@ -87,6 +87,7 @@ pub struct Allowance {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Size {
     pub processors: u32,
+    pub processor_mhz: u32,
     pub memory_mib: u64,
     /// Root disk in GiB, rounded up; 0 for the template's size.
     pub root_disk_gib: u64,

@@ -281,9 +281,14 @@ pub(crate) fn description(cluster: &str) -> String {
     format!("Mesos cluster {cluster}, made by mesostack")
 }
 
-/// Returns the name of the masters' anti-affinity group.
-pub(crate) fn affinity_group(cluster: &str) -> String {
-    format!("{cluster}-masters")
+/// Returns the name of the masters' anti-affinity group. The name tells the type, which lists of machines omit.
+pub(crate) fn affinity_group(cluster: &str, is_non_strict: bool) -> String {
+    format!("{cluster}-masters{}", if is_non_strict { "-non-strict" } else { "" })
+}
+
+/// Returns true if this is a name of the masters' anti-affinity group, of either type.
+pub(crate) fn is_affinity_group(cluster: &str, name: &str) -> bool {
+    [false, true].into_iter().any(|is_non_strict| name == affinity_group(cluster, is_non_strict))
 }
 
 /// Returns true if the name has the form of this cluster's node names, with any number.

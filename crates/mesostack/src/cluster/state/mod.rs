@@ -4,11 +4,13 @@ mod allowance;
 pub(crate) mod build_id;
 pub(crate) mod data_disks;
 mod first_few;
+mod given_address;
 pub(in crate::cluster) mod identity;
 pub(in crate::cluster) mod move_tags;
 pub(in crate::cluster) mod name_index;
 pub(in crate::cluster) mod observed;
 mod obstacle;
+mod offered_sizes;
 pub(in crate::cluster) mod open_ports;
 pub(crate) mod removed;
 pub(crate) mod templates;
@@ -20,6 +22,7 @@ pub(crate) use self::observed::PendingRemoval;
 pub use self::{
     allowance::{Allowance, LimitedResource, Quota, Size},
     data_disks::{DataDisk, DataDisks, DiskOfferingChoice},
+    given_address::GivenAddress,
     name_index::{HasName, NameIndex},
     observed::{
         AffinityGroup, Catalogue, EgressRule, FirewallRule, LoadBalancerRule, MachineState, Network,
@@ -27,6 +30,7 @@ pub use self::{
         VirtualMachine,
     },
     obstacle::{Obstacle, obstacles_error},
+    offered_sizes::OfferedSizes,
     open_ports::OpenPortRange,
     removed::Removed,
     volumes::{PersistentVolume, VolumeLoss, VolumesAtRisk},

@@ -9,7 +9,10 @@ use cloudstack::{Id, is_same_name};
 use ipnet::Ipv4Net;
 use serde::{Deserialize, Serialize};
 
-use super::{Allowance, DataDisks, HasName, NameIndex, Obstacle, OpenPortRange, Removed, Size, identity};
+use super::{
+    Allowance, DataDisks, GivenAddress, HasName, NameIndex, Obstacle, OfferedSizes, OpenPortRange, Removed,
+    Size, identity,
+};
 use crate::{
     config::{NodeName, Role, TaskFeatures},
     protection::Protection,
@@ -26,10 +29,14 @@ pub struct Observed {
     pub duplicate_networks: Vec<Id>,
     /// Networks with the name of the cluster's network that do not belong to the cluster.
     pub networks_of_same_name: Vec<Id>,
+    /// The cluster that the first of these networks belongs to, if mesostack made or adopted it.
+    pub owner_of_same_name: Option<String>,
     /// Another zone in which the account has a cluster of the same name. Both clusters use the same affinity
     /// group.
     pub zone_with_same_cluster_name: Option<ResourceRef>,
     pub public_addresses: Vec<PublicAddress>,
+    /// The address that the file gives; none if the cluster has it, or if the file gives none.
+    pub given_address: Option<GivenAddress>,
     /// Firewall rules of the public addresses.
     pub firewall_rules: Vec<FirewallRule>,
     pub egress_rules: Vec<EgressRule>,
@@ -74,6 +81,8 @@ pub struct Catalogue {
     pub offerings: BTreeMap<String, ResourceRef>,
     /// Sizes of the service offerings by the name or id that the file uses.
     pub sizes: BTreeMap<String, Size>,
+    /// Values that the service offerings fix or leave open, by the name or id that the file uses.
+    pub offered_sizes: BTreeMap<String, OfferedSizes>,
     /// Image of new machines: the newest ready template with the image's name, unless an upgrade chose another.
     pub template: Option<ResourceRef>,
     /// Creation time of that newest template, if an upgrade chose another.
@@ -309,6 +318,7 @@ pub(crate) enum PendingRemoval {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AffinityGroup {
     pub id: Id,
+    pub name: String,
     /// True if the group is an anti-affinity group that was created for this cluster.
     pub managed: bool,
 }

@@ -24,6 +24,9 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct CreateAffinityGroup {
     pub name: String,
+    /// True if masters may share a host.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub non_strict: bool,
 }
 
 impl StepKind for CreateAffinityGroup {
@@ -34,14 +37,16 @@ impl StepKind for CreateAffinityGroup {
     }
 
     fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Add, format!("affinity group {} (masters on different hosts)", self.name)))
+        let condition = if self.non_strict { ", if there are enough" } else { "" };
+        Some((Sign::Add, format!("affinity group {} (masters on different hosts{condition})", self.name)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let (name, client) = (&self.name, &run.engine.client);
         let description = identity::description(run.desired.cluster());
-        let command =
-            resource::CreateAffinityGroup::new(name, identity::ANTI_AFFINITY).description(&description);
+        let kind =
+            if self.non_strict { resource::NON_STRICT_HOST_ANTI_AFFINITY } else { identity::ANTI_AFFINITY };
+        let command = resource::CreateAffinityGroup::new(name, kind).description(&description);
         let find = async || {
             let groups = client.list(&ListAffinityGroups::new().name(name)).await?;
             match groups.into_iter().next() {
@@ -63,7 +68,7 @@ impl StepKind for CreateAffinityGroup {
 
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
-        let group = AffinityGroup { id: named(&self.name).id, managed: true };
+        let group = AffinityGroup { id: named(&self.name).id, name: self.name.clone(), managed: true };
         assert!(cloud.observed.affinity_group.replace(group).is_none(), "a second group");
     }
 }
@@ -73,6 +78,9 @@ impl StepKind for CreateAffinityGroup {
 pub struct DeleteAffinityGroup {
     pub name: String,
     pub group: Id,
+    /// The reason, if the cluster stays.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub why: Option<String>,
 }
 
 impl StepKind for DeleteAffinityGroup {
@@ -83,11 +91,16 @@ impl StepKind for DeleteAffinityGroup {
     }
 
     fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, format!("affinity group {}", self.name)))
+        let why = self.why.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
+        Some((Sign::Remove, format!("affinity group {}{why}", self.name)))
+    }
+
+    fn reason(&self) -> Option<&str> {
+        self.why.as_deref()
     }
 
     fn phase(&self) -> Phase {
-        Phase::Destruction
+        if self.why.is_some() { Phase::Infrastructure } else { Phase::Destruction }
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -100,11 +113,18 @@ impl StepKind for DeleteAffinityGroup {
         let delete = async || {
             accept_not_found(client.run(&command, JobLength::Short, run.engine.short_job_deadline()).await)
         };
-        run.engine.create_once(work, find, delete).await.map(|()| None)
+        run.engine.create_once(work, find, delete).await?;
+        run.known().affinity_group = None;
+        Ok(None)
     }
 
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
         cloud.observed.affinity_group = None;
+        cloud
+            .observed
+            .machines
+            .iter_mut()
+            .for_each(|machine| machine.affinity_groups.retain(|name| *name != self.name));
     }
 }

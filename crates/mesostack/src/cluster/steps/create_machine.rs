@@ -2,12 +2,9 @@
 
 use std::time::Duration;
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
-use cloudstack::{Id, JobLength, UserData, resource::*};
-use secrecy::ExposeSecret as _;
+use cloudstack::{Id, JobLength, resource::*};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
-use zeroize::Zeroizing;
 
 use super::{RunContext, Sign, StepKind, StepResult, context::KnownMachine};
 #[cfg(test)]
@@ -20,9 +17,8 @@ use crate::{
         },
         state::{MachineState, ResourceRef, removed},
     },
-    config::{Node, Role},
+    config::{CustomSize, Node, Role},
     events::Work,
-    node,
 };
 
 /// The number of deployments with a wrong address after which the step fails.
@@ -40,6 +36,8 @@ pub struct Deploy {
     pub host_name: String,
     pub node: Node,
     pub offering: ResourceRef,
+    #[serde(skip_serializing_if = "CustomSize::is_empty")]
+    pub size: CustomSize,
     pub template: ResourceRef,
     /// True if the machine is in the masters' anti-affinity group.
     pub apart: bool,
@@ -54,7 +52,7 @@ impl StepKind for Deploy {
     }
 
     fn line(&self) -> Option<(Sign, String)> {
-        Some(line(&self.host_name, &self.node, &self.offering, &self.template))
+        Some(line(&self.host_name, &self.node, (&self.offering, self.size), &self.template))
     }
 
     fn concurrency_group(&self) -> ConcurrencyGroup {
@@ -70,7 +68,7 @@ impl StepKind for Deploy {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let made_from = (&self.offering.id, &self.template.id);
+        let made_from = (&self.offering.id, self.size, &self.template.id);
         if run.reinstall(work, &self.host_name, &self.node, made_from).await? {
             return Ok(Some(run.address_text(&self.host_name, &self.node) + ", reinstalled"));
         }
@@ -100,6 +98,8 @@ pub struct Launch {
     pub host_name: String,
     pub node: Node,
     pub offering: ResourceRef,
+    #[serde(skip_serializing_if = "CustomSize::is_empty")]
+    pub size: CustomSize,
     pub template: ResourceRef,
 }
 
@@ -112,7 +112,7 @@ impl StepKind for Launch {
     }
 
     fn line(&self) -> Option<(Sign, String)> {
-        Some(line(&self.host_name, &self.node, &self.offering, &self.template))
+        Some(line(&self.host_name, &self.node, (&self.offering, self.size), &self.template))
     }
 
     fn concurrency_group(&self) -> ConcurrencyGroup {
@@ -128,7 +128,7 @@ impl StepKind for Launch {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let made_from = (&self.offering.id, &self.template.id);
+        let made_from = (&self.offering.id, self.size, &self.template.id);
         if run.reinstall(work, &self.host_name, &self.node, made_from).await? {
             run.start_machine(work, &self.host_name).await?;
             return Ok(Some(run.address_text(&self.host_name, &self.node) + ", reinstalled"));
@@ -152,10 +152,16 @@ impl StepKind for Launch {
     }
 }
 
-fn line(host_name: &str, node: &Node, offering: &ResourceRef, template: &ResourceRef) -> (Sign, String) {
+fn line(
+    host_name: &str,
+    node: &Node,
+    (offering, size): (&ResourceRef, CustomSize),
+    template: &ResourceRef,
+) -> (Sign, String) {
     let (address, offering, template) = (node.address, &offering.name, &template.name);
     let group = node.group.as_ref().map(|group| format!("group {group}, ")).unwrap_or_default();
-    (Sign::Add, format!("virtual machine {host_name} {address} ({group}{offering}, {template})"))
+    let size = if size.is_empty() { String::new() } else { format!(" with {size}") };
+    (Sign::Add, format!("virtual machine {host_name} {address} ({group}{offering}{size}, {template})"))
 }
 
 /// The progress of a machine's deployment.
@@ -347,43 +353,11 @@ impl RunContext<'_> {
         Err(StepError::Conflict { what: format!("the host name {host_name}"), problem })
     }
 
-    /// Returns the user-data of a node's new machine, with the host key that this run has generated.
-    pub(super) fn user_data(
-        &self,
-        host_name: &str,
-        node: &Node,
-        template: &Id,
-    ) -> Result<UserData, StepError> {
-        let network = self.network_id()?;
-        let disk = self.mounted_data_disk(host_name);
-        let disk =
-            disk.as_ref().map(|id| node::DataDiskMount { volume: id.as_str(), network: network.as_str() });
-        let known = self.known();
-        let host_key = known.host_keys.get(host_name);
-        let host_key = host_key.ok_or_else(|| StepError::unknown(format!("the host key of {host_name}")))?;
-        // A master that joins others gets its configuration in its turn, and not when it boots. A protected node gets it over SSH,
-        // since everyone who can see the machine in the cloud can read its user-data.
-        let by_user_data = !self.joining_masters.contains(node) && self.protection.is_none();
-        let address = known.address.as_ref().filter(|_| by_user_data);
-        let facts = address.map(|(_, public_address)| node::Facts {
-            public_address: *public_address,
-            template: Some(template.to_string()),
-            protection: None,
-        });
-        Ok(UserData::from(node::user_data_with_disk(
-            &self.desired.spec,
-            node,
-            facts.as_ref(),
-            host_key,
-            disk,
-        )))
-    }
-
     fn deploy_command(
         &self,
         host_name: &str,
         node: &Node,
-        (offering, template): (&Id, &Id),
+        (offering, size, template): (&Id, CustomSize, &Id),
         apart: bool,
     ) -> Result<DeployVirtualMachine, StepError> {
         let spec = &self.desired.spec;
@@ -397,6 +371,7 @@ impl RunContext<'_> {
             .ip_address(node.address)
             .key_pair(&spec.access.key_pair)
             .user_data(user_data)
+            .details(size.details())
             .network_ids([&network]);
         command.root_disk_size = spec.cluster.root_disk_of(node).1.map(|size| size.gib());
         if !apart {
@@ -410,17 +385,6 @@ impl RunContext<'_> {
     fn zone_id(&self) -> Result<Id, StepError> {
         let zone = self.observed.catalogue.zone.as_ref().map(|zone| zone.id.clone());
         zone.ok_or_else(|| StepError::unknown("the zone"))
-    }
-
-    /// Returns whether a machine was deployed with the host key that this run generated for it. If something between client and server
-    /// repeats a deployment, the second one is refused, though the machine is ours.
-    async fn has_our_key(&self, host_name: &str, machine: &Id) -> Result<bool, StepError> {
-        let ours = self.known().host_keys.get(host_name).map(|pair| pair.public.to_string());
-        let user_data = self.engine.client.call(&GetVirtualMachineUserData::new(machine)).await?.user_data;
-        let text = user_data.and_then(|data| BASE64_STANDARD.decode(data.0.expose_secret()).ok());
-        let text = text.map(Zeroizing::new);
-        let text = text.as_ref().map(|text| String::from_utf8_lossy(text));
-        Ok(ours.zip(text).is_some_and(|(ours, text)| text.contains(&ours)))
     }
 
     /// Removes the machine that CloudStack may keep after it has refused a deployment: it is in the state `Error` and in no

@@ -14,6 +14,7 @@ mod create_machine;
 mod data_disk;
 mod drain;
 mod firewall;
+mod given_address;
 mod health;
 mod hosts;
 mod key_pair;
@@ -43,6 +44,7 @@ mod tag_queue;
 #[cfg(test)]
 mod tests;
 mod unmanaged_rule;
+mod user_data;
 mod volumes;
 
 use std::time::Duration;
@@ -187,6 +189,8 @@ steps! {
     affinity_group::DeleteAffinityGroup,
     public_address::AcquireAddress,
     public_address::ReleaseAddress,
+    given_address::AcquireGivenAddress,
+    given_address::ReserveAddress,
     firewall::OpenPorts,
     firewall::ClosePorts,
     firewall::OpenEgress,

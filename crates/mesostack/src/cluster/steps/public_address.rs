@@ -103,7 +103,7 @@ impl StepKind for ReleaseAddress {
 }
 
 impl RunContext<'_> {
-    async fn addresses(&self, network: &Id) -> Result<Vec<PublicIpAddress>, cloudstack::Error> {
+    pub(super) async fn addresses(&self, network: &Id) -> Result<Vec<PublicIpAddress>, cloudstack::Error> {
         self.engine.client.list(&ListPublicIpAddresses::new().associated_network_id(network)).await
     }
 
@@ -139,7 +139,7 @@ impl RunContext<'_> {
     }
 
     /// Releases a public address together with its rules.
-    async fn release_address(&self, work: &Work, id: &Id) -> Result<(), StepError> {
+    pub(super) async fn release_address(&self, work: &Work, id: &Id) -> Result<(), StepError> {
         let listed = ListPublicIpAddresses::new().id(id);
         self.engine.delete_once(work, &listed, &DisassociateIpAddress::new(id)).await
     }

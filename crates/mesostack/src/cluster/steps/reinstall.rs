@@ -9,7 +9,7 @@ use crate::{
         engine::{StepError, retry_policy},
         state::{self, MachineState, removed},
     },
-    config::{DiskSize, Node, Role},
+    config::{CustomSize, DiskSize, Node, Role},
     events::Work,
 };
 
@@ -37,7 +37,7 @@ impl RunContext<'_> {
         work: &Work,
         host_name: &str,
         node: &Node,
-        (offering, template): (&Id, &Id),
+        (offering, custom_size, template): (&Id, CustomSize, &Id),
     ) -> Result<bool, StepError> {
         let Some(id) = self.known().retired.remove(host_name) else { return Ok(false) };
         let Some(listed) = self.find_machine(work, &id).await? else { return Ok(false) };
@@ -55,6 +55,7 @@ impl RunContext<'_> {
         };
         let (_, size) = self.desired.spec.cluster.root_disk_of(&node);
         if !(has_name
+            && machine.size.differing_from(custom_size).is_none()
             && self.can_become(&machine, &node, offering)
             && self.restore(work, &id, template, size).await?
             && self.has_root_disk(work, &id, template, size).await?)
@@ -78,7 +79,8 @@ impl RunContext<'_> {
             && machine.address == Some(node.address)
             && !machine.in_other_networks
             && machine.uses_key_pair(&self.desired.spec.access.key_pair) != Some(false)
-            && (node.role == Role::Agent || machine.affinity_groups.contains(&self.desired.affinity_group))
+            && (!self.desired.is_in_affinity_group(node)
+                || machine.affinity_groups.contains(&self.desired.affinity_group))
             && !is_named_by_tag
     }
 

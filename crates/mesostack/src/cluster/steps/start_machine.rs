@@ -17,6 +17,7 @@ use crate::{
         },
         state::{MachineState, identity},
     },
+    config::AntiAffinity,
     counted,
     events::Work,
 };
@@ -84,12 +85,24 @@ impl From<cloudstack::Error> for NotStarted {
     }
 }
 
+/// Returns true if a start failed for lack of capacity, and CloudStack says that affinity groups took part.
+fn is_about_affinity(error: &cloudstack::Error) -> bool {
+    error.code() == Some(533) && error.to_string().contains("affinity")
+}
+
 impl RunContext<'_> {
     /// Starts a machine, or waits until it runs. Returns how often it was recreated, if it was.
     pub(super) async fn start_machine(&self, work: &Work, host_name: &str) -> StepResult {
         let started = self.start_or_recreate(work, host_name).await;
         self.known().recreating.remove(host_name);
-        started
+        let needs_own_host = self.desired.spec.cluster.anti_affinity == AntiAffinity::Strict
+            && self.desired.machine(host_name).is_some_and(|wanted| wanted.is_master());
+        started.map_err(|error| match error {
+            StepError::Cloud(source) if needs_own_host && is_about_affinity(&source) => {
+                StepError::NoHostForMaster { host_name: host_name.to_owned(), source: Box::new(source) }
+            }
+            other => other,
+        })
     }
 
     async fn start_or_recreate(&self, work: &Work, host_name: &str) -> StepResult {
@@ -217,12 +230,14 @@ impl RunContext<'_> {
         let template = catalogue.template.as_ref().ok_or_else(|| StepError::unknown("the image"))?;
         let offering = catalogue.offerings.get(&wanted.offering);
         let offering = offering.ok_or_else(|| StepError::unknown("the service offering"))?;
+        let has_group = self.known().affinity_group.is_some();
         let deploy = Deploy {
             host_name: host_name.to_owned(),
             node: wanted.node.clone(),
             offering: offering.clone(),
+            size: wanted.requested_size(catalogue).unwrap_or(wanted.size),
             template: template.clone(),
-            apart: wanted.is_master(),
+            apart: has_group && self.desired.is_in_affinity_group(&wanted.node),
         };
         deploy.run(self, work).await?;
         self.attach_data_disk(work, host_name).await?;

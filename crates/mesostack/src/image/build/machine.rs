@@ -46,6 +46,7 @@ pub(super) async fn deploy(
         .display_name(order.description)
         .network_ids([&site.network])
         .user_data(order.user_data.clone())
+        .details(place.size.details())
         .start_vm(order.start);
     // The test machine's template has the size already.
     command.root_disk_size =

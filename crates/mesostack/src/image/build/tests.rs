@@ -433,3 +433,16 @@ async fn an_image_in_use_is_not_deleted_and_its_machines_are_named() {
     }
     assert_eq!(catalogue::list(client, "devcloud").await.unwrap(), []);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_custom_offering_builds_with_the_size_in_the_file() {
+    let cloud = SimulatedCloud::start().await;
+    let offering = [("name", "custom")];
+    cloud.admin.raw("createServiceOffering", cloudstack::Effect::Write, &offering).await.unwrap();
+    let (machines, mut spec) = (FakeMachines::default(), spec());
+    spec.image.offering = "custom".into();
+    let refused = cloud.builder(&machines).build(&spec, &recipe().await, &options()).await.unwrap_err();
+    assert!(matches!(&refused, Error::Obstacles { obstacles } if obstacles[0].path == "image.processors"));
+    (spec.image.size.processors, spec.image.size.memory_mib) = (Some(2), Some(2048));
+    cloud.builder(&machines).build(&spec, &recipe().await, &options()).await.unwrap();
+}

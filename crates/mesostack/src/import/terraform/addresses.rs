@@ -1,7 +1,11 @@
 //! Public addresses: those that lead to machines of the cluster, and those of others.
 
 use super::{machines::Machines, module::Evaluated};
-use crate::import::evaluation::{Record, Setting};
+use crate::import::{
+    evaluation::{Record, Setting},
+    explain::propose_text,
+    proposal::Proposal,
+};
 
 /// The ids of public addresses.
 pub(super) struct Addresses {
@@ -32,6 +36,20 @@ impl Addresses {
     /// Returns whether an address is known to lead to the cluster.
     pub(super) fn is_own(&self, address: &str) -> bool {
         self.own.iter().any(|own| own == address)
+    }
+
+    /// Proposes the address that the files give to a `cloudstack_ipaddress` of the cluster.
+    pub(super) fn propose(&self, evaluated: &Evaluated, proposal: &mut Proposal) {
+        let records = evaluated.resources.iter().flat_map(|resource| &resource.instances);
+        for record in records.filter(|record| record.kind == "cloudstack_ipaddress") {
+            let is_own =
+                record.setting(&["id"]).and_then(Setting::reference).is_some_and(|id| self.is_own(&id));
+            if let Some(given) =
+                record.setting(&["ip_address"]).filter(|given| is_own && given.text().is_some())
+            {
+                propose_text(given, "network.public_address", proposal);
+            }
+        }
     }
 
     /// Returns whether a firewall can be that of the cluster.

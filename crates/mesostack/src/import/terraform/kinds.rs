@@ -1,4 +1,4 @@
-//! Offerings and disks of the machines. Agents that differ in them become groups.
+//! Offerings, custom sizes and disks of the machines. Agents that differ in them become groups.
 
 use toml::{Table, Value};
 
@@ -14,18 +14,18 @@ use crate::import::{
 };
 
 /// The keys of a group. Those of `[cluster]` start with the role.
-const KEYS: [&str; 3] = ["offering", "root_disk", "data_disk"];
+const KEYS: [&str; 6] = ["offering", "root_disk", "data_disk", "processors", "memory", "processor_mhz"];
 
 /// Machines of a role with the same offering and disks.
 struct Kind<'a> {
     first: &'a Record,
     /// Values for [`KEYS`].
-    settings: [Option<Setting>; 3],
+    settings: [Option<Setting>; KEYS.len()],
     count: usize,
 }
 
 impl Kind<'_> {
-    fn texts(&self) -> [Option<String>; 3] {
+    fn texts(&self) -> [Option<String>; KEYS.len()] {
         self.settings.each_ref().map(|setting| Some(setting.as_ref()?.text()?.to_lowercase()))
     }
 }
@@ -42,7 +42,8 @@ pub(super) fn propose(
         let offering = first.setting(&["service_offering"]).cloned();
         let root_disk = first.setting(&["root_disk_size"]).and_then(as_disk_size);
         let data_disk = disks.take_size(role, first, proposal);
-        let kind = Kind { first, settings: [offering, root_disk, data_disk], count };
+        let [processors, memory, mhz] = custom_size(first, proposal);
+        let kind = Kind { first, settings: [offering, root_disk, data_disk, processors, memory, mhz], count };
         match agents.iter_mut().find(|other| other.texts() == kind.texts()) {
             _ if role == Role::Master => propose_for_role(role, &kind, proposal),
             Some(same) => same.count = same.count.saturating_add(count),
@@ -54,7 +55,7 @@ pub(super) fn propose(
         proposal.remark(Some(&disk.0.place), text);
     }
     // A group has the disks of the agents without a group, unless it names others.
-    agents.sort_by_key(|kind| kind.settings[1..].iter().flatten().count());
+    agents.sort_by_key(|kind| kind.settings[1..3].iter().flatten().count());
     let Some((without_group, others)) = agents.split_first() else { return 0 };
     propose_for_role(Role::Agent, without_group, proposal);
     let mut groups = Vec::new();
@@ -69,10 +70,52 @@ pub(super) fn propose(
 
 fn propose_for_role(role: Role, kind: &Kind<'_>, proposal: &mut Proposal) {
     for (key, setting) in KEYS.iter().zip(&kind.settings) {
-        if let Some(setting) = setting {
-            propose_text(setting, &format!("cluster.{}_{key}", role.name()), proposal);
+        let Some(setting) = setting else { continue };
+        let path = format!("cluster.{}_{key}", role.name());
+        match number(key, setting) {
+            Some(number) => proposal.add(&path, number, &setting.place),
+            None => propose_text(setting, &path, proposal),
         }
     }
+}
+
+/// Returns the value for a key that has a number in the file.
+fn number(key: &str, setting: &Setting) -> Option<i64> {
+    setting.whole().filter(|_| key.starts_with("processor"))
+}
+
+/// Returns the processors, the memory and the clock rate in a machine's `details`.
+fn custom_size(machine: &Record, proposal: &mut Proposal) -> [Option<Setting>; 3] {
+    const NAMES: [&str; 3] = ["cpuNumber", "memory", "cpuSpeed"];
+    // Files before Terraform 0.12 can have a block.
+    let mut details = machine
+        .all_blocks("details")
+        .into_iter()
+        .flat_map(|block| block.settings.clone())
+        .collect::<Vec<_>>();
+    if let Some(setting) = machine.setting(&["details"]) {
+        match &setting.value {
+            Ok(hcl::Value::Object(entries)) => details.extend(entries.iter().map(|(name, value)| Setting {
+                name: name.clone(),
+                value: Ok(value.clone()),
+                place: setting.place.clone(),
+            })),
+            Ok(_) => {}
+            Err(reason) => proposal.remark(Some(&setting.place), format!("details: {reason}")),
+        }
+    }
+    for other in details.iter().filter(|detail| !NAMES.contains(&detail.name.as_str())) {
+        proposal.remark(Some(&other.place), format!("details.{}: mesostack has no such setting", other.name));
+    }
+    NAMES.map(|name| {
+        let detail = details.iter().find(|detail| detail.name == name)?;
+        let value = match detail.whole().filter(|number| *number > 0) {
+            Some(mib) if name == "memory" => Ok(format!("{mib}MB").into()),
+            Some(number) => Ok(number.into()),
+            None => Err(detail.value.clone().err().unwrap_or_else(|| "it is no positive number".to_owned())),
+        };
+        Some(Setting { value, ..detail.clone() })
+    })
 }
 
 /// Makes a group that is called after its resource, with a number if one of the `earlier` groups has that name.
@@ -89,7 +132,8 @@ fn group(kind: &Kind<'_>, earlier: &[Table], proposal: &mut Proposal) -> Table {
             let text = format!("{}: {reason}; --set cluster.group.{name}.{key}=… sets it", setting.name);
             proposal.remark(Some(&setting.place), text);
         } else {
-            group.extend(setting.text().map(|text| (key.to_owned(), Value::from(text))));
+            let value = number(key, setting).map(Value::from).or_else(|| setting.text().map(Value::from));
+            group.extend(value.map(|value| (key.to_owned(), value)));
         }
     }
     group.insert("agents".to_owned(), Value::from(i64::try_from(kind.count).unwrap_or(i64::MAX)));

@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use cloudstack::resource::NON_STRICT_HOST_ANTI_AFFINITY;
 use ipnet::Ipv4Net;
 
 use super::{
@@ -239,6 +240,23 @@ impl<'a> Machines<'a> {
             self.propose_addresses(role, proposal);
         }
         self.propose_name(proposal);
+        let records = evaluated.resources.iter().flat_map(|resource| &resource.instances);
+        for group in records.filter(|record| record.kind == "cloudstack_affinity_group") {
+            if group.text(&["type"]).is_some_and(|kind| kind == NON_STRICT_HOST_ANTI_AFFINITY)
+                && self.has_master_in(group)
+            {
+                proposal.add("cluster.anti_affinity", "non-strict", &group.place);
+            }
+        }
+    }
+
+    /// Returns whether a master names this affinity group, by its name or id.
+    fn has_master_in(&self, group: &Record) -> bool {
+        let names = ["id", "name"].map(|name| group.setting(&[name]).and_then(Setting::reference));
+        let masters = self.machines.iter().filter(|(role, _)| *role == Role::Master);
+        let named =
+            masters.filter_map(|(_, record)| record.setting(&["affinity_group_ids", "affinity_group_names"]));
+        named.flat_map(Setting::texts).any(|named| names.contains(&Some(named)))
     }
 
     /// Proposes the place of the first address in the network. Machines without an address get one from mesostack.

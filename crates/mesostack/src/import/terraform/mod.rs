@@ -70,6 +70,7 @@ pub(super) fn import(
     machines.propose(&evaluated, &mut proposal);
     let ssh = rules::propose(&evaluated, &machines, &mut proposal);
     let addresses = Addresses::of(&evaluated, &machines);
+    addresses.propose(&evaluated, &mut proposal);
     firewall::propose(&evaluated, &addresses, &ssh, &mut proposal);
     connections::propose(&evaluated, &machines, &addresses, folder, &mut proposal);
     old_variables::propose(&evaluated, folder, environment, &mut proposal);

@@ -9,6 +9,7 @@ const OF_TERRAFORM: &[&str] = &["count", "depends_on", "for_each", "id", "provid
 const MACHINE: &[&str] = &[
     "affinity_group_ids",
     "affinity_group_names",
+    "details",
     "disk_offering",
     "display_name",
     "expunge",
@@ -27,7 +28,6 @@ const MACHINE: &[&str] = &[
     "zone",
 ];
 const MACHINE_REASONS: &[(&str, &str)] = &[
-    ("details", "choose a service offering with a fixed size"),
     ("group", "mesostack finds its machines by their network"),
     (
         "override_disk_offering",
@@ -111,6 +111,10 @@ fn explain_resource(record: &Record, proposal: &mut Proposal) {
         "cloudstack_network" => {
             explain_others(record, &[NETWORK, OF_TERRAFORM].concat(), NETWORK_REASONS, proposal);
         }
+        "cloudstack_ipaddress"
+            if record
+                .text(&["ip_address"])
+                .is_some_and(|it| proposal.text("network.public_address") == Some(&it)) => {}
         "cloudstack_ipaddress" => {
             let text =
                 "the cluster gets another public address, that of its network; `mesostack output` prints it";

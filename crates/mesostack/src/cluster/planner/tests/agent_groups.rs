@@ -64,7 +64,7 @@ fn a_group_changes_around_the_agents_of_others() {
 fn agents_of_a_group_that_is_gone_are_drained_and_their_tags_removed() {
     let mut observed = complete_cluster(&grouped(1, &[("gpu", 2)]));
     let next = apply(&desired(1, 1), &mut observed);
-    assert!(next.remarks.is_empty(), "{next}");
+    assert!(next.remarks.iter().all(|remark| !remark.contains("group")), "{next}");
     assert_eq!(next.steps.iter().filter(|step| matches!(step.action, Action::Drain(_))).count(), 2);
     assert!(lines(&next).iter().any(|line| line.ends_with("(the file has no group gpu)")), "{next}");
     assert_eq!(agents(&observed), ["1"]);

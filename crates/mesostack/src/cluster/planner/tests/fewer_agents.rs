@@ -54,6 +54,9 @@ fn fewer_agents_in_the_file_remove_the_highest_numbers_with_their_rules() {
             "- tags of mesos-agent-2, mesos-agent-3",
         ]
     );
+    let gap = "new connections are refused for some seconds, since CloudStack cannot change a firewall rule: tcp 2222 from 10.0.0.0/8";
+    assert_eq!(next.remarks, [gap]);
+    assert_eq!(plan(&desired(3, 0), &observed).remarks, [""; 0], "no port is opened again");
     simulate_plan(&fewer, &mut observed, &next);
     let after = plan(&fewer, &observed);
     assert!(after.is_empty() && after.drift.is_empty(), "{after}");

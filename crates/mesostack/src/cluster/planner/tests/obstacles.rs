@@ -42,7 +42,7 @@ fn obstacles_are_reported_and_no_step_is_planned() {
         &with(&|observed| observed.machines[1].state = MachineState::BeingDestroyed),
         "is being destroyed",
     );
-    let group = AffinityGroup { id: Id::from("g"), managed: false };
+    let group = AffinityGroup { id: Id::from("g"), name: desired.affinity_group.clone(), managed: false };
     blocked(&plan(&desired, &Observed { affinity_group: Some(group), ..fresh.clone() }), "affinity group");
     let keyless = crate::cluster::Desired { key: None, ..desired.clone() };
     blocked(&plan(&keyless, &Observed { key_pair: Some("cc:dd".to_owned()), ..fresh }), "is missing");

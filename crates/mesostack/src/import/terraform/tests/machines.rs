@@ -133,3 +133,31 @@ fn a_stock_template_becomes_the_base_and_not_the_name_of_the_image() {
         assert_eq!((proposal.text("image.name"), proposal.text("image.base")), (name, base));
     }
 }
+
+#[test]
+fn custom_sizes_a_non_strict_group_and_a_given_address_are_carried_over() {
+    let sized = |processors: u32| {
+        format!(
+            "service_offering = \"custom\"\n  details = {{ cpuNumber = {processors}, memory = \"4096\", keyboard = \"us\" }}"
+        )
+    };
+    let text = machine(
+        "master",
+        3,
+        &(sized(2) + "\n  affinity_group_ids = [cloudstack_affinity_group.a.id]"),
+    ) + &machine("agent", 2, &sized(4))
+        + &machine("big_agent", 1, &sized(8))
+        + "resource \"cloudstack_affinity_group\" \"a\" {\n  type = \"non-strict host anti-affinity\"\n}\n\
+           resource \"cloudstack_ipaddress\" \"other\" {\n  ip_address = \"203.0.113.6\"\n}\n\
+           resource \"cloudstack_ipaddress\" \"a\" {\n  ip_address = \"203.0.113.7\"\n}\n\
+           resource \"cloudstack_port_forward\" \"a\" {\n  ip_address_id = cloudstack_ipaddress.a.id\n  forward {\n    \
+           private_port = 22\n    public_port = 1222\n    virtual_machine_id = cloudstack_instance.master[0].id\n  }\n}\n";
+    let proposal = terraform(&[("main.tf", &text)]);
+    assert_remark(&proposal, "details.keyboard: mesostack has no such setting");
+    let Spec { cluster, network, .. } = spec(proposal, &[]);
+    let sizes =
+        [cluster.master_size, cluster.agent_size, cluster.groups[0].size].map(|size| size.to_string());
+    assert_eq!(sizes, [2, 4, 8].map(|processors| format!("{processors} processors, 4096MB")));
+    assert_eq!(cluster.anti_affinity.name(), "non-strict");
+    assert_eq!(network.public_address, Some([203, 0, 113, 7].into()));
+}

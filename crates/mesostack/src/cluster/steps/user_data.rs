@@ -1,0 +1,54 @@
+//! The user-data of new machines, with their host keys.
+
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use cloudstack::{Id, UserData, resource::GetVirtualMachineUserData};
+use secrecy::ExposeSecret as _;
+use zeroize::Zeroizing;
+
+use super::RunContext;
+use crate::{cluster::engine::StepError, config::Node, node};
+
+impl RunContext<'_> {
+    /// Returns the user-data of a node's new machine, with the host key that this run has generated.
+    pub(super) fn user_data(
+        &self,
+        host_name: &str,
+        node: &Node,
+        template: &Id,
+    ) -> Result<UserData, StepError> {
+        let network = self.network_id()?;
+        let disk = self.mounted_data_disk(host_name);
+        let disk =
+            disk.as_ref().map(|id| node::DataDiskMount { volume: id.as_str(), network: network.as_str() });
+        let known = self.known();
+        let host_key = known.host_keys.get(host_name);
+        let host_key = host_key.ok_or_else(|| StepError::unknown(format!("the host key of {host_name}")))?;
+        // A master that joins others gets its configuration in its turn, and not when it boots. A protected node gets it over SSH,
+        // since everyone who can see the machine in the cloud can read its user-data.
+        let by_user_data = !self.joining_masters.contains(node) && self.protection.is_none();
+        let address = known.address.as_ref().filter(|_| by_user_data);
+        let facts = address.map(|(_, public_address)| node::Facts {
+            public_address: *public_address,
+            template: Some(template.to_string()),
+            protection: None,
+        });
+        Ok(UserData::from(node::user_data_with_disk(
+            &self.desired.spec,
+            node,
+            facts.as_ref(),
+            host_key,
+            disk,
+        )))
+    }
+
+    /// Returns whether a machine was deployed with the host key that this run generated for it. If something between client and server
+    /// repeats a deployment, the second one is refused, though the machine is ours.
+    pub(super) async fn has_our_key(&self, host_name: &str, machine: &Id) -> Result<bool, StepError> {
+        let ours = self.known().host_keys.get(host_name).map(|pair| pair.public.to_string());
+        let user_data = self.engine.client.call(&GetVirtualMachineUserData::new(machine)).await?.user_data;
+        let text = user_data.and_then(|data| BASE64_STANDARD.decode(data.0.expose_secret()).ok());
+        let text = text.map(Zeroizing::new);
+        let text = text.as_ref().map(|text| String::from_utf8_lossy(text));
+        Ok(ours.zip(text).is_some_and(|(ours, text)| text.contains(&ours)))
+    }
+}

@@ -1,0 +1,65 @@
+//! Zones with fewer hosts than masters.
+
+use cloudstack::resource::ListAffinityGroups;
+use devcloud::ZoneConfig;
+use miette::Diagnostic as _;
+
+use crate::test_cluster::{Request, TestCluster, file, stock_settings};
+
+async fn zone_with_hosts(hosts: u32) -> TestCluster {
+    TestCluster::with(ZoneConfig { hosts, ..stock_settings() }).await
+}
+
+fn file_with(anti_affinity: &str) -> String {
+    format!("{}anti_affinity = '{anti_affinity}'\n", file(3, 0))
+}
+
+/// Lists the type and the number of members of each affinity group.
+async fn groups(cluster: &TestCluster) -> Vec<String> {
+    let groups = cluster.client().list(&ListAffinityGroups::new()).await.expect("a list");
+    groups.iter().map(|group| format!("{}: {}", group.type_, group.virtual_machine_ids.len())).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn masters_share_a_host_if_the_file_allows_it() {
+    for (word, expected) in [("non-strict", &["non-strict host anti-affinity: 3"][..]), ("none", &[])] {
+        let (cluster, file) = (zone_with_hosts(1).await, file_with(word));
+        cluster.apply(&file).await;
+        let before = cluster.machine("mesos-master-2").await;
+        cluster.apply(Request::replacing(file.clone(), "master-2")).await;
+        cluster.assert_complete(&file).await;
+        assert_eq!(cluster.machine("mesos-master-2").await, before, "it is reinstalled");
+        assert_eq!(groups(&cluster).await, expected);
+        cluster.destroy(&file).await;
+        cluster.assert_empty().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_master_without_a_host_names_the_key_that_lets_the_next_apply_finish() {
+    for (word, hosts) in [("non-strict", 2), ("none", 1)] {
+        let cluster = zone_with_hosts(hosts).await;
+        let failed = cluster.apply_over(cluster.client(), &file(3, 0)).await.expect_err("too few hosts");
+        assert!(failed.failures[0].to_string().contains("needs a host of its own"), "{:?}", failed.failures);
+        assert!(
+            failed.help().is_some_and(|help| help.to_string().contains("anti_affinity = \"non-strict\""))
+        );
+        cluster.apply(&file_with(word)).await;
+        let (plan, ..) = cluster.plan(&cluster.client(), &file_with(word)).await;
+        assert!(plan.is_empty() && plan.obstacles.is_empty(), "{plan}");
+        assert_eq!((cluster.nodes.change_counts().len(), groups(&cluster).await), (3, vec![]));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn masters_join_a_group_of_another_type_when_they_are_replaced() {
+    let cluster = zone_with_hosts(3).await;
+    cluster.apply(&file_with("non-strict")).await;
+    cluster.apply(Request::replacing(file(3, 0), "master-1")).await;
+    assert_eq!(groups(&cluster).await, ["host anti-affinity: 1"]);
+    let (plan, ..) = cluster.plan(&cluster.client(), &file(3, 0)).await;
+    assert!(
+        plan.is_empty() && plan.to_string().contains("not in the affinity group mesos-masters:"),
+        "{plan}"
+    );
+}
