@@ -67,6 +67,9 @@ pub const DATA_DISKS: &[&str] = &[
     ListDiskOfferings::NAME,
 ];
 
+/// Further commands for a given public address.
+pub const GIVEN_ADDRESS: &[&str] = &[ReleaseIpAddress::NAME, ReserveIpAddress::NAME];
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -108,9 +108,12 @@ pub(super) fn permissions(allowed: &BTreeSet<String>) -> Check {
     if !cluster.is_empty() {
         return Check::failed(NAME, format!("the role lacks {}", listed(&cluster)), cure);
     }
-    for (needed, purpose) in
-        [(permissions::IMAGE, "build images"), (permissions::DATA_DISKS, "use data disks")]
-    {
+    let further = [
+        (permissions::IMAGE, "build images"),
+        (permissions::DATA_DISKS, "use data disks"),
+        (permissions::GIVEN_ADDRESS, "keep a given public address"),
+    ];
+    for (needed, purpose) in further {
         let lacking = missing(needed);
         if !lacking.is_empty() {
             return Check::warning(
@@ -120,7 +123,7 @@ pub(super) fn permissions(allowed: &BTreeSet<String>) -> Check {
             );
         }
     }
-    let count = permissions::CLUSTER.len() + permissions::IMAGE.len() + permissions::DATA_DISKS.len();
+    let count = permissions::CLUSTER.len() + further.iter().map(|(needed, _)| needed.len()).sum::<usize>();
     Check::ok(NAME, format!("the role allows all {count} commands"))
 }
 
@@ -221,11 +224,14 @@ mod tests {
 
     #[test]
     fn missing_permissions_are_named() {
-        let all = [permissions::CLUSTER, permissions::IMAGE, permissions::DATA_DISKS].concat();
+        let all =
+            [permissions::CLUSTER, permissions::IMAGE, permissions::DATA_DISKS, permissions::GIVEN_ADDRESS]
+                .concat();
         let without = |missing: &str| {
             permissions(&all.iter().filter(|name| **name != missing).map(|name| (*name).to_owned()).collect())
         };
         assert_eq!(without("").outcome, Outcome::Ok);
+        assert_eq!(without("reserveIpAddress").outcome, Outcome::Warning);
         assert_eq!(without("createTemplate").outcome, Outcome::Warning);
         assert_eq!(without("attachVolume").message, "the role cannot use data disks: it lacks attachVolume");
         let failed = without("deployVirtualMachine");
