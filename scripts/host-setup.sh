@@ -18,10 +18,10 @@ case $purpose in
 demo) ;;
 zone-packages) printf '%s\n' "${zone_packages[@]}" && exit ;;
 # For tests: the library of ZooKeeper without a daemon, podman for the image's scripts, Python for third-party clients, QEMU,
-# linters, and the interpreters of completions and of the web interface.
+# linters, the interpreters of completions and of the web interface, and the ingress' name server with a client.
 test)
     packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv shellcheck lua-check qemu-system-x86 jq
-        gnupg podman procps zsh fish nodejs)
+        gnupg podman procps zsh fish nodejs nsd bind9-dnsutils)
     ;;
 # For tests with real Mesos: registries, images and an archive of packages. QEMU gives an agent its own kernel.
 real) packages+=(apt-utils docker-registry gnupg jq openssl perl python3 qemu-system-x86 skopeo umoci xz-utils) ;;
@@ -39,7 +39,7 @@ missing_packages() {
 
 # Keeps package scripts from starting services during the installation, unless the administrator has set a policy.
 policy=/usr/sbin/policy-rc.d
-units=({haproxy,ssh,dnsmasq,nftables,docker-registry,podman,podman-restart,podman-auto-update,podman-clean-transient}.service
+units=({haproxy,ssh,dnsmasq,nsd,nftables,docker-registry,podman,podman-restart,podman-auto-update,podman-clean-transient}.service
     {ssh,podman}.socket podman-auto-update.timer netavark-dhcp-proxy.{service,socket} netavark-firewalld-reload.service)
 install_packages() {
     local sudo=() missing=("$@") unit before=()
@@ -137,7 +137,20 @@ set_up_nextest() {
         --features default-no-update --version "$version" cargo-nextest)
 }
 
+# Installs the pinned linters for Python. Debian 12 has no package of ruff.
+set_up_linters() {
+    local venv=target/linters wanted=tests/ingress/requirements.txt
+    [ "$purpose" = test ] && ! cmp -s "$wanted" "$venv/installed" || return 0
+    say "installing the linters of $wanted"
+    if python3 -m venv --clear "$venv" && "$venv/bin/pip" install --quiet --disable-pip-version-check -r "$wanted"; then
+        cp "$wanted" "$venv/installed"
+    else
+        say "no linters for Python: PyPI cannot be reached, or python3-venv is missing"
+    fi
+}
+
 set_up_packages
+set_up_linters
 set_up_browser
 set_up_rust
 set_up_nextest

@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
 # Checks every script of the repository: shell with shellcheck, Lua with luacheck, and awk by parsing it.
+# The Python of the ingress is checked with ruff and mypy, as pyproject.toml says.
 #
 # An exception has its reason beside it: in the script, in a .shellcheckrc in the script's folder, or in .luacheckrc.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-for program in shellcheck luacheck awk; do
+PATH=$PWD/target/linters/bin:$PATH
+for program in shellcheck luacheck awk ruff mypy; do
     if ! command -v "$program" >/dev/null; then
         echo "scripts cannot be checked, since $program is not installed: run \`make setup-test\`" >&2
         exit 1
@@ -33,9 +35,12 @@ for file in "${awk[@]}"; do
     # The first program ends awk before a rule of the file runs.
     awk -f <(echo 'BEGIN { exit } END { exit }') -f "$file" </dev/null || failed=1
 done
+ruff format --quiet --diff || failed=1
+ruff check --quiet --output-format concise || failed=1
+mypy --no-error-summary || failed=1
 
 if [ "$failed" = 1 ]; then
     echo "scripts have problems: correct the lines above, or add an exception with its reason" >&2
     exit 1
 fi
-echo "checked ${#shell[@]} shell, ${#lua[@]} Lua and ${#awk[@]} awk files"
+echo "checked ${#shell[@]} shell, ${#lua[@]} Lua and ${#awk[@]} awk files, and the Python of the ingress"

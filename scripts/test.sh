@@ -97,6 +97,16 @@ clients() {
     recorded "${only_loopback[@]}" scripts/clients.sh simulator
 }
 
+# The tests of the ingress' follower. Those with HAProxy, NSD and dnsmasq need these programs.
+ingress() {
+    local only=()
+    if ! has haproxy nsd dnsmasq dig openssl; then
+        record_skips ingress "no HAProxy, NSD, dnsmasq or dig; scripts/host-setup.sh test installs them" <<<"ingress test_programs"
+        only=(test_decisions)
+    fi
+    recorded timeout 600 "${only_loopback[@]}" python3 tests/ingress/run.py "${only[@]}"
+}
+
 part "formatting" cargo fmt --all --check
 part "scripts" scripts/lint-scripts.sh
 if part "build with clippy" build; then
@@ -114,6 +124,7 @@ if part "build with clippy" build; then
         part "tests on loopback" run_tests "$loopback_profile" "not ($on_machines)" "${only_loopback[@]}"
         part "documentation tests" recorded timeout 600 "${only_loopback[@]}" cargo test --locked --workspace --doc
         part "third-party clients" clients
+        part "the ingress' follower" ingress
         wait
         if [ "$mode" = long ] && [ -n "${uses_machines:-}" ]; then
             part "third-party clients, machines" recorded scripts/clients.sh machines

@@ -1,0 +1,57 @@
+"""The routes and names of a master: a document for `mesostack apps`, `status` and drains, and metrics."""
+
+import csv
+from collections.abc import Collection
+
+from . import zone
+from .table import Entry
+from .workloads import Json
+
+# Columns of HAProxy's statistics, with the names and further labels of their metrics.
+_COLUMNS = {
+    "act": ("tasks", ""),
+    "scur": ("connections", ""),
+    "econ": ("connection_errors_total", ""),
+    **{f"hrsp_{code}xx": ("responses_total", f',code="{code}xx"') for code in range(1, 6)},
+}
+
+
+def document(entries: list[Entry], drains: Collection[str]) -> Json:
+    names = zone.names(entries)
+    return {
+        "applications": [_application(entry, names.get(entry.workload.id)) for entry in entries],
+        "drains": sorted(drains),
+        "drained_servers": [
+            server
+            for entry in entries
+            for target in entry.draining
+            for route in entry.routes
+            if (server := target.server(route.index))
+        ],
+    }
+
+
+def _application(entry: Entry, name: str | None) -> Json:
+    return {
+        "id": entry.workload.id,
+        "is_pod": entry.workload.is_pod,
+        "wanted": entry.workload.wanted,
+        "healthy": len(entry.serving) + len(entry.draining),
+        "name": name and f"{name}.marathon.mesos",
+        "routes": [
+            {"locations": route.locations, "redirects": route.redirects, "port": route.port, "is_http": route.is_http}
+            for route in entry.routes
+        ],
+        "remarks": entry.remarks + ([] if name else ["it has no name in DNS: another id gives the same one"]),
+    }
+
+
+def metrics(statistics: str | None, seconds_behind: float) -> str:
+    """Formats metrics for Prometheus. `statistics` are HAProxy's of its backends, if it answers."""
+    lines = [f"up {int(statistics is not None)}", f"seconds_without_marathon {seconds_behind:.0f}"]
+    rows = [row for row in csv.DictReader((statistics or "").splitlines()) if ":" in row["# pxname"]]
+    for column, (metric, more) in _COLUMNS.items():
+        for row in filter(lambda row: row[column], rows):
+            name, index = row["# pxname"].split(":")
+            lines.append(f'{metric}{{application="/{name.replace("_", "/")}",port="{index}"{more}}} {row[column]}')
+    return "".join(f"mesostack_ingress_{line}\n" for line in lines)

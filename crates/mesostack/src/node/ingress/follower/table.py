@@ -1,0 +1,106 @@
+"""The table of routes: which tasks get requests, and which workload has a location or a port."""
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field, replace
+
+from . import labels
+from .labels import Route
+from .settings import Settings
+from .workloads import Health, Task, Workload
+
+
+@dataclass(frozen=True)
+class Memory:
+    """The data that a table keeps from the one before. It outlasts a reboot, and a new master takes it from the others."""
+
+    # Ids of the tasks that were healthy.
+    healthy: frozenset[str] = frozenset()
+    # Times since which workloads ask for locations and ports, by `ID LOCATION` or `ID PORT`.
+    claims: Mapping[str, str] = field(default_factory=dict)
+
+    def merged(self, other: "Memory") -> "Memory":
+        claims = {key: min(time, self.claims.get(key, time)) for key, time in other.claims.items()}
+        return Memory(self.healthy | other.healthy, {**self.claims, **claims})
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """A task, with the address of its agent."""
+
+    address: str
+    ports: tuple[int | None, ...]
+
+    def server(self, index: int) -> str | None:
+        return f"{self.address}:{self.ports[index]}" if self.ports[index] else None
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    workload: Workload
+    routes: list[Route]
+    # Tasks that get new requests.
+    serving: list[Target]
+    # Healthy tasks that get no new requests, because they are about to be stopped.
+    draining: list[Target]
+    remarks: list[str]
+
+    def servers(self, route: Route) -> list[str]:
+        return sorted({server for target in self.serving if (server := target.server(route.index))})
+
+
+def build(
+    workloads: Iterable[Workload],
+    settings: Settings,
+    memory: Memory,
+    addresses: Mapping[str, str],
+    drained: Collection[str],
+) -> tuple[list[Entry], Memory]:
+    """Makes the table, sorted by id. `addresses` are the agents' by host name. `drained` has ids of tasks."""
+    asked = [(one, *labels.routes(one, settings)) for one in sorted(workloads, key=lambda one: one.id)]
+    claims: dict[str, str] = {}
+    # The first to ask keeps a location, also when its definition changes later.
+    owners: dict[str, tuple[str, str, int]] = {}
+    for workload, routes, _ in asked:
+        for route in routes:
+            for wanted in (*route.locations, *([f"port {route.port}"] if route.port else [])):
+                key = f"{workload.id} {wanted}"
+                claims[key] = memory.claims.get(key, workload.changed_at)
+                claim = (claims[key], workload.id, route.index)
+                owners[wanted] = min(claim, owners.get(wanted, claim))
+    entries, healthy = [], set[str]()
+    own_ports = frozenset(settings.own_ports)
+    for workload, routes, remarks in asked:
+        granted = [_granted(workload, route, owners, remarks) for route in routes]
+        tasks = [task for task in workload.tasks if _is_healthy(task, memory)]
+        healthy.update(task.id for task in tasks)
+        serving: list[Target] = []
+        draining: list[Target] = []
+        for task in tasks:
+            if task.host in addresses:
+                ports = tuple(None if port in own_ports else port for port in task.ports)
+                (draining if task.id in drained else serving).append(Target(addresses[task.host], ports))
+        if unknown := next((task.host for task in tasks if task.host not in addresses), None):
+            remarks.append(f"its agent {unknown[:80]!a} has no address in the cluster's network")
+        if not serving:
+            # The last tasks serve until they are stopped.
+            serving, draining = draining, []
+        reachable = [route for route in granted if route.locations or route.port]
+        entries.append(Entry(workload, reachable, serving, draining, remarks))
+    return entries, Memory(frozenset(healthy), claims)
+
+
+def _is_healthy(task: Task, memory: Memory) -> bool:
+    return task.health is Health.HEALTHY or (task.health is Health.UNKNOWN and task.id in memory.healthy)
+
+
+def _granted(workload: Workload, route: Route, owners: Mapping[str, tuple[str, str, int]], remarks: list[str]) -> Route:
+    """Returns the part of a route that nobody else has. Adds a remark for each other part."""
+
+    def has(wanted: str) -> bool:
+        _, owner, index = owners[wanted]
+        if (owner, index) != (workload.id, route.index):
+            remarks.append(f"{wanted} stays with {owner}, which asked for it first")
+        return (owner, index) == (workload.id, route.index)
+
+    port = route.port if route.port and has(f"port {route.port}") else None
+    return replace(route, locations=tuple(filter(has, route.locations)), port=port)

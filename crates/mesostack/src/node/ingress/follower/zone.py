@@ -1,0 +1,93 @@
+"""The zone `mesos` with the names of mesos-dns, and the configuration of NSD, which serves it."""
+
+import re
+from dataclasses import dataclass
+
+from .settings import Settings
+from .table import Entry
+
+# Seconds for which others can keep an answer, also a negative one.
+TTL = 1
+
+_PORT_NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,61}")
+
+_CONFIGURATION = """\
+# Written by mesostack
+server:
+    ip-address: {address}@{port}
+    do-ip6: no
+    username: ""
+    chroot: ""
+    database: ""
+    zonesdir: "{state}"
+    zonelistfile: "{run}/zone.list"
+    xfrdfile: ""
+    xfrdir: "{run}"
+    pidfile: "{run}/nsd.pid"
+    rrl-size: 1
+    rrl-ratelimit: 0
+    rrl-whitelist-ratelimit: 0
+    round-robin: yes
+    minimal-responses: yes
+remote-control:
+    control-enable: no
+zone:
+    name: mesos
+    zonefile: mesos.zone
+"""
+
+
+@dataclass(frozen=True)
+class Leaders:
+    """Address and port of the leading Mesos master and of the leading Marathon."""
+
+    mesos: str | None = None
+    marathon: str | None = None
+
+
+def configuration(settings: Settings) -> str:
+    return _CONFIGURATION.format(
+        address=settings.address, port=settings.dns_port, state=settings.state_directory, run=settings.run_directory
+    )
+
+
+def names(entries: list[Entry]) -> dict[str, str]:
+    """Returns the workloads' names by id: `/shop/web` has `web-shop`. Of several with one name, the first id has it."""
+    owners = {"marathon-lb": ""}
+    for entry in entries:
+        parts = reversed(entry.workload.id[1:].split("/"))
+        # An SRV record puts an underscore before the name, and a label has up to 63 characters.
+        owners.setdefault("-".join(parts).replace(".", "-")[:62].strip("-"), entry.workload.id)
+    return {owner: name for name, owner in owners.items() if owner and name}
+
+
+def text(entries: list[Entry], leaders: Leaders, settings: Settings) -> str:
+    lines = ["$ORIGIN mesos.", f"$TTL {TTL}", f"@ SOA master root 1 60 60 86400 {TTL}", "@ NS master"]
+    # Applications that were written for marathon-lb reach its ports under its name.
+    lines += [f"{name} A {master}" for name in ("master", "marathon-lb.marathon") for master in settings.masters]
+    if leaders.mesos:
+        address, port = leaders.mesos.split(":")
+        lines += [f"leader A {address}", f"_leader._tcp SRV 0 0 {port} leader"]
+    if leaders.marathon:
+        lines.append(f"marathon A {leaders.marathon.split(':')[0]}")
+    name_of = names(entries)
+    agents = {target.address: target.address.replace(".", "-") + ".agent" for one in entries for target in one.serving}
+    lines += [f"{agent} A {address}" for address, agent in sorted(agents.items())]
+    for entry in entries:
+        if name := name_of.get(entry.workload.id):
+            lines += _records(name, entry, agents)
+    return "\n".join(lines) + "\n"
+
+
+def _records(name: str, entry: Entry, agents: dict[str, str]) -> list[str]:
+    """Lists a workload's records. All have the agents' addresses and ports: other nodes cannot reach a container's own."""
+    addresses = sorted({target.address for target in entry.serving})
+    lines = [f"{name}.{domain} A {address}" for domain in ("marathon", "marathon.slave") for address in addresses]
+    for index, port in enumerate(entry.workload.ports):
+        data = sorted(f"SRV 0 0 {one.ports[index]} {agents[one.address]}" for one in entry.serving if one.ports[index])
+        for protocol in port.protocols:
+            owners = [f"_{name}._{protocol}.marathon", f"_{name}._{protocol}.marathon.slave"]
+            if port.name and _PORT_NAME.fullmatch(port.name):
+                owners.append(f"_{port.name}.{owners[0]}")
+            lines += [f"{owner} {one}" for owner in owners for one in data]
+    return lines

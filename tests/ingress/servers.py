@@ -1,0 +1,247 @@
+"""Servers on loopback: tasks, a Marathon with given replies, and a master with the follower, HAProxy and NSD."""
+
+import dataclasses
+import http.client
+import json
+import os
+import queue
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, closing, contextmanager, suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+
+import definitions
+import follower
+from definitions import Json
+
+# Folder with the follower's package and the resolver's configuration.
+SOURCE = Path(follower.__file__).parent.parent
+# Seconds after which a wait has failed.
+TIMEOUT = 60
+
+
+def until(what: str, holds: Callable[[], object]) -> None:
+    deadline = time.monotonic() + TIMEOUT
+    while time.monotonic() < deadline:
+        with suppress(OSError, http.client.HTTPException):
+            if holds():
+                return
+        time.sleep(0.01)
+    raise AssertionError(f"waited in vain until {what}")
+
+
+def free_ports(count: int) -> list[int]:
+    with ExitStack() as stack:
+        sockets = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
+        return [one.getsockname()[1] for one in sockets]
+
+
+@contextmanager
+def process(*command: object) -> Iterator["subprocess.Popen[bytes]"]:
+    """Runs a program, and kills it with its children afterwards. MESOSTACK_LOG shows its output."""
+    environment = os.environ | {"PYTHONPATH": str(SOURCE), "PYTHONDONTWRITEBYTECODE": "1"}
+    output = None if os.environ.get("MESOSTACK_LOG") else subprocess.DEVNULL
+    child = subprocess.Popen(list(map(str, command)), env=environment, stdout=output, stderr=output, start_new_session=True)
+    try:
+        yield child
+    finally:
+        with suppress(ProcessLookupError):
+            os.killpg(child.pid, signal.SIGKILL)
+        child.wait()
+
+
+def dig(server: str, port: int, name: str, kind: str = "A") -> list[str]:
+    command = ["dig", "-r", "+short", "+tries=1", "+time=5", f"@{server}", "-p", str(port), name, kind]
+    found = subprocess.run(command, capture_output=True, text=True, check=False)
+    return sorted(found.stdout.splitlines()) if found.returncode == 0 else ["no answer"]
+
+
+class Handler(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def reply(self, status: int, text: str) -> None:
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(text.encode())))
+        self.end_headers()
+        self.wfile.write(text.encode())
+
+    def log_message(self, format: str, *args: object) -> None:
+        """Writes no line for a request."""
+
+
+class Server(ThreadingHTTPServer):
+    def __init__(self, handler: type[Handler]) -> None:
+        super().__init__(("127.0.0.1", 0), handler)
+        self.port = self.server_address[1]
+        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
+
+    def __exit__(self, *_: object) -> None:
+        self.shutdown()
+        self.server_close()
+
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        """Ignores clients that go away."""
+
+
+class Task(Server):
+    """Answers with its port. `/slow` waits for `released`, and a WebSocket's connection gets its bytes back."""
+
+    def __init__(self) -> None:
+        self.has_slow_request, self.released = threading.Event(), threading.Event()
+        # If set, the task closes its connections without an answer, as at its end.
+        self.is_ending = False
+        self.headers: dict[str, str] = {}
+        task = self
+
+        class Requests(Handler):
+            def do_GET(self) -> None:
+                task.headers = {name.lower(): value for name, value in self.headers.items()}
+                if self.headers["Upgrade"]:
+                    headers = b"Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo="
+                    self.wfile.write(b"HTTP/1.1 101 Switching Protocols\r\n%s\r\n\r\n" % headers)
+                    while data := self.connection.recv(100):
+                        self.wfile.write(data)
+                if self.path == "/slow":
+                    task.has_slow_request.set()
+                    task.released.wait(TIMEOUT)
+                if task.is_ending or self.headers["Upgrade"]:
+                    self.close_connection = True
+                else:
+                    self.reply(200, str(task.port))
+
+            do_POST = do_GET
+
+        super().__init__(Requests)
+
+
+class Marathon(Server):
+    """Answers as Marathon and as the gateway's list of leaders. It is its own leader unless `is_away`."""
+
+    def __init__(self) -> None:
+        self.definitions: dict[str, Json] = {}
+        self.is_away = False
+        self.refusals = 0
+        self.mesos_leader = "127.0.0.5:5050"
+        self._subscribers: list[queue.Queue[str | None]] = []
+        marathon = self
+
+        class Requests(Handler):
+            def do_GET(self) -> None:
+                path = self.path.split("?")[0]
+                if path == "/v2/events" and not marathon.is_away:
+                    self.close_connection = True
+                    events = queue.Queue[str | None]()
+                    marathon._subscribers.append(events)
+                    self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nConnection: close\r\n\r\n")
+                    while event := events.get():
+                        self.wfile.write(f"event: status_update_event\r\ndata: {event}\r\n\r\n".encode())
+                else:
+                    self.reply(*marathon._page(path))
+
+        super().__init__(Requests)
+
+    def _page(self, path: str) -> tuple[int, str]:
+        if path == "/;csv":
+            rows = [f"elected-master,UP,{self.mesos_leader}", "elected-master,DOWN,127.0.0.6:5050", "elected-master,UP,"]
+            return 200, "\n".join(["# pxname,status,addr", *rows, f"leading-marathon,UP,127.0.0.1:{self.port}"])
+        if self.is_away:
+            self.refusals += 1
+            return 503, '{"message":"Could not determine the current leader"}'
+        apps = {key: one for key, one in list(self.definitions.items()) if "spec" not in one}
+        pods = {key: one for key, one in list(self.definitions.items()) if "spec" in one}
+        pages: Json = {"/v2/apps": {"apps": list(apps.values())}, "/v2/pods/::status": list(pods.values())}
+        pages |= {f"/v2/apps{key}": {"app": one} for key, one in apps.items()}
+        pages |= {f"/v2/pods{key}::status": one for key, one in pods.items()}
+        return (200, json.dumps(pages[path])) if path in pages else (404, '{"message":"does not exist"}')
+
+    def put(self, *definitions: Json) -> None:
+        for definition in definitions:
+            self.definitions[definition["id"]] = definition
+            self._announce(json.dumps({"appId": definition["id"]}))
+
+    def delete(self, workload_id: str) -> None:
+        del self.definitions[workload_id]
+        self._announce(json.dumps({"plan": {"steps": [{"actions": [{"action": "StopApplication", "app": workload_id}]}]}}))
+
+    def go_away(self) -> None:
+        self.is_away = True
+        self._announce(None)
+
+    def _announce(self, event: str | None) -> None:
+        for subscriber in self._subscribers:
+            subscriber.put(event)
+
+
+class Master(ExitStack):
+    """The three programs of a master. Like systemd, it starts HAProxy and NSD when their configurations exist."""
+
+    def __init__(self, leaders_port: int, **changes: Any) -> None:
+        super().__init__()
+        self.folder = Path(self.enter_context(tempfile.TemporaryDirectory()))
+        http_port, https_port, listed, status_port, dns_port = free_ports(5)
+        values = {"http_port": http_port, "https_port": https_port, "ports": [listed], "status_port": status_port}
+        folders = {"state_directory": str(self.folder), "run_directory": str(self.folder)}
+        self.settings = definitions.settings(**(values | folders | changes), dns_port=dns_port, leaders_port=leaders_port)
+        (self.folder / "settings.json").write_text(json.dumps(dataclasses.asdict(self.settings)))
+        self.programs = self.enter_context(ExitStack())
+
+    def command(self, *arguments: str) -> list[str]:
+        return [sys.executable, "-m", "follower", str(self.folder / "settings.json"), *arguments]
+
+    def start(self) -> None:
+        folder = self.folder
+        self.follower = self.programs.enter_context(process(*self.command("follow")))
+        until("the follower has written its files", (folder / "report.json").exists)
+        haproxy = process("haproxy", "-W", "-S", folder / "haproxy-master.sock", "-f", folder / "haproxy.cfg")
+        self.haproxy = self.programs.enter_context(haproxy)
+        self.programs.enter_context(process("nsd", "-d", "-c", folder / "nsd.conf"))
+        until("HAProxy answers", lambda: self.request("nothing.example").status == 404)
+
+    def lose_power(self) -> None:
+        self.programs.close()
+        (self.folder / "nsd.pid").unlink(missing_ok=True)
+
+    def request(self, host: str, path: str = "/", method: str = "GET", **headers: str) -> "Reply":
+        with closing(http.client.HTTPConnection(self.settings.address, self.settings.http_port, timeout=TIMEOUT)) as connection:
+            connection.request(method, path, headers={"Host": host, **headers})
+            reply = connection.getresponse()
+            return Reply(reply.status, reply.read().decode(), reply.headers)
+
+    def answering(self, host: str, path: str = "/") -> set[int]:
+        """Returns the ports of the tasks that answer twelve requests, and the status of those that fail."""
+        replies = [self.request(host, path) for _ in range(12)]
+        return {int(reply.text) if reply.status == 200 else reply.status for reply in replies}
+
+    def await_answers(self, host: str, *ports: int, path: str = "/") -> None:
+        until(f"{host}{path} is answered by {ports}", lambda: self.answering(host, path) == set(ports))
+
+    def await_name(self, name: str, kind: str, *answers: str) -> None:
+        address, port = self.settings.address, self.settings.dns_port
+        until(f"{name} has {answers}", lambda: dig(address, port, name, kind) == sorted(answers))
+
+    def worker(self) -> str:
+        """Returns the id of the process of HAProxy that takes new connections."""
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.connect(str(self.folder / "haproxy.sock"))
+            connection.sendall(b"show info\n")
+            with connection.makefile() as reply:
+                return next(line for line in reply.readlines() if line.startswith("Pid:"))
+
+    def report(self) -> dict[str, Json]:
+        return {one["id"]: one for one in json.loads((self.folder / "report.json").read_text())["applications"]}
+
+
+@dataclasses.dataclass
+class Reply:
+    status: int
+    text: str
+    headers: http.client.HTTPMessage

@@ -1,0 +1,184 @@
+"""The follower's decisions, without other programs."""
+
+import random
+import re
+import tempfile
+import unittest
+from collections.abc import Collection
+from pathlib import Path
+from unittest import mock
+
+from definitions import CREATED, LATER, Json, application, failing, labels, pod, settings, task
+from follower import haproxy_config, table, workloads, zone
+from follower.agents import Agents
+from follower.table import Entry, Memory
+
+ADDRESSES = {"127.0.0.1": "10.0.0.7"}
+WEB = labels(VHOST="web.example")
+
+
+def build(*definitions: Json, memory: Memory | None = None, drained: Collection[str] = ()) -> tuple[list[Entry], Memory]:
+    read = [workloads.of_pod(one) if "spec" in one else workloads.of_application(one) for one in definitions]
+    return table.build(read, settings(), memory or Memory(), ADDRESSES, drained)
+
+
+def entry(definition: Json, memory: Memory | None = None, drained: Collection[str] = ()) -> Entry:
+    return build(definition, memory=memory, drained=drained)[0][0]
+
+
+def ports(one: Entry) -> list[int]:
+    return [int(server.split(":")[1]) for server in one.servers(one.routes[0])]
+
+
+class Tasks(unittest.TestCase):
+    def test_only_running_tasks_with_their_own_passed_checks_serve(self) -> None:
+        inherited = task(4, healthCheckResults=[{"alive": True, "lastSuccess": CREATED}])
+        others = [task(5, state="TASK_KILLING"), task(6, state="TASK_UNREACHABLE"), task(7, state="TASK_STAGING")]
+        tasks = [task(1), failing(2), task(3, healthCheckResults=[]), inherited, *others]
+        self.assertEqual(ports(entry(application("/web", WEB, tasks))), [1])
+
+    def test_running_tasks_without_checks_serve(self) -> None:
+        self.assertEqual(ports(entry(application("/web", WEB, [task(1, healthCheckResults=[])], healthChecks=[]))), [1])
+
+    def test_tasks_stay_healthy_while_a_new_leader_has_no_results(self) -> None:
+        _, memory = build(application("/web", WEB, [task(1), task(2)]))
+        tasks = [task(1, healthCheckResults=[{"alive": False}]), failing(2), task(3, healthCheckResults=[])]
+        self.assertEqual(ports(entry(application("/web", WEB, tasks), memory)), [1])
+
+    def test_new_tasks_of_a_deployment_serve_when_they_are_ready(self) -> None:
+        tasks = [task(1), task(2, version=LATER), task(3, version=LATER), task(4, version=LATER)]
+        results = [{"taskId": "task-2", "ready": True}, {"taskId": "task-3", "ready": False}]
+        app = application("/web", WEB, tasks, LATER, readinessChecks=[{}], deployments=[{}], readinessCheckResults=results)
+        self.assertEqual(ports(entry(app)), [1, 2])
+
+    def test_stable_instances_of_a_pod_serve(self) -> None:
+        self.assertEqual(ports(entry(pod("/web", WEB, {1: "STABLE", 2: "DEGRADED", 3: "STAGING"}))), [1])
+
+    def test_a_port_inside_a_container_does_not_shift_the_others(self) -> None:
+        container = {"portMappings": [{"containerPort": 9}, {"containerPort": 80, "hostPort": 0, "servicePort": 10000}]}
+        found = entry(application("/web", WEB, [task(31000)], container=container))
+        self.assertEqual((found.routes[0].index, found.routes[0].port, ports(found)), (1, 10000, [31000]))
+        self.assertEqual(found.remarks, ["port 0 has no route: it is no TCP port of the agent"])
+
+    def test_no_route_leads_to_a_port_of_the_cluster_or_to_an_unknown_host(self) -> None:
+        found = entry(application("/web", WEB, [task(5051), task(1, host="elsewhere"), task(2)]))
+        self.assertEqual(ports(found), [2])
+        self.assertIn("'elsewhere' has no address", found.remarks[0])
+
+    def test_a_drain_never_takes_the_last_tasks(self) -> None:
+        app = application("/web", WEB, [task(1), task(2), failing(3)])
+        self.assertEqual(ports(entry(app, drained={"task-1"})), [2])
+        self.assertEqual(ports(entry(app, drained={"task-1", "task-2"})), [1, 2])
+
+
+class Labels(unittest.TestCase):
+    def routed(self, its_labels: dict[str, str]) -> tuple[bool, str]:
+        found = entry(application("/web", its_labels, [task(1)]))
+        return bool(found.routes), "; ".join(found.remarks)
+
+    def test_a_route_needs_one_of_the_groups(self) -> None:
+        self.assertEqual(self.routed({}), (False, ""))
+        self.assertEqual(self.routed(WEB | {"HAPROXY_GROUP": "internal,external"}), (True, ""))
+        self.assertEqual(self.routed(WEB | {"HAPROXY_0_ENABLED": "false"}), (False, ""))
+        is_routed, remarks = self.routed(WEB | {"HAPROXY_0_GROUP": "internal"})
+        self.assertFalse(is_routed)
+        self.assertIn("ingress.groups (external)", remarks)
+
+    def test_an_unsupported_label_is_named_and_the_route_stays(self) -> None:
+        expected = (True, 'the label "HAPROXY_0_BACKEND_HEAD" is not supported')
+        self.assertEqual(self.routed(WEB | {"HAPROXY_0_BACKEND_HEAD": "backend x"}), expected)
+
+    def test_a_port_with_an_unsupported_restriction_stays_closed(self) -> None:
+        for name in ("AUTH", "BACKEND_NETWORK_ALLOWED_ACL", "BIND_ADDR"):
+            is_routed, remarks = self.routed(WEB | {f"HAPROXY_0_{name}": "realm:user:secret"})
+            self.assertFalse(is_routed)
+            self.assertIn("open to everybody", remarks)
+            self.assertNotIn("secret", remarks)
+
+    def test_only_listed_ports_are_served(self) -> None:
+        self.assertEqual(self.routed(labels(PORT="10000")), (True, ""))
+        self.assertFalse(self.routed(labels(PORT="5050"))[0])
+
+    def test_any_label_gives_known_lines_and_printable_remarks(self) -> None:
+        pieces = [*"\n\r\t\"'\\#$ {}%[],;/:*\0\x1b\x7f\u2028\u212a٣", "a", "b.example", "/api", "10000", "http", "true", "-i"]
+        names = ["VHOST", "PATH", "PORT", "MODE", "BALANCE", "STICKY", "X\n"]
+        chance, lines = random.Random(1), set[str]()
+        for _ in range(3000):
+            changed = {chance.choice(names): "".join(chance.choices(pieces, k=chance.randint(0, 3))) for _ in range(2)}
+            found = entry(application("/web", WEB | labels(**changed), [task(1)]))
+            backends = haproxy_config.backends([found])
+            self.assertRegex(haproxy_config.routes_map(backends), r"\A([a-z0-9._-]+/[\w/.%:-]* web:0\n)*\Z")
+            self.assertRegex("".join(found.remarks), r"\A[ -~]*\Z")
+            lines.update(haproxy_config.configuration(backends, settings()).splitlines())
+        plain = [WEB, WEB | labels(STICKY="true", PORT="10000"), labels(PORT="10000")]
+        made = (haproxy_config.backends([entry(application("/web", one, [task(1)]))]) for one in plain)
+        self.assertEqual(lines, {line for one in made for line in haproxy_config.configuration(one, settings()).splitlines()})
+
+
+class Conflicts(unittest.TestCase):
+    def owners(self, entries: list[Entry]) -> list[str]:
+        return [one.workload.id for one in entries if one.routes]
+
+    def test_the_first_to_ask_keeps_a_location_over_its_own_changes(self) -> None:
+        newcomer = application("/a", WEB, [task(2)], LATER)
+        entries, memory = build(newcomer, application("/web", WEB, [task(1)]))
+        self.assertEqual(self.owners(entries), ["/web"])
+        self.assertEqual(entries[0].remarks, ["web.example/ stays with /web, which asked for it first"])
+        changed = application("/web", WEB, [], "2027-01-01T00:00:00.1Z")
+        self.assertEqual(self.owners(build(newcomer, changed, memory=memory)[0]), ["/web"])
+        self.assertEqual(self.owners(build(newcomer, memory=memory)[0]), ["/a"])
+
+    def test_masters_that_have_seen_different_things_agree_after_a_merge(self) -> None:
+        newcomer, changed = application("/a", WEB, [], LATER), application("/web", WEB, [], "2027-01-01T00:00:00.1Z")
+        early, late = build(application("/web", WEB, []))[1], build(newcomer, changed)[1]
+        for memory in (early.merged(late), late.merged(early)):
+            self.assertEqual(self.owners(build(newcomer, changed, memory=memory)[0]), ["/web"])
+
+    def test_a_listed_port_has_one_owner(self) -> None:
+        entries, _ = build(*(application(name, labels(PORT="10000"), []) for name in ("/b", "/a")))
+        self.assertEqual(self.owners(entries), ["/a"])
+
+
+class Servers(unittest.TestCase):
+    def test_commands_give_any_tasks_and_never_touch_one_that_stays(self) -> None:
+        chance = random.Random(1)
+        running = haproxy_config.backends([entry(application("/web", WEB, [], instances=4))])
+        addresses, enabled = dict[int, str](), set[int]()
+        for _ in range(200):
+            wanted = entry(application("/web", WEB, [task(port) for port in chance.sample(range(1, 10), chance.randint(0, 6))]))
+            servers = wanted.servers(wanted.routes[0])
+            change = haproxy_config.changed(running, [wanted])
+            assert change
+            running, commands = change
+            staying = {at for at in enabled if addresses[at] in servers}
+            for command in commands:
+                match = re.fullmatch(r"set server web:0/s(\d) (?:state (\w+)|addr (\S+) port (\d+))", command)
+                assert match
+                at = int(match[1])
+                self.assertNotIn(at, staying)
+                if match[3]:
+                    addresses[at] = f"{match[3]}:{match[4]}"
+                else:
+                    (enabled.add if match[2] == "ready" else enabled.discard)(at)
+            self.assertEqual(sorted(addresses[at] for at in enabled), servers)
+        self.assertIsNone(haproxy_config.changed(running, [entry(application("/web", WEB, list(map(task, range(1, 8)))))]))
+
+
+class Addresses(unittest.TestCase):
+    def test_an_agent_is_looked_up_again_when_the_hosts_file_changes(self) -> None:
+        with tempfile.NamedTemporaryFile() as hosts, mock.patch("socket.gethostbyname") as resolver:
+            agents = Agents("10.0.0.0/24", {}, Path(hosts.name))
+            web = [workloads.of_application(application("/web", WEB, [task(1, host="agent")]))]
+            # The last address is outside of the network.
+            for answer, text, known in [("0.7", "", "0.7"), ("0.8", "", "0.7"), ("0.8", "a", "0.8"), ("1.9", "b", "0.8")]:
+                resolver.return_value = f"10.0.{answer}"
+                Path(hosts.name).write_text(text)
+                agents.look_up(web)
+                self.assertEqual(agents.addresses, {"agent": f"10.0.{known}"})
+
+
+class Names(unittest.TestCase):
+    def test_names_are_those_of_mesos_dns_and_have_one_owner(self) -> None:
+        ids = ["/shop/web", "/web-shop", "/v1.api", "/marathon-lb", "/" + "a" * 61 + "-b"]
+        entries, _ = build(*(application(one, {}, []) for one in ids))
+        self.assertEqual(zone.names(entries), {"/shop/web": "web-shop", "/v1.api": "v1-api", ids[-1]: "a" * 61})
