@@ -32,6 +32,8 @@ cd "$work"
 . "$here/gaps.sh"
 # shellcheck source=tests/real/service.sh
 . "$here/service.sh"
+# shellcheck source=tests/real/ingress.sh
+. "$here/ingress.sh"
 
 finish() {
     local status=$?

@@ -158,6 +158,10 @@ pub(crate) enum Command {
     ///
     /// The state of ZooKeeper, the masters, the agents and Marathon is read over SSH. No other port has to be open.
     Status(Status),
+    /// List Marathon's applications and pods, with their healthy instances and addresses
+    ///
+    /// With [ingress] in the file, it also shows their names and routes, and the labels that have no effect.
+    Apps,
     /// Run small applications on the agents; exits with 3 if something does not work
     ///
     /// Checks a task, its health check and its log, a pod, and what [tasks] in the file promises. Everything that it makes is
@@ -253,6 +257,7 @@ impl Command {
             | Self::Doctor
             | Self::Plan(_)
             | Self::Credentials(_)
+            | Self::Apps
             | Self::Audit
             | Self::Output
             | Self::Export { .. }

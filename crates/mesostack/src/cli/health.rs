@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures::future::join_all;
 pub(super) use mesostack::operations::{HEALTH_INTERVAL as INTERVAL, HEALTH_TIMEOUT as TIMEOUT};
 use mesostack::{
     cluster::Observed,
@@ -117,7 +118,8 @@ impl<'a> HealthReader<'a> {
             }
         };
         let failing = cluster.failing_services(&self.nodes, observed, &status, deadline);
-        let (conditions, failing) = tokio::join!(conditions, failing);
+        let ingress = read_ingress(&self.nodes, cluster, observed, &status, deadline);
+        let (conditions, failing, ingress) = tokio::join!(conditions, failing, ingress);
         status.explain_unfinished_restore(&conditions.all);
         if status.misses_agents()
             && let Some(leader) = &status.leading_master
@@ -135,6 +137,7 @@ impl<'a> HealthReader<'a> {
         let warnings = condition_problems(&conditions.all).into_iter();
         let warnings = warnings.chain(image_problem(name, observed)).chain(unexpected).collect();
         let mut notes = observed.masters_on_one_host(name);
+        notes.extend(ingress);
         if !conditions.silent.is_empty() {
             let names = conditions.silent.join(", ");
             notes.push(format!("no answer over SSH, so disk and clock are unknown: {names}"));
@@ -145,6 +148,25 @@ impl<'a> HealthReader<'a> {
         self.conditions = Some(conditions);
         Ok(HealthReport::new(status, failing, warnings, notes))
     }
+}
+
+/// Asks the masters that answer for remarks about their ingress and its routes.
+async fn read_ingress(
+    nodes: &SshNodes,
+    cluster: &Cluster,
+    observed: &Observed,
+    status: &Status,
+    deadline: Instant,
+) -> Vec<String> {
+    let masters = cluster
+        .spec()
+        .ingress
+        .as_ref()
+        .and_then(|_| cluster.select_endpoints(observed, &NodeSelection::Masters).ok());
+    let answers =
+        |at: &&NodeEndpoint| status.masters.iter().any(|one| one.answers && one.node == at.node.name());
+    let reports = masters.iter().flatten().filter(answers).map(|at| nodes.ingress_report(at, deadline));
+    node::ingress_remarks(&join_all(reports).await.into_iter().flatten().collect::<Vec<_>>())
 }
 
 /// Reads the disks and clocks of nodes.

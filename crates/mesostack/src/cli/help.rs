@@ -17,7 +17,7 @@ pub(super) const GROUPS: &[(&str, &[&str])] = &[
         ],
     ),
     ("Protection", &["credentials", "rotate", "audit"]),
-    ("Nodes and keys", &["status", "verify", "ssh", "logs", "copy", "open", "keypair"]),
+    ("Nodes and keys", &["status", "apps", "verify", "ssh", "logs", "copy", "open", "keypair"]),
     ("Local test zone", &["demo", "zone"]),
     ("Settings", &["config", "doctor"]),
     ("Program", &["help", "version", "completions"]),

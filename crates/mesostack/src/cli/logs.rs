@@ -22,6 +22,7 @@ fn command(arguments: &Logs, json: bool) -> String {
         Service::Marathon,
         Service::Gateway,
         Service::Tasks,
+        Service::Ingress,
     ];
     let services = if arguments.service.is_empty() { &all[..] } else { &arguments.service };
     let units = services.iter().map(|service| format!(" --unit {}", unit(*service))).collect::<String>();
@@ -38,6 +39,9 @@ fn unit(service: Service) -> &'static str {
         Service::Marathon => "marathon",
         Service::Gateway => "mesos-gateway",
         Service::Tasks => "mesostack-tasks",
+        Service::Ingress => {
+            "mesostack-ingress --unit mesostack-follower --unit mesostack-names --unit mesostack-resolver"
+        }
     }
 }
 
@@ -50,6 +54,6 @@ mod tests {
         let logs = |service, follow| Logs { node: "master-1".to_owned(), service, lines: 5, follow };
         let one = command(&logs(vec![Service::Gateway], true), false);
         assert!(one.ends_with("--lines 5 --follow --unit mesos-gateway"), "{one}");
-        assert_eq!(command(&logs(Vec::new(), false), true).matches("--unit").count(), 6);
+        assert_eq!(command(&logs(Vec::new(), false), true).matches("--unit").count(), 10);
     }
 }

@@ -6,6 +6,7 @@ mod adopt;
 mod advice;
 mod agent_groups;
 mod apply;
+mod apps;
 mod arguments;
 mod audit;
 mod backup;
@@ -179,6 +180,7 @@ async fn perform(run: &Run, command: Command) -> miette::Result<Exit> {
         Command::Logs(arguments) => logs::logs(run, arguments).await,
         Command::Timeline(arguments) => timeline::timeline(run, &arguments),
         Command::Status(arguments) => status::status(run, arguments).await,
+        Command::Apps => apps::apps(run).await,
         Command::Verify(arguments) => verify::verify(run, arguments).await,
         Command::Ssh(arguments) => ssh::ssh(run, arguments).await,
         Command::Copy(arguments) => copy::copy(run, arguments).await,

@@ -136,7 +136,7 @@ fn read_allow(keys: &mut Section<'_, '_>) -> Vec<Ipv4Net> {
 }
 
 /// Reads a range, or one address without a prefix.
-fn read_range(text: &str) -> Result<Ipv4Net, String> {
+pub(super) fn read_range(text: &str) -> Result<Ipv4Net, String> {
     if let Ok(address) = Ipv4Addr::from_str(text) {
         return Ok(Ipv4Net::from(address));
     }

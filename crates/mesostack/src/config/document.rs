@@ -5,10 +5,10 @@ use std::{mem::take, path::Path};
 use toml::de::DeTable;
 
 use super::{
-    Access, Cloud, Cluster, Daemons, Deadlines, Image, Logs, Network, Parallel, ProgramFlags, RegistryLogins,
-    Security, Spec, Tasks,
+    Access, Cloud, Cluster, Daemons, Deadlines, Image, Ingress, Logs, Network, Parallel, ProgramFlags,
+    RegistryLogins, Security, Spec, Tasks,
     base_path::BasePath,
-    file_checks, flag_checks, isolation_checks,
+    file_checks, flag_checks, ingress, isolation_checks,
     packages::reject_dead_repository,
     problem::{Error, MAX_SHOWN, Problem, Warning},
     program_flags,
@@ -63,6 +63,14 @@ impl Document {
         let logins = document.spec.tasks.as_mut().and_then(|tasks| tasks.registry_logins.as_mut());
         if let Some(Err(reason)) = logins.map(RegistryLogins::load) {
             problems.push(document.source.problem("tasks.registry_logins", reason));
+        }
+        let certificates = document.spec.ingress.iter_mut().flat_map(|ingress| &mut ingress.certificates);
+        for certificate in certificates {
+            let warning = |message| document.source.warning("ingress.certificates", message);
+            match certificate.load() {
+                Ok(warnings) => document.warnings.extend(warnings.into_iter().map(warning)),
+                Err((_, reason)) => problems.push(document.source.problem("ingress.certificates", reason)),
+            }
         }
         if problems.is_empty() { Ok(document) } else { Err(document.source.report(problems)) }
     }
@@ -157,6 +165,7 @@ pub(super) fn read_spec(table: &DeTable<'_>, found: &mut Findings, base_path: &B
     let spec = read_sections(table, found, base_path);
     spec.cluster.check(&spec.network, &spec.access, found);
     task_checks::check(&spec, found);
+    ingress::check(&spec, found);
     // A flag that was refused would be missing in these checks.
     if found.problems.is_empty() {
         flag_checks::check(&spec, found);
@@ -183,6 +192,7 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let security = Security::read(root.section("security"), &program_flags, base_path);
     let tasks = Tasks::read(root.section("tasks"), &program_flags.marathon, base_path);
     let daemons = Daemons::read(&mut root);
+    let ingress = Ingress::read(root.section("ingress"), base_path);
     root.reject_unknown_keys();
     Spec {
         cloud,
@@ -197,6 +207,7 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         security,
         tasks,
         daemons,
+        ingress,
     }
 }
 

@@ -85,7 +85,7 @@ fn parse(text: &str) -> Result<SyslogServer, String> {
 }
 
 /// Returns true for an IPv4 address, or a host name whose last part is no number.
-fn is_host(text: &str) -> bool {
+pub(super) fn is_host(text: &str) -> bool {
     let is_label = |label: &str| {
         (1..=63).contains(&label.len())
             && !label.starts_with('-')

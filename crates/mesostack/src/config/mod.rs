@@ -23,6 +23,7 @@ mod document;
 mod file_checks;
 mod flag_checks;
 mod image;
+mod ingress;
 mod isolation_checks;
 mod logs;
 mod name_rules;
@@ -59,6 +60,7 @@ pub use self::{
     disk_size::{DiskSize, InvalidDiskSize},
     document::{Document, login_of},
     image::{BuildAccess, Image},
+    ingress::Ingress,
     logs::{Logs, SyslogServer},
     network::Network,
     node::{InvalidNodeName, Node, NodeName, Role},
@@ -107,6 +109,8 @@ pub struct Spec {
     pub tasks: Option<Tasks>,
     /// `[heap]` and `[environment]`: settings of the daemons' processes.
     pub daemons: Daemons,
+    /// `[ingress]`: routes and names of applications. `None` if the file has no such section.
+    pub ingress: Option<Ingress>,
 }
 
 /// Returns how many of `members` are a majority: half of them, rounded down, plus one.

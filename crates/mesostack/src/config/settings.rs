@@ -18,13 +18,14 @@ pub struct Setting {
 }
 
 /// Sections in the order of the documents.
-const SECTIONS: [&str; 13] = [
+const SECTIONS: [&str; 14] = [
     "cloud",
     "access",
     "network",
     "image",
     "cluster",
     "tasks",
+    "ingress",
     "deadlines",
     "parallel",
     "logs",
@@ -47,8 +48,11 @@ impl Source {
         };
         // A flag that is written in another way has its usual name too.
         let is_alias = |name: &str| flag_name(name).is_some_and(|(program, name)| !is_flag(program, name));
-        // The defaults of `[tasks]` count only if the file has the section.
-        let is_off = |name: &str| name.starts_with("tasks.") && self.written("tasks").is_none();
+        // The defaults of `[tasks]` and `[ingress]` count only if the file has the section.
+        let is_off = |name: &str| {
+            let section = name.split('.').next().unwrap_or_default();
+            ["tasks", "ingress"].contains(&section) && self.written(section).is_none()
+        };
         let names = names.iter().filter(|name| !is_section(name) && !is_alias(name) && !is_off(name));
         let mut settings = names.map(|name| self.setting(name)).collect::<Vec<_>>();
         let section = |setting: &Setting| {

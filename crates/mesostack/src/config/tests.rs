@@ -6,6 +6,7 @@ mod any_file;
 mod disk_sizes;
 mod documents;
 mod flags;
+mod ingress;
 mod small_clouds;
 mod tasks;
 

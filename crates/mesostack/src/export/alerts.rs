@@ -17,13 +17,22 @@ struct Rule {
 /// Writes rules for a cluster with these numbers of masters and agents. The text is YAML, with values quoted as in
 /// JSON.
 pub fn alerts(cluster: &str, masters: u16, agents: u16) -> String {
+    text(cluster, rules(masters, agents))
+}
+
+/// Writes the same rules as [`alerts`], and those for the ingress.
+pub(super) fn with_ingress(cluster: &str, masters: u16, agents: u16) -> String {
+    text(cluster, rules(masters, agents).into_iter().chain(ingress_rules(masters)))
+}
+
+fn text(cluster: &str, rules: impl IntoIterator<Item = Rule>) -> String {
     let mut text = format!(
         "# Cluster {cluster}, written by `mesostack export alerts`. Name this file in Prometheus' rule_files.\n\
          groups:\n  - name: {}\n    rules:\n",
         json!(cluster)
     );
     let matcher = format!("cluster={}", json!(cluster));
-    for rule in rules(masters, agents) {
+    for rule in rules {
         let _ = write!(
             text,
             "      - alert: {}\n        expr: |-\n          {}\n        for: {}\n        labels: {{ severity: {}, cluster: {} }}\n\
@@ -107,6 +116,43 @@ fn rules(masters: u16, agents: u16) -> Vec<Rule> {
     ]
 }
 
+fn ingress_rules(masters: u16) -> [Rule; 4] {
+    let warning = |name, expression: &str, summary: &str| Rule {
+        name,
+        severity: "warning",
+        lasts: "5m",
+        expression: expression.to_owned(),
+        summary: summary.to_owned(),
+    };
+    let responses = |codes| {
+        format!(
+            "sum by (application) (rate(mesostack_ingress_responses_total{{CLUSTER,code=~\"{codes}\"}}[5m]))"
+        )
+    };
+    [
+        warning(
+            "IngressesMissing",
+            &format!("(sum(mesostack_ingress_up{{CLUSTER}}) or vector(0)) < {masters}"),
+            &format!("only {{{{ $value }}}} of {masters} masters serve the routes"),
+        ),
+        warning(
+            "IngressOutdated",
+            "mesostack_ingress_seconds_without_marathon{CLUSTER} > 60",
+            "the routes of {{ $labels.node }} do not follow Marathon",
+        ),
+        warning(
+            "IngressRouteWithoutTasks",
+            "max by (application) (mesostack_ingress_tasks{CLUSTER}) == 0",
+            "{{ $labels.application }} has a route and no healthy task",
+        ),
+        warning(
+            "IngressRequestsFail",
+            &format!("{} / {} > 0.05", responses("5xx"), responses(".xx")),
+            "{{ $value | humanizePercentage }} of the requests to {{ $labels.application }} fail",
+        ),
+    ]
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -114,5 +160,11 @@ mod tests {
     #[test]
     fn the_rules_name_the_cluster_and_its_size() {
         insta::assert_snapshot!(alerts("mesos", 3, 12));
+    }
+
+    #[test]
+    fn an_ingress_adds_rules() {
+        let rules = with_ingress("mesos", 3, 12);
+        insta::assert_snapshot!(rules.strip_prefix(&alerts("mesos", 3, 12)).unwrap());
     }
 }

@@ -30,6 +30,7 @@ pub struct Export {
     nodes: Vec<ExportedNode>,
     /// Numbers of masters and agents in the file.
     wanted: (u16, u16),
+    has_ingress: bool,
     /// Terraform's resource type, the resource's name and its id.
     resources: Vec<(&'static str, String, Id)>,
     project: Option<String>,
@@ -109,6 +110,7 @@ impl Export {
             private_key: desired.spec.access.private_key.clone(),
             nodes,
             wanted,
+            has_ingress: desired.spec.ingress.is_some(),
             resources,
             project: desired.spec.cloud.project.clone(),
         })
@@ -123,6 +125,9 @@ impl Export {
             Format::Hosts => self.hosts(),
             Format::Prometheus => prometheus::targets(self),
             Format::PrometheusConfig => prometheus::scrape_configuration(self),
+            Format::Alerts if self.has_ingress => {
+                alerts::with_ingress(&self.output.cluster, self.wanted.0, self.wanted.1)
+            }
             Format::Alerts => alerts(&self.output.cluster, self.wanted.0, self.wanted.1),
             Format::Dashboard => dashboard(&self.output.cluster),
             Format::Terraform => terraform::import_blocks(&self.resources, self.project.as_deref()),
@@ -192,6 +197,7 @@ pub(crate) mod tests {
             },
             private_key: PathBuf::from(private_key),
             wanted: (1, 1),
+            has_ingress: false,
             resources: vec![("cloudstack_instance", "mesos-master-1".to_owned(), Id::from("id-1"))],
         }
     }

@@ -44,7 +44,7 @@ pub(super) fn scrape_configuration(export: &Export) -> String {
             true => ("master", MASTER_SERVICES),
             false => ("agent", AGENT_SERVICES),
         };
-        for service in services {
+        for service in services.iter().chain((node.is_master && export.has_ingress).then_some(&"ingress")) {
             let labels = [
                 ("cluster", cluster.as_str()),
                 ("node", &node.endpoint.name),
@@ -86,6 +86,14 @@ mod tests {
     #[test]
     fn each_service_is_read_at_the_public_address() {
         insta::assert_snapshot!(scrape_configuration(&example("/key")));
+    }
+
+    #[test]
+    fn the_ingress_is_read_on_masters() {
+        let text = scrape_configuration(&Export { has_ingress: true, ..example("/key") });
+        assert!(
+            text.contains("/metrics/172.16.0.20/ingress") && !text.contains("/metrics/172.16.0.40/ingress")
+        );
     }
 
     #[test]

@@ -49,6 +49,10 @@ pub fn to_toml(proposal: &Proposal) -> String {
         if let Some(name) = line.strip_prefix('[').and_then(|line| line.strip_suffix(']')) {
             write_rest(&mut text, section, &mut left);
             section = name;
+            // This heading opens ports, and needs `allow`.
+            if name == "ingress" && !left.keys().any(|key| key.starts_with("ingress.")) {
+                text.push_str("# ");
+            }
         }
         let Some(known) = KeyLine::parse(line) else {
             text.push_str(line);

@@ -106,6 +106,8 @@ pub(super) fn marathon(spec: &Spec, own: &Node, facts: &Facts) -> File {
         ("JAVA_TOOL_OPTIONS", format!("-Dlogback.configurationFile={}", journal::LOGBACK_CONFIG_PATH)),
     ];
     variables.extend(spec.tasks.as_ref().map(|tasks| ("MARATHON_MESOS_ROLE", tasks.role.clone())));
+    // With this feature, Marathon knows that a task is being stopped, and the ingress takes it out at once.
+    variables.extend(spec.ingress.as_ref().map(|_| ("MARATHON_ENABLE_FEATURES", "task_killing".to_owned())));
     if authenticates {
         // The address with the password is part of the secret lines.
         variables.retain(|(name, _)| *name != "MARATHON_ZK");

@@ -7,6 +7,7 @@
 
 mod agents;
 mod guard;
+mod ingress;
 mod marathon;
 mod mesos;
 pub(crate) mod metrics;
@@ -77,6 +78,7 @@ pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
     ];
     let configuration = configuration
         .into_iter()
+        .chain(spec.ingress.as_ref().map(|_| ingress::frontend()))
         .chain(guard.listeners([("mesos", GATEWAY_MESOS_PORT), ("marathon", GATEWAY_MARATHON_PORT)]));
     let configuration = configuration.collect::<Vec<_>>().join("\n");
     let file = |name: &str, text| File {
@@ -88,9 +90,10 @@ pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
         generations: protection.generations(),
         generation: protection.generation,
     });
+    let ingress_metrics = spec.ingress.as_ref().map(|_| ingress::metrics()).unwrap_or_default();
     let mut files = vec![
         File { secret, ..file("gateway.cfg", configuration) },
-        file("gateway.lua", marathon::too_large() + &metrics::service()),
+        file("gateway.lua", marathon::too_large() + &metrics::service() + &ingress_metrics),
     ];
     let Some(protection) = facts.protection.filter(|protection| protection.accepted.tls) else {
         return files;

@@ -247,6 +247,13 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
         Ok(())
     }
 
+    /// Stops the ingress of a master after its requests have ended, or after a time limit.
+    async fn drain_ingress(&self, _master: &NodeEndpoint) {}
+
+    /// Takes tasks out of the ingress, and waits until their connections have ended, or until a time limit. `tasks` has ids of
+    /// applications' tasks and of pods' instances. Those that are not stopped serve again after five minutes.
+    async fn drain_connections(&self, _masters: &[NodeEndpoint], _tasks: &[String]) {}
+
     /// Returns the agents that the leading master knows, with their total and used resources. Returns `None`
     /// if no master is leading.
     async fn agent_resources(&self, _masters: &[NodeEndpoint]) -> Option<Vec<AgentResources>> {
@@ -483,6 +490,14 @@ impl Nodes for SshNodes {
         deadline: Instant,
     ) -> Result<(), Error> {
         self.restart_services(at, services, deadline).await
+    }
+
+    async fn drain_ingress(&self, master: &NodeEndpoint) {
+        self.stop_ingress(master).await;
+    }
+
+    async fn drain_connections(&self, masters: &[NodeEndpoint], tasks: &[String]) {
+        self.drain_routes(masters, tasks).await;
     }
 
     async fn agent_resources(&self, masters: &[NodeEndpoint]) -> Option<Vec<AgentResources>> {

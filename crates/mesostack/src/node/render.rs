@@ -5,8 +5,8 @@ use std::net::Ipv4Addr;
 use serde::Serialize;
 
 use super::{
-    Configuration, Unit, containers, environment, firewall, haproxy, hosts, journal, logs, secret_part,
-    settings, tasks, unit, zookeeper,
+    Configuration, Unit, containers, environment, firewall, haproxy, hosts, ingress, journal, logs,
+    secret_part, settings, tasks, unit, zookeeper,
 };
 use crate::{
     config::{Node, Role, Spec, majority},
@@ -74,6 +74,7 @@ pub fn render_with_ensemble(spec: &Spec, ensemble: Ensemble, node: &Node, facts:
         files.extend(firewall::files(spec, &masters, node, protection));
     }
     files.extend(logs::files(spec));
+    files.extend(ingress::files(spec, &masters, node, facts));
     let disable = Unit::ALL.into_iter().filter(|unit| !enable.contains(unit)).collect();
     Configuration::new(files, enable, disable)
 }

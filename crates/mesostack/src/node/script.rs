@@ -3,7 +3,7 @@
 //!
 //! User-data has a size limit. So the script has only the parts that a node needs, without their comments.
 
-use super::{Configuration, Script, Unit, containers, firewall, journal, logs, ports};
+use super::{Configuration, Script, Unit, containers, firewall, ingress, journal, logs, ports};
 
 /// File with the digest of the applied configuration. It is written last.
 fn node_digest_file() -> String {
@@ -76,6 +76,7 @@ pub(super) fn apply_script(configuration: &Configuration) -> String {
         .variable("MARATHON", Unit::Marathon.name())
         .variable("JOURNALD_FILE", journal::JOURNALD_CONFIG_PATH)
         .then(containers::script(&configuration.files))
+        .then(ingress::script(&configuration.files))
         .text(include_str!("scripts/stop-services.sh"))
         .text(if configuration.initializes_registry { INITIALIZE_REGISTRY } else { "" })
         .text(include_str!("scripts/start-services.sh"))

@@ -84,6 +84,8 @@ pub enum SecretPart {
     Gateway { generations: Vec<u32>, generation: u32 },
     /// Certificate of the gateway.
     Certificate { addresses: Vec<Ipv4Addr>, generation: u32 },
+    /// Certificate of the ingress.
+    IngressCertificate { address: Ipv4Addr, names: Vec<String>, generation: u32 },
 }
 
 /// Creates the files of a node that consist of secrets.
@@ -226,6 +228,9 @@ impl SecretPart {
             }
             Self::Certificate { addresses, .. } => {
                 secrets.issue_certificate(addresses, today)?.expose_secret().to_owned()
+            }
+            Self::IngressCertificate { address, names, .. } => {
+                secrets.issue_ingress_certificate(*address, names, today)?.expose_secret().to_owned()
             }
         };
         contents.push_str(&text);

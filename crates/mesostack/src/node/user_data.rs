@@ -56,8 +56,9 @@ pub(crate) fn user_data_with_disk(
         write_files(&mut config, &disk.files());
     }
     let keys = Value::Object(config.clone()).to_string();
-    // Everyone who sees the machine in the cloud can read its user-data. Logins and the user's variables go over SSH.
-    let has_secrets = spec.tasks.as_ref().is_some_and(|tasks| tasks.registry_logins.is_some())
+    // Everyone who sees the machine in the cloud can read its user-data. Keys, logins and the user's variables go over SSH.
+    let has_secrets = spec.ingress.as_ref().is_some_and(|ingress| !ingress.certificates.is_empty())
+        || spec.tasks.as_ref().is_some_and(|tasks| tasks.registry_logins.is_some())
         || spec.daemons.variables().iter().any(|(_, variables)| variables.iter().next().is_some());
     if let (Bootstrap::UserData, Some(facts), false) = (spec.access.bootstrap, facts, has_secrets) {
         configuration(&mut config, spec, node, facts);

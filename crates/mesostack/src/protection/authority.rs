@@ -1,4 +1,4 @@
-//! The cluster's own certificate authority, and the certificates that it issues for the gateway.
+//! The cluster's own certificate authority, and the certificates that it issues for the gateway and the ingress.
 
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -34,19 +34,25 @@ impl Authority {
         Ok(Self { name, since: today, certificate, private_key: key.serialize_pem().into() })
     }
 
-    /// Issues a certificate for these addresses. Returns it with its private key and the authority's certificate, as HAProxy
+    /// Issues a certificate for a service with these addresses and host names. Returns it with its private key and the authority's certificate, as HAProxy
     /// reads them.
-    pub(super) fn issue(&self, addresses: &[Ipv4Addr], today: Date) -> Result<SecretString, rcgen::Error> {
+    pub(super) fn issue(
+        &self,
+        service: &str,
+        addresses: &[Ipv4Addr],
+        names: &[String],
+        today: Date,
+    ) -> Result<SecretString, rcgen::Error> {
         let issuer = Issuer::new(
             parameters(&self.name, self.since)?,
             KeyPair::from_pem(self.private_key.expose_secret())?,
         );
-        let mut parameters = CertificateParams::new(Vec::new())?;
+        let mut parameters = CertificateParams::new(names)?;
         parameters.distinguished_name = DistinguishedName::new();
         let addresses = addresses.iter().map(|address| SanType::IpAddress(IpAddr::V4(*address)));
-        parameters.subject_alt_names = addresses.collect();
+        parameters.subject_alt_names.extend(addresses);
         // OpenSSL takes a certificate with the name of its issuer for a self-signed one.
-        parameters.distinguished_name.push(DnType::CommonName, format!("{}, gateway", self.name));
+        parameters.distinguished_name.push(DnType::CommonName, format!("{}, {service}", self.name));
         parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
         parameters.use_authority_key_identifier_extension = true;
         set_validity(&mut parameters, today, today.saturating_add(CERTIFICATE_DAYS.days()));

@@ -124,7 +124,17 @@ impl Secrets {
         addresses: &[Ipv4Addr],
         today: Date,
     ) -> Result<SecretString, rcgen::Error> {
-        self.authority.issue(addresses, today)
+        self.authority.issue("gateway", addresses, &[], today)
+    }
+
+    /// Issues a certificate for the public address and the host names of applications, with its private key.
+    pub(crate) fn issue_ingress_certificate(
+        &self,
+        address: Ipv4Addr,
+        names: &[String],
+        today: Date,
+    ) -> Result<SecretString, rcgen::Error> {
+        self.authority.issue("ingress", &[address], names, today)
     }
 
     /// Returns the contents of the file for the masters.

@@ -1,5 +1,7 @@
 //! Judgement of what a probe has done so far.
 
+use std::net::Ipv4Addr;
+
 use mesos::{Health, Instance};
 
 use super::{
@@ -20,6 +22,8 @@ pub(super) struct Observation {
     pub(super) sandbox_error: Option<String>,
     /// Reply of the task's web server, or why there is none.
     pub(super) reply: Option<Result<String, String>>,
+    /// Replies of each master's ingress to a request for the task's route, or why there are none.
+    pub(super) routed: Vec<(Ipv4Addr, String)>,
     /// Number of periods in which CFS has throttled the task; `Some(0)` also if the agent does not count them.
     pub(super) throttled: Option<u64>,
 }
@@ -43,6 +47,8 @@ pub(super) enum Verdict {
 /// Next step when agents do not do what `[tasks]` says.
 const APPLY_TASKS: &str = "`mesostack plan` shows whether the agents have the file's [tasks], and whether flags of your own \
                            replace it";
+/// Next step when the ingress does not serve a task.
+const INGRESS: &str = "`mesostack logs master-1 --service ingress` shows what the ingress of a master did";
 /// Parts of messages about an image that was not fetched, from Docker and from Mesos.
 const PULL_FAILURES: [&str; 6] =
     [" pull ", "manifest", "'curl'", "Unexpected HTTP response", "blob", "registry"];
@@ -58,7 +64,7 @@ impl Observation {
         self.instance.as_ref().is_some_and(|instance| instance.is_running)
     }
 
-    fn is_healthy(&self) -> bool {
+    pub(super) fn is_healthy(&self) -> bool {
         self.instance.as_ref().is_some_and(|instance| instance.health == Some(Health::Passing))
     }
 
@@ -141,6 +147,20 @@ pub(super) fn judge(check: CheckName, probe: &Probe, seen: &Observation) -> Verd
                 Verdict::Failed(Failure::new(message, APPLY_TASKS))
             }
             None => no_output(probe, seen),
+        },
+        CheckName::Route => route(probe, seen),
+        CheckName::Name => match seen.printed(probe, "resolves to") {
+            Some(address) if address == probe.place.node.address.to_string() => {
+                Verdict::Passed("the task resolves its name in marathon.mesos".to_owned())
+            }
+            Some(address) => Verdict::Failed(Failure::new(
+                format!("the task's name has the address {}", one_line(address)),
+                INGRESS,
+            )),
+            None => Verdict::Waiting(Failure::new(
+                "the task has not resolved its name in marathon.mesos",
+                "names need nodes from an image that was built with [ingress]: `mesostack image build`, `mesostack upgrade`",
+            )),
         },
         CheckName::Volume => match seen.printed(probe, "is kept") {
             Some(_) => Verdict::Passed("a second task has read what the first one wrote".to_owned()),
@@ -230,6 +250,17 @@ fn reply(probe: &Probe, seen: &Observation) -> Verdict {
     Verdict::Waiting(Failure::new(message, next_step))
 }
 
+fn route(probe: &Probe, seen: &Observation) -> Verdict {
+    let message = match seen.routed.iter().find(|(_, reply)| !reply.contains(&probe.name)) {
+        _ if seen.routed.is_empty() => "the task is not healthy, so it has no route".to_owned(),
+        None => return Verdict::Passed("the ingress of each master leads to the task".to_owned()),
+        Some((master, reply)) => {
+            format!("the ingress of {master} does not lead to the task: {}", one_line(reply))
+        }
+    };
+    Verdict::Waiting(Failure::new(message, INGRESS))
+}
+
 fn health(probe: &Probe, seen: &Observation, passed: &str) -> Verdict {
     match seen.health_failure() {
         _ if seen.is_healthy() => Verdict::Passed(passed.to_owned()),
@@ -251,8 +282,6 @@ fn health(probe: &Probe, seen: &Observation, passed: &str) -> Verdict {
 /// Messages and log lines are those of Mesos 1.11.0.
 #[cfg(test)]
 mod tests {
-    use std::net::Ipv4Addr;
-
     use super::{super::placement::Place, *};
     use crate::config::{Node, Role};
 

@@ -89,6 +89,8 @@ pub enum CheckName {
     DockerBridge,
     MesosImage,
     MesosBridge,
+    Route,
+    Name,
 }
 
 /// Result of a check.
@@ -216,7 +218,9 @@ fn plan(request: &Request<'_>, placement: &Placement) -> (Vec<Probe>, Vec<Check>
                     )
                 },
             ));
-            probes.extend(probe);
+            let has_route = *gets_all && kind == Kind::Web;
+            probes
+                .extend(probe.map(|probe| if has_route { probe.with_ingress(request.spec) } else { probe }));
         }
     }
     checks.extend(placement.inactive.iter().map(|node| {
@@ -260,6 +264,8 @@ impl fmt::Display for CheckName {
             Self::DockerBridge => "Docker bridge",
             Self::MesosImage => "Mesos image",
             Self::MesosBridge => "Mesos bridge",
+            Self::Route => "route",
+            Self::Name => "name",
         })
     }
 }

@@ -1,10 +1,12 @@
 //! Probes: the applications and pods that the checks need, and their definitions.
 
+use std::net::Ipv4Addr;
+
 use mesos::{DefinitionKind, RunSpec};
 use serde_json::{Value, json};
 
 use super::{CheckName, placement::Place};
-use crate::config::Tasks;
+use crate::config::{Spec, Tasks};
 
 /// Start of every probe's id, after the slash. Ids of its tasks, executors and reservations contain it too.
 pub(super) const PREFIX: &str = "mesostack-verify-";
@@ -95,6 +97,8 @@ pub(super) struct Probe {
     pub(super) user: Option<String>,
     /// False if the agent cannot run the command checks of pods.
     pub(super) checks_pod: bool,
+    /// Value of `HAPROXY_GROUP` for a probe with a route, and the masters that have to serve the route.
+    pub(super) ingress: Option<(String, Vec<Ipv4Addr>)>,
 }
 
 /// Returns true for a probe of any run. A user's application would need both the name and the label.
@@ -114,7 +118,23 @@ impl Probe {
             image: image.to_owned(),
             user: tasks.map(|tasks| tasks.user.clone()),
             checks_pod: true,
+            ingress: None,
         }
+    }
+
+    /// Adds the checks of a route and a name, if the file has an ingress.
+    pub(super) fn with_ingress(mut self, spec: &Spec) -> Self {
+        if let Some(group) = spec.ingress.as_ref().and_then(|ingress| ingress.groups.first()) {
+            self.checks.extend([CheckName::Route, CheckName::Name]);
+            self.ingress =
+                Some((group.clone(), spec.masters().iter().map(|master| master.address).collect()));
+        }
+        self
+    }
+
+    /// Host name of its route. No public name server has it.
+    pub(super) fn route_host(&self) -> String {
+        format!("{}.invalid", self.name)
     }
 
     pub(super) fn id(&self) -> String {
@@ -185,6 +205,11 @@ impl Probe {
             if own[field].is_null() {
                 own[field] = value;
             }
+        }
+        if let Some((group, _)) = &self.ingress {
+            own["labels"]["HAPROXY_GROUP"] = json!(group);
+            own["labels"]["HAPROXY_0_VHOST"] = json!(self.route_host());
+            own["env"]["OWN_NAME"] = json!(format!("{}.marathon.mesos", self.name));
         }
         own
     }

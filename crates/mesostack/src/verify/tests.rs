@@ -31,6 +31,14 @@ impl Cluster {
     fn answer(&mut self, port: u16, request: &hyper::Request<Bytes>) -> Option<Value> {
         let path = request.uri().path();
         let names = self.created.iter().map(|id| &id[1..]);
+        if port == 80 {
+            let host = request.headers()["host"].to_str().unwrap();
+            let routed = self.definitions.values().filter(|one| one["labels"]["HAPROXY_0_VHOST"] == host);
+            return routed
+                .filter(|one| one["labels"]["HAPROXY_GROUP"] == "served")
+                .map(|one| one["id"].clone())
+                .next();
+        }
         if port == TASK_PORT {
             assert!(!request.headers().contains_key("authorization"), "a task gets the password");
             return Some(json!(names.collect::<Vec<_>>()));
@@ -56,7 +64,7 @@ impl Cluster {
             }
             "read" => {
                 let lines = names.map(|name| {
-                    format!("{name} user nobody\n{name} listens\n{name} takes\n{name} is kept\n")
+                    format!("{name} user nobody\n{name} listens\n{name} takes\n{name} is kept\n{name} resolves to 172.16.0.100\n")
                 });
                 json!({ "data": lines.collect::<String>() })
             }
@@ -152,6 +160,20 @@ async fn all_promises_are_checked_and_the_reservation_is_gone_at_the_end() {
     assert!(report.passed, "{report:#?}");
     assert_eq!((with_outcome(&report, Outcome::Passed).len(), report.checks.len()), (12, 12));
     assert_eq!((cluster.created.len(), cluster.definitions.len(), cluster.reservations.len()), (8, 0, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_ingress_has_to_serve_the_web_servers_route_and_its_name() {
+    for (lines, failed) in [
+        ("ingress.groups = ['served']", [].as_slice()),
+        ("", &["agent-1 route"]),
+        ("ingress.groups = ['served']\ncluster.first_agent = 101", &["agent-1 name"]),
+    ] {
+        let spec = spec(&format!("cluster.agents = 1\ningress.allow = ['0.0.0.0/0']\n{lines}"));
+        let (report, _) = run(&spec, cluster_of(&spec), NEVER).await;
+        assert_eq!(with_outcome(&report, Outcome::Failed), failed, "{report:#?}");
+        assert_eq!(with_outcome(&report, Outcome::Passed).len(), 6 - failed.len());
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,7 +1,8 @@
 //! Starts a probe, and observes it until its checks are decided.
 
-use std::{io, time::Duration};
+use std::{io, net::Ipv4Addr, time::Duration};
 
+use futures::future::join_all;
 use mesos::{ChangeReply, Error, Executor};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -15,7 +16,10 @@ use super::{
     judge::{Failure, Observation, Verdict, judge},
     probe::Probe,
 };
-use crate::node::{ApplicationCause, ApplicationProblem, read_problems};
+use crate::{
+    config::Ingress,
+    node::{ApplicationCause, ApplicationProblem, read_problems},
+};
 
 /// Pause between two observations.
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
@@ -149,19 +153,32 @@ async fn observe_agent(
     seen.sandbox_error = read.await.err().map(|error| error.to_string());
     if let Some(port) = seen.instance.as_ref().filter(|one| one.is_running).and_then(|one| one.ports.first())
     {
-        let reply = timeout_at(Instant::now() + TASK_TIMEOUT, request(gateway, probe, *port)).await;
-        let reply = reply.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+        let reply = request(gateway, probe, probe.place.node.address, *port).await;
         seen.reply = Some(reply.map_err(|error| format!("port {port}: {error}")));
+    }
+    if let Some((_, masters)) = probe.ingress.as_ref().filter(|_| seen.is_healthy()) {
+        let replies = masters.iter().map(async |master| {
+            let reply = request(gateway, probe, *master, Ingress::HTTP_PORT).await;
+            (*master, reply.unwrap_or_else(|error| error.to_string()))
+        });
+        seen.routed = join_all(replies).await;
     }
 }
 
-/// Sends a request from the master to a task. The clients of `mesos` would send the operator's password along.
-async fn request(gateway: &Gateway, probe: &Probe, port: u16) -> io::Result<String> {
-    let mut stream = gateway.connect.connect(&probe.place.node.address.to_string(), port).await?;
-    stream.write_all(b"GET / HTTP/1.0\r\n\r\n").await?;
-    let mut reply = Vec::new();
-    stream.take(4096).read_to_end(&mut reply).await?;
-    Ok(String::from_utf8_lossy(&reply).into_owned())
+/// Sends a request from the master to a task or to its route. The clients of `mesos` would send the operator's password along.
+async fn request(gateway: &Gateway, probe: &Probe, address: Ipv4Addr, port: u16) -> io::Result<String> {
+    let exchange = async {
+        let mut stream = gateway.connect.connect(&address.to_string(), port).await?;
+        stream
+            .write_all(format!("GET / HTTP/1.0\r\nHost: {}\r\n\r\n", probe.route_host()).as_bytes())
+            .await?;
+        let mut reply = Vec::new();
+        stream.take(4096).read_to_end(&mut reply).await?;
+        Ok(String::from_utf8_lossy(&reply).into_owned())
+    };
+    timeout_at(Instant::now() + TASK_TIMEOUT, exchange)
+        .await
+        .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }
 
 /// Asks Marathon why it has not launched a probe.

@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 mod daemons;
+mod ingress;
 mod metrics;
 mod protected;
 #[path = "../rendered/mod.rs"]

@@ -12,7 +12,7 @@ use tokio::{
 use crate::{Cluster, MESOS, rendered::spec_for_network};
 
 /// Answers the first bytes of each connection, and closes it.
-async fn serve(address: Ipv4Addr, port: u16, reply: String) {
+pub(crate) async fn serve(address: Ipv4Addr, port: u16, reply: String) {
     let listener = TcpListener::bind((address, port)).await.unwrap();
     tokio::spawn(async move {
         while let Ok((mut stream, _)) = listener.accept().await {
@@ -25,7 +25,7 @@ async fn serve(address: Ipv4Addr, port: u16, reply: String) {
     });
 }
 
-fn page(text: &str) -> String {
+pub(crate) fn page(text: &str) -> String {
     format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{text}", text.len())
 }
 
@@ -60,7 +60,7 @@ async fn start(network: Ipv4Addr, lua: &str) -> (Cluster, Vec<Ipv4Addr>, Ipv4Add
 }
 
 /// Returns the metrics of a service. Each line has to be a comment, or a name with labels and a number.
-async fn metrics(cluster: &Cluster, node: Ipv4Addr, service: &str) -> String {
+pub(crate) async fn metrics(cluster: &Cluster, node: Ipv4Addr, service: &str) -> String {
     let answer = cluster.ask(MESOS, &format!("/metrics/{node}/{service}")).await.unwrap();
     let (head, text) = answer.split_once("\r\n\r\n").unwrap();
     assert!(head.starts_with("HTTP/1.1 200") && head.contains("text/plain; version=0.0.4"), "{answer}");

@@ -18,6 +18,7 @@ mod few_hosts;
 mod firewalls;
 mod given_address;
 mod heal;
+mod ingress;
 mod lagging;
 mod leaders;
 mod lifecycle;

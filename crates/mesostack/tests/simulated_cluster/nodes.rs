@@ -90,6 +90,8 @@ pub(crate) struct FakeNodes {
     pub(crate) disks: MasterDisks,
     /// The applications of Marathon.
     pub(crate) applications: Arc<Mutex<Applications>>,
+    /// The masters whose ingress was drained, in their order.
+    pub(crate) ingress_drains: Mutex<Vec<String>>,
     /// Masters that are restarting.
     restarting: Mutex<BTreeSet<String>>,
 }
@@ -271,6 +273,10 @@ impl Nodes for FakeNodes {
     ) -> Result<Option<SecretString>, node::Error> {
         self.wait_until_reachable(at, deadline).await?;
         Ok(self.passwords.lock().expect("no panic").of_master(at))
+    }
+
+    async fn drain_ingress(&self, master: &NodeEndpoint) {
+        self.ingress_drains.lock().expect("no panic").push(master.node.name());
     }
 
     async fn save_secrets(

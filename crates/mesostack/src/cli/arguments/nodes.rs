@@ -113,4 +113,6 @@ pub(crate) enum Service {
     Gateway,
     /// Ends tasks of killed executors, and tasks that fill the disk
     Tasks,
+    /// Routes and names of applications
+    Ingress,
 }

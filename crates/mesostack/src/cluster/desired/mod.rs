@@ -63,6 +63,19 @@ pub struct WantedLoadBalancerRule {
     pub private_port: u16,
 }
 
+impl WantedLoadBalancerRule {
+    /// Name of the ingress' rules.
+    const INGRESS: &str = "ingress";
+
+    /// Returns the name, with the port if several rules share it.
+    pub(crate) fn name_in_cloud(self) -> String {
+        match self.name {
+            Self::INGRESS => format!("{}-{}", self.name, self.public_port),
+            name => name.to_owned(),
+        }
+    }
+}
+
 /// Virtual machine of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WantedMachine {
@@ -92,7 +105,7 @@ impl HasName for WantedMachine {
 impl Desired {
     /// Builds the resources for `spec` as if no agent existed yet.
     pub fn of(spec: &Spec, key: Option<OperatorKey>) -> Self {
-        let desired = Self {
+        let mut desired = Self {
             key,
             changes: RequestedChanges::default(),
             moves: MoveOptions::default(),
@@ -116,6 +129,13 @@ impl Desired {
             machines: NameIndex::default(),
             spec: spec.clone(),
         };
+        let ports = spec.ingress.iter().flat_map(config::Ingress::public_ports);
+        let rules = ports.map(|port| WantedLoadBalancerRule {
+            name: WantedLoadBalancerRule::INGRESS,
+            public_port: port,
+            private_port: port,
+        });
+        desired.load_balancer_rules.extend(rules);
         desired.with_agents(spec.agents())
     }
 
@@ -217,7 +237,10 @@ impl Desired {
             forwards.into_iter().filter_map(|(first, last)| Some(OpenPortRange::new(first, last?, allow())));
         let interfaces =
             [config::MESOS_PORT, config::MARATHON_PORT].map(|port| OpenPortRange::new(port, port, allow()));
-        let openings = ssh.chain(interfaces).collect();
+        let ingress = spec.ingress.iter().flat_map(|ingress| {
+            ingress.public_ports().map(|port| OpenPortRange::new(port, port, ingress.allow.iter().copied()))
+        });
+        let openings = ssh.chain(interfaces).chain(ingress).collect();
         let wanted = |node: Node| {
             let (offering_path, offering) = match node.role {
                 Role::Master => ("cluster.master_offering".into(), &*spec.cluster.master_offering),

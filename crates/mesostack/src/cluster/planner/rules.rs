@@ -25,6 +25,7 @@ use crate::cluster::{
         DeletePortForwardingRule, OpenEgress, OpenPorts, RuleKind, SSH,
     },
 };
+use crate::config::Ingress;
 
 /// Reports other rules on ports that the cluster needs. Only removing them would free the port.
 pub(super) fn check(
@@ -151,7 +152,18 @@ pub(super) fn firewall_steps(
         true => BTreeSet::new(),
         false => open_ports::disallowed(&desired.open_ports, &present),
     };
-    let not_allowed = excessive.iter().map(|at| (rules[*at].0, "not in access.allow"));
+    let not_allowed = excessive.iter().map(|at| {
+        let (rule, range) = &rules[*at];
+        let mut ports = desired.spec.ingress.iter().flat_map(Ingress::public_ports);
+        (
+            *rule,
+            if ports.any(|port| port == range.first) {
+                "not in ingress.allow"
+            } else {
+                "not in access.allow"
+            },
+        )
+    });
     let left_over = leftovers.firewall_rules.iter().map(|rule| (*rule, leftovers.reason));
     let left_over = left_over.filter(|(rule, _)| excessive.iter().all(|at| rules[*at].0.id != rule.id));
     let closing = not_allowed.chain(left_over).collect::<Vec<_>>();
@@ -236,7 +248,7 @@ pub(super) fn load_balancer_steps(
     missing
         .map(|wanted| {
             let action = CreateLoadBalancerRule {
-                name: wanted.name.to_owned(),
+                name: wanted.name_in_cloud(),
                 public_port: wanted.public_port,
                 private_port: wanted.private_port,
             };

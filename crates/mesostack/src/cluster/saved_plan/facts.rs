@@ -14,7 +14,8 @@ use crate::{
         state::{MachineState, NetworkState, Observed, ResourceRef, VirtualMachine},
     },
     config::{
-        AgentAccess, AgentGroup, AntiAffinity, Bootstrap, BuildAccess, Measures, Security, Spec, Tasks,
+        AgentAccess, AgentGroup, AntiAffinity, Bootstrap, BuildAccess, Ingress, Measures, Security, Spec,
+        Tasks,
     },
 };
 
@@ -125,6 +126,7 @@ fn digest(spec: &Spec) -> String {
         security,
         tasks,
         daemons,
+        ingress,
     } = spec;
     let bootstrap = match access.bootstrap {
         Bootstrap::Ssh => "Ssh",
@@ -221,6 +223,12 @@ fn digest(spec: &Spec) -> String {
     }
     text.extend(disk_settings(spec).into_iter().map(|(path, value)| format!("\n{path}={value:?}")));
     text.extend(cloud_settings(spec).into_iter().map(|(what, value)| format!("\n{what}={value:?}")));
+    if let Some(Ingress { allow, ports, groups, names, certificates }) = ingress {
+        let certificates =
+            certificates.iter().map(|given| sha256(given.contents().expose_secret().as_bytes()));
+        let certificates = certificates.collect::<Vec<_>>();
+        text += &format!("\ningress: {allow:?}, {ports:?}, {groups:?}, {names:?}, {certificates:?}");
+    }
     sha256(text.as_bytes())
 }
 

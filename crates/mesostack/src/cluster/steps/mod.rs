@@ -17,6 +17,7 @@ mod firewall;
 mod given_address;
 mod health;
 mod hosts;
+mod ingress_drain;
 mod key_pair;
 mod leader_change;
 mod load_balancer;

@@ -100,13 +100,22 @@ impl From<&node::File> for File {
 }
 
 impl Recipe {
-    /// Loads the recipe for a file's image, with our units and what `[tasks]` needs. `standin` is the path of the program
+    /// Loads the recipe for a file's image, with our units and what `[tasks]` and `[ingress]` need. `standin` is the path of the program
     /// that makes the stand-in packages, if it is not beside this executable.
     ///
     /// # Errors
     /// As for [`Additions::load`] and [`ResolvedPackages::load`].
     pub async fn of_spec(spec: &Spec, standin: Option<&Path>) -> Result<Self> {
-        Self::load_with(&spec.image, spec.task_features(), standin).await
+        let recipe = Self::load_with(&spec.image, spec.task_features(), standin).await?;
+        Ok(if spec.ingress.is_some() { recipe.with_name_servers() } else { recipe })
+    }
+
+    /// Adds the step that installs the name servers of the ingress.
+    fn with_name_servers(mut self) -> Self {
+        let script = script(&[], &[include_str!("scripts/ingress.sh")]);
+        let at = self.steps.iter().take_while(|step| step.kind != "install_units").count();
+        self.steps.insert(at, Step { name: "install name servers", kind: "install_name_servers", script });
+        Self { digest: digest_of(&self.steps, &self.files), ..self }
     }
 
     /// Loads a recipe like [`Recipe::of_spec`], without limits and Docker.
@@ -155,7 +164,7 @@ impl Recipe {
         }));
         files.extend_from_slice(additions.uploads());
         let steps = steps(material, ours, &our_units, additions, features);
-        let digest = digest(&steps, &files, &[&[PRELUDE, WRITE_MANIFEST], SEAL_SCRIPTS].concat());
+        let digest = digest_of(&steps, &files);
         let local_files = material.local_files().next().is_some() || additions.has_local_packages;
         let unpinned = marathon_image(material).filter(|image| !image.is_pinned()).cloned();
         let marathon_image = marathon_name(material);
@@ -276,6 +285,10 @@ const WRITE_MANIFEST: &str = include_str!("scripts/manifest.sh");
 const CHECK: &[&str] = &[include_str!("scripts/marathon_starts.sh"), include_str!("scripts/check.sh")];
 const SEAL_SCRIPTS: &[&str] =
     &[include_str!("scripts/layout.sh"), include_str!("scripts/seal.sh"), include_str!("scripts/sealed.sh")];
+
+fn digest_of(steps: &[Step], files: &[File]) -> String {
+    digest(steps, files, &[&[PRELUDE, WRITE_MANIFEST], SEAL_SCRIPTS].concat())
+}
 
 fn script(variables: &[(&str, &str)], bodies: &[&str]) -> String {
     let start = Script::default().text(PRELUDE).variables(variables);

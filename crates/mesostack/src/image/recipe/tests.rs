@@ -7,6 +7,7 @@ mod additions;
 mod bases;
 mod check;
 mod clusterd;
+mod ingress;
 mod sandbox;
 mod server;
 mod tasks;

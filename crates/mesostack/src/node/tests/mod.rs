@@ -3,6 +3,7 @@
 mod applying;
 mod digests;
 mod draining;
+mod ingress;
 mod protection;
 mod reaching;
 mod removing_agents;

@@ -1,6 +1,10 @@
 #!/bin/sh
 # Prints its user, uses a processor for BUSY_SECONDS, and then answers every HTTP request with TOKEN.
+# Meanwhile it looks up OWN_NAME, which exists as soon as the task is healthy.
 echo "$TOKEN user $(id -un)"
+if [ -n "${OWN_NAME:-}" ]; then
+    (until found=$(getent hosts "$OWN_NAME"); do sleep 1; done && echo "$TOKEN resolves to ${found%% *}") &
+fi
 exec perl - <<'PERL'
 use IO::Socket::INET;
 $| = 1;

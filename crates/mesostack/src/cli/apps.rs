@@ -1,0 +1,143 @@
+//! `mesostack apps`: lists Marathon's applications and pods, with their healthy instances and addresses.
+
+use std::{fmt::Write, net::Ipv4Addr, time::Duration};
+
+use mesos::{DefinitionKind, RunSpec};
+use mesostack::{node::ApplicationRoutes, transfer::NodeSelection};
+use serde::Serialize;
+
+use super::{
+    cluster::Cluster,
+    exit::Exit,
+    report::{ErrorContext, UserError},
+    run::Run,
+    table::table,
+};
+
+/// Time limit for the cloud and the masters together.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// Largest number of addresses in a row of the table.
+const MAX_ADDRESSES: usize = 3;
+
+/// An application or a pod.
+#[derive(Debug, Serialize)]
+struct Application {
+    id: String,
+    kind: &'static str,
+    wanted: u32,
+    /// Number of instances that run and pass their health checks.
+    healthy: usize,
+    /// Agent and first port of each of them.
+    tasks: Vec<String>,
+    /// Name in the zone `mesos`.
+    name: Option<String>,
+    urls: Vec<String>,
+    remarks: Vec<String>,
+}
+
+impl Application {
+    fn of(spec: RunSpec, routes: Option<&ApplicationRoutes>, public_address: Ipv4Addr) -> Self {
+        let healthy = spec.instances.iter().filter(|one| one.is_ready);
+        Self {
+            kind: if spec.kind == DefinitionKind::Pod { "pod" } else { "application" },
+            wanted: spec.wanted,
+            healthy: healthy.clone().count(),
+            tasks: healthy.filter_map(|one| Some(format!("{}:{}", one.host, one.ports.first()?))).collect(),
+            name: routes.and_then(|routes| routes.name.clone()),
+            urls: routes.map(|routes| routes.urls(public_address)).unwrap_or_default(),
+            remarks: routes.map(|routes| routes.remarks.clone()).unwrap_or_default(),
+            id: spec.id,
+        }
+    }
+}
+
+pub(super) async fn apps(run: &Run) -> miette::Result<Exit> {
+    let applications = read(run).await?;
+    run.print_answer(&applications, || text(&applications))?;
+    Ok(Exit::Done)
+}
+
+/// Asks Marathon for the instances, and the ingress of a master for names and routes.
+async fn read(run: &Run) -> miette::Result<Vec<Application>> {
+    let deadline = run.deadline(TIMEOUT);
+    let read = async {
+        let cluster = Cluster::open(run).await?;
+        let masters =
+            cluster.select_endpoints(&cluster.observe_existing().await?, &NodeSelection::Masters)?;
+        let nodes = cluster.nodes()?;
+        let (Some(marathon), Some(first)) =
+            (nodes.leading_marathon(&masters, deadline).await, masters.first())
+        else {
+            return Err(UserError::new("no Marathon leads", "`mesostack status` shows why").into());
+        };
+        let mut specs = marathon.run_specs(deadline).await.context("could not list the applications")?;
+        specs.sort_by(|one, other| one.id.cmp(&other.id));
+        let mut routes = None;
+        for at in masters.iter().filter(|_| cluster.spec().ingress.is_some()) {
+            let report = nodes.ingress_report(at, deadline).await.ok();
+            routes = report.and_then(|report| report.applications().map(<[_]>::to_vec));
+            if routes.is_some() {
+                break;
+            }
+        }
+        if cluster.spec().ingress.is_some() && routes.is_none() {
+            run.print_note("no master's ingress has named its routes: `mesostack status` shows why");
+        }
+        let of = |spec: RunSpec| {
+            let routes = routes.iter().flatten().find(|routes| routes.id == spec.id);
+            Application::of(spec, routes, first.public_address)
+        };
+        Ok(specs.into_iter().map(of).collect())
+    };
+    run.run_cancellable(deadline, read).await
+}
+
+/// Formats a table, and the remarks below it. An application without a route has its tasks' addresses.
+fn text(applications: &[Application]) -> String {
+    if applications.is_empty() {
+        return "Marathon has no applications".to_owned();
+    }
+    let row = |one: &Application| {
+        let all = if one.urls.is_empty() { &one.tasks } else { &one.urls };
+        let mut addresses = all[..all.len().min(MAX_ADDRESSES)].join(", ");
+        if all.len() > MAX_ADDRESSES {
+            let _ = write!(addresses, " and {} more", all.len() - MAX_ADDRESSES);
+        }
+        let name = one.name.clone().unwrap_or_else(|| "-".to_owned());
+        [one.id.clone(), format!("{} of {}", one.healthy, one.wanted), name, addresses]
+    };
+    let mut text =
+        table(["ID", "HEALTHY", "NAME", "ADDRESSES"], &applications.iter().map(row).collect::<Vec<_>>());
+    for one in applications {
+        for remark in &one.remarks {
+            let _ = write!(text, "\n! {}: {remark}", one.id);
+        }
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_row_has_the_routes_or_else_the_first_tasks() {
+        let application = |id: &str, urls: &[&str], remarks: &[&str]| Application {
+            id: id.to_owned(),
+            kind: "application",
+            wanted: 5,
+            healthy: 4,
+            tasks: (1..=4).map(|number| format!("a:{number}")).collect(),
+            name: urls.first().map(|_| "web.marathon.mesos".to_owned()),
+            urls: urls.iter().map(ToString::to_string).collect(),
+            remarks: remarks.iter().map(ToString::to_string).collect(),
+        };
+        assert_eq!(
+            text(&[application("/db", &[], &["a remark"]), application("/web", &["http://a.example/"], &[])]),
+            "ID    HEALTHY  NAME                ADDRESSES\n\
+             /db   4 of 5   -                   a:1, a:2, a:3 and 1 more\n\
+             /web  4 of 5   web.marathon.mesos  http://a.example/\n\
+             ! /db: a remark"
+        );
+    }
+}

@@ -1,0 +1,197 @@
+//! The section `[ingress]`: how applications are reached from outside.
+
+use std::collections::BTreeSet;
+
+use ipnet::Ipv4Net;
+use toml::de::DeValue;
+
+use super::{
+    AgentAccess, GivenCertificate, Spec,
+    access::read_range,
+    base_path::BasePath,
+    logs::is_host,
+    problem::Problem,
+    section::{Findings, Located, Section, wrong_type},
+};
+
+/// Largest number of further ports. Each takes two rules of the router, which applies all rules again at each change.
+const MAX_PORTS: usize = 100;
+/// Value of `HAPROXY_GROUP` in marathon-lb's own examples.
+const DEFAULT_GROUP: &str = "external";
+
+/// Routes from the public address to applications, and names for tasks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Ingress {
+    /// Networks that can reach the applications. Never empty.
+    pub allow: Vec<Ipv4Net>,
+    /// TCP ports beside those of HTTP and HTTPS.
+    pub ports: BTreeSet<u16>,
+    /// Values of `HAPROXY_GROUP` that get routes. Never empty.
+    pub groups: Vec<String>,
+    /// Host names for the certificate from the cluster's authority.
+    pub names: Vec<String>,
+    /// The user's own certificates.
+    pub certificates: Vec<GivenCertificate>,
+}
+
+impl Ingress {
+    pub const HTTP_PORT: u16 = 80;
+    pub const HTTPS_PORT: u16 = 443;
+    /// Ports on which a master's own services listen. The ingress listens on the masters too.
+    pub(crate) const MASTERS_PORTS: [u16; 16] =
+        [22, 53, 2181, 2888, 3888, 5050, 5051, 8053, 8080, 9090, 9100, 15050, 18080, 18404, 18405, 18406];
+
+    /// Reads the section. Returns `None` if the file has none.
+    pub(super) fn read(mut keys: Section<'_, '_>, base_path: &BasePath) -> Option<Self> {
+        let is_group = |text: &str| !text.contains(',') && text.trim() == text;
+        let is_name = |text: &str| is_host(text.strip_prefix("*.").unwrap_or(text));
+        keys.set_default("groups", format!("[\"{DEFAULT_GROUP}\"]"));
+        let mut ingress = Self {
+            allow: read_allow(&mut keys),
+            ports: read_ports(&mut keys),
+            groups: read_texts(&mut keys, "groups", is_group, "one value of HAPROXY_GROUP"),
+            names: read_texts(
+                &mut keys,
+                "names",
+                is_name,
+                "a host name such as shop.example.org or *.example.org",
+            ),
+            certificates: read_certificates(&mut keys, base_path),
+        };
+        if ingress.groups.is_empty() {
+            ingress.groups.push(DEFAULT_GROUP.to_owned());
+        }
+        let exists = keys.exists();
+        keys.reject_unknown_keys();
+        exists.then_some(ingress)
+    }
+
+    /// Lists all ports at the public address. Each leads to the same port of the masters.
+    pub fn public_ports(&self) -> impl Iterator<Item = u16> {
+        [Self::HTTP_PORT, Self::HTTPS_PORT].into_iter().chain(self.ports.iter().copied())
+    }
+}
+
+/// Reports ports that nodes have for SSH, and names without an authority.
+pub(super) fn check(spec: &Spec, found: &mut Findings) {
+    let Some(ingress) = &spec.ingress else { return };
+    let agents =
+        if spec.access.agents == AgentAccess::PortForwarding { spec.cluster.all_agents() } else { 0 };
+    let ranges = [
+        ("master", spec.access.first_master_port, spec.cluster.masters),
+        ("agent", spec.access.first_agent_port, agents),
+    ];
+    for (role, first, count) in ranges {
+        if let Some(port) =
+            ingress.public_ports().find(|port| port.checked_sub(first).is_some_and(|at| at < count))
+        {
+            let key = format!("access.first_{role}_port");
+            let span = found.spans.of(if ingress.ports.contains(&port) { "ingress.ports" } else { &key });
+            let message =
+                format!("the ingress and SSH to {role}-{} both need the port {port}", port - first + 1);
+            found.add_problem(Problem::new(span, message).help(format!("change `ingress.ports` or `{key}`")));
+        }
+    }
+    if spec.security.measures.is_empty() && !ingress.names.is_empty() {
+        let message = "`ingress.names` has no effect in a cluster without protection, which has no authority";
+        found.warn("ingress.names", message);
+    }
+}
+
+fn read_allow(keys: &mut Section<'_, '_>) -> Vec<Ipv4Net> {
+    let is_missing = keys.value("allow").is_none();
+    let entries = keys.texts("allow");
+    if keys.exists() && (is_missing || entries.as_ref().is_some_and(|entries| entries.value.is_empty())) {
+        let problem =
+            keys.missing_key("`ingress.allow` names no network: it says who can reach the applications");
+        keys.found.add_problem(
+            problem.help("allow = [\"0.0.0.0/0\"] opens them to the whole internet, and leaves SSH as it is"),
+        );
+    }
+    let mut allow = Vec::new();
+    for Located { value, span } in entries.into_iter().flat_map(|entries| entries.value) {
+        match read_range(&value) {
+            Ok(range) => allow.push(range),
+            Err(message) => keys.found.add_problem(Problem::new(span, message)),
+        }
+    }
+    allow
+}
+
+fn read_texts(
+    keys: &mut Section<'_, '_>,
+    key: &'static str,
+    is_valid: impl Fn(&str) -> bool,
+    what: &str,
+) -> Vec<String> {
+    let entries = keys.texts(key).map(|entries| entries.value).unwrap_or_default();
+    for Located { value, span } in entries.iter().filter(|entry| !is_valid(&entry.value)) {
+        keys.found.add_problem(Problem::new(span.clone(), format!("`{value}` is not {what}")));
+    }
+    entries.into_iter().map(|entry| entry.value).collect()
+}
+
+fn read_ports(keys: &mut Section<'_, '_>) -> BTreeSet<u16> {
+    const PATH: &str = "ingress.ports";
+    let mut ports = BTreeSet::new();
+    let Some(value) = keys.value("ports") else { return ports };
+    let DeValue::Array(entries) = value.get_ref() else {
+        keys.found.add_problem(wrong_type(
+            PATH,
+            value.span(),
+            "a list of ports, such as [10000]",
+            value.get_ref(),
+        ));
+        return ports;
+    };
+    for entry in entries {
+        let number = entry.get_ref().as_integer();
+        let message =
+            match number.and_then(|number| u16::from_str_radix(number.as_str(), number.radix()).ok()) {
+                None | Some(0) => format!("`{PATH}` must have whole numbers from 1 to 65535"),
+                Some(port @ (Ingress::HTTP_PORT | Ingress::HTTPS_PORT)) => {
+                    format!("the port {port} is open for host names already; remove it from `{PATH}`")
+                }
+                Some(port) if Ingress::MASTERS_PORTS.contains(&port) => {
+                    format!("a service of the cluster has the port {port}; choose another, such as 10000")
+                }
+                Some(port) => {
+                    ports.insert(port);
+                    continue;
+                }
+            };
+        keys.found.add_problem(Problem::new(entry.span(), message));
+    }
+    if ports.len() > MAX_PORTS {
+        let problem = Problem::new(value.span(), format!("`{PATH}` has more than {MAX_PORTS} ports"));
+        keys.found.add_problem(problem.help("applications with host names share the ports 80 and 443"));
+    }
+    ports
+}
+
+fn read_certificates(section: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<GivenCertificate> {
+    const PATH: &str = "ingress.certificates";
+    const EXPECTED: &str = "a list of { certificate = \"…\", private_key = \"…\" }";
+    let mut certificates = Vec::new();
+    let Some(value) = section.value("certificates") else { return certificates };
+    let DeValue::Array(entries) = value.get_ref() else {
+        section.found.add_problem(wrong_type(PATH, value.span(), EXPECTED, value.get_ref()));
+        return certificates;
+    };
+    for entry in entries {
+        let DeValue::Table(table) = entry.get_ref() else {
+            section.found.add_problem(wrong_type(PATH, entry.span(), EXPECTED, entry.get_ref()));
+            continue;
+        };
+        let mut keys = Section::inline(PATH, entry.span(), table, section.found);
+        if !keys.contains("certificate") {
+            keys.found.add_problem(Problem::new(entry.span(), "this entry needs `certificate`"));
+        }
+        let mut path = |key| keys.optional_text(key).map(|text| base_path.resolve(&text.value));
+        let (certificate, private_key) = (path("certificate"), path("private_key"));
+        certificates.extend(certificate.map(|certificate| GivenCertificate::new(certificate, private_key)));
+        keys.reject_unknown_keys();
+    }
+    certificates
+}

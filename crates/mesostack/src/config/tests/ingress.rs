@@ -1,0 +1,50 @@
+//! The section `[ingress]`.
+
+use super::*;
+
+fn with_ingress(lines: &str) -> String {
+    format!("{MINIMAL}[ingress]\nallow = [\"0.0.0.0/0\"]\n{lines}\n")
+}
+
+#[test]
+fn a_public_ingress_leaves_access_as_it_is() {
+    assert_eq!(accepted(MINIMAL).spec.ingress, None);
+    let Document { spec, warnings, .. } = accepted(&with_ingress("ports = [10001, 10000, 10001]"));
+    let ingress = spec.ingress.expect("an ingress");
+    assert_eq!(ingress.public_ports().collect::<Vec<_>>(), [80, 443, 10000, 10001]);
+    assert_eq!((ingress.groups, warnings), (vec!["external".to_owned()], Vec::new()));
+    assert_eq!(spec.access, accepted(MINIMAL).spec.access);
+}
+
+#[test]
+fn mistakes_are_reported_at_their_lines() {
+    refused(&format!("{MINIMAL}[ingress]"), "`ingress.allow` names no network", "[ingress]");
+    refused(&format!("{MINIMAL}[ingress]\nallow = []"), "`ingress.allow` names no network", "[ingress]");
+    let many = format!("ports = {:?}", (10000..=10100).collect::<Vec<_>>());
+    for (line, what) in [
+        ("ports = 10000", "a list of ports"),
+        ("ports = [65536]", "from 1 to 65535"),
+        ("ports = [\"10000\"]", "from 1 to 65535"),
+        ("ports = [443]", "open for host names already"),
+        ("ports = [2181]", "a service of the cluster has the port 2181"),
+        ("ports = [1223]", "SSH to master-2"),
+        ("ports = [2222]", "SSH to agent-1"),
+        (&many, "more than 100"),
+        ("groups = [\"a,b\"]", "not one value"),
+        ("names = [\"https://a.example\"]", "not a host name"),
+        ("certificates = [\"a.pem\"]", "a list of { certificate"),
+        ("certificates = [{ private_key = \"a.key\" }]", "needs `certificate`"),
+    ] {
+        refused(&with_ingress(line), what, line);
+    }
+}
+
+#[test]
+fn a_file_without_a_certificate_is_refused() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("mesostack.toml");
+    std::fs::write(&path, with_ingress("certificates = [{ certificate = \"a.pem\" }]")).expect("a file");
+    std::fs::write(folder.path().join("a.pem"), "a text").expect("a file");
+    let error = Document::read(&path).expect_err("the file is refused");
+    assert!(error.problems().iter().any(|problem| problem.message.contains("a.pem")));
+}

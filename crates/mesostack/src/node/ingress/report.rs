@@ -1,0 +1,154 @@
+//! The follower's report of a master's routes and names.
+
+use std::net::Ipv4Addr;
+
+use serde::Deserialize;
+
+use crate::node::one_line;
+
+/// Largest number of remarks about applications in a status.
+const MAX_REMARKS: usize = 10;
+/// Service that does not run on a master whose image has no NSD.
+const NAMES_SERVICE: &str = "mesostack-names";
+
+/// State of a master's ingress.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct IngressReport {
+    node: String,
+    /// Services that do not run.
+    stopped: Vec<String>,
+    applications: Option<Vec<ApplicationRoutes>>,
+}
+
+/// The name and the routes of an application or a pod.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct ApplicationRoutes {
+    pub id: String,
+    /// Name in the zone `mesos`.
+    pub name: Option<String>,
+    /// Labels without an effect, and routes that it does not get.
+    pub remarks: Vec<String>,
+    routes: Vec<Route>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+struct Route {
+    /// Host names, each followed by a path.
+    locations: Vec<String>,
+    redirects: bool,
+    port: Option<u16>,
+    is_http: bool,
+}
+
+impl IngressReport {
+    /// Parses the output of `read-report.sh`.
+    pub(super) fn parse(node: String, output: &str) -> Self {
+        #[derive(Deserialize)]
+        struct Document {
+            applications: Vec<ApplicationRoutes>,
+        }
+        let (stopped, document) = output.split_once('\n').unwrap_or_default();
+        let applications =
+            serde_json::from_str::<Document>(document).ok().map(|document| document.applications);
+        Self { node, stopped: stopped.split_whitespace().map(str::to_owned).collect(), applications }
+    }
+
+    /// Returns the applications and pods. Returns `None` if the follower has not read Marathon yet.
+    pub fn applications(&self) -> Option<&[ApplicationRoutes]> {
+        self.applications.as_deref()
+    }
+}
+
+impl ApplicationRoutes {
+    /// Lists the URLs under which the application is reached from outside.
+    pub fn urls(&self, public_address: Ipv4Addr) -> Vec<String> {
+        let mut urls = Vec::new();
+        for Route { locations, redirects, port, is_http } in &self.routes {
+            let scheme = if *redirects { "https" } else { "http" };
+            urls.extend(locations.iter().map(|location| format!("{scheme}://{location}")));
+            urls.extend(port.map(|port| match is_http {
+                true => format!("http://{public_address}:{port}/"),
+                false => format!("tcp://{public_address}:{port}"),
+            }));
+        }
+        urls
+    }
+}
+
+/// Lists what is wrong with the masters' ingress, and then the first remarks about applications.
+pub fn ingress_remarks(reports: &[IngressReport]) -> Vec<String> {
+    let of_masters = reports.iter().filter_map(|IngressReport { node, stopped, applications }| {
+        let logs = format!("`mesostack logs {node} --service ingress` shows why");
+        match (stopped.as_slice(), applications) {
+            ([], Some(_)) => None,
+            ([], None) => Some(format!("the ingress of {node} has not read Marathon yet: {logs}")),
+            ([only], _) if only == NAMES_SERVICE => Some(format!(
+                "{node} serves no names of applications: they need an image that was built with [ingress], and `mesostack upgrade`"
+            )),
+            _ => Some(format!("the ingress of {node} does not run: `mesostack plan` shows whether it is set up, and {logs}")),
+        }
+    });
+    let applications = reports.iter().find_map(IngressReport::applications).unwrap_or_default();
+    let remarks =
+        applications.iter().flat_map(|one| one.remarks.iter().map(|remark| format!("{}: {remark}", one.id)));
+    let mut remarks = remarks.map(|remark| one_line(&remark)).collect::<Vec<_>>();
+    if remarks.len() > MAX_REMARKS {
+        let others = remarks.split_off(MAX_REMARKS).len();
+        remarks.push(format!("{others} more remarks about routes; `mesostack apps` lists all"));
+    }
+    of_masters.chain(remarks).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{path::Path, process::Command};
+
+    use super::*;
+
+    /// Returns the follower's report about a web server, a database and this many applications with an unsupported label.
+    fn report(stopped: &str, unsupported: usize) -> IngressReport {
+        let program = format!(
+            "import json\nfrom definitions import *\nfrom follower import report, table, workloads\n\
+             apps = [application('/web', labels(VHOST='a.example', PATH='/x', REDIRECT_TO_HTTPS='true'), [])]\n\
+             apps += [application('/shop/db', labels(PORT='10000'), [])]\n\
+             apps += [application(f'/z{{n}}', labels(VHOST=f'z{{n}}', BACKEND_HEAD=''), []) for n in range({unsupported})]\n\
+             entries, _ = table.build(map(workloads.of_application, apps), settings(certificates='c'), table.Memory(), {{}}, ())\n\
+             print(json.dumps(report.document(entries, ())))"
+        );
+        let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+        let mut python = Command::new("python3");
+        python.env("PYTHONPATH", root.join("src/node/ingress")).current_dir(root.join("../../tests/ingress"));
+        let output = python.args(["-B", "-c", &program]).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        IngressReport::parse(
+            "master-1".into(),
+            &format!("{stopped}\n{}", String::from_utf8_lossy(&output.stdout)),
+        )
+    }
+
+    #[test]
+    fn the_followers_report_has_names_and_urls() {
+        let report = report("", 0);
+        let [database, web] = report.applications().unwrap() else { panic!("{report:?}") };
+        let address = Ipv4Addr::new(192, 0, 2, 1);
+        assert_eq!(database.name.as_deref(), Some("db-shop.marathon.mesos"));
+        assert_eq!(
+            [database.urls(address), web.urls(address)],
+            [["tcp://192.0.2.1:10000"], ["https://a.example/x"]]
+        );
+        assert_eq!(ingress_remarks(&[report]), [""; 0]);
+    }
+
+    #[test]
+    fn remarks_name_broken_masters_and_then_the_first_unsupported_labels() {
+        let absent = IngressReport::parse(
+            "master-2".into(),
+            "mesostack-ingress mesostack-follower mesostack-names \n",
+        );
+        let remarks = ingress_remarks(&[absent, report("mesostack-names ", 12)]);
+        assert!(remarks[0].starts_with("the ingress of master-2 does not run"), "{remarks:#?}");
+        assert!(remarks[1].starts_with("master-1 serves no names"), "{remarks:#?}");
+        assert_eq!(remarks[2], "/z0: the label \"HAPROXY_0_BACKEND_HEAD\" is not supported");
+        assert_eq!(remarks[12..], ["2 more remarks about routes; `mesostack apps` lists all"]);
+    }
+}

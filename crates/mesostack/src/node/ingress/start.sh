@@ -1,0 +1,59 @@
+#!/bin/bash
+# Starts the services of the ingress, or gives them their new files. Runs as root when a node is set up.
+set -eu
+cd /etc/mesostack/ingress
+# shellcheck source=/dev/null # mesostack writes it
+. ./environment
+units=/etc/systemd/system
+systemd-sysusers /etc/sysusers.d/mesostack-ingress.conf
+systemctl daemon-reload
+
+# run UNIT FILE…: enables a unit, and restarts it if its file or one of these has changed.
+run() {
+    local action=start applied=../applied/$1
+    [ "$(cat "$units/$1" "${@:2}")" = "$(cat "$applied" 2>/dev/null)" ] || action=restart
+    systemctl enable --quiet "$1"
+    systemctl "$action" "$1"
+    cat "$units/$1" "${@:2}" >"$applied"
+}
+
+# Replaces the served certificates by the delivered ones, if HAProxy accepts these.
+install_certificates() {
+    if [ -d delivered ]; then
+        printf 'defaults\n timeout client 1s\nfrontend check\n bind abns@check ssl crt %s\n' "$PWD/delivered" >check.cfg
+        if ! /usr/sbin/haproxy -c -f check.cfg >&2; then
+            rm -r delivered check.cfg
+            echo "HAProxy refuses a certificate: correct ingress.certificates, whose entries are numbered from 001" >&2
+            exit 1
+        fi
+        rm check.cfg
+        chgrp -R mesostack-ingress delivered
+        chmod -R g+rX delivered
+    fi
+    rm -rf certificates
+    [ ! -d delivered ] || mv delivered certificates
+}
+
+# An image that was built without [ingress] has no name servers. Its nodes serve routes, and resolve no names.
+if [ -x /usr/sbin/nsd ]; then
+    run mesostack-resolver.service environment resolver.conf resolver.sh
+    setting=/etc/systemd/resolved.conf.d/mesostack.conf
+    if ! cmp -s resolved.conf "$setting"; then
+        install -D -m 0644 resolved.conf "$setting"
+        if systemctl is-active --quiet systemd-resolved.service; then systemctl restart systemd-resolved.service; fi
+    fi
+    # Its name sorts after that of the image's drop-in, which describes the bridge network.
+    [ ! -e mesos-agent.conf ] || install -D -m 0644 mesos-agent.conf "$units/mesos-agent.service.d/mesostack-ingress.conf"
+    systemctl daemon-reload
+    run mesostack-resolv-conf.path
+    run mesostack-resolv-conf.service
+fi
+
+if [ -e settings.json ]; then
+    install_certificates
+    run mesostack-ingress.service
+    run mesostack-names.service
+    # At its start, the follower makes HAProxy read everything again.
+    systemctl enable --quiet mesostack-follower.service
+    systemctl restart mesostack-follower.service
+fi

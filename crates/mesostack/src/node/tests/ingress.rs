@@ -1,0 +1,118 @@
+//! Files of nodes with an ingress. The follower has tests of its own, in tests/ingress of the repository.
+
+use std::{fs, process::Command};
+
+use jiff::civil::Date;
+
+use super::*;
+use crate::{
+    config::{Ingress, Measures},
+    node::{ingress, ports},
+    protection::{Protection, Secrets},
+};
+
+fn with_ingress(lines: &str) -> Spec {
+    let text =
+        format!("cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\n[ingress]\nallow = ['0.0.0.0/0']\n{lines}");
+    Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap().0
+}
+
+/// Writes the files of the first master, with their secrets, below a new folder.
+fn written(spec: &Spec, secrets: &Secrets) -> tempfile::TempDir {
+    let facts = Facts { protection: Protection::of_new_cluster(Measures::ALL), ..facts() };
+    let configuration = render(spec, &spec.masters()[0], &facts).with_secrets(secrets, TODAY).unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    for file in configuration.files {
+        assert!(!file.contents.contains("PRIVATE KEY") || file.mode & 0o007 == 0, "{file:?}");
+        let path = folder.path().join(&file.path[1..]);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, file.contents).unwrap();
+    }
+    folder
+}
+
+const TODAY: Date = Date::constant(2026, 12, 18);
+
+fn secrets() -> Secrets {
+    Secrets::new("mesos", TODAY).unwrap().for_protection(Protection::of_new_cluster(Measures::ALL).unwrap())
+}
+
+#[test]
+fn a_master_gets_the_whole_follower_and_settings_that_it_reads() {
+    let folder = written(&with_ingress("ports = [10000]"), &secrets());
+    let program = "import pathlib, follower.follow, follower.settings\n\
+                   print(follower.settings.Settings.read(pathlib.Path('settings.json')).ports)";
+    let mut python = Command::new("python3");
+    let output = python
+        .args(["-c", program])
+        .current_dir(folder.path().join("etc/mesostack/ingress"))
+        .output()
+        .unwrap();
+    assert_eq!(output.stdout, b"[10000]\n", "{output:?}");
+}
+
+#[test]
+fn the_authority_certifies_the_public_address_and_the_listed_names_only() {
+    let secrets = secrets();
+    let folder = written(&with_ingress("names = ['*.apps.example']"), &secrets);
+    fs::write(folder.path().join("authority.pem"), secrets.authority_certificate()).unwrap();
+    let is_valid = |option, name| {
+        let arguments = ["verify", "-no_check_time", "-CAfile", "authority.pem", option, name];
+        let mut openssl = Command::new("openssl");
+        openssl.args(arguments).arg("etc/mesostack/ingress/delivered/000.pem").current_dir(folder.path());
+        openssl.output().unwrap().status.success()
+    };
+    assert!(is_valid("-verify_hostname", "shop.apps.example") && is_valid("-verify_ip", "198.18.0.10"));
+    assert!(!is_valid("-verify_hostname", "other.example"));
+}
+
+#[test]
+fn an_ingress_restarts_only_marathon_and_the_gateway_and_its_keys_restart_nothing() {
+    let (first, changed) = (with_ingress(""), with_ingress("ports = [10000]\ngroups = ['a']"));
+    let restarted = |before: &Spec, after: &Spec| {
+        let mut units = Vec::new();
+        for node in [&before.masters()[0], &before.agents()[0]] {
+            let (before, after) = (render(before, node, &facts()), render(after, node, &facts()));
+            units.extend(
+                after
+                    .enable
+                    .iter()
+                    .filter(|unit| before.restart_digest(**unit) != after.restart_digest(**unit))
+                    .copied(),
+            );
+        }
+        units
+    };
+    assert_eq!(restarted(&Spec { ingress: None, ..first.clone() }, &first), [Unit::Marathon, Unit::Gateway]);
+    assert_eq!(restarted(&first, &changed), []);
+}
+
+#[test]
+fn containers_in_the_bridge_of_mesos_get_only_the_nodes_name_server() {
+    let folder = tempfile::tempdir().unwrap();
+    let scripts = [include_str!("../scripts/prepare-bridge.sh"), include_str!("../ingress/bridge-dns.sh")];
+    let script = format!("iptables() {{ :; }}\n{}", scripts.concat()).replace("/etc/mesostack", ".");
+    let mut shell = Command::new("sh");
+    assert!(
+        shell
+            .args(["-c", &script])
+            .env("MESOS_IP", "10.0.0.7")
+            .current_dir(folder.path())
+            .status()
+            .unwrap()
+            .success()
+    );
+    let network = fs::read(folder.path().join("cni/mesos-bridge.json")).unwrap();
+    let network: serde_json::Value = serde_json::from_slice(&network).unwrap();
+    assert_eq!(network["delegate"]["dns"]["nameservers"], serde_json::json!(["10.0.0.7"]));
+}
+
+#[test]
+fn no_listed_port_can_be_one_of_a_masters_services() {
+    let gateway =
+        [GATEWAY_MESOS_PORT, GATEWAY_MARATHON_PORT, ports::GATEWAY_METRICS_PORT, ports::NODE_METRICS_PORT];
+    let own = [ingress::DNS_PORT, ingress::LEADERS_PORT, ingress::STATUS_PORT];
+    for port in ports::of_services().into_iter().chain(gateway).chain(own) {
+        assert!(Ingress::MASTERS_PORTS.contains(&port), "{port}");
+    }
+}

@@ -1,0 +1,53 @@
+//! The rules of `[ingress]` in the cloud, and the drain of a master's connections.
+
+use crate::test_cluster::{Request, TestCluster, file};
+
+fn with_ingress(masters: u16, allow: &str) -> String {
+    format!("{}[ingress]\nallow = [\"{allow}\"]\nports = [10000]\n", file(masters, 1))
+}
+
+/// Lists the ports that are open to everybody, and the load balancer rules with their numbers of members.
+async fn rules(cluster: &TestCluster, file: &str) -> (Vec<u16>, Vec<(u16, usize)>) {
+    let (_, _, observed) = cluster.plan(&cluster.client(), file).await;
+    let ranges = observed.firewall_rules.iter().filter_map(|rule| rule.open_ports.as_ref());
+    let public = ranges.filter(|range| range.sources.iter().any(|source| source.prefix_len() == 0));
+    let mut public = public.flat_map(|range| range.first..=range.last).collect::<Vec<_>>();
+    let balancers = observed.load_balancer_rules.iter().map(|rule| (rule.public_port, rule.members.len()));
+    let mut balancers = balancers.collect::<Vec<_>>();
+    public.sort_unstable();
+    balancers.sort_unstable();
+    (public, balancers)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_running_cluster_takes_an_ingress_on_narrows_it_and_prunes_it() {
+    let cluster = TestCluster::new().await;
+    let (plain, public, narrow) = (file(1, 1), with_ingress(1, "0.0.0.0/0"), with_ingress(1, "192.0.2.0/24"));
+    cluster.apply(&plain).await;
+    cluster.apply(&public).await;
+    cluster.assert_complete(&public).await;
+    let all = [80, 443, 5050, 8080, 10000].map(|port| (port, 1)).to_vec();
+    assert_eq!(rules(&cluster, &public).await, (vec![80, 443, 10000], all.clone()));
+
+    let (plan, ..) = cluster.plan(&cluster.client(), &narrow).await;
+    assert_eq!(plan.to_string().matches("not in ingress.allow").count(), 3, "{plan}");
+    cluster.apply(&narrow).await;
+    assert_eq!(rules(&cluster, &narrow).await, (Vec::new(), all));
+
+    cluster.apply(Request::pruned(plain.clone())).await;
+    cluster.assert_complete(&plain).await;
+    assert_eq!(rules(&cluster, &plain).await.1, [(5050, 1), (8080, 1)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn masters_drain_before_they_are_destroyed_and_new_ones_join_all_rules() {
+    let cluster = TestCluster::new().await;
+    let three = with_ingress(3, "0.0.0.0/0");
+    cluster.apply(&three).await;
+    for node in ["master-2", "agent-1"] {
+        cluster.apply(Request::replacing(three.clone(), node)).await;
+    }
+    assert!(rules(&cluster, &three).await.1.iter().all(|(_, members)| *members == 3));
+    cluster.apply(&with_ingress(2, "0.0.0.0/0")).await;
+    assert_eq!(*cluster.nodes.ingress_drains.lock().unwrap(), ["master-2", "master-3"]);
+}

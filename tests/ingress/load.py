@@ -1,0 +1,47 @@
+"""Sends 50 requests a second until SIGTERM, each on a new connection: load.py ADDRESS HOST
+
+Prints the number of failed requests, and then a summary.
+"""
+
+import http.client
+import signal
+import sys
+import threading
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+
+RATE = 50
+# CloudStack's router takes 5 s to give up on a lost master.
+TIMEOUT = 20
+
+
+def request(address: str, host: str) -> tuple[str, float]:
+    start = time.monotonic()
+    try:
+        with closing(http.client.HTTPConnection(address, timeout=TIMEOUT)) as connection:
+            connection.request("GET", "/", headers={"Host": host})
+            reply = connection.getresponse()
+            reply.read()
+            outcome = str(reply.status)
+    except (OSError, http.client.HTTPException) as error:
+        outcome = type(error).__name__
+    return outcome, time.monotonic() - start
+
+
+def main(address: str, host: str) -> None:
+    stop = threading.Event()
+    signal.signal(signal.SIGTERM, lambda *_: stop.set())
+    with ThreadPoolExecutor(RATE * TIMEOUT) as pool:
+        start, sent = time.monotonic(), [pool.submit(request, address, host)]
+        while not stop.is_set():
+            time.sleep(max(0, start + len(sent) / RATE - time.monotonic()))
+            sent.append(pool.submit(request, address, host))
+    outcomes = Counter(one.result()[0] for one in sent)
+    slowest = max(one.result()[1] for one in sent)
+    print(len(sent) - outcomes["200"], f"of {len(sent)} requests failed; the slowest took {slowest:.1f} s: {dict(outcomes)}")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,89 @@
+# Routes and names of applications, and failed requests while the cluster changes.
+# shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
+
+# routed HOST [PATH]: prints what the public address answers for a host name.
+routed() { curl --noproxy '*' -fsS --max-time 20 -H "Host: $1" "http://$public/${2:-}"; }
+says_hello() { [ "$("$@" 2>/dev/null)" = hello ]; }
+soon_says_hello() { within "$patience" says_hello "$@"; }
+secure() { curl --noproxy '*' -fsS --max-time 20 --cacert "$2" --resolve "$1:443:$public" "https://$1/"; }
+
+# start_with_labels NAME LABELS [CHANGE]
+start_with_labels() { change=".labels = {HAPROXY_GROUP: \"external\"} + $2 | ${3:-.}" start "$1"; }
+
+has_three() { mesostack apps --json | jq -e '.[] | select(.id == "/web") | .healthy == 3' >/dev/null && has_no_deployment; }
+
+# counts_failures NAME COMMAND…: sends requests during a command, and sets `failures`.
+counts_failures() {
+    local load summary status=0
+    within 300 has_three || return
+    python3 "$here/../ingress/load.py" "$public" web.example >load.txt &
+    load=$!
+    "${@:2}" || status=1
+    sleep 5
+    kill "$load" && wait "$load"
+    read -r failures summary <load.txt
+    note "$1: $failures $summary"
+    return "$status"
+}
+fails_no_request() { counts_failures "$@" && [ "$failures" = 0 ]; }
+
+deploy_again() { marathon /v2/apps/web/restart -X POST >/dev/null && within 300 has_no_deployment; }
+lose() { destroy_machine "$1" && sleep 30; }
+resolves() { mesostack ssh "$1" -- getent hosts "$2" </dev/null; }
+
+# on_masters COMMAND…
+on_masters() {
+    local master
+    for master in master-{1,2,3}; do mesostack ssh "$master" -- sudo "$@" </dev/null || return; done
+}
+
+serves_without_marathon() {
+    local status=0
+    on_masters systemctl stop marathon && on_masters systemctl restart mesostack-{follower,ingress,names} &&
+        soon_says_hello routed web.example && within 20 resolves agent-1 web.marathon.mesos || status=1
+    on_masters systemctl stop mesostack-names && resolves agent-1 mesos-agent-2 || status=1
+    on_masters systemctl start marathon mesostack-names && mesostack status --wait-healthy 5m && return "$status"
+}
+
+bad_labels_are_named() {
+    start_with_labels command '{HAPROXY_0_VHOST: "a\n    bind :9 \"", HAPROXY_0_BACKEND_HEAD: "x"}' &&
+        within "$patience" ends_with 0 'which is no host name' mesostack status && says_hello routed web.example && remove command
+}
+
+part_ingress() {
+    local public failures
+    openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=own.example -keyout own.key -out own.pem 2>/dev/null
+    write_file 3 3 "${with_tasks[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]" 'ports = [10000]' 'names = ["web.example"]' \
+        'certificates = [{ certificate = "own.pem", private_key = "own.key" }]'
+    need "image build with [ingress]" build_image "$program"
+    need "apply with [ingress]" mesostack apply --yes
+    need "all nodes have the image" mesostack upgrade --yes --destroy-volumes
+    log_in
+    public=$(mesostack output --json | jq -r .public_ip)
+    remove web pod
+    start_with_labels web '{HAPROXY_0_VHOST: "web.example,own.example", HAPROXY_0_PORT: "10000"}' '.instances = 3 | .cpus = 0.1'
+    start_with_labels pod '{HAPROXY_0_VHOST: "pod.example"}'
+    need "a host name" soon_says_hello routed web.example
+    check "a pod's host name" soon_says_hello routed pod.example
+    check "a listed port" says_hello curl --noproxy '*' -fsS --max-time 20 "http://$public:10000/"
+    check "a certificate from the cluster's authority" says_hello secure web.example cluster.pem
+    check "the user's certificate" says_hello secure own.example own.pem
+    check "an application's name" resolves agent-1 web.marathon.mesos
+    check "leader.mesos" resolves agent-1 leader.mesos
+    check "apps" ends_with 0 http://web.example/ mesostack apps
+    check "metrics" ends_with 0 'mesostack_ingress_up 1' curl --noproxy '*' --config cluster.curl -fsS \
+        "https://$public:5050/metrics/$(mesostack output --json | jq -r '.masters[0].address')/ingress"
+    check "labels with newlines and quotes" bad_labels_are_named
+    check "verify" mesostack verify
+    check "audit" mesostack audit
+    remove pod
+    check "routes and names stay without Marathon" serves_without_marathon
+    check "no request fails during a deployment" fails_no_request deployment deploy_again
+    need "another image" mesostack image build
+    check "no request fails during an upgrade" fails_no_request upgrade mesostack upgrade --yes
+    check "requests after a destroyed agent" counts_failures "destroyed agent" lose "$(addresses web | sed 's/^mesos-//; s/[.:].*//;q')"
+    need "heal of the agent" mesostack heal --yes
+    check "requests after a destroyed master" counts_failures "destroyed master" lose master-1
+    need "heal of the master" mesostack heal --yes
+    remove web
+}
