@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use ipnet::Ipv4Net;
 use toml::Value;
 
+use super::web_server::PORT as WEB_PORT;
 use crate::cli::arguments::DemoPackages;
 
 /// The folder of the demo.
@@ -77,7 +78,10 @@ impl DemoConfig {
              agents = 3\n\n\
              [tasks]\n\
              limits = false      # both need a kernel of their own: see `mesostack zone up --qemu`\n\
-             docker = false\n",
+             docker = false\n\n\
+             [ingress]\n\
+             allow = [{allow}]\n\
+             ports = [{WEB_PORT}]\n",
             api_url = text(&self.api_url),
             command = Value::from(credentials.map(Value::from).to_vec()),
             zone = text(&self.zone),

@@ -239,7 +239,7 @@ struct Summary {
     packages: Option<DemoPackages>,
     /// The reason why the build with ClusterD's packages failed.
     instead_of_clusterd: Option<String>,
-    /// The address of one of the web server's tasks, in the cluster's network.
+    /// The URL of the web server at the public address.
     web_url: Option<String>,
     /// The reason why the web server does not answer.
     web_problem: Option<String>,
@@ -280,13 +280,9 @@ fn text(
         }
         if let Some(master) = masters.first() {
             let _ = writeln!(text, "  SSH       {program} --file {file} ssh {}", master.name);
-            if let Some(url) = &summary.web_url {
-                let _ = writeln!(
-                    text,
-                    "  Web       {program} --file {file} ssh {} -- curl -s {url}",
-                    master.name
-                );
-            }
+        }
+        if let Some(url) = &summary.web_url {
+            let _ = writeln!(text, "  Web       {url}");
         }
         if let Some(reason) = &summary.web_problem {
             let _ = writeln!(
@@ -297,7 +293,7 @@ fn text(
         text.push('\n');
     }
     // Commands that ask nodes need real ones.
-    let status = if summary.simulated { "" } else { "status | verify | " };
+    let status = if summary.simulated { "" } else { "status | apps | verify | " };
     let _ = writeln!(text, "More: {program} --file {file} {status}output | plan");
     let _ = writeln!(text, "Remove it: {program} demo --down{}\n", zone_option(zone));
     let times: Vec<_> = times.iter().map(|(stage, took)| format!("{stage} {}", readable(*took))).collect();

@@ -1,15 +1,21 @@
 //! The application of the demo: the web server of docs/start/first-cluster.md.
 
-use std::time::Duration;
+use std::{io, net::SocketAddr, time::Duration};
 
 use mesos::{DefinitionKind, Health, Marathon, RunSpec};
 use mesostack::transfer::NodeSelection;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::TcpStream,
+    time::{Instant, sleep, timeout},
+};
 
 use crate::cli::{cluster::Cluster, run::Run};
 
 const ID: &str = "/web";
+/// Port at the public address.
+pub(super) const PORT: u16 = 10000;
 /// Time limit without `--deadline`.
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// Time limit for a request to Marathon.
@@ -21,10 +27,11 @@ fn definition() -> Value {
     json!({
         "id": ID, "cmd": "python3 -m http.server $PORT0", "cpus": 0.1, "mem": 64, "instances": 2,
         "healthChecks": [{ "protocol": "MESOS_HTTP", "portIndex": 0, "delaySeconds": 0, "intervalSeconds": 2 }],
+        "labels": { "HAPROXY_GROUP": "external", "HAPROXY_0_PORT": PORT.to_string(), "HAPROXY_0_MODE": "http" },
     })
 }
 
-/// Starts the web server unless it exists. Returns the URL of a healthy task, or the reason why there is none.
+/// Starts the web server unless it exists. Returns its URL, or the reason why it does not answer.
 pub(super) async fn start(run: &Run) -> miette::Result<Result<String, String>> {
     let deadline = run.deadline(TIMEOUT);
     let starting = async {
@@ -33,9 +40,15 @@ pub(super) async fn start(run: &Run) -> miette::Result<Result<String, String>> {
             cluster.select_endpoints(&cluster.observe_existing().await?, &NodeSelection::Masters)?;
         let nodes = cluster.nodes()?;
         loop {
-            let url = match nodes.leading_marathon(&masters, Instant::now() + ANSWER_TIMEOUT).await {
-                Some(marathon) => ask(&marathon).await.map_err(|error| error.to_string()).and_then(url),
+            let healthy = match nodes.leading_marathon(&masters, Instant::now() + ANSWER_TIMEOUT).await {
+                Some(marathon) => {
+                    ask(&marathon).await.map_err(|error| error.to_string()).and_then(check_health)
+                }
                 None => Err("no master's gateway finds the leading Marathon".to_owned()),
+            };
+            let url = match (healthy, masters.first()) {
+                (Ok(()), Some(master)) => request((master.public_address, PORT).into()).await,
+                (other, _) => Err(other.err().unwrap_or_default()),
             };
             if url.is_ok() || Instant::now() >= deadline {
                 return Ok(url);
@@ -56,12 +69,27 @@ async fn ask(marathon: &Marathon) -> Result<Option<RunSpec>, mesos::Error> {
     Ok(state)
 }
 
-fn url(state: Option<RunSpec>) -> Result<String, String> {
+/// Sends a request through the ingress. Returns the URL if a task answers.
+async fn request(address: SocketAddr) -> Result<String, String> {
+    let url = format!("http://{address}/");
+    let exchange = async {
+        let (mut stream, mut start) = (TcpStream::connect(address).await?, [0; 12]);
+        stream.write_all(b"GET / HTTP/1.0\r\n\r\n").await?;
+        stream.read_exact(&mut start).await.map(|_| start)
+    };
+    match timeout(ANSWER_TIMEOUT, exchange).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
+        Ok(start) if start.ends_with(b" 200") => Ok(url),
+        Ok(start) => Err(format!("{url} answers with {}", start.escape_ascii())),
+        Err(error) => Err(format!("{url}: {error}")),
+    }
+}
+
+fn check_health(state: Option<RunSpec>) -> Result<(), String> {
     let state = state.ok_or("Marathon has not created it")?;
-    let mut healthy = state.instances.iter().filter(|instance| instance.health == Some(Health::Passing));
-    let url =
-        healthy.find_map(|instance| Some(format!("http://{}:{}/", instance.host, instance.ports.first()?)));
-    url.ok_or_else(|| match state.last_failure {
+    if state.instances.iter().any(|instance| instance.health == Some(Health::Passing)) {
+        return Ok(());
+    }
+    Err(match state.last_failure {
         Some(failure) => format!("its last task ended with \"{}\"", failure.message.escape_debug()),
         None => "none of its tasks passes the health check".to_owned(),
     })
