@@ -1,6 +1,11 @@
-//! The rules of `[ingress]` in the cloud, and the drain of a master's connections.
+//! The rules of `[ingress]` in the cloud, and the drain of connections.
 
-use crate::test_cluster::{Request, TestCluster, file};
+use mesos::DefinitionKind;
+
+use crate::{
+    scheduler::Application,
+    test_cluster::{Request, TestCluster, file},
+};
 
 fn with_ingress(masters: u16, allow: &str) -> String {
     format!("{}[ingress]\nallow = [\"{allow}\"]\nports = [10000]\n", file(masters, 1))
@@ -50,4 +55,17 @@ async fn masters_drain_before_they_are_destroyed_and_new_ones_join_all_rules() {
     assert!(rules(&cluster, &three).await.1.iter().all(|(_, members)| *members == 3));
     cluster.apply(&with_ingress(2, "0.0.0.0/0")).await;
     assert_eq!(*cluster.nodes.ingress_drains.lock().unwrap(), ["master-2", "master-3"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_tasks_of_a_leaving_agent_drain_before_they_are_killed_and_only_with_an_ingress() {
+    for (section, drains) in [("", false), ("[ingress]\nallow = [\"0.0.0.0/0\"]", true)] {
+        let file = file(1, 2) + section;
+        let cluster = TestCluster::with_upgrade_model(&file).await;
+        cluster.start_application("/web", Application::new(DefinitionKind::App, 4)).await;
+        cluster.apply(Request::replacing(file, "agent-1")).await;
+        let tasks = cluster.nodes.drained_tasks.lock().unwrap().clone();
+        assert_eq!(!tasks.is_empty(), drains, "{tasks:?}");
+        assert!(tasks.values().all(|is_killed| *is_killed), "{tasks:?}");
+    }
 }

@@ -92,6 +92,8 @@ pub(crate) struct FakeNodes {
     pub(crate) applications: Arc<Mutex<Applications>>,
     /// The masters whose ingress was drained, in their order.
     pub(crate) ingress_drains: Mutex<Vec<String>>,
+    /// The tasks whose connections were drained, each with whether it was killed afterwards.
+    pub(crate) drained_tasks: Mutex<BTreeMap<String, bool>>,
     /// Masters that are restarting.
     restarting: Mutex<BTreeSet<String>>,
 }
@@ -326,7 +328,16 @@ impl Nodes for FakeNodes {
             .then(|| self.scheduler.lock().expect("no panic").workloads())
     }
 
+    async fn drain_connections(&self, _: &[NodeEndpoint], tasks: &[String]) {
+        self.drained_tasks.lock().expect("no panic").extend(tasks.iter().map(|task| (task.clone(), false)));
+    }
+
     async fn change_workloads(&self, _: &[NodeEndpoint], changes: &[WorkloadChange]) -> Vec<ChangeOutcome> {
+        for (task, is_killed) in self.drained_tasks.lock().expect("no panic").iter_mut() {
+            *is_killed |= changes.iter().any(
+                |change| matches!(change, WorkloadChange::KillAndScale { tasks, .. } if tasks.contains(task)),
+            );
+        }
         let outcomes = changes.iter().map(|change| self.scheduler.lock().expect("no panic").change(change));
         let outcomes = outcomes.collect();
         sleep(Duration::from_millis(100)).await;
