@@ -87,8 +87,9 @@ struct PodContainerReply {
 }
 
 #[derive(Default, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
 struct SchedulingReply {
+    kill_selection: String,
     placement: PlacementReply,
     upgrade: UpgradeReply,
 }
@@ -98,6 +99,12 @@ struct SchedulingReply {
 struct PlacementReply {
     constraints: Vec<Constraint>,
     accepted_resource_roles: Option<Vec<String>>,
+}
+
+impl PodNeedsReply {
+    pub(super) fn kills_oldest_first(&self) -> bool {
+        self.scheduling.kill_selection == "OLDEST_FIRST"
+    }
 }
 
 impl AppNeedsReply {

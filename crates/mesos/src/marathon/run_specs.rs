@@ -24,7 +24,7 @@ pub struct RunSpec {
     pub labels: BTreeMap<String, String>,
     /// Number of instances that the definition asks for.
     pub wanted: u32,
-    /// Instances that have an agent.
+    /// Instances that have an agent. Those of a pod are in the order of its `killSelection`, in which Marathon scales it down.
     pub instances: Vec<Instance>,
     /// True while a deployment changes an application. Marathon does not say this of pods.
     pub is_deploying: bool,
@@ -262,6 +262,7 @@ struct ScalingReply {
 struct PodInstanceReply {
     id: String,
     status: String,
+    status_since: Option<Timestamp>,
     agent_id: String,
     agent_hostname: String,
     containers: Vec<ContainerReply>,
@@ -292,7 +293,11 @@ struct TerminationReply {
 }
 
 impl From<PodReply> for RunSpec {
-    fn from(pod: PodReply) -> Self {
+    fn from(mut pod: PodReply) -> Self {
+        pod.instances.sort_by_key(|instance| instance.status_since);
+        if !pod.spec.needs.kills_oldest_first() {
+            pod.instances.reverse();
+        }
         let last = pod.termination_history.into_iter().max_by_key(|ended| ended.terminated_at);
         let last_failure = last.map(|ended| {
             let instance = pod.instances.iter().find(|instance| instance.id == ended.instance_id);
@@ -300,7 +305,7 @@ impl From<PodReply> for RunSpec {
             TaskFailure { at: ended.terminated_at, host, message: ended.message }
         });
         let instances = pod.instances.into_iter().map(
-            |PodInstanceReply { id, status, agent_id, agent_hostname, containers }| {
+            |PodInstanceReply { id, status, agent_id, agent_hostname, containers, .. }| {
                 let conditions = containers.iter().flat_map(|container| &container.conditions);
                 // Without a report the value is "false" too.
                 let reported = conditions.filter(|one| one.reason == "health-reported-by-mesos");
@@ -360,6 +365,18 @@ mod tests {
         assert!(!is_ready(json!([])));
         assert!(!is_ready(json!([{ "alive": true, "lastSuccess": "2026-12-26T02:11:54.646Z" }])));
         assert!(is_ready(json!([{ "alive": true, "lastSuccess": "2026-12-26T02:12:14.685Z" }])));
+    }
+
+    #[test]
+    fn the_instances_of_a_pod_are_in_the_order_of_its_kill_selection() {
+        let ids = |scheduling: Value| {
+            let instance = |second| json!({ "id": second, "statusSince": format!("2026-12-26T02:12:0{second}Z") });
+            let pod = json!({ "spec": { "scheduling": scheduling }, "instances": (["2", "3", "1"].map(instance)) });
+            let pod = RunSpec::from(serde_json::from_value::<PodReply>(pod).unwrap());
+            pod.instances.into_iter().map(|one| one.id).collect::<String>()
+        };
+        assert_eq!(ids(json!({})), "321");
+        assert_eq!(ids(json!({ "killSelection": "OLDEST_FIRST" })), "123");
     }
 
     #[test]

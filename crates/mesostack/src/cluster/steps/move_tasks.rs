@@ -269,7 +269,7 @@ impl RunContext<'_> {
         // A user can change a number while tags are written. So the requests follow from the next answer.
         let has_written = self.write_move_tags(work, changes.is_empty()).await?;
         if let Some(workloads) = workloads.filter(|_| !changes.is_empty() && !has_written) {
-            self.drain_killed_tasks(&masters, &changes).await;
+            self.drain_killed_tasks(&masters, &workloads, &changes).await;
             let outcomes = nodes.change_workloads(&masters, &changes).await;
             let mut mover = self.moves.mover();
             for (change, outcome) in changes.iter().zip(outcomes) {
