@@ -5,15 +5,19 @@ cd /etc/mesostack/ingress
 # shellcheck source=/dev/null # mesostack writes it
 . ./environment
 units=/etc/systemd/system
-systemd-sysusers /etc/sysusers.d/mesostack-ingress.conf
-systemctl daemon-reload
+id mesostack-ingress >/dev/null 2>&1 || systemd-sysusers /etc/sysusers.d/mesostack-ingress.conf
 
 # run UNIT FILE…: enables a unit, and restarts it if its file or one of these has changed.
 run() {
-    local action=start applied=../applied/$1
-    [ "$(cat "$units/$1" "${@:2}")" = "$(cat "$applied" 2>/dev/null)" ] || action=restart
-    systemctl enable --quiet "$1"
-    systemctl "$action" "$1"
+    local applied=../applied/$1
+    if [ "$(cat "$units/$1" "${@:2}")" = "$(cat "$applied" 2>/dev/null)" ]; then
+        systemctl start "$1"
+        return
+    fi
+    # systemd reads a new unit by itself, and a reload takes long.
+    [ ! -e "$applied" ] || systemctl daemon-reload
+    systemctl enable --quiet --no-reload "$1"
+    systemctl restart "$1"
     cat "$units/$1" "${@:2}" >"$applied"
 }
 
@@ -43,8 +47,8 @@ if [ -x /usr/sbin/nsd ]; then
         if systemctl is-active --quiet systemd-resolved.service; then systemctl restart systemd-resolved.service; fi
     fi
     # Its name sorts after that of the image's drop-in, which describes the bridge network.
-    [ ! -e mesos-agent.conf ] || install -D -m 0644 mesos-agent.conf "$units/mesos-agent.service.d/mesostack-ingress.conf"
-    systemctl daemon-reload
+    drop_in=$units/mesos-agent.service.d/mesostack-ingress.conf
+    [ ! -e mesos-agent.conf ] || cmp -s mesos-agent.conf "$drop_in" || install -D -m 0644 mesos-agent.conf "$drop_in"
     run mesostack-resolv-conf.path
     run mesostack-resolv-conf.service
 fi
@@ -54,6 +58,6 @@ if [ -e settings.json ]; then
     run mesostack-ingress.service
     run mesostack-names.service
     # At its start, the follower makes HAProxy read everything again.
-    systemctl enable --quiet mesostack-follower.service
-    systemctl restart mesostack-follower.service
+    systemctl stop mesostack-follower.service
+    run mesostack-follower.service
 fi

@@ -45,7 +45,6 @@ frontend hosts
     option idle-close-on-response
     http-request return status 400 if {{ req.hdr(host) -m sub / }}
     http-request set-var(txn.path) path
-    http-request set-var(txn.by_host) bool(true)
     use_backend %[req.hdr(host),field(1,:),lower,concat(,txn.path),map_beg({map})]
     default_backend no-route
 
@@ -60,7 +59,8 @@ _HTTP = """\
     http-request set-header X-Forwarded-Port %[dst_port]
     http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
 """
-_REDIRECT = "    http-request redirect scheme https code 301 if !{ ssl_fc } { var(txn.by_host) -m found }\n"
+# Only the frontend for host names sets the variable.
+_REDIRECT = "    http-request redirect scheme https code 301 if !{ ssl_fc } { var(txn.path) -m found }\n"
 _HSTS = "    http-response set-header Strict-Transport-Security max-age=15768000 if { ssl_fc }\n"
 # The cookie follows from a task's address, so it is the same on all masters.
 _STICKY = "    cookie mesosphere_server_id insert indirect nocache dynamic\n    dynamic-cookie-key mesostack\n"
