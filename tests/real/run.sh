@@ -34,6 +34,8 @@ cd "$work"
 . "$here/service.sh"
 # shellcheck source=tests/real/ingress.sh
 . "$here/ingress.sh"
+# shellcheck source=tests/real/logins.sh
+. "$here/logins.sh"
 
 finish() {
     local status=$?

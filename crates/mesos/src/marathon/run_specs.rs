@@ -370,8 +370,10 @@ mod tests {
     #[test]
     fn the_instances_of_a_pod_are_in_the_order_of_its_kill_selection() {
         let ids = |scheduling: Value| {
-            let instance = |second| json!({ "id": second, "statusSince": format!("2026-12-26T02:12:0{second}Z") });
-            let pod = json!({ "spec": { "scheduling": scheduling }, "instances": (["2", "3", "1"].map(instance)) });
+            let instance =
+                |second| json!({ "id": second, "statusSince": format!("2026-12-26T02:12:0{second}Z") });
+            let pod =
+                json!({ "spec": { "scheduling": scheduling }, "instances": (["2", "3", "1"].map(instance)) });
             let pod = RunSpec::from(serde_json::from_value::<PodReply>(pod).unwrap());
             pod.instances.into_iter().map(|one| one.id).collect::<String>()
         };

@@ -27,7 +27,7 @@ pub(crate) use self::{
     machines::{Adopt, Replace, Upgrade, UpgradedNodes},
     moves::Moves,
     nodes::{CopyFiles, ExportFormat, Logs, Open, Service, Ssh, Status},
-    protection::{Credentials, Rotate},
+    protection::{Credentials, LoginFiles, Logins, Rotate},
     verify::Verify,
     zone::{DEMO_ZONE, Demo, DemoPackages, Zone, ZoneClock, ZoneFaults, ZoneName, ZoneUp},
 };
@@ -116,7 +116,7 @@ pub(crate) enum Command {
     /// Shows which machines become which nodes, and which settings of the file do not fit yet. Then it writes tags of the
     /// cluster's network, by which the other commands know the cluster, and changes nothing else.
     Adopt(Adopt),
-    /// Print the password of the user interfaces, which is on the masters
+    /// Print the password of the user interfaces; add and remove named logins
     Credentials(Credentials),
     /// Change the cluster's passwords and certificates, while it serves
     ///
@@ -242,6 +242,9 @@ impl Command {
             | Self::Restore(_)
             | Self::Recover(_)
             | Self::Rotate(_) => true,
+            Self::Credentials(given) => {
+                matches!(given.logins, Some(Logins::Add { .. } | Logins::Remove { .. }))
+            }
             Self::Backup(backup) => !backup.check,
             Self::Heal(heal) => !heal.unit,
             Self::Image(image) => {
@@ -256,7 +259,6 @@ impl Command {
             | Self::Config
             | Self::Doctor
             | Self::Plan(_)
-            | Self::Credentials(_)
             | Self::Apps
             | Self::Audit
             | Self::Output

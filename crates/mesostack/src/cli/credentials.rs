@@ -1,75 +1,146 @@
-//! `mesostack credentials`: the password of the user interfaces.
+//! `mesostack credentials`: the password of the user interfaces, and named logins.
 
 use std::{io::Write, path::Path, time::Duration};
 
 use mesostack::{
     cluster::{self, Output},
     node::{GATEWAY_USER, Nodes as _},
+    operations::logins::{LoginChange, change_logins},
     parent_folder,
-    protection::{Protection, Secrets},
+    protection::{LoginName, Protection, Secrets},
     transfer::NodeSelection,
 };
-use secrecy::ExposeSecret;
-use serde_json::json;
+use secrecy::{ExposeSecret, SecretString};
+use serde_json::{Value, json};
 
 use super::{
-    arguments::Credentials,
+    arguments::{Credentials, LoginFiles, Logins},
     cluster::Cluster,
     exit::Exit,
     report::{ErrorContext, UserError},
     run::Run,
+    table::table,
+    terminal::Terminal,
 };
 
 /// Time limit for the command.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Result<Exit> {
-    let (output, protection, secrets) = run.run_cancellable(run.deadline(TIMEOUT), read(run)).await?;
-    let passwords = secrets.passwords(protection.generation);
-    let password = passwords.map(|passwords| passwords.gateway.expose_secret()).unwrap_or_default();
-    if let Some(path) = &arguments.certificate {
-        std::fs::write(path, secrets.authority_certificate())
-            .context(format!("could not write {}", path.display()))?;
+    match arguments.logins {
+        None => {
+            let (output, protection, secrets) = read(run).await?;
+            let login = match &arguments.login {
+                Some(name) => {
+                    (name.to_string(), &secrets.logins.get(name).ok_or_else(|| no_such_login(name))?.password)
+                }
+                None => (GATEWAY_USER.to_owned(), own_password(&secrets, protection)?),
+            };
+            let (answer, text) = hand_out(&output, &secrets, login, &arguments.files)?;
+            run.print_answer(&answer, || text)?;
+            print_hint(run, &output, protection, &arguments.files);
+        }
+        Some(Logins::List) => {
+            let (.., secrets) = read(run).await?;
+            let rows = secrets.logins.iter().map(|(name, login)| [name.to_string(), login.kind.to_string()]);
+            let rows = rows.collect::<Vec<_>>();
+            let answer =
+                rows.iter().map(|[name, kind]| json!({ "name": name, "kind": kind })).collect::<Value>();
+            run.print_answer(&answer, || match rows.is_empty() {
+                true => "there are no named logins; `mesostack credentials add` makes one".to_owned(),
+                false => table(["NAME", "KIND"], &rows),
+            })?;
+        }
+        Some(Logins::Add { name, kind, files, lease_options, confirmation }) => {
+            let terminal = Terminal::open(run, confirmation, lease_options).await?;
+            let change = LoginChange::Add(name.clone(), kind.into());
+            let Some(changed) = change_logins(&terminal.operation("credentials"), &change).await? else {
+                return Ok(Exit::Failed);
+            };
+            let (output, protection, secrets) = read(run).await?;
+            let login = secrets.logins.get(&name).ok_or_else(|| no_such_login(&name))?;
+            let (mut result, text) =
+                hand_out(&output, &secrets, (name.to_string(), &login.password), &files)?;
+            result["changed"] = json!(changed);
+            run.print_result(&result, || text)?;
+            print_hint(run, &output, protection, &files);
+        }
+        Some(Logins::Remove { name, lease_options, confirmation }) => {
+            let terminal = Terminal::open(run, confirmation, lease_options).await?;
+            match change_logins(&terminal.operation("credentials"), &LoginChange::Remove(name.clone()))
+                .await?
+            {
+                None => return Ok(Exit::Failed),
+                Some(false) => return Err(no_such_login(&name).into()),
+                Some(true) => run.print_result(&json!({ "user": name }), || {
+                    format!("the cluster has no login {name} any more")
+                })?,
+            }
+        }
     }
-    if let Some(path) = &arguments.password {
+    Ok(Exit::Done)
+}
+
+fn no_such_login(name: &LoginName) -> UserError {
+    UserError::new(
+        format!("the cluster has no login {name}"),
+        "`mesostack credentials list` shows its logins",
+    )
+}
+
+fn own_password(secrets: &Secrets, protection: Protection) -> Result<&SecretString, UserError> {
+    let passwords = secrets.passwords(protection.generation);
+    let missing =
+        || UserError::new("a master lacks the present password", "`mesostack apply` gives it to all masters");
+    passwords.map(|passwords| &passwords.gateway).ok_or_else(missing)
+}
+
+/// Writes a name and a password to the files. Returns them as JSON and as text.
+fn hand_out(
+    output: &Output,
+    secrets: &Secrets,
+    (user, password): (String, &SecretString),
+    files: &LoginFiles,
+) -> miette::Result<(Value, String)> {
+    let (password, certificate) = (password.expose_secret(), secrets.authority_certificate());
+    if let Some(path) = &files.certificate {
+        std::fs::write(path, certificate).context(format!("could not write {}", path.display()))?;
+    }
+    if let Some(path) = &files.password {
         write_private(path, password).context(format!("could not write {}", path.display()))?;
     }
-    if let Some(path) = &arguments.curl {
-        write_curl_config(path, password, secrets.authority_certificate())
+    if let Some(path) = &files.curl {
+        write_curl_config(path, &format!("{user}:{password}"), certificate)
             .context(format!("could not write {}", path.display()))?;
     }
-    let answer = json!({
-        "mesos_url": output.mesos_url, "marathon_url": output.marathon_url, "user": GATEWAY_USER, "password": password,
-        "certificate": secrets.authority_certificate(),
-    });
-    run.print_answer(&answer, || {
-        format!(
-            "Mesos      {}\nMarathon   {}\nuser       {GATEWAY_USER}\npassword   {password}",
-            output.mesos_url, output.marathon_url
-        )
-    })?;
-    let note = match (&arguments.certificate, &arguments.curl) {
+    let (mesos, marathon) = (&output.mesos_url, &output.marathon_url);
+    Ok((
+        json!({ "mesos_url": mesos, "marathon_url": marathon, "user": user, "password": password, "certificate": certificate }),
+        format!("Mesos      {mesos}\nMarathon   {marathon}\nuser       {user}\npassword   {password}"),
+    ))
+}
+
+fn print_hint(run: &Run, output: &Output, protection: Protection, files: &LoginFiles) {
+    run.print_note(&match (&files.certificate, &files.curl) {
         (Some(path), _) => format!("{} has the certificate of the cluster's authority", path.display()),
         (None, Some(path)) => format!("try: curl --config {} {}", path.display(), output.marathon_url),
         (None, None) if protection.required.tls => {
             "`--certificate FILE` writes the certificate for browsers, `--curl FILE` a configuration for curl"
                 .to_owned()
         }
-        (None, None) => return Ok(Exit::Done),
-    };
-    run.print_note(&note);
-    Ok(Exit::Done)
+        (None, None) => return,
+    });
 }
 
 /// Writes a configuration for curl, and the certificate beside it. Only the user can read the password.
-fn write_curl_config(path: &Path, password: &str, certificate: &str) -> std::io::Result<()> {
+fn write_curl_config(path: &Path, login: &str, certificate: &str) -> std::io::Result<()> {
     let path = std::path::absolute(path)?;
     let mut certificate_path = path.clone().into_os_string();
     certificate_path.push(".pem");
     std::fs::write(&certificate_path, certificate)?;
     // curl reads backslashes and quotes in these texts as escapes.
     let quoted = certificate_path.to_string_lossy().replace('\\', "\\\\").replace('"', "\\\"");
-    write_private(&path, &format!("user = \"{GATEWAY_USER}:{password}\"\ncacert = \"{quoted}\"\n"))
+    write_private(&path, &format!("user = \"{login}\"\ncacert = \"{quoted}\"\n"))
 }
 
 /// Writes a file that only the user can read.
@@ -79,8 +150,12 @@ fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
     file.persist(path).map(drop).map_err(|error| error.error)
 }
 
-/// Reads the cluster's secrets from the first master that answers.
 async fn read(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
+    run.run_cancellable(run.deadline(TIMEOUT), read_from_masters(run)).await
+}
+
+/// Reads the cluster's secrets from the first master that answers.
+async fn read_from_masters(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
     let cluster = Cluster::open(run).await?;
     let observed = cluster.observe_existing().await?;
     let Some(protection) = observed.protection() else {

@@ -79,6 +79,21 @@ pub(super) fn of_marathon(protection: Protection) -> Variables {
     variables
 }
 
+/// Actions that the logins of frameworks may not do, each with the name that its objects have.
+const OF_OPERATORS: [(&str, &str); 11] = [
+    ("teardown_frameworks", "framework_principals"),
+    ("update_quotas", "roles"),
+    ("update_weights", "roles"),
+    ("update_maintenance_schedules", "machines"),
+    ("start_maintenances", "machines"),
+    ("stop_maintenances", "machines"),
+    ("drain_agents", "agents"),
+    ("deactivate_agents", "agents"),
+    ("reactivate_agents", "agents"),
+    ("mark_agents_gone", "agents"),
+    ("set_log_level", "level"),
+];
+
 /// Rules of the masters. Only agents may register as agents, and an agent may do nothing else: whoever controls an agent's
 /// machine knows its password. Marathon and operators may do everything else, with any role and any user.
 ///
@@ -96,22 +111,11 @@ pub(super) fn rules(protection: Protection) -> String {
     // Each action with the name that its objects have.
     let refused = [
         ("register_frameworks", "roles"),
-        ("teardown_frameworks", "framework_principals"),
         ("reserve_resources", "roles"),
         ("unreserve_resources", "reserver_principals"),
         ("create_volumes", "roles"),
         ("resize_volumes", "roles"),
         ("destroy_volumes", "creator_principals"),
-        ("update_quotas", "roles"),
-        ("update_weights", "roles"),
-        ("update_maintenance_schedules", "machines"),
-        ("start_maintenances", "machines"),
-        ("stop_maintenances", "machines"),
-        ("drain_agents", "agents"),
-        ("deactivate_agents", "agents"),
-        ("reactivate_agents", "agents"),
-        ("mark_agents_gone", "agents"),
-        ("set_log_level", "level"),
         ("get_endpoints", "paths"),
         ("view_flags", "flags"),
         ("view_frameworks", "users"),
@@ -123,11 +127,15 @@ pub(super) fn rules(protection: Protection) -> String {
         ("get_maintenance_statuses", "machines"),
         ("access_mesos_logs", "logs"),
     ];
-    for (action, objects) in refused {
-        let mut rule = Map::new();
-        rule.insert("principals".to_owned(), by_agents.clone());
-        rule.insert(objects.to_owned(), none.clone());
-        rules.insert(action.to_owned(), json!([rule]));
+    for (action, objects) in refused.into_iter().chain(OF_OPERATORS) {
+        rules.insert(action.to_owned(), json!([{ "principals": by_agents, objects: none }]));
+    }
+    // The rules name no login. So they list who may, and refuse the others.
+    let own =
+        protection.generations().into_iter().map(operator).chain([MARATHON.to_owned()]).collect::<Vec<_>>();
+    for (action, objects) in OF_OPERATORS.into_iter().filter(|_| protection.logins.frameworks > 0) {
+        let allowed = json!({ "principals": { "values": own }, objects: any });
+        rules.insert(action.to_owned(), json!([allowed, { "principals": any, objects: none }]));
     }
     format!("{:#}\n", Value::Object(rules))
 }

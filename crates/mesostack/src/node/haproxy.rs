@@ -8,6 +8,7 @@
 mod agents;
 mod guard;
 mod ingress;
+mod logins;
 mod marathon;
 mod mesos;
 pub(crate) mod metrics;
@@ -17,6 +18,7 @@ use std::net::Ipv4Addr;
 use secrecy::ExposeSecret;
 
 use self::guard::Guard;
+pub(super) use self::logins::user_lists;
 use super::{
     Facts, File, SecretPart, Unit,
     ports::{self, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT},

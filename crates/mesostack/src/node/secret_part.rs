@@ -11,11 +11,12 @@ use sha1::{Digest, Sha1};
 use super::{
     File, Unit, authentication,
     environment::{required_servers, required_servers_only},
+    haproxy,
     ports::{self, OPERATOR_FILE, SECRETS_FILE},
 };
 use crate::{
     config::{Node, Role},
-    protection::{Passwords, Protection, Secrets},
+    protection::{LoginKind, Passwords, Protection, Secrets},
 };
 
 /// File with the address of the masters' data in ZooKeeper, and the password for it.
@@ -68,8 +69,8 @@ pub enum SecretPart {
     Everything { generations: Vec<u32> },
     /// Name and password of mesostack on this node.
     Operator { role: Role, generation: u32 },
-    /// Principals that a master knows.
-    Principals { generations: Vec<u32>, marathon: MastersPasswords },
+    /// Principals that a master knows. `frameworks` is the number of changes to the logins of frameworks.
+    Principals { generations: Vec<u32>, marathon: MastersPasswords, frameworks: u32 },
     /// Principal of an agent.
     Agent { generation: u32 },
     /// Operators that an agent accepts.
@@ -109,7 +110,8 @@ pub(super) fn files(masters: &[Node], own: &Node, protection: Protection) -> Vec
     let master = &[Unit::MesosMaster];
     files.push(root(SECRETS_FILE, SecretPart::Everything { generations: generations.clone() }, &[]));
     if protection.accepted.authentication {
-        let secret = SecretPart::Principals { generations, marathon: MastersPasswords::used(protection) };
+        let (marathon, frameworks) = (MastersPasswords::used(protection), protection.logins.frameworks);
+        let secret = SecretPart::Principals { generations, marathon, frameworks };
         files.push(root(authentication::MASTER_CREDENTIALS_FILE, secret, master));
     }
     if protection.required.authentication {
@@ -131,8 +133,11 @@ impl SecretPart {
     /// Describes the secret for the node's digest: equal texts mean equal secrets.
     pub(super) fn identity(&self) -> String {
         let (text, passwords) = match self {
-            Self::Principals { generations, marathon } => {
+            Self::Principals { generations, marathon, frameworks: 0 } => {
                 (format!("Principals {{ generations: {generations:?} }}"), marathon)
+            }
+            Self::Principals { generations, marathon, frameworks } => {
+                (format!("Principals {{ generations: {generations:?}, frameworks: {frameworks} }}"), marathon)
             }
             Self::ZooKeeperUrl { servers, passwords } => {
                 (format!("ZooKeeperUrl {{ servers: {servers:?} }}"), passwords)
@@ -178,7 +183,7 @@ impl SecretPart {
                 let password = password.map_or("", |password| password.expose_secret());
                 format!("{}:{password}\n", authentication::operator(*generation))
             }
-            Self::Principals { generations, marathon } => {
+            Self::Principals { generations, marathon, .. } => {
                 let password = among_masters(marathon, |passwords| &passwords.marathon);
                 let marathon = [(authentication::MARATHON.to_owned(), password)];
                 let others = known(generations).into_iter().flat_map(|(generation, passwords)| {
@@ -187,7 +192,9 @@ impl SecretPart {
                         (authentication::operator(generation), passwords.operator),
                     ]
                 });
-                credentials(marathon.into_iter().chain(others))
+                let frameworks = secrets.logins.of_kind(LoginKind::Framework);
+                let frameworks = frameworks.map(|(name, password)| (name.to_string(), password.clone()));
+                credentials(marathon.into_iter().chain(others).chain(frameworks))
             }
             Self::Agent { generation } => {
                 let secret = of(generation).map_or("", |passwords| passwords.agent.expose_secret());
@@ -223,7 +230,10 @@ impl SecretPart {
             }
             Self::Gateway { generations, generation } => {
                 // HAProxy reads its variables in the order of the file.
-                contents.insert_str(0, &gateway(&known(generations), *generation));
+                contents.insert_str(
+                    0,
+                    &(gateway(&known(generations), *generation) + &haproxy::user_lists(&secrets.logins)),
+                );
                 return Ok(());
             }
             Self::Certificate { addresses, .. } => {

@@ -10,6 +10,7 @@ pub mod heal;
 mod health;
 mod inventory;
 mod journal;
+pub mod logins;
 pub mod protect;
 pub mod recover;
 mod repairs;

@@ -117,7 +117,10 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
 }
 
 /// Reads the cluster. Returns it with the plan that `apply` would make, and with its protection.
-async fn observe(operation: &Operation<'_>, change: Change) -> Result<(Observed, Plan, Protection)> {
+pub(super) async fn observe(
+    operation: &Operation<'_>,
+    change: Change,
+) -> Result<(Observed, Plan, Protection)> {
     let mut observed = operation.observe().await?;
     let plan = plan_keeping_marathon(&operation.desired, &mut observed);
     check_obstacles(&plan.obstacles, &operation.source)?;
@@ -132,7 +135,7 @@ async fn observe(operation: &Operation<'_>, change: Change) -> Result<(Observed,
 }
 
 /// Brings a cluster that matches the file into the next state.
-async fn change_state(
+pub(super) async fn change_state(
     operation: &Operation<'_>,
     observed: Observed,
     current: Protection,
@@ -197,6 +200,9 @@ fn overview(current: Protection, goal: Goal) -> Option<String> {
     }
     if goal.generation != current.generation {
         text += " All passwords change; `mesostack credentials` prints the new ones.";
+        if current.logins.all > 0 {
+            text += " Named logins keep theirs.";
+        }
     }
     Some(text)
 }

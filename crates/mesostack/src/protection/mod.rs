@@ -4,6 +4,7 @@
 //! servers require it. New passwords take the same steps. The state is part of a tag's key in the cloud.
 
 mod authority;
+mod logins;
 mod secret_text;
 mod secrets;
 
@@ -11,7 +12,10 @@ use std::{fmt, str::FromStr};
 
 use serde::Serialize;
 
-pub use self::secrets::{Passwords, Secrets, UnreadableSecrets};
+pub use self::{
+    logins::{InvalidLoginName, Login, LoginChanges, LoginKind, LoginName, Logins},
+    secrets::{Passwords, Secrets, UnreadableSecrets},
+};
 use crate::config::Measures;
 
 /// Protection that a cluster's nodes are configured with.
@@ -35,6 +39,8 @@ pub struct Protection {
     /// True if Marathon registered with a principal. Mesos never lets a framework change it, so a cluster that began without
     /// one keeps a Marathon that does not authenticate to the masters.
     pub frameworks: bool,
+    /// Changes to the named logins that the masters have. It is not part of the state's text.
+    pub logins: LoginChanges,
 }
 
 /// Wanted protection of a cluster.
@@ -79,6 +85,7 @@ impl Protection {
             other_generation: None,
             masters_generation: 1,
             frameworks: false,
+            logins: LoginChanges::default(),
         }
     }
 
@@ -126,11 +133,12 @@ impl Protection {
         Some((transition, next))
     }
 
-    /// Returns the state after all masters were lost with the passwords: the next generation is the only one.
+    /// Returns the state after all masters were lost with the passwords: the next generation is the only one, and no login is left.
     #[must_use]
     pub(crate) fn with_lost_secrets(self) -> Self {
         let generation = self.newest_generation() + 1;
-        Self { revision: self.revision + 1, generation, other_generation: None, ..self }
+        let logins = LoginChanges::default();
+        Self { revision: self.revision + 1, generation, other_generation: None, logins, ..self }
     }
 
     /// Returns the newest generation that servers accept.
@@ -237,6 +245,7 @@ impl FromStr for Protection {
             other_generation: other.map(|other| number(other)).transpose()?,
             masters_generation: 1,
             frameworks,
+            logins: LoginChanges::default(),
         })
     }
 }

@@ -7,21 +7,24 @@ use rand::{RngExt, distr::Alphanumeric};
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 
-use super::{Protection, authority::Authority};
+use super::{Logins, Protection, authority::Authority};
 
 mod format_1;
 
 /// Version of the file with the secrets.
 const VERSION: u32 = 2;
+/// Version of a file with named logins. Earlier releases refuse it: they would write the file again without them.
+const VERSION_WITH_LOGINS: u32 = 3;
 /// Length of a password. ZooKeeper's and Mesos' formats allow letters and digits everywhere.
 const PASSWORD_LENGTH: usize = 32;
 
 /// All secrets of a cluster.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Secrets {
-    version: u32,
     authority: Authority,
     generations: BTreeMap<u32, Passwords>,
+    #[serde(default, skip_serializing_if = "Logins::is_unused")]
+    pub logins: Logins,
 }
 
 /// A generation of passwords, which are changed together.
@@ -61,7 +64,7 @@ pub enum UnreadableSecrets {
     Newer(u32),
 }
 
-fn password() -> SecretString {
+pub(super) fn password() -> SecretString {
     let letters = rand::rng().sample_iter(Alphanumeric).take(PASSWORD_LENGTH);
     letters.map(char::from).collect::<String>().into()
 }
@@ -82,7 +85,7 @@ impl Secrets {
     /// Fails if the system gives no random numbers.
     pub fn new(cluster: &str, today: Date) -> Result<Self, rcgen::Error> {
         let authority = Authority::new(cluster, today)?;
-        Ok(Self { version: VERSION, authority, generations: BTreeMap::new() })
+        Ok(Self { authority, generations: BTreeMap::new(), logins: Logins::default() })
     }
 
     /// Makes the passwords that a state needs and that are missing, and forgets those that it doesn't need.
@@ -139,7 +142,16 @@ impl Secrets {
 
     /// Returns the contents of the file for the masters.
     pub(crate) fn to_text(&self) -> SecretString {
-        serde_json::to_string_pretty(self).map_or_else(|_| String::new(), |text| text + "\n").into()
+        #[derive(Serialize)]
+        struct File<'a> {
+            version: u32,
+            #[serde(flatten)]
+            secrets: &'a Secrets,
+        }
+        let version = if self.logins.is_unused() { VERSION } else { VERSION_WITH_LOGINS };
+        serde_json::to_string_pretty(&File { version, secrets: self })
+            .map_or_else(|_| String::new(), |text| text + "\n")
+            .into()
     }
 
     /// Reads the contents of a master's file.
@@ -157,7 +169,7 @@ impl Secrets {
         let Head { version } = serde_json::from_str(text).map_err(damaged)?;
         match version {
             0 | 1 => serde_json::from_str::<format_1::Secrets>(text).map(Self::from).map_err(damaged),
-            VERSION => serde_json::from_str(text).map_err(damaged),
+            VERSION | VERSION_WITH_LOGINS => serde_json::from_str(text).map_err(damaged),
             later => Err(UnreadableSecrets::Newer(later)),
         }
     }
@@ -245,6 +257,21 @@ mod tests {
             assert_eq!(known.map(ExposeSecret::expose_secret), [password.as_str(), "m", "z"]);
         }
         assert_eq!(written.authority_certificate(), secrets.authority_certificate());
+    }
+
+    #[test]
+    fn only_a_file_with_logins_has_the_format_3() {
+        let (mut secrets, name) = (secrets(), "ci".parse().expect("a name"));
+        let text = secrets.to_text();
+        assert!(text.expose_secret().contains("\"version\": 2") && !text.expose_secret().contains("logins"));
+        secrets.logins.add(&name, crate::protection::LoginKind::Framework);
+        let text = secrets.clone().for_protection(state(2, None, 2)).to_text();
+        assert!(text.expose_secret().contains("\"version\": 3"));
+        let password = |secrets: &Secrets| {
+            secrets.logins.get(&name).expect("a login").password.expose_secret().to_owned()
+        };
+        assert_eq!(password(&Secrets::parse(&text).expect("secrets")), password(&secrets));
+        assert!(!format!("{secrets:?}").contains(&password(&secrets)));
     }
 
     #[test]

@@ -11,7 +11,7 @@ use jiff::civil::Date;
 use mesostack::{
     config::Measures,
     node::{Configuration, Facts, GATEWAY_USER, render},
-    protection::{Goal, Protection, Secrets},
+    protection::{Goal, LoginKind, Protection, Secrets},
 };
 use rustls::{
     ClientConfig, ClientConnection, RootCertStore, StreamOwned,
@@ -112,6 +112,58 @@ async fn a_protected_gateway_needs_tls_and_a_password_and_uses_its_own_behind_it
     let operator = operator.trim().strip_prefix("Authorization: ").map(str::to_owned);
     assert_eq!(used[&DaemonKind::Master], operator);
     assert_eq!(used[&DaemonKind::Marathon], None);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_kind_of_login_has_its_requests_and_a_framework_keeps_its_own_name() {
+    let network = Ipv4Addr::new(127, 90, 23, 0);
+    let mut protection = Protection::of_new_cluster(Measures::ALL).unwrap();
+    let mut secrets = Secrets::new("mesos", today()).unwrap().for_protection(protection);
+    let [full, read_only, framework] = LoginKind::ALL.map(|kind| {
+        let name = kind.to_string().parse().unwrap();
+        secrets.logins.add(&name, kind);
+        login(&kind.to_string(), secrets.logins.get(&name).unwrap().password.expose_secret())
+    });
+    protection.logins = secrets.logins.changes();
+    let mut configuration = configuration(network, protection, &secrets);
+    for file in &mut configuration.files {
+        file.contents = file.contents.replace("abns@mesostack", "abns@logins");
+    }
+    let cluster = Cluster::start_with(network, 1, &configuration).await;
+    cluster.shared.master.store(0, Relaxed);
+    cluster.shared.marathon.store(0, Relaxed);
+    let head = format!("GET /state HTTP/1.1\r\n{full}");
+    cluster.wait_for_answer_to((MESOS, &head), "master 0", "-").await;
+    cluster.wait_for_answer_to((MARATHON, &head), "marathon 0 0 bytes", "-").await;
+    for (port, request, wanted) in [
+        (MESOS, "GET /metrics/snapshot", "200 200 403"),
+        (MESOS, "GET /master/state", "200 200 403"),
+        (MESOS, "GET /logging/toggle?level=3", "200 403 403"),
+        (MESOS, "GET /files/read?path=/master/log", "200 403 403"),
+        (MESOS, "POST /api/v1", "200 403 403"),
+        (MESOS, "POST /api/v1/scheduler", "200 403 200"),
+        (MARATHON, "GET /v2/apps", "200 200 403"),
+        (MARATHON, "DELETE /v2/leader", "200 403 403"),
+    ] {
+        let mut statuses = Vec::new();
+        for header in [&full, &read_only, &framework] {
+            let head = format!("{request} HTTP/1.1\r\nContent-Length: 0\r\n{header}");
+            statuses.push(cluster.status(port, &head, b"").await);
+        }
+        assert_eq!(statuses.join(" "), wanted, "{request}");
+    }
+    let scheduler =
+        |header: &str| format!("POST /api/v1/scheduler HTTP/1.1\r\nContent-Length: 0\r\n{header}");
+    assert_eq!(cluster.status(MESOS, &scheduler(&login("framework", "wrong")), b"").await, "401");
+    // The gateway's health checks come with its own login at any moment.
+    for attempt in 0.. {
+        cluster.status(MESOS, &scheduler(&framework), b"").await;
+        let seen = cluster.shared.authorization.lock().unwrap()[&DaemonKind::Master].clone();
+        if framework.trim().strip_prefix("Authorization: ") == seen.as_deref() {
+            break;
+        }
+        assert!(attempt < 20, "the master does not get the framework's login");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -22,6 +22,7 @@ mod ingress;
 mod lagging;
 mod leaders;
 mod lifecycle;
+mod logins;
 mod manual_changes;
 mod master_disks;
 mod moves;

@@ -69,7 +69,7 @@ impl Passwords {
 
 impl TestCluster {
     /// Returns the different secrets that masters have.
-    fn secrets(&self) -> BTreeSet<String> {
+    pub(crate) fn secrets(&self) -> BTreeSet<String> {
         let passwords = self.nodes.passwords.lock().expect("no panic");
         passwords.masters.values().map(|secrets| secrets.expose_secret().to_owned()).collect()
     }

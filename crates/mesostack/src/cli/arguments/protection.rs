@@ -2,13 +2,79 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
+use clap::{Args, Subcommand, ValueEnum};
+use mesostack::protection::{LoginKind, LoginName};
 
 use super::{Confirmation, LeaseOptions};
 
 /// `mesostack credentials`
 #[derive(Args, Debug)]
+#[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct Credentials {
+    #[command(subcommand)]
+    pub(crate) logins: Option<Logins>,
+    /// Print this named login instead of the cluster's own
+    #[arg(long, value_name = "NAME")]
+    pub(crate) login: Option<LoginName>,
+    #[command(flatten)]
+    pub(crate) files: LoginFiles,
+}
+
+/// Commands for named logins.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Logins {
+    /// Add a named login, and print its password
+    ///
+    /// The gateways restart one at a time; for a framework, the Mesos masters do too. `mesostack rotate` keeps named logins.
+    Add {
+        /// Name of the user, or principal of the framework
+        name: LoginName,
+        /// What the login may do
+        #[arg(long)]
+        kind: Kind,
+        #[command(flatten)]
+        files: LoginFiles,
+        #[command(flatten)]
+        lease_options: LeaseOptions,
+        #[command(flatten)]
+        confirmation: Confirmation,
+    },
+    /// Remove a named login, and end its connections
+    Remove {
+        /// Name of the login
+        name: LoginName,
+        #[command(flatten)]
+        lease_options: LeaseOptions,
+        #[command(flatten)]
+        confirmation: Confirmation,
+    },
+    /// List the named logins, without passwords
+    List,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum Kind {
+    /// Everything in Mesos and Marathon
+    Full,
+    /// Read metrics and state, as Prometheus does
+    ReadOnly,
+    /// Register a framework with this name as its principal
+    Framework,
+}
+
+impl From<Kind> for LoginKind {
+    fn from(kind: Kind) -> Self {
+        match kind {
+            Kind::Full => Self::Full,
+            Kind::ReadOnly => Self::ReadOnly,
+            Kind::Framework => Self::Framework,
+        }
+    }
+}
+
+/// Files that a login is written to.
+#[derive(Args, Debug)]
+pub(crate) struct LoginFiles {
     /// Write the certificate of the cluster's authority to this file, for browsers and curl --cacert
     #[arg(long, value_name = "FILE")]
     pub(crate) certificate: Option<PathBuf>,

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use crate::{
     config::{NodeName, Role},
-    protection::Protection,
+    protection::{LoginChanges, Protection},
 };
 
 /// Network tag with the cluster's name as its value. It marks the network as the cluster's.
@@ -140,11 +140,13 @@ pub(crate) fn masters_of_tag(key: &str) -> Option<u16> {
 /// Returns the key of the network tag that says how the nodes are protected. It is written before the first node is
 /// configured in that way, and the earlier one is removed after it.
 ///
-/// The value names the generation of the masters' passwords among themselves, once they were changed.
+/// The value names the generation of the masters' passwords among themselves, once they were changed. The numbers of
+/// changes to the logins follow, once there were any.
 pub(crate) fn protection_tag(protection: Protection) -> (String, String) {
-    let value = match protection.masters_generation {
-        1 => FLAG_VALUE.to_owned(),
-        changed => changed.to_string(),
+    let value = match (protection.masters_generation, protection.logins) {
+        (1, LoginChanges { all: 0, .. }) => FLAG_VALUE.to_owned(),
+        (changed, LoginChanges { all: 0, .. }) => changed.to_string(),
+        (generation, LoginChanges { all, frameworks }) => format!("{generation}.{all}.{frameworks}"),
     };
     (format!("{PROTECTION}{protection}"), value)
 }
@@ -152,7 +154,9 @@ pub(crate) fn protection_tag(protection: Protection) -> (String, String) {
 /// Reads the protection from a tag.
 pub(crate) fn protection_of_tag((key, value): (&String, &String)) -> Option<Protection> {
     let protection = key.strip_prefix(PROTECTION)?.parse::<Protection>().ok()?;
-    Some(Protection { masters_generation: value.parse().unwrap_or(1), ..protection })
+    let number = |at| value.split('.').nth(at)?.parse::<u32>().ok();
+    let logins = LoginChanges { all: number(1).unwrap_or(0), frameworks: number(2).unwrap_or(0) };
+    Some(Protection { masters_generation: number(0).unwrap_or(1), logins, ..protection })
 }
 
 /// Returns the key of the tag that marks a master's machine as one that initializes the registry. The value

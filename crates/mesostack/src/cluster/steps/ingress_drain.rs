@@ -66,8 +66,11 @@ mod tests {
     #[test]
     fn a_pod_with_a_lower_number_loses_starting_instances_and_then_its_first_ones() {
         let instances = [("a", true), ("starts", false), ("b", true), ("c", true)];
-        let instances =
-            instances.map(|(id, is_running)| Instance { id: id.to_owned(), is_running, ..Instance::default() });
+        let instances = instances.map(|(id, is_running)| Instance {
+            id: id.to_owned(),
+            is_running,
+            ..Instance::default()
+        });
         let (kind, id) = (DefinitionKind::Pod, "/pod".to_owned());
         let pod = [RunSpec {
             kind,
@@ -80,8 +83,9 @@ mod tests {
             last_failure: None,
             needs: Needs::default(),
         }];
-        let killed =
-            |instances| killed_by(&WorkloadChange::Scale { kind, id: id.clone(), instances, force: false }, &pod).concat();
+        let killed = |instances| {
+            killed_by(&WorkloadChange::Scale { kind, id: id.clone(), instances, force: false }, &pod).concat()
+        };
         assert_eq!([5, 3, 2, 1].map(killed), ["", "", "a", "ab"]);
     }
 }

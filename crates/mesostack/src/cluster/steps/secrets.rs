@@ -58,8 +58,10 @@ impl RunContext<'_> {
         // An interrupted run may have given a new generation to a few masters only.
         let known =
             |secrets: &Secrets| generations.iter().filter(|one| secrets.passwords(**one).is_some()).count();
-        let secrets = match found.max_by_key(|(number, secrets)| (known(secrets), std::cmp::Reverse(*number)))
-        {
+        let newest = found.max_by_key(|(number, secrets)| {
+            (known(secrets), secrets.logins.changes(), std::cmp::Reverse(*number))
+        });
+        let secrets = match newest {
             Some((_, secrets)) => secrets,
             None => Secrets::new(self.desired.cluster(), Zoned::now().date())
                 .map_err(|error| StepError::Secrets(error.to_string()))?,

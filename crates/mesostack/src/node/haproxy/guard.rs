@@ -3,7 +3,12 @@
 //! Each public port takes both TLS and plain HTTP. While a cluster changes, both are served; afterwards a plain request is sent
 //! to the same address with `https`. Requests from masters need no TLS.
 
-use crate::{config::Node, protection::Protection};
+use super::logins::{self, has_login};
+use crate::{
+    config::Node,
+    node::ports::GATEWAY_MESOS_PORT,
+    protection::{LoginKind, Protection},
+};
 
 /// Protection of the gateway's ports.
 #[derive(Clone, Debug)]
@@ -39,6 +44,10 @@ impl Guard {
 
     fn is(&self, measure: impl Fn(Protection) -> bool) -> bool {
         self.protection.is_some_and(measure)
+    }
+
+    fn has_logins(&self) -> bool {
+        self.is(|protection| protection.logins.all > 0)
     }
 
     fn accepts_tls(&self) -> bool {
@@ -77,10 +86,17 @@ impl Guard {
         }
         if protection.required.password {
             let lists = protection.generations().into_iter();
+            let named = LoginKind::ALL.into_iter().filter(|_| self.has_logins()).map(has_login);
             let known = lists
                 .map(|generation| format!("{{ http_auth(generation-{generation}) }}"))
+                .chain(named)
                 .collect::<Vec<_>>();
             text += &format!("    http-request auth realm mesostack unless {}\n", known.join(" || "));
+            if self.has_logins() {
+                // The number makes each change of the logins one of the configuration.
+                text += &format!("    # Logins after {} changes\n", protection.logins.all);
+                text += &logins::limits(port == GATEWAY_MESOS_PORT);
+            }
         }
         text
     }
@@ -92,6 +108,15 @@ impl Guard {
             Some(variable) => format!("    http-request set-header Authorization \"${{{variable}}}\"\n"),
             None if self.protection.is_some() => "    http-request del-header Authorization\n".to_owned(),
             None => String::new(),
+        }
+    }
+
+    /// Rule like [`Self::authorization`] for a master. A framework's own login stays, since its name is the framework's principal.
+    pub(super) fn master_authorization(&self, variable: &str) -> String {
+        let rule = self.authorization(Some(variable));
+        match self.is(|protection| protection.logins.frameworks > 0) {
+            true => format!("{} unless {}\n", rule.trim_end(), has_login(LoginKind::Framework)),
+            false => rule,
         }
     }
 

@@ -45,7 +45,7 @@ pub(super) fn backend(masters: &[Node], guard: &Guard) -> String {
          \x20   http-request return status 503 {unknown} if {{ nbsrv gt 1 }}\n\
          \x20   http-response return status 503 {unknown} if {{ status 307 }} !{{ var(txn.path) -m end /redirect }}\n{}",
         guard.check_header("MASTER_AUTHORIZATION"),
-        guard.authorization(Some("MASTER_AUTHORIZATION")),
+        guard.master_authorization("MASTER_AUTHORIZATION"),
     );
     let servers = masters.iter().map(|master| (master.name(), format!("{}:{MASTER_PORT}", master.address)));
     leader_backend("elected-master", &rules, servers)

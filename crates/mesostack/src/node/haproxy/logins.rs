@@ -1,0 +1,47 @@
+//! Named logins at the gateway: a list of users for each kind, and the requests that each kind may send.
+
+use secrecy::ExposeSecret;
+
+use crate::protection::{LoginKind, Logins};
+
+/// Paths of the Mesos interface that only show something. Some other pages change the master even with GET, such as `/logging/toggle`.
+const MESOS_PAGES: &str = "^/(|version|(app|assets|static)/.*|metrics/.*|(master/)?(flags|frameworks|health|quota|redirect|roles|slaves|\
+                           state|state-summary|tasks|weights|maintenance/(schedule|status)))$";
+/// Paths that a framework needs.
+const SCHEDULER_PATHS: &str = "/api/v1/scheduler /master/api/v1/scheduler /redirect /master/redirect";
+
+/// Condition that a request has a login of this kind.
+pub(super) fn has_login(kind: LoginKind) -> String {
+    format!("{{ http_auth(logins-{kind}) }}")
+}
+
+/// Lists of users with their passwords.
+pub(in crate::node) fn user_lists(logins: &Logins) -> String {
+    let list = |kind| {
+        let users = logins.of_kind(kind);
+        let users = users.map(|(name, password)| {
+            format!("    user {name} insecure-password {}\n", password.expose_secret())
+        });
+        format!("userlist logins-{kind}\n{}\n", users.collect::<String>())
+    };
+    LoginKind::ALL.map(list).concat()
+}
+
+/// Rules of a frontend that refuse what a login may not do.
+pub(super) fn limits(is_mesos: bool) -> String {
+    let refuse = |kind, text: &str, condition: &str| {
+        format!(
+            "    http-request return status 403 content-type text/plain string \"{text}\\n\" if {}{condition}\n",
+            has_login(kind)
+        )
+    };
+    let read_only =
+        |condition| refuse(LoginKind::ReadOnly, "This login may only read metrics and state.", condition);
+    let framework = |condition| {
+        refuse(LoginKind::Framework, "This login may only use /api/v1/scheduler of Mesos.", condition)
+    };
+    let (other_page, other_path) =
+        (format!(" !{{ path -m reg '{MESOS_PAGES}' }}"), format!(" !{{ path {SCHEDULER_PATHS} }}"));
+    read_only(" !{ method GET HEAD }")
+        + &if is_mesos { read_only(&other_page) + &framework(&other_path) } else { framework("") }
+}

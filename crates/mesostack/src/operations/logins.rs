@@ -1,0 +1,130 @@
+//! Adds and removes named logins.
+//!
+//! All masters get the new secrets first. Then a tag names their number of changes, so that a plan configures each master.
+
+use futures::future::try_join_all;
+use miette::Result;
+
+use super::{
+    ErrorContext, OBSERVE_TIMEOUT, Operation, Repairs, UserError,
+    protect::{Change, change_state, observe},
+};
+use crate::{
+    cluster::{Observed, Plan},
+    protection::{LoginKind, LoginName, Protection, Secrets},
+};
+
+/// A change to the logins.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LoginChange {
+    Add(LoginName, LoginKind),
+    Remove(LoginName),
+}
+
+impl LoginChange {
+    /// Returns the secrets with this change. They have it already after an interrupted run.
+    fn apply_to(&self, mut secrets: Secrets) -> Result<Secrets, UserError> {
+        match self {
+            Self::Add(name, kind) => {
+                if let Some(other) = secrets.logins.get(name).filter(|login| login.kind != *kind) {
+                    let message = format!("the login {name} exists, and is of the kind {}", other.kind);
+                    return Err(UserError::new(
+                        message,
+                        format!("`mesostack credentials remove {name}` removes it"),
+                    ));
+                }
+                secrets.logins.add(name, *kind);
+            }
+            Self::Remove(name) => secrets.logins.remove(name),
+        }
+        Ok(secrets)
+    }
+
+    fn question(&self, restarts_masters: bool) -> String {
+        let restarts = if restarts_masters { "The gateways and the Mesos masters" } else { "The gateways" };
+        let change = match self {
+            Self::Add(name, kind) => format!("Add the login {name} ({kind})?"),
+            Self::Remove(name) => format!("Remove the login {name}?"),
+        };
+        format!("{restarts} restart one at a time, and tasks keep running.\n{change}")
+    }
+}
+
+/// Changes the logins of a running cluster. Returns false if it had this change before, and `None` if the user does not want it.
+///
+/// # Errors
+/// The change was refused, or did not finish. The same change continues it.
+pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> Result<Option<bool>> {
+    let changing = operation.with_lease(async |operation| {
+        let (observed, plan, current) = read(operation).await?;
+        if !current.required.password && matches!(change, LoginChange::Add(..)) {
+            let help = "remove `password = false` from [security], and run `mesostack apply --secure`";
+            return Err(UserError::new("the interfaces of this cluster ask for no login", help).into());
+        }
+        let help = "nothing was changed. Run `mesostack apply` first: its plan says what it needs";
+        let checked = operation.check(&observed, plan.clone()).await?;
+        let checked = checked.map_err(|refusal| operation.refused(refusal, help))?;
+        let secrets = change.apply_to(read_secrets(operation, &observed).await?)?;
+        let logins = secrets.logins.changes();
+        if plan.is_empty() && logins == current.logins {
+            return Ok(Some(false));
+        }
+        let mut question = change.question(logins.frameworks != current.logins.frameworks);
+        if !plan.is_empty() {
+            question = format!("First, as `mesostack apply` would do:\n{checked}\n\n{question}");
+        }
+        if !operation.confirm(&question).await? {
+            return Ok(None);
+        }
+        let (mut state, mut repairs) = ((observed, plan, current), Repairs::default());
+        while repairs.needs(&state.1)? {
+            operation.apply(state.0, &state.1, None).await?;
+            state = read(operation).await?;
+        }
+        let (observed, _, current) = state;
+        // The repairs can have added passwords.
+        let secrets = change.apply_to(read_secrets(operation, &observed).await?)?;
+        let next = Protection { revision: current.revision + 1, logins: secrets.logins.changes(), ..current };
+        if next.logins != current.logins {
+            save_secrets(operation, &observed, &secrets).await?;
+            change_state(operation, observed, current, next).await?;
+        }
+        Ok(Some(true))
+    });
+    changing.await
+}
+
+/// Reads the cluster. Logins need what new passwords need: passwords, and no interrupted change of the measures.
+async fn read(operation: &Operation<'_>) -> Result<(Observed, Plan, Protection)> {
+    observe(operation, Change::NewPasswords { all: false }).await
+}
+
+/// Asks all masters, and returns the secrets with the newest logins.
+async fn read_secrets(operation: &Operation<'_>, observed: &Observed) -> Result<Secrets> {
+    let (masters, nodes) = (operation.inventory(observed).masters()?, operation.nodes()?);
+    let deadline = operation.time_budget.step_deadline(OBSERVE_TIMEOUT);
+    let reading = async {
+        let texts = try_join_all(masters.iter().map(|master| nodes.read_secrets(master, deadline))).await;
+        let texts =
+            texts.context("a change of the logins needs all masters; `mesostack heal` repairs them")?;
+        let all = texts.iter().flatten().map(Secrets::parse).collect::<Result<Vec<_>, _>>();
+        let all = all.context("the secrets of a master cannot be used")?;
+        let newest = all
+            .into_iter()
+            .max_by_key(|one| (one.newest().map(|(generation, _)| generation), one.logins.changes()));
+        let help = "`mesostack apply` finishes the set-up of the masters";
+        Ok(newest.ok_or_else(|| UserError::new("no master has the passwords", help))?)
+    };
+    operation.cancellable(2 * OBSERVE_TIMEOUT, reading).await
+}
+
+async fn save_secrets(operation: &Operation<'_>, observed: &Observed, secrets: &Secrets) -> Result<()> {
+    let (masters, nodes) = (operation.inventory(observed).masters()?, operation.nodes()?);
+    let (text, deadline) = (secrets.to_text(), operation.time_budget.step_deadline(OBSERVE_TIMEOUT));
+    let saving = async {
+        let saved =
+            try_join_all(masters.iter().map(|master| nodes.save_secrets(master, &text, deadline))).await;
+        saved.map(drop).context("the logins could not be saved on all masters; the same command continues")
+    };
+    operation.cancellable(2 * OBSERVE_TIMEOUT, saving).await
+}
