@@ -63,21 +63,31 @@ def changes(marathon: Marathon, master: Master) -> None:
     print(f"peak MB: follower {peak_megabytes(master.follower.pid)}, HAProxy {peak_megabytes(worker)}")
 
 
-def rate(port: int) -> float:
-    command = ["wrk", "-t1", "-c32", "-d2s", "-H", "Host: web.example", f"http://127.0.0.1:{port}/"]
+def processor_seconds(process_id: object) -> float:
+    threads = Path(f"/proc/{process_id}/task").glob("*/schedstat")
+    return sum(int(thread.read_text().split()[0]) for thread in threads) / 1e9
+
+
+def rates(port: int, process_id: object) -> tuple[float, float]:
+    """Returns the requests a second, and the requests for each second of a processor that this HAProxy has used."""
+    command = ["wrk", "-t1", "-c32", "-d1s", "-H", "Host: web.example", f"http://127.0.0.1:{port}/"]
+    before = processor_seconds(process_id)
     output = subprocess.run(command, capture_output=True, text=True, check=True).stdout
+    used = processor_seconds(process_id) - before
     assert "Non-2xx" not in output, output
-    return float(re.findall(r"Requests/sec:\s*(\S+)", output)[0])
+    return float(re.findall(r"Requests/sec:\s*(\S+)", output)[0]), int(re.findall(r"(\d+) requests in", output)[0]) / used
 
 
 def throughput(marathon: Marathon, master: Master, task_port: int) -> None:
     [port] = free_ports(1)
     (master.folder / "static.cfg").write_text(STATIC.format(static=port, task=task_port))
-    with process("haproxy", "-f", master.folder / "static.cfg"):
+    with process("haproxy", "-f", master.folder / "static.cfg") as static:
         marathon.put(application("/web", labels(VHOST="web.example"), [task(task_port)]))
         master.await_answers("web.example", task_port)
-        ratios = [rate(master.settings.http_port) / rate(port) for _ in range(REPETITIONS)]
-        show("requests a second, as a share of a static configuration's", ratios)
+        worker = master.worker().split()[1]
+        pairs = [(rates(master.settings.http_port, worker), rates(port, static.pid)) for _ in range(3 * REPETITIONS)]
+    for at, what in enumerate(["a second", "a processor's second"]):
+        show(f"requests {what}, as a share of a static configuration's", [ours[at] / other[at] for ours, other in pairs])
 
 
 def main() -> None:

@@ -50,6 +50,25 @@ bad_labels_are_named() {
         within "$patience" ends_with 0 'which is no host name' mesostack status && says_hello routed web.example && remove command
 }
 
+# Starts a new application, and notes how long after its first passed health check it has its route and its name.
+note_delays() {
+    local routed_at healthy_at named_at
+    # shellcheck disable=SC2016 # the task's shell expands it
+    start_with_labels web '{HAPROXY_0_VHOST: "timed.example"}' '.id = "/timed" | .cpus = 0.1 | .healthChecks[0].delaySeconds = 3
+        | .cmd = "(until getent hosts timed.marathon.mesos; do sleep 0.1; done; date +%s.%N >named) & exec python3 -m http.server $PORT0"'
+    # A request would wait for a task.
+    for _ in $(seq 600); do
+        curl --noproxy '*' -fs -o /dev/null --max-time 0.3 -H 'Host: timed.example' "http://$public/" && break
+        sleep 0.05
+    done
+    routed_at=$(date +%s.%N)
+    sleep 5
+    healthy_at=$(date +%s.%N -d "$(marathon /v2/apps/timed | jq -r '.app.tasks[0].healthCheckResults[0].firstSuccess')") &&
+        named_at=$(routed timed.example named) && remove timed || return
+    note "after the first health check: $(jq -nr --argjson at "[$healthy_at, $routed_at, $named_at]" \
+        '$at | map((. - $at[0]) * 100 | round / 100) | "the route in \(.[1]) s, the name in \(.[2]) s"')"
+}
+
 part_ingress() {
     local public failures
     openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=own.example -keyout own.key -out own.pem 2>/dev/null
@@ -70,6 +89,7 @@ part_ingress() {
     check "the user's certificate" says_hello secure own.example own.pem
     check "an application's name" resolves agent-1 web.marathon.mesos
     check "leader.mesos" resolves agent-1 leader.mesos
+    for _ in 1 2 3; do check "a new application" note_delays; done
     check "apps" ends_with 0 http://web.example/ mesostack apps
     check "metrics" ends_with 0 'mesostack_ingress_up 1' curl --noproxy '*' --config cluster.curl -fsS \
         "https://$public:5050/metrics/$(mesostack output --json | jq -r '.masters[0].address')/ingress"
