@@ -107,3 +107,20 @@ part_ingress() {
     need "heal of the master" mesostack heal --yes
     remove web
 }
+
+# A new cluster with one agent that has a kernel of its own. Each container starts its web server after a request to leader.mesos.
+part_names() {
+    local name public
+    patience=600
+    start_zone --qemu
+    write_file 1 0 "${with_kernel[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]"
+    need "image build with Docker and [ingress]" build_image "$program"
+    need "apply of a new cluster" mesostack apply --yes
+    log_in
+    public=$(mesostack output --json | jq -r .public_ip)
+    for name in docker bridge image host; do
+        start_with_labels "$name" "{HAPROXY_0_VHOST: \"$name.example\"}" '.cmd = "wget -q -O /dev/null http://leader.mesos:5050/health && " + .cmd'
+        check "a name inside a container, and its route: $name" soon_says_hello routed "$name.example"
+        remove "$name"
+    done
+}

@@ -127,7 +127,7 @@ impl AppNeedsReply {
 
 impl From<PodNeedsReply> for Needs {
     fn from(pod: PodNeedsReply) -> Self {
-        let SchedulingReply { placement, upgrade } = pod.scheduling;
+        let SchedulingReply { placement, upgrade, .. } = pod.scheduling;
         let endpoints = pod.containers.iter().flat_map(|container| &container.endpoints);
         Self {
             amounts: pod.executor_resources
