@@ -73,6 +73,8 @@ class Programs(unittest.TestCase):
         master.await_answers(HOST, self.a, self.c)
         self.marathon.put(application("/web", WEB, [task(self.a, state="TASK_KILLING"), failing(self.b)]))
         until("the report follows", lambda: master.report()["/web"]["healthy"] == 0)
+        self.marathon.put(application("/without-route", {}, [task(self.c)]))
+        until("a change that needs no command arrives", lambda: "/without-route" in master.report())
         self.assertEqual(master.worker(), worker)
         metrics = marathon.get(f"127.0.0.1:{master.settings.status_port}", "/metrics") or ""
         self.assertIn('mesostack_ingress_tasks{application="/web",port="0"} 0\n', metrics)

@@ -23,7 +23,7 @@ async fn change(cluster: &TestCluster, change: &LoginChange) -> miette::Result<O
 fn logins(cluster: &TestCluster) -> Vec<String> {
     let mut all = cluster.secrets();
     assert_eq!(all.len(), 1, "the masters have different secrets");
-    let secrets = Secrets::parse(&all.pop_first().unwrap().into()).unwrap();
+    let secrets = Secrets::parse(&all.pop_first().expect("secrets").into()).expect("readable secrets");
     secrets.logins.iter().map(|(name, login)| format!("{name}:{}", login.password.expose_secret())).collect()
 }
 

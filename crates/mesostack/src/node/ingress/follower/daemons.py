@@ -38,7 +38,7 @@ class Haproxy:
     def _answering_worker(self, commands: str = "") -> tuple[str | None, list[str]]:
         """Runs commands. Returns the process that has run them, if any, and the lines of its replies."""
         try:
-            info, _, replies = self.ask(f"show info;{commands}").partition("\n\n")
+            info, _, replies = self.ask(f"show info;{commands}".rstrip(";")).partition("\n\n")
         except OSError:
             return None, []
         worker = re.search(r"^Pid: (\d+)$", info, re.MULTILINE)
@@ -65,7 +65,7 @@ class Haproxy:
                 requests.append("")
             requests[-1] += f"{command};"
         for request in requests:
-            worker, replies = self._answering_worker(request.rstrip(";"))
+            worker, replies = self._answering_worker(request)
             if worker != self._worker or not all(map(_SUCCESS.fullmatch, replies)):
                 return False
         return True
