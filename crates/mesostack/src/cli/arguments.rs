@@ -219,6 +219,10 @@ impl Command {
             | Self::Destroy(Destroy { confirmation, .. })
             | Self::Adopt(Adopt { confirmation, .. })
             | Self::Rotate(Rotate { confirmation, .. })
+            | Self::Credentials(Credentials {
+                logins: Some(Logins::Add { confirmation, .. } | Logins::Remove { confirmation, .. }),
+                ..
+            })
             | Self::Restore(Restore { confirmation, .. })
             | Self::Recover(Recover { confirmation, .. })
             | Self::Image(Image::Delete { confirmation, .. } | Image::Gc { confirmation, .. })

@@ -55,8 +55,11 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
             let terminal = Terminal::open(run, confirmation, lease_options).await?;
             let change = LoginChange::Add(name.clone(), kind.into());
             let Some(changed) = change_logins(&terminal.operation("credentials"), &change).await? else {
-                return Ok(Exit::Failed);
+                return Ok(run.unconfirmed());
             };
+            if run.is_dry_run {
+                return Ok(Exit::Done);
+            }
             let (output, protection, secrets) = read(run).await?;
             let login = secrets.logins.get(&name).ok_or_else(|| no_such_login(&name))?;
             let (mut result, text) =
@@ -70,7 +73,7 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
             match change_logins(&terminal.operation("credentials"), &LoginChange::Remove(name.clone()))
                 .await?
             {
-                None => return Ok(Exit::Failed),
+                None => return Ok(run.unconfirmed()),
                 Some(false) => return Err(no_such_login(&name).into()),
                 Some(true) => run.print_result(&json!({ "user": name }), || {
                     format!("the cluster has no login {name} any more")

@@ -53,7 +53,11 @@ fn page() -> String {
 /// Lists the commands that do something, such as `image list` for `image`.
 fn leaves(command: &Command) -> Vec<&Command> {
     let shown = command.get_subcommands().filter(|below| !below.is_hide_set() && below.get_name() != "help");
-    if command.has_subcommands() { shown.flat_map(leaves).collect() } else { vec![command] }
+    (!command.is_subcommand_required_set())
+        .then_some(command)
+        .into_iter()
+        .chain(shown.flat_map(leaves))
+        .collect()
 }
 
 fn own_arguments(command: &Command) -> impl Iterator<Item = &Arg> {

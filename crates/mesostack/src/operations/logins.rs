@@ -4,10 +4,11 @@
 
 use futures::future::try_join_all;
 use miette::Result;
+use serde_json::json;
 
 use super::{
     ErrorContext, OBSERVE_TIMEOUT, Operation, Repairs, UserError,
-    protect::{Change, change_state, observe},
+    protect::{Change, after_plan, change_state, observe},
 };
 use crate::{
     cluster::{Observed, Plan},
@@ -40,13 +41,11 @@ impl LoginChange {
         Ok(secrets)
     }
 
-    fn question(&self, restarts_masters: bool) -> String {
-        let restarts = if restarts_masters { "The gateways and the Mesos masters" } else { "The gateways" };
-        let change = match self {
-            Self::Add(name, kind) => format!("Add the login {name} ({kind})?"),
-            Self::Remove(name) => format!("Remove the login {name}?"),
-        };
-        format!("{restarts} restart one at a time, and tasks keep running.\n{change}")
+    fn describe(&self) -> String {
+        match self {
+            Self::Add(name, kind) => format!("The login {name} is added, of the kind {kind}."),
+            Self::Remove(name) => format!("The login {name} is removed."),
+        }
     }
 }
 
@@ -66,14 +65,31 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
         let checked = checked.map_err(|refusal| operation.refused(refusal, help))?;
         let secrets = change.apply_to(read_secrets(operation, &observed).await?)?;
         let logins = secrets.logins.changes();
-        if plan.is_empty() && logins == current.logins {
+        let restarts = [
+            ("the gateways", logins != current.logins),
+            ("the Mesos masters", logins.frameworks != current.logins.frameworks),
+        ];
+        let restarts =
+            restarts.into_iter().filter_map(|(what, restarts)| restarts.then_some(what)).collect::<Vec<_>>();
+        let effects = after_plan(
+            &checked,
+            &match restarts.is_empty() {
+                true => "The logins stay as they are.".to_owned(),
+                false => format!(
+                    "{} One at a time, {} restart. Tasks keep running.",
+                    change.describe(),
+                    restarts.join(" and ")
+                ),
+            },
+        );
+        if operation.command.is_dry_run() {
+            let fields = json!({ "cluster": plan.cluster, "changes": !restarts.is_empty(), "plan": checked });
+            operation.show("logins", &fields, &effects)?;
+        }
+        if plan.is_empty() && restarts.is_empty() {
             return Ok(Some(false));
         }
-        let mut question = change.question(logins.frameworks != current.logins.frameworks);
-        if !plan.is_empty() {
-            question = format!("First, as `mesostack apply` would do:\n{checked}\n\n{question}");
-        }
-        if !operation.confirm(&question).await? {
+        if !operation.confirm(&format!("{effects}\nContinue?")).await? {
             return Ok(None);
         }
         let (mut state, mut repairs) = ((observed, plan, current), Repairs::default());

@@ -180,7 +180,7 @@ fn question(plan: &Plan, current: Protection, goal: Goal) -> Option<String> {
 }
 
 /// Puts a plan before a text, if it has steps.
-fn after_plan(plan: &Plan, text: &str) -> String {
+pub(super) fn after_plan(plan: &Plan, text: &str) -> String {
     match plan.is_empty() {
         true => text.to_owned(),
         false => format!("First, as `mesostack apply` would do:\n{plan}\n\n{text}"),

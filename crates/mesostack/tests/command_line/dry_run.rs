@@ -66,7 +66,7 @@ fn no_dry_run_makes_a_writing_call() {
     simulated.finish();
     real.finish();
     // Each case has its exit code, and its row of docs/reference/json.md or a part of its error.
-    let cases: [(_, &str, &[&str], _, _); 14] = [
+    let cases: [(_, &str, &[&str], _, _); 16] = [
         (&empty, "apply", &["--dry-run", "--yes"], 2, "plan"),
         (&simulated, "apply", &["--dry-run"], 0, "plan"),
         (&simulated, "replace", &["agent-1", "--dry-run"], 2, "plan"),
@@ -78,6 +78,8 @@ fn no_dry_run_makes_a_writing_call() {
         (&simulated, "adopt", &["--dry-run"], 1, "nothing to adopt"),
         (&real, "apply", &["--secure", "--dry-run"], 0, "apply --secure --dry-run"),
         (&real, "rotate", &["--dry-run", "--yes"], 2, "rotate --dry-run"),
+        (&simulated, "credentials add", &["ann", "--dry-run", "--yes"], 1, "are simulated"),
+        (&simulated, "credentials remove", &["ann", "--dry-run"], 1, "are simulated"),
         (&simulated, "image gc", &["--dry-run"], 0, "image gc --dry-run"),
         (&empty, "image delete", &["Debian 12", "--dry-run", "--yes"], 2, "image list"),
         (&simulated, "keypair delete", &["mesostack", "--dry-run", "--yes"], 2, "keypair list"),

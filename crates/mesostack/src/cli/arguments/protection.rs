@@ -30,7 +30,7 @@ pub(crate) enum Logins {
         /// Name of the user, or principal of the framework
         name: LoginName,
         /// What the login may do
-        #[arg(long)]
+        #[arg(long, default_value = "read-only")]
         kind: Kind,
         #[command(flatten)]
         files: LoginFiles,
