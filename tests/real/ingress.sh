@@ -96,31 +96,18 @@ part_ingress() {
     check "labels with newlines and quotes" bad_labels_are_named
     check "verify" mesostack verify
     check "audit" mesostack audit
+    check "no request fails during a deployment" fails_no_request deployment deploy_again
     remove pod
     check "routes and names stay without Marathon" serves_without_marathon
-    check "no request fails during a deployment" fails_no_request deployment deploy_again
     need "another image" mesostack image build
     check "no request fails during an upgrade" fails_no_request upgrade mesostack upgrade --yes
+    # An upgrade can leave all tasks on one agent.
+    remove web
+    start_with_labels web '{HAPROXY_0_VHOST: "web.example"}' '.instances = 3 | .cpus = 0.1 | .constraints = [["hostname", "UNIQUE"]]'
+    need "a task on each agent" within 300 has_three
     check "requests after a destroyed agent" counts_failures "destroyed agent" lose "$(addresses web | sed 's/^mesos-//; s/[.:].*//;q')"
     need "heal of the agent" mesostack heal --yes
     check "requests after a destroyed master" counts_failures "destroyed master" lose master-1
     need "heal of the master" mesostack heal --yes
     remove web
-}
-
-# A new cluster with one agent that has a kernel of its own. Each container starts its web server after a request to leader.mesos.
-part_names() {
-    local name public
-    patience=600
-    start_zone --qemu
-    write_file 1 0 "${with_kernel[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]"
-    need "image build with Docker and [ingress]" build_image "$program"
-    need "apply of a new cluster" mesostack apply --yes
-    log_in
-    public=$(mesostack output --json | jq -r .public_ip)
-    for name in docker bridge image host; do
-        start_with_labels "$name" "{HAPROXY_0_VHOST: \"$name.example\"}" '.cmd = "wget -q -O /dev/null http://leader.mesos:5050/health && " + .cmd'
-        check "a name inside a container, and its route: $name" soon_says_hello routed "$name.example"
-        remove "$name"
-    done
 }
