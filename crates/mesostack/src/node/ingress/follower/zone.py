@@ -62,7 +62,7 @@ def names(entries: list[Entry]) -> dict[str, str]:
 
 
 def text(entries: list[Entry], leaders: Leaders, settings: Settings) -> str:
-    lines = ["$ORIGIN mesos.", f"$TTL {TTL}", f"@ SOA master root 1 60 60 86400 0", "@ NS master"]
+    lines = ["$ORIGIN mesos.", f"$TTL {TTL}", "@ SOA master root 1 60 60 86400 0", "@ NS master"]
     # Applications that were written for marathon-lb reach its ports under its name.
     lines += [f"{name} A {master}" for name in ("master", "marathon-lb.marathon") for master in settings.masters]
     if leaders.mesos:
