@@ -7,6 +7,7 @@ use devcloud::{
     Limits, ZoneConfig,
     faults::{Faults, JobFault, When},
 };
+use mesostack::cluster::plan_destruction;
 
 use crate::test_cluster::{TestCluster, file, stock_settings};
 
@@ -75,6 +76,24 @@ async fn an_address_that_the_cluster_cannot_get_is_refused() {
     assert!(refusal(&cluster, &file_with("198.18.0.18")).await.ends_with("cannot be changed"));
     let other = file_with(&own).replace("[network]", "name = 'other'\n[network]\nname = 'other'");
     assert_eq!(refusal(&cluster, &other).await, format!("the network subnet01 has the public address {own}"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reserved_address_stays_reserved_if_the_network_does_not_get_it() {
+    let cluster = TestCluster::new().await;
+    cluster.client().call(&ReserveIpAddress::new(given(&cluster).await.id)).await.expect("reserved");
+    let refused = JobFault::fail(431, "refused");
+    cluster.zone.set_faults(&Faults::seeded(1).job("associateIpAddress", When::nth(1), refused));
+    cluster.apply_over(cluster.client(), &file_with("198.18.0.17")).await.expect_err("no address");
+    assert_eq!(given(&cluster).await.state, "Reserved");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_destruction_with_another_address_in_the_file_is_refused() {
+    let cluster = TestCluster::running(&file_with("198.18.0.17")).await;
+    let (_, desired, observed) = cluster.plan(&cluster.client(), &file_with("198.18.0.18")).await;
+    let plan = plan_destruction(&desired, &observed);
+    assert!(plan.is_empty() && plan.obstacles[0].message.ends_with("not 198.18.0.18"), "{plan}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -32,6 +32,7 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
         let name = &desired.spec.network.name;
         plan.add_unmanaged(format!("network {name}"), "not part of this cluster; kept");
     }
+    given_address::check_destruction(desired, observed, &mut plan.obstacles);
     if !plan.obstacles.is_empty() {
         return plan;
     }

@@ -32,6 +32,19 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
     obstacles.push(Obstacle::new("network.public_address", message).with_help(help));
 }
 
+/// Refuses a destruction that would release the cluster's address, and reserve another one.
+pub(super) fn check_destruction(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
+    let (Some(given), Some(own)) = (desired.spec.network.public_address, observed.public_address()) else {
+        return;
+    };
+    if observed.public_addresses.iter().all(|other| other.address != given) {
+        let message = format!("the cluster's network has the public address {}, not {given}", own.address);
+        let help =
+            format!("write \"{}\" to keep it in the account, or remove the key to release it", own.address);
+        obstacles.push(Obstacle::new("network.public_address", message).with_help(help));
+    }
+}
+
 /// Adds the step that reserves the address after the networks are deleted. A free address is reserved too: an earlier
 /// destruction may have been interrupted.
 pub(super) fn reserve_step(desired: &Desired, observed: &Observed, plan: &mut Plan) {

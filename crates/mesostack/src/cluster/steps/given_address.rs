@@ -16,13 +16,30 @@ use crate::{
         engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy},
         state::GivenAddress,
     },
-    events::Work,
+    events::{Event, Work},
 };
 
 /// Makes the given address the network's source NAT address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct AcquireGivenAddress {
     pub address: Ipv4Addr,
+}
+
+impl AcquireGivenAddress {
+    /// Returns an address that this step has released to the account. Warns if that fails.
+    async fn reserve_again(&self, run: &RunContext<'_>) {
+        if let Some(GivenAddress::Reserved(id) | GivenAddress::InLeftNetwork { id, .. }) =
+            &run.observed.given_address
+            && let Err(error) = run.engine.client.call(&ReserveIpAddress::new(id)).await
+        {
+            let message = format!(
+                "the public address {} is free for other accounts, since it could not be reserved again: {error}. Run the \
+                 command again soon",
+                self.address
+            );
+            run.engine.emit(Event::Warning { message });
+        }
+    }
 }
 
 impl StepKind for AcquireGivenAddress {
@@ -62,7 +79,14 @@ impl StepKind for AcquireGivenAddress {
         {
             Ok(acquired) => acquired,
             // A repeated call is refused for lack of capacity.
-            Err(error) => engine.find(work, &retry_policy::LOOKUP_DELAYS[..1], &find).await?.ok_or(error)?,
+            Err(error) => {
+                let Some(acquired) = engine.find(work, &retry_policy::LOOKUP_DELAYS[..1], &find).await?
+                else {
+                    self.reserve_again(run).await;
+                    return Err(error);
+                };
+                acquired
+            }
         };
         if !acquired.is_source_nat {
             let problem =
