@@ -154,7 +154,7 @@ fn add_steps(
     let mut before =
         Prerequisites { network: network_steps(desired, observed, plan), ..Prerequisites::default() };
     // No master may start while a group of another type has it.
-    let ungrouped = affinity_group::delete_step(desired, observed, plan);
+    let ungrouped = affinity_group::delete_step((desired, observed), machines, plan);
     before.network.extend(ungrouped);
     let discarded = removal::discard_steps(desired, observed, machines, &before, plan);
     let to_configure = machines::NodesToConfigure::of(desired, observed, (machines, ensemble_state));

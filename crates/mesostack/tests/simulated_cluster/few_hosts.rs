@@ -63,3 +63,11 @@ async fn masters_join_a_group_of_another_type_when_they_are_replaced() {
         "{plan}"
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_repair_of_an_agent_leaves_the_group_of_the_masters() {
+    let cluster = TestCluster::running(&file(3, 1)).await;
+    cluster.destroy_machine("mesos-agent-1").await;
+    assert!(cluster.heal(&format!("{}anti_affinity = 'none'\n", file(3, 1))).await.healthy);
+    assert_eq!(groups(&cluster).await, ["host anti-affinity: 3"]);
+}

@@ -7,7 +7,7 @@ use crate::cluster::{
     state::{AffinityGroup, Observed, Obstacle},
     steps::{CreateAffinityGroup, DeleteAffinityGroup},
 };
-use crate::config::AntiAffinity;
+use crate::config::{AntiAffinity, Role};
 
 /// Returns the cluster's group if the file asks for another type, or for none.
 fn obsolete<'a>(desired: &Desired, observed: &'a Observed) -> Option<&'a AffinityGroup> {
@@ -34,8 +34,17 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
     }
 }
 
-/// Adds the step that deletes an obsolete group. Its members keep running.
-pub(super) fn delete_step(desired: &Desired, observed: &Observed, plan: &mut Plan) -> Option<usize> {
+/// Adds the step that deletes an obsolete group. Its members keep running. A repair of other nodes leaves it.
+pub(super) fn delete_step(
+    (desired, observed): (&Desired, &Observed),
+    machines: &MachineChanges<'_>,
+    plan: &mut Plan,
+) -> Option<usize> {
+    if desired.changes.only.is_some()
+        && machines.to_create.iter().all(|machine| machine.node.role == Role::Agent)
+    {
+        return None;
+    }
     let AffinityGroup { id, name, .. } = obsolete(desired, observed)?;
     let why = format!("the file says anti_affinity = \"{}\"", desired.spec.cluster.anti_affinity.name());
     Some(plan.add(DeleteAffinityGroup { name: name.clone(), group: id.clone(), why: Some(why) }, [], []))
