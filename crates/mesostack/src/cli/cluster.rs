@@ -160,8 +160,13 @@ impl Cluster {
 
     /// Reads the existing resources of the cluster. Returns an error if the zone or the cluster does not exist.
     pub(crate) async fn observe_existing(&self) -> miette::Result<Observed> {
-        let observed =
-            operations::observe_existing(&self.client, &self.desired, &self.document.source).await?;
+        self.check_exists(
+            operations::observe_existing(&self.client, &self.desired, &self.document.source).await?,
+        )
+    }
+
+    /// Returns the resources, or an error if the cluster has none.
+    pub(crate) fn check_exists(&self, observed: Observed) -> miette::Result<Observed> {
         if observed.network.is_some() {
             return Ok(observed);
         }

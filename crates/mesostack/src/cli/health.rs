@@ -76,7 +76,14 @@ impl<'a> HealthReader<'a> {
     /// Reads the health of the cluster, and the last log lines of failing services.
     pub(super) async fn read(&mut self, cluster: &Cluster) -> miette::Result<HealthReport> {
         let (run, deadline) = (self.run, self.run.deadline(TIMEOUT));
-        let observed = self.cloud.observe(run.run_cancellable(deadline, cluster.observe_existing())).await?;
+        // A cloud that does not answer leaves the last state. A destroyed cluster ends the command.
+        let reading = mesostack::operations::observe_existing(
+            &cluster.client,
+            &cluster.desired,
+            &cluster.document.source,
+        );
+        let observed =
+            cluster.check_exists(self.cloud.observe(run.run_cancellable(deadline, reading)).await?)?;
         let read = run.run_cancellable(deadline, self.ask_nodes(cluster, &observed, deadline)).await;
         let problems = read.as_ref().ok().map(|report| report.status.problems.as_slice());
         self.cloud.note_problems(problems);
