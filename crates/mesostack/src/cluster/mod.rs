@@ -35,7 +35,7 @@ mod volumes;
 
 pub(crate) use self::discovery::{
     BuildDisk, find_newest, find_only, resource_ref,
-    suitable::{CLUSTER_SERVICES, IMAGE_BUILD_SERVICES, network_offering_problem, zone_problem},
+    suitable::{CLUSTER_SERVICES, build_services, network_offering_problem, zone_problem},
     unsuitable, zone_in_templates,
 };
 pub(crate) use self::planner::{plan_upgrade_tags, root_disk_obstacles, upgrade_target_remark};

@@ -12,7 +12,7 @@ use cloudstack::{
 use super::error::{Error, Result};
 use crate::{
     cluster::{
-        BuildDisk, IMAGE_BUILD_SERVICES, Obstacle, OfferedSizes, ResourceRef, find_newest, find_only,
+        BuildDisk, Obstacle, OfferedSizes, ResourceRef, build_services, find_newest, find_only,
         network_offering_problem, resource_ref,
         templates::{is_simulator, simulated_zone_help},
         unsuitable, zone_in_templates, zone_problem,
@@ -111,17 +111,21 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
         }
         Networks::Offerings { offerings, .. } => {
             let wanted = &spec.network.offering;
-            let suitable =
-                offerings.iter().filter(|it| network_offering_problem(it, IMAGE_BUILD_SERVICES).is_none());
+            let suitable = offerings
+                .iter()
+                .filter(|it| network_offering_problem(it, build_services(image.access)).is_none());
             let suitable = suitable.map(|it| resource_ref(&it.id, &it.name)).collect::<Vec<_>>();
             let found = find_by_id_or_name("network.offering", "network offering", wanted, offerings, |it| {
                 (&it.id, &it.name)
             });
             // The build machine is reached through the router, which also provides its user-data.
-            let found = found.and_then(|it| match network_offering_problem(&it, IMAGE_BUILD_SERVICES) {
-                None => Ok(it),
-                Some(why) => Err(unsuitable("network.offering", "network offering", wanted, &why, &suitable)),
-            });
+            let found =
+                found.and_then(|it| match network_offering_problem(&it, build_services(image.access)) {
+                    None => Ok(it),
+                    Some(why) => {
+                        Err(unsuitable("network.offering", "network offering", wanted, &why, &suitable))
+                    }
+                });
             obstacles.record(found).map(|it| BuildNetwork::Temporary { offering: it.id })
         }
     };

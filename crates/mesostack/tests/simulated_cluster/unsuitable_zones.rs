@@ -51,6 +51,13 @@ async fn offerings_that_cannot_carry_the_rules_are_refused_and_the_right_ones_na
         }
     }
     cluster.assert_empty().await;
+
+    // The offering matters only for a new network.
+    cluster.apply(&file(1, 1)).await;
+    let text = format!("{}[network]\noffering = 'separate'\n", file(1, 1));
+    let validation = validate(&cluster.client(), &cluster.desired(&text)).await.expect("lists");
+    assert_eq!(validation.problems, []);
+    assert!(validation.remarks.iter().any(|remark| remark.contains("conserve mode off")));
 }
 
 #[tokio::test(start_paused = true)]

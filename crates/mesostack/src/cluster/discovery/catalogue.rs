@@ -89,9 +89,17 @@ pub async fn validate(client: &Client, desired: &Desired) -> Result<Validation, 
     let observed = Observed::read_details(client, desired, existing, &made_from).await?;
     let plan = planner::plan(desired, &observed);
     let remains = plan.unresolved_drift().map(ToString::to_string);
-    let remarks = plan.remarks.iter().cloned().chain(remains).collect();
+    let mut remarks = plan.remarks.iter().cloned().chain(remains).collect::<Vec<_>>();
     let needs = limits::Needs::for_image_build(&catalogue);
     let mut problems = catalogue.problems;
+    // An existing network serves its cluster, as an adopted one does with a second address.
+    let is_named = |offering: &NetworkOffering| {
+        resource_ref(&offering.id, &offering.name).matches(&spec.network.offering)
+    };
+    if observed.network.is_some() && network_offerings.iter().any(is_named) {
+        let unsuitable = problems.extract_if(.., |problem| problem.path == "network.offering");
+        remarks.extend(unsuitable.map(|problem| problem.message));
+    }
     limits::check(&needs, &observed.allowance, &mut problems);
     for obstacle in plan.obstacles {
         let is_same =

@@ -3,6 +3,8 @@
 
 use cloudstack::resource::{NetworkOffering, Zone};
 
+use crate::config::BuildAccess;
+
 /// Services that a cluster needs from its network's router: CloudStack's name and the one for messages.
 pub(crate) const CLUSTER_SERVICES: &[(&str, &str)] = &[
     ("Dhcp", "DHCP"),
@@ -15,7 +17,12 @@ pub(crate) const CLUSTER_SERVICES: &[(&str, &str)] = &[
 ];
 
 /// Services that the build machine of an image needs.
-pub(crate) const IMAGE_BUILD_SERVICES: &[(&str, &str)] = CLUSTER_SERVICES.split_at(6).0;
+const IMAGE_BUILD_SERVICES: &[(&str, &str)] = CLUSTER_SERVICES.split_at(6).0;
+
+/// Returns the services that a build needs. Only one kind of access has a port forwarding rule.
+pub(crate) fn build_services(access: BuildAccess) -> &'static [(&'static str, &'static str)] {
+    &IMAGE_BUILD_SERVICES[..IMAGE_BUILD_SERVICES.len() - usize::from(access != BuildAccess::PortForwarding)]
+}
 
 /// Returns the reason if a zone has no isolated networks.
 pub(crate) fn zone_problem(zone: &Zone) -> Option<&'static str> {
@@ -52,7 +59,8 @@ pub(crate) fn network_offering_problem(
     }
     let why =
         "has conserve mode off, so the source NAT address cannot have port forwarding or load balancer rules";
-    (offering.conserve_mode == Some(false)).then(|| why.to_owned())
+    let has_rules = needed.iter().any(|(service, _)| *service == "PortForwarding");
+    (has_rules && offering.conserve_mode == Some(false)).then(|| why.to_owned())
 }
 
 #[cfg(test)]
@@ -104,6 +112,13 @@ mod tests {
             network_offering_problem(&offering, CLUSTER_SERVICES).as_deref(),
             Some("lacks load balancing")
         );
+    }
+
+    #[test]
+    fn a_build_without_a_rule_needs_no_conserve_mode() {
+        let offering = offering(&json!({ "conservemode": false }));
+        assert_eq!(network_offering_problem(&offering, build_services(BuildAccess::None)), None);
+        assert!(network_offering_problem(&offering, build_services(BuildAccess::PortForwarding)).is_some());
     }
 
     #[test]
