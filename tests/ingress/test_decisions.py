@@ -95,6 +95,12 @@ class Labels(unittest.TestCase):
             self.assertIn("open to everybody", remarks)
             self.assertNotIn("secret", remarks)
 
+    def test_an_application_has_a_limited_number_of_routes(self) -> None:
+        hosts = {f"HAPROXY_{index}_VHOST": f"h{index}.example" for index in range(40)}
+        ports = [{"port": 20000 + index, "protocol": "tcp"} for index in range(40)]
+        many = entry(application("/many", labels() | hosts, [], portDefinitions=ports))
+        self.assertEqual((len(many.routes), len(many.remarks)), (32, 1))
+
     def test_only_listed_ports_are_served(self) -> None:
         self.assertEqual(self.routed(labels(PORT="10000")), (True, ""))
         self.assertFalse(self.routed(labels(PORT="5050"))[0])
@@ -178,6 +184,12 @@ class Addresses(unittest.TestCase):
 
 
 class Names(unittest.TestCase):
+    def test_a_new_application_does_not_take_the_name_of_a_running_one(self) -> None:
+        _, memory = build(application("/web-shop", {}, []))
+        changed = application("/web-shop", {}, [], "2027-01-01T00:00:00.1Z")
+        entries, _ = build(application("/shop/web", {}, [], LATER), changed, memory=memory)
+        self.assertEqual(zone.names(entries), {"/web-shop": "web-shop"})
+
     def test_names_are_those_of_mesos_dns_and_have_one_owner(self) -> None:
         ids = ["/shop/web", "/web-shop", "/v1.api", "/marathon-lb", "/" + "a" * 61 + "-b"]
         entries, _ = build(*(application(one, {}, []) for one in ids))

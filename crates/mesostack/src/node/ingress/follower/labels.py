@@ -20,6 +20,8 @@ _SUPPORTED = ("GROUP", "ENABLED", "VHOST", "PATH", "PORT", "MODE", "STICKY", "RE
 _RESTRICTIONS = ("AUTH", "ALLOWED_ACL", "BIND_ADDR", "BIND_OPTIONS")
 # Largest number of pairs of a host name and a path for one port.
 _MAX_LOCATIONS = 100
+# Largest number of routes of one workload. Each takes memory in HAProxy, also without tasks.
+_MAX_ROUTES = 32
 _MAX_REMARKS = 20
 
 
@@ -67,6 +69,9 @@ def routes(workload: Workload, settings: Settings) -> tuple[list[Route], list[st
         is_in_group = True
         if not _is_true(labels.get("ENABLED", "true")):
             continue
+        if len(found) == _MAX_ROUTES:
+            remarks.insert(0, f"port {index} and the later ones have no route: the limit is {_MAX_ROUTES} routes")
+            break
         try:
             route, about_route = _route(workload.id, index, port, labels, settings)
         except _RefusedError as reason:

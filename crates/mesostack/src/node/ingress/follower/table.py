@@ -15,7 +15,7 @@ class Memory:
 
     # Ids of the tasks that were healthy.
     healthy: frozenset[str] = frozenset()
-    # Times since which workloads ask for locations and ports, by `ID LOCATION` or `ID PORT`.
+    # Times since which workloads ask for locations, ports and their names, by `ID LOCATION`, `ID PORT` or `ID name`.
     claims: Mapping[str, str] = field(default_factory=dict)
 
     def merged(self, other: "Memory") -> "Memory":
@@ -43,6 +43,8 @@ class Entry:
     # Healthy tasks that get no new requests, because they are about to be stopped.
     draining: list[Target]
     remarks: list[str]
+    # Time since which the workload asks for its name.
+    named_at: str
 
     def servers(self, route: Route) -> list[str]:
         return sorted({server for target in self.serving if (server := target.server(route.index))})
@@ -61,6 +63,7 @@ def build(
     # The first to ask keeps a location, also when its definition changes later.
     owners: dict[str, tuple[str, str, int]] = {}
     for workload, routes, _ in asked:
+        claims[f"{workload.id} name"] = memory.claims.get(f"{workload.id} name", workload.changed_at)
         for route in routes:
             for wanted in (*route.locations, *([f"port {route.port}"] if route.port else [])):
                 key = f"{workload.id} {wanted}"
@@ -85,7 +88,7 @@ def build(
             # The last tasks serve until they are stopped.
             serving, draining = draining, []
         reachable = [route for route in granted if route.locations or route.port]
-        entries.append(Entry(workload, reachable, serving, draining, remarks))
+        entries.append(Entry(workload, reachable, serving, draining, remarks, claims[f"{workload.id} name"]))
     return entries, Memory(frozenset(healthy), claims)
 
 

@@ -52,9 +52,9 @@ def configuration(settings: Settings) -> str:
 
 
 def names(entries: list[Entry]) -> dict[str, str]:
-    """Returns the workloads' names by id: `/shop/web` has `web-shop`. Of several with one name, the first id has it."""
+    """Returns the workloads' names by id: `/shop/web` has `web-shop`. Of several with one name, the first to ask has it."""
     owners = {"marathon-lb": ""}
-    for entry in entries:
+    for entry in sorted(entries, key=lambda one: one.named_at):
         parts = reversed(entry.workload.id[1:].split("/"))
         # An SRV record puts an underscore before the name, and a label has up to 63 characters.
         owners.setdefault("-".join(parts).replace(".", "-")[:62].strip("-"), entry.workload.id)
