@@ -41,7 +41,10 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
             print_hint(run, &output, protection, &arguments.files);
         }
         Some(Logins::List) => {
-            let (.., secrets) = read(run).await?;
+            let (_, protection, secrets) = read(run).await?;
+            if secrets.logins.changes() != protection.logins {
+                run.print_note("a change of the logins was interrupted, and the earlier ones still apply: run that command again");
+            }
             let rows = secrets.logins.iter().map(|(name, login)| [name.to_string(), login.kind.to_string()]);
             let rows = rows.collect::<Vec<_>>();
             let answer =

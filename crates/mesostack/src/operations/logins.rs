@@ -60,6 +60,13 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
             let help = "remove `password = false` from [security], and run `mesostack apply --secure`";
             return Err(UserError::new("the interfaces of this cluster ask for no login", help).into());
         }
+        let has_principals = current.frameworks && current.required.authentication;
+        if !has_principals && matches!(change, LoginChange::Add(_, LoginKind::Framework)) {
+            let message = "frameworks do not log in to this cluster's masters, so one could act as Marathon";
+            let help = "add a login of the kind full. Only a cluster that was created with `security.authentication` keeps \
+                        frameworks apart";
+            return Err(UserError::new(message, help).into());
+        }
         let help = "nothing was changed. Run `mesostack apply` first: its plan says what it needs";
         let checked = operation.check(&observed, plan.clone()).await?;
         let checked = checked.map_err(|refusal| operation.refused(refusal, help))?;
