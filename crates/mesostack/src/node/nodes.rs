@@ -247,6 +247,11 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
         Ok(())
     }
 
+    /// Returns true if the ingress of a master runs, and has routes from Marathon.
+    async fn serves_routes(&self, _master: &NodeEndpoint) -> bool {
+        true
+    }
+
     /// Stops the ingress of a master after its requests have ended, or after a time limit.
     async fn drain_ingress(&self, _master: &NodeEndpoint) {}
 
@@ -490,6 +495,11 @@ impl Nodes for SshNodes {
         deadline: Instant,
     ) -> Result<(), Error> {
         self.restart_services(at, services, deadline).await
+    }
+
+    async fn serves_routes(&self, master: &NodeEndpoint) -> bool {
+        let report = self.ingress_report(master, Instant::now() + Duration::from_secs(10)).await;
+        report.is_ok_and(|report| report.serves_routes())
     }
 
     async fn drain_ingress(&self, master: &NodeEndpoint) {

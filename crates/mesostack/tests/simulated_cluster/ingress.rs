@@ -69,3 +69,14 @@ async fn the_tasks_of_a_leaving_agent_drain_before_they_are_killed_and_only_with
         assert!(tasks.values().all(|is_killed| *is_killed), "{tasks:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_last_master_that_serves_routes_is_not_replaced() {
+    let file = with_ingress(3, "0.0.0.0/0");
+    let cluster = TestCluster::running(&file).await;
+    *cluster.nodes.without_routes.lock().unwrap() = ["master-1", "master-2"].map(str::to_owned).into();
+    let refused = cluster.apply_over(cluster.client(), Request::replacing(file.clone(), "master-3")).await;
+    let error = refused.expect_err("a refusal").failures[0].error.to_string();
+    assert!(error.starts_with("master-3 stays, since no other master serves the routes"), "{error}");
+    assert!(cluster.nodes.ingress_drains.lock().unwrap().is_empty());
+}

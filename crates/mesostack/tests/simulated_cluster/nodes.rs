@@ -44,6 +44,8 @@ pub(crate) struct FakeNodes {
     pub(crate) configured: Mutex<BTreeMap<String, (String, usize)>>,
     /// Nodes that do not answer over SSH.
     pub(crate) unreachable: Mutex<BTreeSet<String>>,
+    /// Masters whose ingress does not serve.
+    pub(crate) without_routes: Mutex<BTreeSet<String>>,
     /// Nodes that do not become healthy.
     pub(crate) unhealthy: Mutex<BTreeSet<String>>,
     /// Agents whose tasks do not end when they are drained.
@@ -275,6 +277,10 @@ impl Nodes for FakeNodes {
     ) -> Result<Option<SecretString>, node::Error> {
         self.wait_until_reachable(at, deadline).await?;
         Ok(self.passwords.lock().expect("no panic").of_master(at))
+    }
+
+    async fn serves_routes(&self, master: &NodeEndpoint) -> bool {
+        !self.without_routes.lock().expect("no panic").contains(&master.node.name())
     }
 
     async fn drain_ingress(&self, master: &NodeEndpoint) {

@@ -191,6 +191,15 @@ pub enum StepError {
         /// The cloud's error.
         source: Box<cloudstack::Error>,
     },
+    /// The master to replace is the only one that serves the routes of applications.
+    #[error(
+        "{node} stays, since no other master serves the routes of applications: `mesostack status` says why, and `mesostack \
+         upgrade --back` returns to the earlier image"
+    )]
+    LastIngress {
+        /// The master.
+        node: String,
+    },
     /// The step would destroy persistent volumes that the user has not given up.
     #[error(
         "{0}, so the agent is left as it is; run the command again to see its plan, and add --destroy-volumes"

@@ -2,10 +2,13 @@
 
 use std::sync::Arc;
 
+use futures::future::join_all;
 use mesos::{DefinitionKind, RunSpec};
+use tokio::time::{Instant, sleep};
 
-use super::RunContext;
+use super::{RunContext, configure_masters::STATUS_INTERVAL};
 use crate::{
+    cluster::engine::StepError,
     config::Role,
     events::Work,
     node::{NodeEndpoint, WorkloadChange, Workloads},
@@ -13,28 +16,57 @@ use crate::{
 
 impl RunContext<'_> {
     /// Lets the ingress of a running master finish its requests. Does nothing for other machines, or without `[ingress]`.
-    pub(super) async fn drain_ingress(&self, work: &Work, host_name: &str) {
+    ///
+    /// Fails if the master is to be replaced, and the quorum or the routes need it.
+    pub(super) async fn drain_ingress(&self, work: &Work, host_name: &str) -> Result<(), StepError> {
         let machine = self.observed.machine(host_name).filter(|_| self.desired.spec.ingress.is_some());
         let master = machine.filter(|machine| self.desired.role_of(machine) == Some(Role::Master));
         let at = master.and_then(|master| self.desired.endpoint(self.observed, master, &Arc::default()));
         if let (Some(at), Ok(nodes)) = (at, self.nodes()) {
+            if self.replaced_master(host_name).is_some() {
+                self.check_removable(host_name).await?;
+                self.wait_for_another_ingress(work, &at).await?;
+            }
             self.engine.emit_waiting_for_node(work, &at.node, "its connections to applications to end");
             nodes.drain_ingress(&at).await;
         }
+        Ok(())
     }
 
-    /// Lets the requests end to the tasks that these changes kill. Does nothing without `[ingress]`.
+    /// Waits until another master serves routes, if this one does. A bad image would otherwise end them on all masters in turn.
+    async fn wait_for_another_ingress(&self, work: &Work, at: &NodeEndpoint) -> Result<(), StepError> {
+        let (nodes, mut others) = (self.nodes()?, self.reachable_masters());
+        others.retain(|other| other.node != at.node);
+        let deadline = Instant::now() + self.engine.limits.health;
+        while !join_all(others.iter().map(|other| nodes.serves_routes(other))).await.contains(&true)
+            && nodes.serves_routes(at).await
+        {
+            if Instant::now() >= deadline {
+                return Err(StepError::LastIngress { node: at.node.name() });
+            }
+            self.engine.emit_waiting_for_node(work, &at.node, "another master to serve the routes");
+            sleep(5 * STATUS_INTERVAL).await;
+        }
+        Ok(())
+    }
+
+    /// Lets the requests end to the tasks that these changes kill. Returns false if that was done before, or without `[ingress]`.
     pub(super) async fn drain_killed_tasks(
         &self,
+        work: &Work,
         masters: &[NodeEndpoint],
         workloads: &Workloads,
         changes: &[WorkloadChange],
-    ) {
+    ) -> bool {
         let run_specs = workloads.run_specs.as_deref().unwrap_or_default();
+        let (Some(_), Ok(nodes)) = (&self.desired.spec.ingress, self.nodes()) else { return false };
         let tasks = changes.iter().flat_map(|change| killed_by(change, run_specs)).collect::<Vec<_>>();
-        if let (Some(_), Ok(nodes), false) = (&self.desired.spec.ingress, self.nodes(), tasks.is_empty()) {
-            nodes.drain_connections(masters, &tasks).await;
+        if !self.moves.note_drained_tasks(&tasks) {
+            return false;
         }
+        self.engine.emit_waiting(work, "the connections of the old tasks to end");
+        nodes.drain_connections(masters, &tasks).await;
+        true
     }
 }
 

@@ -82,6 +82,8 @@ pub(super) struct Moves {
     mover: Mutex<Mover>,
     /// The end of the last question. Locked by the step that asks.
     asked_at: AsyncMutex<Option<Instant>>,
+    /// The tasks that were taken out of the ingress.
+    drained_tasks: Mutex<BTreeSet<String>>,
 }
 
 impl Moves {
@@ -117,7 +119,15 @@ impl Moves {
                 .map(|step| step.node.address);
             mover.expect(coming.collect(), now + limits.long_job + limits.set_up);
         }
-        Self { mover: Mutex::new(mover), asked_at: AsyncMutex::default() }
+        Self { mover: Mutex::new(mover), asked_at: AsyncMutex::default(), drained_tasks: Mutex::default() }
+    }
+
+    /// Counts tasks as taken out of the ingress. Returns false if all of them were.
+    pub(super) fn note_drained_tasks(&self, tasks: &[String]) -> bool {
+        let mut drained = self.drained_tasks.lock().unwrap_or_else(PoisonError::into_inner);
+        let before = drained.len();
+        drained.extend(tasks.iter().cloned());
+        drained.len() > before
     }
 
     /// Returns the state of the moves. The lock must not be held across an `await`.
@@ -266,10 +276,11 @@ impl RunContext<'_> {
             self.moves.mover().expect(BTreeSet::new(), Instant::now());
         }
         let changes = self.moves.mover().decide(workloads.as_ref(), Instant::now());
-        // A user can change a number while tags are written. So the requests follow from the next answer.
+        // A user can change a number, and a task can fail, while tags are written or connections end. So the requests follow from the next answer.
         let has_written = self.write_move_tags(work, changes.is_empty()).await?;
-        if let Some(workloads) = workloads.filter(|_| !changes.is_empty() && !has_written) {
-            self.drain_killed_tasks(&masters, &workloads, &changes).await;
+        if let Some(workloads) = workloads.filter(|_| !changes.is_empty() && !has_written)
+            && !self.drain_killed_tasks(work, &masters, &workloads, &changes).await
+        {
             let outcomes = nodes.change_workloads(&masters, &changes).await;
             let mut mover = self.moves.mover();
             for (change, outcome) in changes.iter().zip(outcomes) {

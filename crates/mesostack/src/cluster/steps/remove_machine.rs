@@ -52,7 +52,7 @@ impl StepKind for Discard {
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         run.check_volumes(vec![&self.host_name]).await?;
         run.change_leaders(work, &self.host_name).await?;
-        run.drain_ingress(work, &self.host_name).await;
+        run.drain_ingress(work, &self.host_name).await?;
         // The step may have waited for a slot, and waits between attempts: the quorum is checked right before each one.
         let check = async || run.check_removable(&self.host_name).await;
         let is_kept = run.is_kept_for_reinstall(&self.host_name);

@@ -53,6 +53,11 @@ impl IngressReport {
         Self { node, stopped: stopped.split_whitespace().map(str::to_owned).collect(), applications }
     }
 
+    /// Returns true if HAProxy and the follower run, and Marathon was read.
+    pub(in crate::node) fn serves_routes(&self) -> bool {
+        self.applications.is_some() && self.stopped.iter().all(|service| service == NAMES_SERVICE)
+    }
+
     /// Returns the applications and pods. Returns `None` if the follower has not read Marathon yet.
     pub fn applications(&self) -> Option<&[ApplicationRoutes]> {
         self.applications.as_deref()
@@ -145,6 +150,7 @@ mod tests {
             "master-2".into(),
             "mesostack-ingress mesostack-follower mesostack-names \n",
         );
+        assert!(!absent.serves_routes() && report("mesostack-names ", 0).serves_routes());
         let remarks = ingress_remarks(&[absent, report("mesostack-names ", 12)]);
         assert!(remarks[0].starts_with("the ingress of master-2 does not run"), "{remarks:#?}");
         assert!(remarks[1].starts_with("master-1 serves no names"), "{remarks:#?}");
