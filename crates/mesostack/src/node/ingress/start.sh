@@ -48,7 +48,10 @@ if [ -x /usr/sbin/nsd ]; then
     fi
     # Its name sorts after that of the image's drop-in, which describes the bridge network.
     drop_in=$units/mesos-agent.service.d/mesostack-ingress.conf
-    [ ! -e mesos-agent.conf ] || cmp -s mesos-agent.conf "$drop_in" || install -D -m 0644 mesos-agent.conf "$drop_in"
+    if [ -e mesos-agent.conf ] && ! cmp -s mesos-agent.conf "$drop_in"; then
+        install -D -m 0644 mesos-agent.conf "$drop_in"
+        if systemctl is-active --quiet mesos-agent.service; then systemctl daemon-reload && systemctl restart mesos-agent.service; fi
+    fi
     run mesostack-resolv-conf.path
     run mesostack-resolv-conf.service
 fi
