@@ -100,6 +100,7 @@ clients() {
 # The tests of the ingress' follower. Those with HAProxy, NSD and dnsmasq need these programs.
 ingress() {
     local only=()
+    has python3 || { record_skips python "no Python" <<<"the tests of the ingress' follower" && return; }
     if ! has haproxy nsd dnsmasq dig openssl; then
         record_skips ingress "no HAProxy, NSD, dnsmasq or dig; scripts/host-setup.sh test installs them" <<<"ingress test_programs"
         only=(test_decisions)
