@@ -83,7 +83,7 @@ pub(crate) enum Command {
     Validate(Validate),
     /// Show every setting, its value and where it is from
     Config,
-    /// Check this machine, the cloud and the cluster, with a cure for each problem; changes nothing
+    /// Check this machine, the cloud and the cluster, with advice for each problem; changes nothing
     Doctor,
     /// Build, list and remove images
     #[command(subcommand)]
