@@ -20,6 +20,8 @@ long)
 *) echo "usage: $0 [quick | long]" >&2 && exit 64 ;;
 esac
 export PATH=$PATH:/usr/sbin:/sbin RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/clippy-wrapper CARGO_TERM_COLOR=never
+# Incremental compilation makes the first build slower. `make check` has it, and its own files in target.
+[ "$mode" = quick ] || export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
 work=$(mktemp -d)
 # The tests of simulated clusters append the numbers of their repeated scenarios to this file.
 export MESOSTACK_COUNTS=$work/counts
@@ -54,7 +56,8 @@ part() {
 
 # Builds all targets: the stand-ins must be in the same directory as mesostack, and all use the same features.
 build() {
-    cargo build --locked --workspace --all-targets 2>&1 | tee "$work/build" &&
+    # Huge pages for the compiler's allocator save about a tenth of its time.
+    MALLOC_CONF=thp:always,metadata_thp:always cargo build --locked --workspace --all-targets 2>&1 | tee "$work/build" &&
         cargo metadata --locked --no-deps --format-version 1 >"$work/packages.json" &&
         cargo nextest list --locked --workspace --list-type binaries-only --message-format json >"$work/programs.json"
 }
