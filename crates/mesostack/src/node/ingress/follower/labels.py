@@ -60,7 +60,9 @@ def routes(workload: Workload, settings: Settings) -> tuple[list[Route], list[st
             unsupported.append(f"{key} names a port that the definition does not have")
         elif key != "HAPROXY_GROUP" and not (match and match[2] in _SUPPORTED):
             unsupported.append(f"the label {_shown(key)} is not supported")
-    found, remarks, is_in_group = [], [], False
+    found: list[Route] = []
+    remarks: list[str] = []
+    is_in_group = False
     for index, port in enumerate(workload.ports):
         labels = by_port.get(index, {})
         groups = labels.get("GROUP", workload.labels.get("HAPROXY_GROUP", ""))
