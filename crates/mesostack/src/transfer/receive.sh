@@ -18,7 +18,7 @@ free=$(df --output=avail -B1 -- "$folder" | tail -n 1)
 # than once: without a trap of its own, bash could end before `rm`, or `rm` itself.
 stage=$(mktemp -u -- "$folder/.mesostack-copy.XXXXXXXX")
 trap 'trap "" TERM; rm -rf -- "$stage"' EXIT
-trap 'exit 143' TERM
+trap 'trap "" TERM; exit 143' TERM
 mkdir -m 700 -- "$stage"
 tar -x -p -f - --no-same-owner -C "$stage" || fail "the copy could not be written to $folder"
 [ -e "$stage/complete" ] || fail "the copy broke off; nothing was changed"

@@ -2,7 +2,7 @@
 set -eu
 # At its deadline, `timeout` sends TERM more than once. Without a trap of its own, bash could end before `rm`, or `rm` itself.
 trap 'trap "" TERM; rm -f -- "${STAGED[@]}"' EXIT
-trap 'exit 143' TERM
+trap 'trap "" TERM; exit 143' TERM
 
 # Runs a command once for each distinct value, on the files that have it. Arguments: the command, and each file's value.
 change() {
