@@ -152,7 +152,7 @@ fn pairs(kind: Kind) -> Vec<Pair> {
         }
     }
     // A prime does not divide the number of offsets, so the offsets take turns.
-    let step = if std::env::var_os("MESOSTACK_TEST_LONG").is_some() { 17 } else { 157 };
+    let step = if std::env::var_os("MESOSTACK_TEST_LONG").is_some() { 17 } else { 67 };
     pairs.into_iter().enumerate().filter(|(nth, _)| all || nth % step == 0).map(|(_, pair)| pair).collect()
 }
 
