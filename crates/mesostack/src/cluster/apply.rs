@@ -209,6 +209,7 @@ impl<'a> Run<'a> {
             }
             Err(error) => {
                 self.engine().emit(Event::Failed { work, error: error.to_string() });
+                action.host_name().inspect(|host_name| self.steps.note_failure(host_name));
                 // Other agents stay as they are if one could not be replaced.
                 self.engine().departures.close();
                 if let StepError::Cloud(error) = error

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use devcloud::faults::{CallFault, EffectTiming, Faults, FaultyTransport, JobFault, When};
+use devcloud::faults::{CallFault, EffectTiming, Faults, FaultyTransport, JobFault, MachineFault, When};
 use mesostack::{
     cluster::{Context, apply},
     events::{Event, StopReason},
@@ -58,6 +58,15 @@ async fn a_job_past_its_deadline_is_named_and_its_result_used_by_the_next_run() 
             cluster.assert_complete(&file_with_short_deadlines(1, 2)).await;
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn agents_do_not_wait_for_a_master_that_could_not_be_created() {
+    let cluster = TestCluster::new().await;
+    cluster.zone.set_faults(&Faults::seeded(1).machine("mesos-master-1", When::Always, MachineFault::Error));
+    let started = Instant::now();
+    let unfinished = cluster.apply_over(cluster.client(), &file(1, 3)).await.expect_err("no master");
+    assert!(started.elapsed() < Duration::from_secs(600), "{:?}: {unfinished}", started.elapsed());
 }
 
 #[tokio::test(start_paused = true)]

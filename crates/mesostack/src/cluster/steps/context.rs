@@ -140,6 +140,11 @@ impl<'a> RunContext<'a> {
         Ok(NodeEndpoint { node, public_address, host_key, masters: masters.into() })
     }
 
+    /// Notes that a step for this machine has failed, so that others do not wait for it.
+    pub(in crate::cluster) fn note_failure(&self, host_name: &str) {
+        self.known().failed.insert(host_name.to_owned());
+    }
+
     /// Returns the node with the address of its machine, if this run has created that. A substitute's is not in the plan.
     pub(super) fn at_its_address(&self, host_name: &str, node: &Node) -> Node {
         Node { address: self.known().created.get(host_name).copied().unwrap_or(node.address), ..node.clone() }
@@ -198,6 +203,8 @@ pub(super) struct KnownResources {
     pub(super) host_keys: BTreeMap<String, HostKeyPair>,
     /// Machines that are being recreated, with everything that belongs to them.
     pub(super) recreating: BTreeSet<String>,
+    /// Machines for which a step of this run has failed.
+    pub(super) failed: BTreeSet<String>,
     /// Machines whose nodes this run has set up.
     pub(super) set_up: BTreeSet<String>,
     /// Machines whose nodes this run has set up, and that are healthy.

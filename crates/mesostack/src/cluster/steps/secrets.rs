@@ -82,7 +82,14 @@ impl RunContext<'_> {
         if self.desired.masters().next().is_none() {
             return Ok(());
         }
+        let will_not_come = |master: &WantedMachine| {
+            self.state_before(&master.host_name).is_none() && self.known().failed.contains(&master.host_name)
+        };
         loop {
+            if self.desired.masters().all(will_not_come) {
+                let why = "no master was created that could keep the cluster's passwords";
+                return Err(StepError::Secrets(why.to_owned()));
+            }
             let masters = self.reachable_masters();
             let until = deadline.min(Instant::now() + SAVING_INTERVAL);
             let saving = masters.iter().map(|master| nodes.save_secrets(master, secrets, until).boxed());
