@@ -54,11 +54,11 @@ impl fmt::Display for LoginName {
     }
 }
 
-/// What a login may do.
+/// The rights of a login.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LoginKind {
-    /// Everything that the gateway's own user may do.
+    /// The rights of the gateway's own user.
     Full,
     /// Requests for metrics and for the state of Mesos and Marathon.
     ReadOnly,

@@ -29,7 +29,7 @@ pub(crate) enum Logins {
     Add {
         /// Name of the user, or principal of the framework
         name: LoginName,
-        /// What the login may do
+        /// Rights of the login
         #[arg(long, default_value = "read-only")]
         kind: Kind,
         #[command(flatten)]
@@ -54,7 +54,7 @@ pub(crate) enum Logins {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(crate) enum Kind {
-    /// Everything in Mesos and Marathon
+    /// Use all of Mesos and Marathon
     Full,
     /// Read metrics and state, as Prometheus does
     ReadOnly,
