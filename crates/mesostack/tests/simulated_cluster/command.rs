@@ -30,6 +30,7 @@ pub(crate) struct TestCommand {
     /// The events with their fields, in their order.
     pub(crate) events: RefCell<Vec<(String, Value)>>,
     pub(crate) questions: RefCell<Vec<String>>,
+    pub(crate) notes: RefCell<String>,
 }
 
 /// The events of all journals.
@@ -55,6 +56,7 @@ impl TestCommand {
             is_dry_run: false,
             events: RefCell::default(),
             questions: RefCell::default(),
+            notes: RefCell::default(),
         }
     }
 
@@ -110,7 +112,9 @@ impl Command for TestCommand {
         Ok(())
     }
 
-    fn note(&self, _: &str) {}
+    fn note(&self, text: &str) {
+        self.notes.borrow_mut().push_str(text);
+    }
 
     fn is_dry_run(&self) -> bool {
         self.is_dry_run

@@ -1,5 +1,7 @@
 //! Recoveries of clusters that have lost most of their masters.
 
+use std::time::Duration;
+
 use cloudstack::Client;
 use mesostack::{
     cluster::after_masters_removal,
@@ -44,6 +46,18 @@ async fn new_masters_get_the_data_of_the_remaining_one() {
     assert_ne!(cluster.root_disk("mesos-master-1").await, before);
     cluster.assert_restored("after one run");
     cluster.assert_complete(&file(3, 1)).await;
+}
+
+/// Real masters report the tasks of an agent outside of their registry as unknown, and Marathon gives them up.
+#[tokio::test(start_paused = true)]
+async fn the_data_comes_back_after_the_agents_have_registered_with_the_new_masters() {
+    let cluster = TestCluster::running(&file(3, 2)).await;
+    cluster.nodes.master_disks()[0].fill();
+    cluster.lose_masters().await;
+    cluster.nodes.machines.lock().expect("no panic").registration_delay = Duration::from_secs(100);
+    cluster.recover(cluster.client(), &file(3, 2)).await.expect("a recovery");
+    cluster.assert_restored("after one run");
+    assert!(!cluster.nodes.machines.lock().expect("no panic").was_stopped_without_agents);
 }
 
 /// Asserts that a recovery is refused for a reason, and leaves the remaining master as it is.

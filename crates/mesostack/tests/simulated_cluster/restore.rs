@@ -73,6 +73,17 @@ async fn a_restore_saves_the_present_state_replaces_it_and_writes_a_journal() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_agent_that_never_registers_is_named_and_does_not_stop_a_restore() {
+    let cluster = TestCluster::running(&file(1, 2)).await;
+    cluster.nodes.machines.lock().expect("no panic").break_agent("agent-2");
+    let command = TestCommand::of(&cluster);
+    cluster.restore(&command, cluster.client(), &file(1, 2)).await.expect("a restore");
+    cluster.assert_restored("after one run");
+    let notes = command.notes.take();
+    assert!(notes.contains("agent-2 did not register"), "{notes}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn only_the_applications_that_marathon_lacks_are_sent() {
     let cluster = TestCluster::running(&file(1, 0)).await;
     let (command, (_, backup)) = (TestCommand::of(&cluster), cluster.backup());

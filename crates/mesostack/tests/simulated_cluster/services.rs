@@ -42,11 +42,32 @@ pub(crate) struct Machines {
     pub(crate) has_no_leader: bool,
     /// The access rights that the data in ZooKeeper got last.
     pub(crate) data_access: Option<DataAccess>,
+    /// The time that agents need to register with a master that was set up.
+    pub(crate) registration_delay: Duration,
+    /// The moment from which the masters list the agents.
+    agents_listed_at: Option<Instant>,
+    /// Set if a restore stopped the masters before that moment.
+    pub(crate) was_stopped_without_agents: bool,
 }
 
 impl Machines {
     pub(crate) fn set_up(&mut self, at: &NodeEndpoint) {
         self.host_keys.insert(at.node.name(), at.host_key.to_string());
+        if at.node.name().starts_with("master-") && !self.registration_delay.is_zero() {
+            self.agents_listed_at = Some(Instant::now() + self.registration_delay);
+        }
+    }
+
+    fn lists_agents(&self) -> bool {
+        self.agents_listed_at.is_none_or(|at| at <= Instant::now())
+    }
+
+    /// Returns `Unknown` for some seconds of the delay, as during an election.
+    fn state_of_unlisted_agents(&self) -> AgentState {
+        match self.agents_listed_at.map(|at| at.saturating_duration_since(Instant::now()).as_secs()) {
+            Some(10..20) => AgentState::Unknown,
+            _ => AgentState::Missing,
+        }
     }
 
     /// Breaks an agent until it has a new machine.
@@ -55,7 +76,7 @@ impl Machines {
     }
 
     fn works(&self, name: &str) -> bool {
-        self.host_keys.get(name).is_some_and(|key| !self.broken.contains(key))
+        self.lists_agents() && self.host_keys.get(name).is_some_and(|key| !self.broken.contains(key))
     }
 }
 
@@ -117,7 +138,7 @@ impl Masters for FakeNodes {
             if !active && is_there(&node) {
                 status.problems.push(Problem::of(&node, Cause::AgentMissing));
             }
-            let state = if active { AgentState::Active } else { AgentState::Missing };
+            let state = if active { AgentState::Active } else { machines.state_of_unlisted_agents() };
             status.agents.push(AgentStatus {
                 node,
                 registered: active,
@@ -160,6 +181,10 @@ impl Masters for FakeNodes {
         // The masters run a script one after another, so that a run can be killed in between.
         sleep(ROUND_TRIP * at.node.number.into()).await;
         let output = self.disk(at).run(script);
+        if !self.disk(at).runs("mesos-master") {
+            let mut machines = self.machines.lock().expect("no panic");
+            machines.was_stopped_without_agents |= !machines.lists_agents();
+        }
         let running = self.master_disks().into_iter().filter(|disk| disk.runs("zookeeper"));
         let kinds = running.map(|disk| disk.is_restored()).collect::<BTreeSet<_>>();
         assert!(kinds.len() < 2, "ZooKeeper's servers run with different data after\n{script}");

@@ -1,5 +1,6 @@
 //! Brings a cluster back to the state of a backup, or sends the backup's applications to Marathon.
 
+mod agents;
 mod applications;
 mod overview;
 
@@ -147,6 +148,7 @@ impl<'a> Prepared<'a> {
 
     async fn replace_data(&self, listener: Arc<dyn Listener>) -> Result<Restored> {
         let (operation, nodes, masters) = (self.operation, &*self.nodes, &self.masters[..]);
+        agents::await_registration(operation, &self.observed, nodes, listener.clone()).await?;
         let saved = match self.readiness.iter().any(|master| master.is_interrupted) {
             true => None,
             false => operation.cancellable(LONGEST, self.save(listener.clone())).await?,
