@@ -4,5 +4,6 @@ read_globals = { "core" }
 max_line_length = 140
 
 -- The Rust module beside each file defines these in front of it.
+files["**/haproxy/await_marathon.lua"] = { read_globals = { "longest_wait" } }
 files["**/haproxy/metrics.lua"] = { read_globals = { "ports" } }
 files["**/haproxy/too_large.lua"] = { read_globals = { "text" } }

@@ -1,27 +1,28 @@
-# The times in which Mesos and Marathon do not answer at the public address. They are the rows of the table in bench/README.md.
+# The times in which Mesos and Marathon fail or delay requests at the public address. They are the rows of the table in bench/README.md.
 # shellcheck shell=bash
 
 # Seconds after a command in which both have to answer all the time, before its measurement ends.
 quiet_seconds=10
 
-# watch_answers URL: asks about twice a second, and prints the time of each request and its status. A reply after 3 s is none.
+# watch_answers URL: asks about twice a second, and prints the time of each request, its status and its duration.
 watch_answers() {
-    local asked status
+    local asked answer
     while :; do
         asked=${EPOCHREALTIME/,/.}
-        status=$(curl --noproxy '*' --config cluster.curl -s -o /dev/null --max-time 3 -w '%{http_code}' "$1") || status=000
+        answer=$(LC_ALL=C curl --noproxy '*' --config cluster.curl -s -o /dev/null --max-time 40 -w '%{http_code} %{time_total}' "$1") ||
+            answer="000 0"
         # The gateway has a new password, which says nothing about the service behind it.
-        if [ "$status" = 401 ]; then log_in || true; else echo "$asked $status"; fi
+        if [ "${answer% *}" = 401 ]; then log_in || true; else echo "$asked $answer"; fi
         sleep 0.5
     done
 }
 
-# gaps_in FILE: prints the length of each gap, from its first request without an answer to the next one with an answer.
+# gaps_in FILE: prints the length of each gap, from its first failed request to the next answer.
 gaps_in() {
     LC_ALL=C awk '
         function add(text) { all = all (all ? ", " : "") text }
         $2 != 200 && !since { since = $1 }
-        $2 == 200 && since { add(sprintf("%.1f s", $1 - since)); since = 0 }
+        $2 == 200 && since { add(sprintf("%.1f s", $1 + $3 - since)); since = 0 }
         { last = $1 }
         END {
             if (since) add(sprintf("over %.1f s", last - since))
@@ -29,10 +30,15 @@ gaps_in() {
         }' "$1"
 }
 
-is_quiet() { [ "$(tail -q -n $((2 * quiet_seconds)) mesos.answers marathon.answers | grep -c ' 200$')" = $((4 * quiet_seconds)) ]; }
+# waits_in FILE: prints the duration of each answered request that took more than a second.
+waits_in() {
+    LC_ALL=C awk '$2 == 200 && $3 > 1 { all = all (all ? ", " : "") sprintf("%.1f s", $3) } END { print all ? all : "none" }' "$1"
+}
 
-# with_gaps NAME COMMAND…: runs a command, and notes a row with its gaps. Fails if the command does, or if a gap does not end.
-# Afterwards `marathon_gaps` has the number of Marathon's gaps.
+is_quiet() { [ "$(tail -q -n $((2 * quiet_seconds)) mesos.answers marathon.answers | grep -c ' 200 ')" = $((4 * quiet_seconds)) ]; }
+
+# with_gaps NAME COMMAND…: runs a command, and notes a row with its gaps and waits.
+# Fails if the command does, if a gap does not end, or if Marathon has more than one.
 with_gaps() {
     local name=$1 watchers=() status=0 started took urls
     shift
@@ -48,10 +54,6 @@ with_gaps() {
     within 300 is_quiet || status=1
     kill "${watchers[@]}"
     wait "${watchers[@]}" 2>/dev/null || true
-    marathon_gaps=$(gaps_in marathon.answers | awk '{ print gsub(/[0-9] s/, "") }')
-    note "| $name | $took s | $(gaps_in mesos.answers) | $(gaps_in marathon.answers) |"
-    return "$status"
+    note "| $name | $took s | $(gaps_in mesos.answers) | $(gaps_in marathon.answers) | $(waits_in marathon.answers) |"
+    [[ $(gaps_in marathon.answers) != *,* ]] && return "$status"
 }
-
-# with_at_most_gaps NUMBER NAME COMMAND…: like with_gaps, and fails if Marathon was away more often.
-with_at_most_gaps() { with_gaps "${@:2}" && [ "$marathon_gaps" -le "$1" ]; }

@@ -3,7 +3,7 @@
 //!
 //! The cloud's load balancer cannot detect the leader, because every master answers `/health` with 200. The
 //! gateway polls each server once per second instead ([`mesos`], [`marathon`]). Without a leader it answers
-//! with 503. It does not change `Location` headers, because masters advertise the public address.
+//! with 503, for Marathon after a wait. It does not change `Location` headers, because masters advertise the public address.
 
 mod agents;
 mod guard;
@@ -95,7 +95,10 @@ pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
     let ingress_metrics = spec.ingress.as_ref().map(|_| ingress::metrics()).unwrap_or_default();
     let mut files = vec![
         File { secret, ..file("gateway.cfg", configuration) },
-        file("gateway.lua", marathon::too_large() + &metrics::service() + &ingress_metrics),
+        file(
+            "gateway.lua",
+            marathon::too_large() + &marathon::await_leader() + &metrics::service() + &ingress_metrics,
+        ),
     ];
     let Some(protection) = facts.protection.filter(|protection| protection.accepted.tls) else {
         return files;

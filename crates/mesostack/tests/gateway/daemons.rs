@@ -12,6 +12,7 @@ use std::{
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
     net::{TcpListener, TcpStream},
+    task::JoinHandle,
 };
 
 /// Value for no leader.
@@ -121,8 +122,13 @@ async fn chunks(stream: &mut BufReader<TcpStream>) -> std::io::Result<usize> {
     }
 }
 
-/// Starts the daemon with this index among those of its kind.
-pub(crate) async fn serve(kind: DaemonKind, address: Ipv4Addr, index: usize, shared: &Arc<Shared>) {
+/// Starts the daemon with this index among those of its kind. The daemon closes its port when its task is aborted.
+pub(crate) async fn serve(
+    kind: DaemonKind,
+    address: Ipv4Addr,
+    index: usize,
+    shared: &Arc<Shared>,
+) -> JoinHandle<()> {
     let port = match kind {
         DaemonKind::Master => 5050,
         DaemonKind::Marathon => 8080,
@@ -144,7 +150,7 @@ pub(crate) async fn serve(kind: DaemonKind, address: Ipv4Addr, index: usize, sha
                 }
             });
         }
-    });
+    })
 }
 
 /// Answers one request, and waits until the other side closes the connection.

@@ -167,6 +167,13 @@ impl Cluster {
         }
     }
 
+    /// Returns true if two requests in a row reach the first Marathon, and so no other one is up.
+    async fn only_first_marathon_answers(&self) -> bool {
+        let is_first =
+            async || self.ask(MARATHON, "/").await.is_ok_and(|text| text.ends_with("marathon 0 0 bytes"));
+        is_first().await && is_first().await
+    }
+
     /// Makes the first master and the first Marathon leaders, and waits until the gateway has detected that.
     async fn with_leaders(self) -> Self {
         self.shared.master.store(0, Relaxed);
@@ -236,6 +243,39 @@ async fn a_request_to_a_leader_that_hangs_is_ended() {
     if let Ok(answer) = ended.expect("the request still waits") {
         assert!(answer.starts_with("HTTP/1.1 50"), "{answer:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn requests_wait_from_the_exit_of_the_leading_marathon_until_another_one_leads() {
+    let network = Ipv4Addr::new(127, 90, 31, 0);
+    let (cluster, masters) =
+        (Cluster::without_daemons(network, 2, ""), spec_for_network(network, 2).masters());
+    let first = serve(DaemonKind::Marathon, masters[0].address, 0, &cluster.shared).await;
+    serve(DaemonKind::Marathon, masters[1].address, 1, &cluster.shared).await;
+    cluster.shared.marathon.store(0, Relaxed);
+    // All servers are up until their first check.
+    cluster.wait_for_answer(MESOS, "Ask again in a few seconds.\n", "-").await;
+    while !cluster.only_first_marathon_answers().await {}
+    first.abort();
+    first.await.unwrap_err();
+    let election = async {
+        cluster
+            .wait_for_answer_to((MARATHON, "GET /ping HTTP/1.1\r\n"), "Ask again in a few seconds.\n", "-")
+            .await;
+        cluster.shared.marathon.store(1, Relaxed);
+    };
+    let request = cluster.send(MARATHON, "POST /v2/apps HTTP/1.1\r\nContent-Length: 2\r\n", b"{}");
+    let (answer, ()) = tokio::join!(request, election);
+    assert!(answer.as_ref().is_ok_and(|answer| answer.ends_with("marathon 1 2 bytes")), "{answer:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_request_that_has_waited_in_vain_for_marathon_gets_503() {
+    let cluster = Cluster::start(Ipv4Addr::new(127, 90, 32, 0), 1).await;
+    let ping = (MARATHON, "GET /ping HTTP/1.1\r\n");
+    cluster.wait_for_answer_to(ping, "Ask again in a few seconds.\n", "elsewhere").await;
+    let answer = cluster.send(MARATHON, "DELETE /v2/apps/web HTTP/1.1\r\n", b"").await.unwrap();
+    assert!(answer.starts_with("HTTP/1.1 503") && answer.contains("retry-after: 2"), "{answer}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
