@@ -8,7 +8,10 @@ use cloudstack::{
     Id,
     resource::{ListVirtualMachines, VirtualMachineState},
 };
-use devcloud::{ZoneConfig, faults::Faults};
+use devcloud::{
+    ZoneConfig,
+    faults::{Faults, MachineFault},
+};
 use mesos::DefinitionKind;
 use mesostack::upgrade::previous_image;
 use rand::{RngExt, SeedableRng, rngs::StdRng};
@@ -72,8 +75,12 @@ async fn kill_upgrades(prepared: &Prepared, seeds: impl Iterator<Item = u64>) {
     let (mut runs, mut with_faults, mut kills, mut failures, mut returns) = (0, 0, 0, 0, 0);
     for seed in seeds {
         let mut random = StdRng::seed_from_u64(seed);
-        let ZoneFaults { faults, throttle, lag } = ZoneFaults::draw(&mut random);
+        let ZoneFaults { mut faults, throttle, lag } = ZoneFaults::draw(&mut random);
         let faulty = !faults.jobs.is_empty();
+        // Masters that crash can end the quorum whatever a run does. So only agents crash for half of the seeds.
+        let masters_crash = faulty && seed % 4 >= 2;
+        let crashes = faults.machines.iter_mut().filter(|rule| matches!(rule.fault, MachineFault::Dies(_)));
+        crashes.filter(|_| !masters_crash).for_each(|rule| rule.on = "mesos-agent*".into());
         let config = ZoneConfig { throttle, ..prepared.cluster.zone.config() };
         let cluster = prepared.cluster.fork_with(config).await;
         cluster.zone.set_faults(&faults);
@@ -91,7 +98,7 @@ async fn kill_upgrades(prepared: &Prepared, seeds: impl Iterator<Item = u64>) {
             let upgrade = Box::pin(cluster.try_upgrade(client, &prepared.files[1], &OPTIONS));
             // A run first waits until the lease of the killed one has expired.
             let life = Duration::from_millis(random.random_range(500..240_000));
-            let ended = match faulty {
+            let ended = match masters_crash {
                 true => timeout(life, upgrade).await,
                 false => tokio::select! {
                     ended = timeout(life, upgrade) => ended,

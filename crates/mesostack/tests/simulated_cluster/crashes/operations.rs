@@ -8,6 +8,7 @@ use std::{future::poll_fn, pin::pin};
 
 use cloudstack::Client;
 use futures::FutureExt;
+use mesos::DefinitionKind;
 use mesostack::{
     heal::Healer,
     operations::{protect::Change, restore::restore_applications},
@@ -21,8 +22,10 @@ use crate::{
     counts::note,
     protect::unprotected,
     sample::{is_long, seed},
+    scheduler::Application,
     test_cluster::{TestCluster, file},
     transport::NetworkFaults,
+    upgrade::OPTIONS,
 };
 
 /// Kills `run` at its polls, each time in a copy of the `prepared` cluster. Calls in flight are lost, or still arrive.
@@ -131,6 +134,25 @@ async fn securing_killed_at_polls() {
 async fn rotation_killed_at_polls() {
     let prepared = TestCluster::running(&file(3, 1)).await;
     kill_protection("rotate --all", &prepared, Change::NewPasswords { all: true }, &[2, 3]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn upgrade_killed_at_polls_keeps_the_instances() {
+    let file = &file(3, 2);
+    let prepared = TestCluster::with_upgrade_model(file).await;
+    let image = prepared.build_newer_image("mesos-agent-2", "1.11.24").await;
+    prepared.start_application("/web", Application::new(DefinitionKind::App, 2)).await;
+    let run = async |cluster: &TestCluster, client| {
+        cluster.try_upgrade(client, file, &OPTIONS).await.unwrap_or_else(|stopped| panic!("{stopped}"));
+    };
+    let finish = async |cluster: &TestCluster, at: &str| {
+        let ended = cluster.try_upgrade(cluster.client(), file, &OPTIONS).await;
+        ended.unwrap_or_else(|stopped| panic!("{at}: {stopped}"));
+        cluster.assert_all_made_from(&image).await;
+        cluster.assert_complete(file).await;
+        cluster.assert_instances("/web", 2, 2);
+    };
+    kill_operation("upgrade", &prepared, 4, run, finish).await;
 }
 
 #[tokio::test(start_paused = true)]
