@@ -65,11 +65,6 @@ const MASKED: &[&str] = &[
 /// Units that are enabled.
 const ENABLED: &[&str] = &["ssh.service", "systemd-networkd.service", "systemd-resolved.service"];
 
-/// Makes cloud-init set the password at every boot, as CloudStack's manual describes. By default it does so
-/// at the first boot only.
-const PASSWORD_AT_EVERY_BOOT: &str = "sed -i 's/^ *- set-passwords$/ - [set-passwords, always]/' /etc/cloud/cloud.cfg\n\
-                                      grep -q 'set-passwords, always' /etc/cloud/cloud.cfg";
-
 /// Returns 16 hexadecimal digits that change with a layer's inputs.
 pub(super) fn digest(inputs: &impl serde::Serialize) -> String {
     // Plain text and lists always serialise.
@@ -106,17 +101,13 @@ impl Recipe {
         files
     }
 
-    /// Returns the script that runs inside the finished tree. It removes host keys and machine-id, so that
-    /// each clone makes its own.
+    /// Returns the script that runs inside the finished tree. It has no comments, so that a new one changes no digest.
     pub(super) fn script(&self) -> String {
-        format!(
-            "set -eu\nsystemctl enable {}\nsystemctl mask {}\nupdate-ca-certificates\n{PASSWORD_AT_EVERY_BOOT}\n\
-             rm -f /etc/ssh/ssh_host_*_key /etc/ssh/ssh_host_*_key.pub /var/lib/dbus/machine-id /etc/hostname\n\
-             : > /etc/machine-id\nrm -rf /var/lib/cloud/* /var/log/*.log /var/log/apt /tmp/* /var/tmp/*\n\
-             apt-get clean\n",
-            ENABLED.join(" "),
-            MASKED.join(" ")
-        )
+        let commands = include_str!("finish.sh").split_inclusive('\n').filter(|line| !line.starts_with('#'));
+        commands
+            .collect::<String>()
+            .replace("$ENABLED", &ENABLED.join(" "))
+            .replace("$MASKED", &MASKED.join(" "))
     }
 }
 
