@@ -65,7 +65,9 @@ pub async fn command(argv: &[String], within: Duration) -> Result<Connection, Er
 }
 
 fn read(printed: &[u8], program: String) -> Result<Connection, Error> {
-    let Ok(Value::Object(said)) = serde_json::from_slice::<Value>(printed) else {
+    // A program such as `cat` prints a file as it was saved: with a byte order mark, or as UTF-16.
+    let printed = Zeroizing::new(encoding_rs::UTF_8.decode(printed).0.into_owned());
+    let Ok(Value::Object(said)) = serde_json::from_str::<Value>(&printed) else {
         return Err(Error::NotJson { program });
     };
     let text = |names: [&str; 2]| {
@@ -111,6 +113,14 @@ mod tests {
         assert_eq!(found.credentials.secret_key.expose_secret(), "s");
         assert_eq!(found.endpoint.unwrap().as_str(), "http://127.0.0.1/client/api");
         assert_eq!(found.verify_tls, Some(true));
+    }
+
+    #[test]
+    fn output_with_a_byte_order_mark_gives_the_keys() {
+        let text = "\u{feff}{\"api_key\": \"k\",\r\n\"secret_key\": \"s\"}\r\n";
+        for printed in [text.as_bytes().to_vec(), text.encode_utf16().flat_map(u16::to_le_bytes).collect()] {
+            assert_eq!(read(&printed, "cat".to_owned()).unwrap().credentials.secret_key.expose_secret(), "s");
+        }
     }
 
     #[tokio::test]

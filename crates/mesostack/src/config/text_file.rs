@@ -4,12 +4,17 @@ use std::{
     fs::File,
     io::{self, Read},
     path::Path,
+    sync::mpsc,
+    thread,
+    time::Duration,
 };
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 /// The largest text file in bytes, where no other limit applies.
 const MAX_TEXT_SIZE: u64 = 4 << 20;
+/// Time limit for a pipe or a device. The program that writes to it may ask for a passphrase first.
+const PIPE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Reads a text file of at most 4 MiB, like [`decode_text`].
 ///
@@ -21,6 +26,23 @@ pub fn read_text(path: &Path) -> io::Result<String> {
 
 /// Reads a file of at most `limit` bytes. It can be a pipe or a device, whose size is not known before.
 pub(crate) fn read_bytes(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
+    if path.metadata()?.is_file() { read_to_limit(path, limit) } else { read_pipe(path, limit, PIPE_TIMEOUT) }
+}
+
+/// Reads in another thread, since a pipe without a writer blocks for ever. The thread stays after a timeout.
+fn read_pipe(path: &Path, limit: u64, timeout: Duration) -> io::Result<Vec<u8>> {
+    let (path, (sender, receiver)) = (path.to_owned(), mpsc::channel());
+    thread::Builder::new().spawn(move || sender.send(read_to_limit(&path, limit)))?;
+    receiver.recv_timeout(timeout).unwrap_or_else(|_| {
+        let message = format!(
+            "it is a pipe or a device that did not end within {} s; start the program that writes to it, or name a regular file",
+            timeout.as_secs()
+        );
+        Err(io::Error::new(io::ErrorKind::TimedOut, message))
+    })
+}
+
+fn read_to_limit(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     File::open(path)?.take(limit + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > limit {
@@ -105,6 +127,19 @@ mod tests {
             "line 2 is not UTF-8 text; save the file as UTF-8"
         );
         assert!(error(b"\xff\xfe\0\0a\0\0\0").contains("UTF-32"));
+    }
+
+    #[test]
+    fn a_pipe_is_read_if_it_has_a_writer_and_refused_if_none_comes() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let pipe = folder.path().join("pipe");
+        assert!(std::process::Command::new("mkfifo").arg(&pipe).status().expect("mkfifo").success());
+        thread::scope(|scope| {
+            scope.spawn(|| std::fs::write(&pipe, "text").expect("a reader"));
+            assert_eq!(read_text(&pipe).expect("a writer"), "text");
+        });
+        let error = read_pipe(&pipe, 100, Duration::from_millis(10)).expect_err("no writer");
+        assert_eq!(error.kind(), io::ErrorKind::TimedOut);
     }
 
     #[test]

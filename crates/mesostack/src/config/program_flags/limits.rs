@@ -1,5 +1,7 @@
 //! Values with which Mesos 1.11, ClusterD 0.9 and Marathon 1.11 exit when they start, though their type is right.
 
+use std::collections::BTreeSet;
+
 use mesos::flags::{Flag, Program, ValueType};
 use serde_json::Value;
 
@@ -23,6 +25,17 @@ const SMALL_INTEGERS: [&str; 13] = [
     "max_running_deployments",
     "offer_matching_timeout",
     "zk_max_versions",
+];
+
+/// Capabilities without which an agent does not start.
+const REQUIRED_CAPABILITIES: [&str; 7] = [
+    "MULTI_ROLE",
+    "HIERARCHICAL_ROLE",
+    "RESERVATION_REFINEMENT",
+    "AGENT_OPERATION_FEEDBACK",
+    "RESOURCE_PROVIDER",
+    "AGENT_DRAINING",
+    "TASK_RESOURCE_LIMITS",
 ];
 
 /// The allowed values if a value is not one of them.
@@ -75,7 +88,7 @@ fn check_duration(name: &str, nanoseconds: f64) -> Checked {
 
 fn check_mesos(name: &str, text: &str) -> Checked {
     let list = || text.split(',');
-    let is_unique = || list().collect::<std::collections::BTreeSet<_>>().len() == list().count();
+    let is_unique = || list().collect::<BTreeSet<_>>().len() == list().count();
     match name {
         "logging_level" => one_of(text, &["INFO", "WARNING", "ERROR"]),
         "launcher" => one_of(text, &["linux", "posix"]),
@@ -217,6 +230,22 @@ fn check_json(name: &str, json: &Value) -> Checked {
             ["region", "zone"].iter().all(|part| json["fault_domain"][part]["name"].is_string()),
             "like { fault_domain = { region = { name = \"a\" }, zone = { name = \"b\" } } }",
         ),
+        "agent_features" => {
+            let given = json["capabilities"].as_array().map(Vec::as_slice).unwrap_or_default();
+            require(
+                REQUIRED_CAPABILITIES.iter().all(|name| given.iter().any(|one| one["type"] == *name)),
+                &format!(
+                    "like {{ capabilities = [{{ type = \"…\" }}] }}, with each of {}",
+                    REQUIRED_CAPABILITIES.join(", ")
+                ),
+            )
+        }
+        "default_container_dns" => require(
+            are_dns_settings(&json["mesos"], &["CNI"])
+                && are_dns_settings(&json["docker"], &["BRIDGE", "USER"]),
+            "like { docker = [{ network_mode = \"BRIDGE\", dns = { nameservers = [\"192.0.2.1\"] } }] }, with each network once. \
+             The mode is CNI under `mesos`, and BRIDGE or USER under `docker`",
+        ),
         "rate_limits" => {
             let is_rate = |rate: &Value| rate.as_f64().is_none_or(|rate| rate > 0.0);
             let mut limits = json["limits"].as_array().into_iter().flatten();
@@ -228,6 +257,19 @@ fn check_json(name: &str, json: &Value) -> Checked {
         }
         _ => Ok(()),
     }
+}
+
+/// Returns true if a containerizer has no list in `default_container_dns`, or one with these modes and each network once.
+fn are_dns_settings(list: &Value, modes: &[&str]) -> bool {
+    let mut networks = BTreeSet::new();
+    let is_valid = |entry: &Value| {
+        let mode = entry["network_mode"].as_str().unwrap_or_default();
+        let name = entry["network_name"].as_str().filter(|_| mode != "BRIDGE");
+        modes.contains(&mode)
+            && entry["dns"].is_object()
+            && networks.insert((mode.to_owned(), name.map(str::to_owned)))
+    };
+    list.is_null() || list.as_array().is_some_and(|entries| entries.iter().all(is_valid))
 }
 
 fn check_marathon(name: &str, text: &str) -> Checked {

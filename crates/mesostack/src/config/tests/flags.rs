@@ -58,6 +58,16 @@ fn values_with_which_a_program_exits_are_refused_with_the_allowed_ones() {
         ("master: weights = 'web:2'", "web=2"),
         ("master: roles = 'web, batch'", "without spaces"),
         ("master: rate_limits = { limits = [{ principal = 'a', qps = 0 }] }", "above 0"),
+        ("agent: agent_features = { capabilities = [{ type = 'MULTI_ROLE' }] }", "AGENT_DRAINING"),
+        (
+            "agent: default_container_dns = { docker = [{ network_mode = 'HOST', dns = {} }] }",
+            "BRIDGE or USER",
+        ),
+        ("agent: default_container_dns = { mesos = [{ network_mode = 'CNI' }] }", "nameservers"),
+        (
+            "agent: default_container_dns = { mesos = [{ network_mode = 'CNI', dns = {} }, { network_mode = 'CNI', dns = {} }] }",
+            "each network once",
+        ),
         ("master: offer_timeout = '0s'", "above 0"),
         ("master: acls = { run_tasks = [{ principals = 'a', users = 'b' }] }", "values = ["),
         ("agent: attributes = { floor = -1 }", "numbers from 0"),
