@@ -69,6 +69,28 @@ note_delays() {
         '$at | map((. - $at[0]) * 100 | round / 100) | "the route in \(.[1]) s, the name in \(.[2]) s"')"
 }
 
+# finds_web NAME PORT: succeeds if an application reaches the web server by its name, and then serves.
+finds_web() {
+    local status=0
+    change=".cmd = \"until wget -q -O /dev/null http://web.marathon.mesos:$2/; do sleep 2; done; \" + .cmd" runs "$1" || status=1
+    remove "$1" && return "$status"
+}
+
+# Names inside each kind of container, on an agent with a kernel of its own.
+part_names() {
+    local name port
+    patience=600
+    start_zone --qemu
+    write_file 1 0 "${with_kernel[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]"
+    need "image build with limits, Docker and [ingress]" build_image "$program"
+    need "apply with an agent under QEMU" mesostack apply --yes
+    log_in
+    need "a web server" runs web
+    port=$(addresses web | sed 's/.*://')
+    for name in docker host image bridge; do check "an application's name in: $name" finds_web "$name" "$port"; done
+    remove web
+}
+
 part_ingress() {
     local public failures
     openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=own.example -keyout own.key -out own.pem 2>/dev/null
