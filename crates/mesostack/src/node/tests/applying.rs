@@ -266,9 +266,10 @@ fn an_initialized_replica_is_left_and_other_failures_are_reported() {
 fn the_error_for_an_image_without_mesos_log_says_what_to_do() {
     let machine = Machine::new();
     let configuration = initializing_registry(&machine, "");
-    fs::remove_file(machine.at("bin/mesos-log")).unwrap();
-    let error = machine.apply(&configuration).unwrap_err();
-    assert!(error.contains("mesos-log is not in this image") && error.contains("odd number"), "{error}");
+    // The host may have Mesos, so the program gets a name that nothing has.
+    let error =
+        machine.run(&script::apply_script(&configuration).replace("mesos-log", "absent-log")).unwrap_err();
+    assert!(error.contains("absent-log is not in this image") && error.contains("odd number"), "{error}");
 }
 
 #[test]
