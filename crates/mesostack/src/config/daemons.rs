@@ -49,6 +49,10 @@ impl fmt::Debug for Variables {
 }
 
 impl Daemons {
+    /// Variables with options for Java. The user's options follow those of mesostack, and Java takes the last of a kind.
+    pub(crate) const JAVA_OPTIONS: [&str; 4] =
+        ["JAVA_OPTS", "JDK_JAVA_OPTIONS", "JAVA_TOOL_OPTIONS", "ZOOKEEPER_JAVA_OPTIONS"];
+
     /// Reads both sections.
     pub(super) fn read(root: &mut Section<'_, '_>) -> Self {
         let mut heap = root.section("heap");
@@ -97,6 +101,10 @@ fn read_variables(environment: &mut Section<'_, '_>, daemon: &'static str) -> Va
             let message =
                 format!("`{path}` is passed on unchecked; {} {effect} a flag that it lacks", program.name());
             section.found.warn(&path, message);
+        } else if java_options(name, value).any(|option| option.starts_with("-Xmx")) {
+            let message =
+                format!("`{path}` has -Xmx; only a size in [heap] is compared with the masters' memory");
+            section.found.warn(&path, message);
         }
     }
     Variables(variables)
@@ -111,6 +119,18 @@ fn program_reading(daemon: &str, name: &str) -> Option<Program> {
         _ => return None,
     };
     name.starts_with(program.prefix()).then_some(program)
+}
+
+/// Lists the options for Java that a variable has.
+fn java_options<'a>(name: &str, value: &'a str) -> impl Iterator<Item = &'a str> {
+    if Daemons::JAVA_OPTIONS.contains(&name) { value } else { "" }.split_whitespace()
+}
+
+fn has_invalid_size(option: &str) -> bool {
+    let size = ["-Xmx", "-Xms", "-Xmn", "-Xss"].iter().find_map(|start| option.strip_prefix(start));
+    size.is_some_and(|size| {
+        size.strip_suffix(|unit| "kmgtKMGT".contains(unit)).unwrap_or(size).parse::<u64>().is_err()
+    })
 }
 
 /// Returns why a daemon cannot get a variable, and what to do instead.
@@ -129,6 +149,10 @@ fn refusal(daemon: &str, name: &str, value: &str) -> Option<(&'static str, Strin
             "has a line end or another control character",
             "write the value in one line".to_owned(),
         ));
+    }
+    if java_options(name, value).any(has_invalid_size) {
+        let help = "write a whole number with k, m or g, such as -Xmx2g, or set the size in [heap]";
+        return Some(("has a size with which Java does not start", help.to_owned()));
     }
     // Marathon can run under podman, which reads no quotes and escapes.
     (daemon == "marathon" && !is_plain(value)).then(|| {

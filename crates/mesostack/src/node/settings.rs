@@ -4,7 +4,7 @@
 use mesos::flags::{Program, ValueType};
 
 use super::{File, Unit, ports};
-use crate::config::{FlagValue, FlagValues, Spec, Variables};
+use crate::config::{Daemons, FlagValue, FlagValues, Spec, Variables};
 
 impl Unit {
     /// Program with flags that this unit runs, and the base name of its files.
@@ -25,10 +25,6 @@ fn flags_of(spec: &Spec, program: Program) -> &FlagValues {
         Program::Marathon => &spec.program_flags.marathon,
     }
 }
-
-/// Variables with options for Java. The user's options follow those of mesostack, and Java takes the last of a kind.
-const JAVA_OPTIONS: [&str; 4] =
-    ["JAVA_OPTS", "JDK_JAVA_OPTIONS", "JAVA_TOOL_OPTIONS", "ZOOKEEPER_JAVA_OPTIONS"];
 
 /// Java's option for the largest heap: the given megabytes, or a share of the machine's memory.
 pub(super) fn heap_option(megabytes: Option<u32>, percent: u8) -> String {
@@ -60,7 +56,7 @@ pub(super) fn environment_lines(spec: &Spec, unit: Unit, variables: &[(&str, Str
     };
     for (name, text) in own.into_iter().flat_map(Variables::iter) {
         match variables.iter_mut().find(|(known, _)| known == name) {
-            Some((_, there)) if JAVA_OPTIONS.contains(&name) => {
+            Some((_, there)) if Daemons::JAVA_OPTIONS.contains(&name) => {
                 *there = format!("{there} {text}").trim_end().to_owned()
             }
             Some((_, there)) => text.clone_into(there),

@@ -150,6 +150,10 @@ fn check_mesos(name: &str, text: &str) -> Checked {
             matches!(MesosValue::parse(text), Ok(MesosValue::Ranges(_))),
             "a range in brackets, such as \"[10000-20000]\"",
         ),
+        _ if name.ends_with("_dir") => require(
+            !text.starts_with(['~', '$']),
+            "a path on the node such as /data: `~` and variables are not expanded there",
+        ),
         "resources" => check_resources(text),
         "attributes" => require(
             entries(text).all(|(_, value)| is_attribute(value)),

@@ -74,6 +74,9 @@ fn values_with_which_a_program_exits_are_refused_with_the_allowed_ones() {
         ("agent: resources = 'cpus(web:1'", "cpus(web)"),
         ("master: acls = '[]'", "a table"),
         ("master: domain = { region = 'a' }", "fault_domain"),
+        ("agent: work_dir = '~/mesos'", "not expanded"),
+        ("environment.marathon: JAVA_OPTS = '-Dx=1 -Xmx2gb'", "-Xmx2g"),
+        ("environment.zookeeper: JAVA_TOOL_OPTIONS = '-Xms1.5g'", "whole number"),
         ("agent: gc_disk_headroom = 10", "from 0 to 1"),
         ("agent: gc_delay = '99999weeks'", "at most"),
         ("agent: executor_reregistration_timeout = '1m'", "at most 15secs"),
@@ -166,7 +169,10 @@ fn variables_and_newer_flags_are_sent_to_the_environment() {
         ("agent: newest_flag = 1", "MESOS_NEWEST_FLAG in [environment.agent]"),
         ("environment.marathon: MARATHON_DISABLE_HA = 'x'", "would be read as a flag"),
     ]);
-    assert_warned(&[("environment.agent: MESOS_NEWEST_FLAG = '1'", "unchecked")]);
+    assert_warned(&[
+        ("environment.agent: MESOS_NEWEST_FLAG = '1'", "unchecked"),
+        ("environment.marathon: JAVA_OPTS = '-Xmx2G'", "[heap]"),
+    ]);
     assert_accepted(&["agent: http_cors_allowed_origins = ['https://a:5050']"]);
 }
 
