@@ -21,6 +21,7 @@ use crate::{
         self, AdoptedNode, Desired, MachineState, Observed, Obstacle, Plan, ResourceRef, VirtualMachine,
     },
     config::{NodeName, Role},
+    counted,
     node::host_name_of,
 };
 
@@ -248,12 +249,12 @@ fn check_counts(
         [(Role::Master, "cluster.masters", cluster.masters), (Role::Agent, "cluster.agents", cluster.agents)]
     {
         let count = all().filter(|node| node.role == role).count();
-        let what = path.trim_start_matches("cluster.");
+        let what = path.trim_start_matches("cluster.").trim_end_matches('s');
         if count == 0 && role == Role::Master {
             let help = "`--node master-1=MACHINE` says which machine is one, by its name or id";
             obstacles.push(Obstacle::new(path, "no machine was recognised as a master").with_help(help));
         } else if count != usize::from(wanted) {
-            let message = format!("the cluster has {count} {what}, but the file says {wanted}");
+            let message = format!("the cluster has {}, but the file says {wanted}", counted(count, what));
             obstacles.push(wrong_value(path, message, count));
         }
     }

@@ -100,7 +100,7 @@ impl Proposal {
         };
         if let Some(template) = is_base.then(|| self.remove("image.name")).flatten() {
             let text =
-                format!("template {}: it is the base, and the image gets the default name", template.value);
+                format!("template {}: it is the base, not an image that mesostack has built", template.value);
             self.remark(template.origin.as_ref(), text);
             self.add_value("image.base", template);
         }

@@ -28,6 +28,8 @@ const MAX_TEXT: usize = 1_000;
 
 /// The reason for a value that is not known because of a limit.
 pub(super) const TOO_MANY_STEPS: &str = "its evaluation takes too many steps";
+/// Variable with the reasons why local values are not known. No file can name it.
+pub(super) const FAILED_LOCALS: &str = "failed locals";
 
 /// The variables of a module, and the steps that its configuration has left.
 pub(super) struct Context {
@@ -129,7 +131,9 @@ impl Evaluator<'_> {
             Expression::Variable(name) => self.part(self.variable(name.as_str())?, &[]),
             // A variable is not copied for a part of it.
             Expression::Traversal(path) => match &path.expr {
-                Expression::Variable(name) => self.part(self.variable(name.as_str())?, &path.operators),
+                Expression::Variable(name) => self
+                    .part(self.variable(name.as_str())?, &path.operators)
+                    .map_err(|reason| self.failure_of_local(name, &path.operators).unwrap_or(reason)),
                 other => self.part(&self.value(other)?, &path.operators),
             },
             Expression::FuncCall(call) => self.call(call),
@@ -156,6 +160,12 @@ impl Evaluator<'_> {
     fn variable(&self, name: &str) -> Outcome<&Value> {
         let bound = self.bound.iter().rev().find(|(one, _)| *one == name).map(|(_, value)| *value);
         bound.or_else(|| self.context.variables.get(name)).ok_or_else(|| unknown(name))
+    }
+
+    /// Returns why a local value is not known, if a variable and a path name such a value.
+    fn failure_of_local(&self, variable: &str, path: &[TraversalOperator]) -> Option<String> {
+        let ("local", [TraversalOperator::GetAttr(name), ..]) = (variable, path) else { return None };
+        text(self.context.variables.get(FAILED_LOCALS)?.as_object()?.get(name.as_str())?)
     }
 
     /// Returns the part of a value that attributes, indexes and splats lead to.

@@ -15,7 +15,7 @@ use super::{
 use crate::import::{
     error::Error,
     evaluation::{Record, Setting},
-    expression::{Context, TOO_MANY_STEPS, evaluate},
+    expression::{Context, FAILED_LOCALS, TOO_MANY_STEPS, evaluate},
     files::Reader,
     paths::absolute,
     proposal::Proposal,
@@ -157,14 +157,18 @@ impl Module {
     ) -> Map<String, Value> {
         let mut known = Map::new();
         let locals = self.body.blocks("locals").flat_map(|block| block.body.values());
-        let locals = locals.filter_map(|local| {
-            let value = evaluate(&local.expression, context);
-            if value.as_ref().is_err_and(|reason| reason == TOO_MANY_STEPS) {
-                proposal.remark(Some(&local.place), format!("{}: {TOO_MANY_STEPS}", local.name));
+        let (mut values, mut reasons) = (Map::new(), Map::new());
+        for local in locals {
+            match evaluate(&local.expression, context) {
+                Ok(value) => drop(values.insert(local.name, value)),
+                Err(reason) if reason == TOO_MANY_STEPS => {
+                    proposal.remark(Some(&local.place), format!("{}: {TOO_MANY_STEPS}", local.name));
+                }
+                Err(reason) => drop(reasons.insert(local.name, reason.into())),
             }
-            Some((local.name, value.ok()?))
-        });
-        known.insert("local".to_owned(), Value::Object(locals.collect()));
+        }
+        known.insert(FAILED_LOCALS.to_owned(), Value::Object(reasons));
+        known.insert("local".to_owned(), Value::Object(values));
         for block in self.body.blocks("resource") {
             insert_by_labels(&mut known, block, resource_value(block, context, scope));
         }

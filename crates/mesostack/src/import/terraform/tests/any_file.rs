@@ -78,6 +78,13 @@ proptest! {
 }
 
 #[test]
+fn a_setting_that_needs_a_failed_local_value_names_the_cause() {
+    let text = "locals {\n  a = local.b\n  b = local.c\n  c = 3 / 0\n}\n\
+                resource \"cloudstack_instance\" \"agent\" {\n  count = local.a\n  name = \"agent\"\n}\n";
+    assert_remark(&read(text, &[]), "divides by zero");
+}
+
+#[test]
 fn a_value_that_takes_too_many_steps_is_named_and_the_others_are_read() {
     let endless =
         "locals {\n  all = [for a in range(1000) : [for b in range(1000) : [for c in range(1000) : c]]]\n}\n";
