@@ -32,6 +32,7 @@ mod lost_agent;
 mod marathon;
 mod new_id;
 mod nodes;
+mod nodes_over_ssh;
 mod operator_password;
 mod ports;
 mod quorum;
