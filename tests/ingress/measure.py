@@ -11,7 +11,7 @@ from pathlib import Path
 from definitions import application, labels, task
 from servers import Marathon, Master, Task, dig, free_ports, process, until
 
-APPLICATIONS, TASKS, REPETITIONS = 1000, 10, 9
+APPLICATIONS, TASKS, REPETITIONS, ROUNDS = 1000, 10, 9, 45
 
 STATIC = """\
 defaults
@@ -25,6 +25,13 @@ frontend static
 backend web
     option forwardfor
     server one 127.0.0.1:{task}
+"""
+# Lines with which the static configuration treats a request as a route does.
+SAME_OPTIONS = """\
+    retry-on conn-failure empty-response
+    http-request disable-l7-retry unless { method GET HEAD OPTIONS }
+    http-request set-header X-Forwarded-Port %[dst_port]
+    http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
 """
 TASK = "frontend task\n    mode http\n    bind {binds}\n    http-request return content-type text/plain string {task}\n"
 
@@ -79,15 +86,18 @@ def rates(port: int, process_id: object) -> tuple[float, float]:
 
 
 def throughput(marathon: Marathon, master: Master, task_port: int) -> None:
-    [port] = free_ports(1)
-    (master.folder / "static.cfg").write_text(STATIC.format(static=port, task=task_port))
-    with process("haproxy", "-f", master.folder / "static.cfg") as static:
-        marathon.put(application("/web", labels(VHOST="web.example"), [task(task_port)]))
-        master.await_answers("web.example", task_port)
-        worker = master.worker().split()[1]
-        pairs = [(rates(master.settings.http_port, worker), rates(port, static.pid)) for _ in range(3 * REPETITIONS)]
-    for at, what in enumerate(["a second", "a processor's second"]):
-        show(f"requests {what}, as a share of a static configuration's", [ours[at] / other[at] for ours, other in pairs])
+    marathon.put(application("/web", labels(VHOST="web.example"), [task(task_port)]))
+    master.await_answers("web.example", task_port)
+    proxies: dict[str, tuple[int, object]] = {"ours": (master.settings.http_port, master.worker().split()[1])}
+    for (name, options), port in zip([("the same options", SAME_OPTIONS), ("no options", "")], free_ports(2), strict=True):
+        file = master.folder / f"static-{port}.cfg"
+        file.write_text(STATIC.format(static=port, task=task_port) + options)
+        proxies[name] = port, master.enter_context(process("haproxy", "-f", file)).pid
+    rounds = [{name: rates(*proxy) for name, proxy in proxies.items()} for _ in range(ROUNDS)]
+    for name in list(proxies)[1:]:
+        for at, what in enumerate(["a second", "a processor's second"]):
+            shares = [one["ours"][at] / one[name][at] for one in rounds]
+            show(f"requests {what}, as a share of a static configuration's with {name}", shares)
 
 
 def main() -> None:

@@ -59,6 +59,7 @@ class Programs(unittest.TestCase):
         self.assertEqual([master.answering(HOST, path) for path in ("/v2/x", "/v2", "/ap")], [{self.b}, {self.a}, {self.a}])
         hosts = ["OTHER.example:80", f"{HOST}.org", "web", f"{HOST}/api"]
         self.assertEqual([master.answering(host) for host in hosts], [{self.a}, {404}, {404}, {400}])
+        self.assertEqual(master.answering(f"{HOST.upper()}:80", "/api/orders"), {self.b})
         until("the port answers", lambda: marathon.get(f"127.0.0.1:{port}", "/") == str(self.c))
         self.marathon.delete("/api")
         master.await_answers(HOST, self.a, path="/api")

@@ -16,6 +16,7 @@ _MAX_RESERVED = 16
 # A task is checked after failed connections, and otherwise only every five minutes: Marathon has the health checks.
 # A request goes to another task if its connection fails. One that can be repeated also does if it gets no answer at all.
 # If there is no other task, each retry waits a second.
+# Most requests have a host name in lower case and without a port. Their rule takes half of the instructions of the general one.
 _HEAD = """\
 # Written by mesostack
 global
@@ -43,10 +44,13 @@ defaults
 frontend hosts
 {binds}\
     option idle-close-on-response
-    http-request return status 400 if {{ req.hdr(host) -m sub / }}
-    http-request set-var(txn.path) path
-    use_backend %[req.hdr(host),field(1,:),lower,concat(,txn.path),map_beg({map})]
+    use_backend %[base,map_beg({map})] unless {{ req.fhdr(host) -m reg [^a-z0-9.-] }}
+    use_backend invalid-host if {{ req.hdr(host) -m sub / }}
+    use_backend %[req.hdr(host),field(1,:),lower,concat(,txn.path),map_beg({map})] if {{ path,set-var(txn.path) -m found }}
     default_backend no-route
+
+backend invalid-host
+    http-request return status 400
 
 backend no-route
     http-request return status 404 content-type text/plain string "No application has this host name and path.\\n"
@@ -59,8 +63,7 @@ _HTTP = """\
     http-request set-header X-Forwarded-Port %[dst_port]
     http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
 """
-# Only the frontend for host names sets the variable.
-_REDIRECT = "    http-request redirect scheme https code 301 if !{ ssl_fc } { var(txn.path) -m found }\n"
+_REDIRECT = "    http-request redirect scheme https code 301 if !{ ssl_fc } { fe_name -m str hosts }\n"
 _HSTS = "    http-response set-header Strict-Transport-Security max-age=15768000 if { ssl_fc }\n"
 # The cookie follows from a task's address, so it is the same on all masters.
 _STICKY = "    cookie mesosphere_server_id insert indirect nocache dynamic\n    dynamic-cookie-key mesostack\n"
