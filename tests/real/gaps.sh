@@ -18,11 +18,12 @@ watch_answers() {
 }
 
 # gaps_in FILE: prints the length of each gap, from its first failed request to the next answer.
+# A single request that ends with a process is no gap, if the next one is answered.
 gaps_in() {
     LC_ALL=C awk '
         function add(text) { all = all (all ? ", " : "") text }
-        $2 != 200 && !since { since = $1 }
-        $2 == 200 && since { add(sprintf("%.1f s", $1 + $3 - since)); since = 0 }
+        $2 != 200 { is_gap = since || $2 == 503; if (!since) since = $1 }
+        $2 == 200 && since { if (is_gap) add(sprintf("%.1f s", $1 + $3 - since)); since = 0 }
         { last = $1 }
         END {
             if (since) add(sprintf("over %.1f s", last - since))
@@ -40,7 +41,7 @@ is_quiet() { [ "$(tail -q -n $((2 * quiet_seconds)) mesos.answers marathon.answe
 # with_gaps NAME COMMAND…: runs a command, and notes a row with its gaps and waits.
 # Fails if the command does, if a gap does not end, or if Marathon has more than one.
 with_gaps() {
-    local name=$1 watchers=() status=0 started took urls
+    local name=$1 watchers=() status=0 started took urls failures
     shift
     log_in && urls=$(mesostack output --json) || return
     watch_answers "$(jq -r '.mesos_url | rtrimstr("/")' <<<"$urls")/slaves" >mesos.answers &
@@ -54,6 +55,7 @@ with_gaps() {
     within 300 is_quiet || status=1
     kill "${watchers[@]}"
     wait "${watchers[@]}" 2>/dev/null || true
-    note "| $name | $took s | $(gaps_in mesos.answers) | $(gaps_in marathon.answers) | $(waits_in marathon.answers) |"
+    failures="$(grep -vc ' 200 ' marathon.answers) of $(wc -l <marathon.answers)"
+    note "| $name | $took s | $(gaps_in mesos.answers) | $(gaps_in marathon.answers) | $failures | $(waits_in marathon.answers) |"
     [[ $(gaps_in marathon.answers) != *,* ]] && return "$status"
 }

@@ -72,11 +72,12 @@ pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
     let configuration = [
         guard.settings(SETTINGS),
         mesos::frontend(&guard),
-        marathon::frontend(&guard),
         mesos::backend(masters, &guard),
-        marathon::backend(masters, &guard),
         agents::backend(spec, masters, &guard),
         metrics::backend(spec, masters),
+        marathon_defaults(),
+        marathon::frontend(&guard),
+        marathon::backend(masters, &guard),
     ];
     let configuration = configuration
         .into_iter()
@@ -112,6 +113,12 @@ pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
         }
     });
     files
+}
+
+/// Repeats the defaults with `abortonclose`. Only with it does a frontend notice that the client of a waiting request has gone.
+fn marathon_defaults() -> String {
+    let defaults = SETTINGS.split_once("defaults\n").map_or("", |(_, defaults)| defaults);
+    format!("defaults\n{defaults}    option abortonclose\n")
 }
 
 /// Creates a backend with these rules and servers, given as `(name, address)`.

@@ -35,6 +35,8 @@ pub(crate) struct Shared {
     pub(crate) resets: AtomicUsize,
     /// Number of pings that other instances forwarded to the leading Marathon.
     pub(crate) passed_on: AtomicUsize,
+    /// Number of `DELETE` requests that any Marathon has read.
+    pub(crate) deletions: AtomicUsize,
     /// The `Authorization` header of the last request to each kind of daemon.
     pub(crate) authorization: Mutex<HashMap<DaemonKind, Option<String>>>,
 }
@@ -50,6 +52,7 @@ impl Default for Shared {
             metrics: AtomicUsize::new(400),
             resets: AtomicUsize::default(),
             passed_on: AtomicUsize::default(),
+            deletions: AtomicUsize::default(),
             authorization: Mutex::default(),
         }
     }
@@ -210,6 +213,7 @@ fn metrics(leads: bool, quorum: bool, frameworks: usize) -> String {
 
 /// An instance that does not lead forwards every request, except one that it has forwarded itself.
 fn marathon(request: &Request, at: SocketAddr, index: usize, shared: &Shared) -> String {
+    shared.deletions.fetch_add(usize::from(request.method == "DELETE"), Relaxed);
     if shared.marathon.load(Relaxed) == index {
         return ok("", &format!("marathon {index} {} bytes", request.body));
     }

@@ -279,6 +279,18 @@ async fn a_request_that_has_waited_in_vain_for_marathon_gets_503() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_waiting_request_whose_client_has_gone_never_reaches_marathon() {
+    let cluster = Cluster::start(Ipv4Addr::new(127, 90, 33, 0), 1).await;
+    let ping = (MARATHON, "GET /ping HTTP/1.1\r\n");
+    cluster.wait_for_answer_to(ping, "Ask again in a few seconds.\n", "elsewhere").await;
+    let request = cluster.send(MARATHON, "DELETE /v2/apps/web HTTP/1.1\r\n", b"");
+    let _ = tokio::time::timeout(Duration::from_secs(2), request).await;
+    let cluster = cluster.with_leaders().await;
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    assert_eq!(cluster.shared.deletions.load(Relaxed), 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn checks_close_their_connections_and_are_not_passed_to_the_leading_marathon() {
     let cluster = Cluster::start(Ipv4Addr::new(127, 90, 6, 0), 3).await;
     let cluster = cluster.with_leaders().await;

@@ -1,34 +1,38 @@
--- Returns true if a server accepts a connection. The checks notice an instance that has exited only after a second.
-local function accepts(server)
+-- Returns true if a server leads now. It asks as the checks do, which notice a change only after a second.
+local function leads(name, server)
     local address, port = server:get_addr():match("^(.*):(%d+)$")
     local socket = core.tcp()
-    socket:settimeout(1)
-    local is_connected = socket:connect(address, tonumber(port))
+    socket:settimeout(4)
+    local request = "GET /ping HTTP/1.1\r\nHost: marathon\r\nConnection: close\r\nX-Marathon-Via: 1.1 " .. name .. "\r\n\r\n"
+    local reply = socket:connect(address, tonumber(port)) and socket:send(request) and socket:receive("*l")
     socket:close()
-    return is_connected
+    return reply and reply:find("^HTTP/%S+ 200")
 end
 
--- Returns true if the backend has servers that are up, and each of them accepts connections.
+-- Returns true if the backend has servers that are up, and each of them leads.
 local function has_leader(backend)
     local is_found = false
-    for _, server in pairs(backend.servers) do
+    for name, server in pairs(backend.servers) do
         if server:get_stats().status:find("^UP") then
-            if not accepts(server) then return false end
+            if not leads(name, server) then return false end
             is_found = true
         end
     end
     return is_found
 end
 
--- Seconds without a leader after which no election is expected, and requests do not wait.
-local longest_election = 30
+local function is_down_for_long(backend)
+    local stats = backend:get_stats()
+    return stats.status == "DOWN" and stats.lastchg >= longest_wait
+end
 
 -- Delays a request while Marathon changes its leader, for up to `longest_wait` seconds.
-core.register_action("await_marathon", { "http-req" }, function()
+-- HAProxy ends the action when the client closes its connection. The variable then stays.
+core.register_action("await_marathon", { "http-req" }, function(txn)
     local backend, deadline = core.backends["leading-marathon"], core.now().sec + longest_wait
-    while not has_leader(backend) and core.now().sec < deadline do
-        local stats = backend:get_stats()
-        if stats.status == "DOWN" and stats.lastchg >= longest_election then return end
+    while not has_leader(backend) and not is_down_for_long(backend) and core.now().sec < deadline do
+        txn:set_var("txn.is_waiting", true)
         core.msleep(200)
     end
+    txn:unset_var("txn.is_waiting")
 end)

@@ -12,9 +12,8 @@ const LARGEST_BODY: u32 = 1_000_000;
 /// Largest request body without a `Content-Length`. It is read completely first, and has to fit into the
 /// buffer.
 const LARGEST_UNMEASURED_BODY: u32 = 50_000;
-/// Longest time in seconds for which a request waits for a leader. It is below the usual 10 s of clients' time limits.
-/// HAProxy also forwards a request whose client has gone, which could then overwrite a later one.
-const LONGEST_WAIT: u32 = 8;
+/// Longest time in seconds for which a request waits for a leader. CloudStack's router closes a silent connection after 50 s.
+const LONGEST_WAIT: u32 = 30;
 /// Number of Marathon's connections from which no request waits. Mesos' port needs the gateway's other connections.
 const MAX_WAITING: u32 = 300;
 
@@ -53,7 +52,8 @@ pub(super) fn await_leader() -> String {
 /// `X-Marathon-Via`. If that header contains its own name, it refuses the request instead. Each check sends
 /// the instance's own name, so that no check is forwarded to the leader.
 ///
-/// `/ping` never waits for a leader, since monitors and `status` ask it for the present state.
+/// `/ping` never waits for a leader, since monitors and `status` ask it for the present state. A waiting request whose
+/// client has gone is dropped, since it could overwrite a later one.
 pub(super) fn backend(masters: &[Node], guard: &Guard) -> String {
     let rules = "\x20   http-check send meth GET uri /ping ver HTTP/1.1 hdr Host marathon hdr X-Marathon-Via \"1.1 %[srv_name]\"\n\
                  \x20   http-check expect status 200\n\
@@ -61,8 +61,10 @@ pub(super) fn backend(masters: &[Node], guard: &Guard) -> String {
                  \x20   http-error status 503 content-type text/plain string \"No Marathon leads at the moment. Ask again in a \
                  few seconds.\\n\" hdr Retry-After 2\n";
     let server = |master: &Node| format!("{}:{MARATHON_PORT}", master.address);
-    let waits =
-        format!("    http-request lua.await_marathon if !{{ path /ping }} {{ be_conn lt {MAX_WAITING} }}\n");
+    let waits = format!(
+        "    http-request lua.await_marathon if !{{ path /ping }} {{ be_conn lt {MAX_WAITING} }}\n\
+         \x20   http-request deny if {{ var(txn.is_waiting) -m found }}\n"
+    );
     let rules = format!("{rules}{waits}{}", guard.authorization(None));
     leader_backend("leading-marathon", &rules, masters.iter().map(|master| (server(master), server(master))))
 }
