@@ -3,6 +3,10 @@
 //! The text is JSON, which is valid YAML, so that values need no other escapes. cloud-init 22.4 and later can
 //! read it.
 
+use std::io::Write as _;
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use flate2::{Compression, write::GzEncoder};
 use remote::HostKeyPair;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Map, Value, json};
@@ -63,7 +67,11 @@ pub(crate) fn user_data_with_disk(
     if let (Bootstrap::UserData, Some(facts), false) = (spec.access.bootstrap, facts, has_secrets) {
         configuration(&mut config, spec, node, facts);
     }
-    let whole = Value::Object(config).to_string();
+    let mut config = Value::Object(config);
+    if config.to_string().len() > MAX_LENGTH {
+        config["write_files"].as_array_mut().into_iter().flatten().for_each(compress);
+    }
+    let whole = config.to_string();
     let text = if whole.len() <= MAX_LENGTH { whole } else { keys };
     format!("#cloud-config\n{text}\n").into()
 }
@@ -75,6 +83,18 @@ fn configuration(config: &mut Map<String, Value>, spec: &Spec, node: &Node, fact
     write_files(config, &configuration.files);
     write_files(config, &[script]);
     config.insert("runcmd".to_owned(), json!([["bash", set_up]]));
+}
+
+/// Compresses an entry of `write_files`, if that makes it shorter.
+fn compress(file: &mut Value) {
+    let text = file["content"].as_str().unwrap_or_default();
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
+    let packed = encoder.write_all(text.as_bytes()).and_then(|()| encoder.finish());
+    if let Some(packed) =
+        packed.ok().map(|bytes| STANDARD.encode(bytes)).filter(|packed| packed.len() < text.len())
+    {
+        (file["content"], file["encoding"]) = (packed.into(), "gz+b64".into());
+    }
 }
 
 /// Adds files to those that cloud-init writes.

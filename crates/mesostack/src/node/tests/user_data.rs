@@ -1,10 +1,14 @@
 //! User-data of a node's machine.
 
+use base64::Engine as _;
 use remote::HostKeyPair;
 use secrecy::ExposeSecret;
 use serde_json::Value;
 
-use super::{super::user_data, facts, spec};
+use super::{
+    super::{render, user_data},
+    facts, spec,
+};
 use crate::config::{Bootstrap, Spec, SyslogServer};
 
 fn by_user_data(masters: u16) -> Spec {
@@ -45,7 +49,7 @@ fn a_node_configured_at_boot_gets_the_very_files_that_ssh_would_deliver() {
         let text = user_data(&spec, node, Some(&facts()), &HostKeyPair::generate());
         let config = parsed(text.expose_secret());
         let written = config["write_files"].as_array().unwrap();
-        let configuration = super::render(&spec, node, &facts());
+        let configuration = render(&spec, node, &facts());
         assert_eq!(written.len(), configuration.files.len() + 1);
         for (file, written) in configuration.files.iter().zip(written) {
             assert_eq!(written["path"], file.path);
@@ -72,6 +76,20 @@ fn the_user_data_of_a_large_ensemble_fits_the_smallest_clouds_limit() {
             assert!(text.expose_secret().contains("write_files"), "{} is left to SSH", node.name());
         }
     }
+}
+
+#[test]
+fn compressed_files_of_the_user_data_have_the_text_of_the_node() {
+    let spec = by_user_data(9);
+    let node = &spec.masters()[0];
+    let config = parsed(user_data(&spec, node, Some(&facts()), &HostKeyPair::generate()).expose_secret());
+    let files = render(&spec, node, &facts()).files;
+    let at = files.iter().position(|file| file.path.ends_with("gateway.lua")).unwrap();
+    assert_eq!(config["write_files"][at]["encoding"], "gz+b64");
+    let packed =
+        base64::prelude::BASE64_STANDARD.decode(config["write_files"][at]["content"].as_str().unwrap());
+    let unpacked = std::io::read_to_string(flate2::read::GzDecoder::new(&packed.unwrap()[..]));
+    assert_eq!(unpacked.unwrap(), files[at].contents);
 }
 
 #[test]
