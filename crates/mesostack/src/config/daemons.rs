@@ -101,7 +101,9 @@ fn read_variables(environment: &mut Section<'_, '_>, daemon: &'static str) -> Va
             let message =
                 format!("`{path}` is passed on unchecked; {} {effect} a flag that it lacks", program.name());
             section.found.warn(&path, message);
-        } else if java_options(name, value).any(|option| option.starts_with("-Xmx")) {
+        } else if ["zookeeper", "marathon"].contains(&daemon)
+            && java_options(name, value).any(|option| option.starts_with("-Xmx"))
+        {
             let message =
                 format!("`{path}` has -Xmx; only a size in [heap] is compared with the masters' memory");
             section.found.warn(&path, message);

@@ -239,7 +239,7 @@ async fn a_request_to_a_leader_that_hangs_is_ended() {
     let cluster = Cluster::start(Ipv4Addr::new(127, 90, 30, 0), 1).await;
     let cluster = cluster.with_leaders().await;
     cluster.shared.hanging.store(0, Relaxed);
-    let ended = tokio::time::timeout(Duration::from_secs(60), cluster.ask(MARATHON, "/state")).await;
+    let ended = tokio::time::timeout(Duration::from_secs(60), cluster.ask(MARATHON, "/ping")).await;
     if let Ok(answer) = ended.expect("the request still waits") {
         assert!(answer.starts_with("HTTP/1.1 50"), "{answer:?}");
     }
@@ -255,7 +255,8 @@ async fn requests_wait_from_the_exit_of_the_leading_marathon_until_another_one_l
     cluster.shared.marathon.store(0, Relaxed);
     // All servers are up until their first check.
     cluster.wait_for_answer(MESOS, "Ask again in a few seconds.\n", "-").await;
-    while !cluster.only_first_marathon_answers().await {}
+    let first_checks = async { while !cluster.only_first_marathon_answers().await {} };
+    tokio::time::timeout(Duration::from_secs(60), first_checks).await.expect("one server that is up");
     first.abort();
     first.await.unwrap_err();
     let election = async {
@@ -274,7 +275,9 @@ async fn a_request_that_has_waited_in_vain_for_marathon_gets_503() {
     let cluster = Cluster::start(Ipv4Addr::new(127, 90, 32, 0), 1).await;
     let ping = (MARATHON, "GET /ping HTTP/1.1\r\n");
     cluster.wait_for_answer_to(ping, "Ask again in a few seconds.\n", "elsewhere").await;
-    let answer = cluster.send(MARATHON, "DELETE /v2/apps/web HTTP/1.1\r\n", b"").await.unwrap();
+    let mut request = std::pin::pin!(cluster.ask(MARATHON, "/v2/apps"));
+    tokio::time::timeout(Duration::from_secs(2), &mut request).await.expect_err("a wait");
+    let answer = request.await.unwrap();
     assert!(answer.starts_with("HTTP/1.1 503") && answer.contains("retry-after: 2"), "{answer}");
 }
 

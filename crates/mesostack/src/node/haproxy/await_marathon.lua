@@ -30,8 +30,8 @@ end
 -- HAProxy ends the action when the client closes its connection. The variable then stays.
 core.register_action("await_marathon", { "http-req" }, function(txn)
     local backend, deadline = core.backends["leading-marathon"], core.now().sec + longest_wait
+    txn:set_var("txn.is_waiting", true)
     while not has_leader(backend) and not is_down_for_long(backend) and core.now().sec < deadline do
-        txn:set_var("txn.is_waiting", true)
         core.msleep(200)
     end
     txn:unset_var("txn.is_waiting")

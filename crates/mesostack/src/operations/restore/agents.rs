@@ -26,12 +26,13 @@ pub(super) async fn await_registration(
     operation: &Operation<'_>,
     observed: &Observed,
     nodes: &dyn Services,
+    has_new_masters: bool,
     listener: Arc<dyn Listener>,
 ) -> Result<()> {
     let (inventory, steps) = (operation.inventory(observed), Steps { phase: "restore", listener });
     let absent = inventory.absent_nodes();
-    // Masters that a recovery has just created list the agents soon. Others can have no leader for good.
-    let mut expects_list = operation.desired.changes.recovers;
+    // New masters list the agents soon. Others can have no leader for good.
+    let mut expects_list = has_new_masters;
     let waiting = async {
         let (deadline, mut reported) = (Instant::now() + REGISTRATION_TIMEOUT, false);
         loop {

@@ -148,8 +148,11 @@ impl<'a> Prepared<'a> {
 
     async fn replace_data(&self, listener: Arc<dyn Listener>) -> Result<Restored> {
         let (operation, nodes, masters) = (self.operation, &*self.nodes, &self.masters[..]);
-        agents::await_registration(operation, &self.observed, nodes, listener.clone()).await?;
-        let saved = match self.readiness.iter().any(|master| master.is_interrupted) {
+        let is_interrupted = self.readiness.iter().any(|master| master.is_interrupted);
+        let has_new_masters = operation.desired.changes.recovers && !is_interrupted;
+        agents::await_registration(operation, &self.observed, nodes, has_new_masters, listener.clone())
+            .await?;
+        let saved = match is_interrupted {
             true => None,
             false => operation.cancellable(LONGEST, self.save(listener.clone())).await?,
         };
