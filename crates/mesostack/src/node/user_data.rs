@@ -14,8 +14,7 @@ use serde_json::{Map, Value, json};
 use super::{DataDiskMount, Facts, File, ports, render, script};
 use crate::config::{Bootstrap, Node, Spec};
 
-/// Largest text for CloudStack's default limit of 32 KiB in base64. A node with larger files gets them over
-/// SSH.
+/// Largest text for CloudStack's default limit of 32 KiB in base64. Larger files are compressed, or else go over SSH.
 const MAX_LENGTH: usize = 24_200;
 
 /// Creates the user-data of a node's machine.
