@@ -1,4 +1,4 @@
-//! Moves of Marathon's tasks from agents that leave. The functions here are pure; `steps/move_tasks.rs` carries them out.
+//! Moves of Marathon's tasks from agents that leave. The functions here are pure; `steps/agents/move_tasks.rs` carries them out.
 //!
 //! An agent is deactivated, its applications get more instances, and the old tasks are killed when the new ones are ready.
 

@@ -11,7 +11,9 @@ use remote::{HostKey, HostKeyPair};
 use tokio::sync::{OnceCell, Semaphore};
 
 use super::{
-    Action, agents_away::AgentsAway, move_tasks::Moves, new_id::AgentsChangingId, tag_queue::TagQueue,
+    Action,
+    agents::{agents_away::AgentsAway, move_tasks::Moves, new_id::AgentsChangingId},
+    tag_queue::TagQueue,
 };
 use crate::{
     cluster::{

@@ -1,59 +1,97 @@
 //! The kinds of steps that a plan consists of.
 //!
-//! Each file here describes one kind of step, or a few that belong together: its data, how plans and events show it, its
-//! phase and concurrency group, and how it is carried out. A new kind of step needs a file with a type that implements
-//! [`StepKind`], its two lines below (`mod` and the list), and the place in the planner that adds it to a plan.
+//! The folders sort the steps by what they act on. Each file describes one kind of step, or a few that belong together: its
+//! data, how plans and events show it, its phase and concurrency group, and how it is carried out.
+//!
+//! A new kind of step needs a file with a type that implements [`StepKind`], its two lines below (`mod` and the list), and the
+//! place in the planner that adds it to a plan.
 
-mod adopt_network;
-mod affinity_group;
-mod agents_away;
-mod check_quorum;
-mod configure_masters;
 mod context;
-mod create_machine;
-mod data_disk;
-mod drain;
-mod firewall;
-mod given_address;
-mod health;
-mod hosts;
-mod ingress_drain;
-mod key_pair;
-mod leader_change;
-mod load_balancer;
-mod lost_agent;
-mod marathon;
-mod move_tasks;
-mod network;
 mod network_tags;
-mod new_id;
-mod node_firewalls;
-mod own_rules;
-mod port_forwarding;
-mod public_address;
-mod records_written;
-mod registry;
-mod reinstall;
-mod remove_machine;
-mod remove_master;
-mod replace_agent;
-mod retire;
-mod secrets;
-mod set_up;
-mod start_machine;
 mod tag_queue;
 #[cfg(test)]
 mod tests;
-mod unmanaged_rule;
-mod user_data;
-mod volumes;
+
+/// Steps that take agents out of service, and move their tasks.
+mod agents {
+    pub(super) mod agents_away;
+    pub(super) mod drain;
+    pub(super) mod lost_agent;
+    pub(super) mod move_tasks;
+    pub(super) mod new_id;
+    pub(super) mod replace_agent;
+    mod volumes;
+
+    use super::{Action, Phase, RunContext, Sign, StepKind, StepResult};
+}
+
+/// Steps for the network, its public addresses, the key pair and the affinity group.
+mod cloud {
+    pub(super) mod adopt_network;
+    pub(super) mod affinity_group;
+    pub(super) mod given_address;
+    pub(super) mod key_pair;
+    pub(super) mod network;
+    pub(super) mod public_address;
+    pub(super) mod records_written;
+
+    use super::{Phase, RunContext, Sign, StepKind, StepResult};
+}
+
+/// Steps for virtual machines and their disks.
+mod machines {
+    pub(super) mod create_machine;
+    pub(super) mod data_disk;
+    mod reinstall;
+    pub(super) mod remove_machine;
+    mod retire;
+    pub(super) mod start_machine;
+    mod user_data;
+
+    use super::{Deploy, Phase, RunContext, SSH, Sign, StepKind, StepResult, context};
+}
+
+/// Steps for the masters: their quorum, their leaders, and Marathon.
+mod masters {
+    pub(super) mod check_quorum;
+    pub(super) mod configure_masters;
+    mod ingress_drain;
+    mod leader_change;
+    pub(super) mod marathon;
+    mod node_firewalls;
+    pub(super) mod registry;
+    pub(super) mod remove_master;
+
+    use super::{Phase, RunContext, Sign, StepKind, StepResult};
+}
+
+/// Steps for all nodes: their configuration and their health.
+mod nodes {
+    pub(super) mod health;
+    pub(super) mod hosts;
+    mod secrets;
+    pub(super) mod set_up;
+
+    use super::{Phase, RunContext, Sign, StepKind, StepResult, context};
+}
+
+/// Steps for the rules of the firewall, of port forwarding and of the load balancer.
+mod rules {
+    pub(super) mod firewall;
+    pub(super) mod load_balancer;
+    pub(super) mod own_rules;
+    pub(super) mod port_forwarding;
+    pub(super) mod unmanaged_rule;
+
+    use super::{RunContext, Sign, StepKind, StepResult};
+}
 
 use std::time::Duration;
 
 use serde::{Serialize, Serializer};
 
-pub use self::{configure_masters::Stage, unmanaged_rule::RuleKind};
-pub(super) use self::{context::RunContext, port_forwarding::SSH};
+pub(super) use self::{context::RunContext, rules::port_forwarding::SSH};
+pub use self::{masters::configure_masters::Stage, rules::unmanaged_rule::RuleKind};
 use super::engine::{ConcurrencyGroup, StepError};
 #[cfg(test)]
 use super::test_model::TestCloud;
@@ -125,10 +163,10 @@ pub(super) trait StepKind: Serialize {
     fn simulate(&self, _cloud: &mut TestCloud<'_>) {}
 }
 
-/// Declares [`Action`] from the list of all kinds of steps.
+/// Declares [`Action`] from the list of all kinds of steps, each after its module.
 macro_rules! steps {
-    ($($module:ident::$step:ident,)*) => {
-        $(pub(super) use self::$module::$step;)*
+    ($($($module:ident)::+ => $step:ident,)*) => {
+        $(pub(super) use self::$($module::)+$step;)*
 
         /// A step's kind and data. Ids are those that were known when the plan was made; what an earlier step creates
         /// is found by its name.
@@ -176,56 +214,56 @@ macro_rules! steps {
 }
 
 steps! {
-    network::AwaitNetwork,
-    network::CreateNetwork,
-    network::DeleteNetwork,
-    adopt_network::AdoptNetwork,
-    own_rules::OwnRules,
-    network_tags::WriteTags,
-    network_tags::RemoveNodeTags,
-    network_tags::RemoveMasterTags,
-    key_pair::RegisterKeyPair,
-    key_pair::DeleteKeyPair,
-    affinity_group::CreateAffinityGroup,
-    affinity_group::DeleteAffinityGroup,
-    public_address::AcquireAddress,
-    public_address::ReleaseAddress,
-    given_address::AcquireGivenAddress,
-    given_address::ReserveAddress,
-    firewall::OpenPorts,
-    firewall::ClosePorts,
-    firewall::OpenEgress,
-    load_balancer::CreateLoadBalancerRule,
-    load_balancer::AssignLoadBalancerRule,
-    load_balancer::RemoveMember,
-    port_forwarding::CreatePortForwardingRule,
-    port_forwarding::DeletePortForwardingRule,
-    unmanaged_rule::RemoveRule,
-    drain::MarkPendingRemoval,
-    drain::Drain,
-    check_quorum::CheckQuorum,
-    remove_master::RemoveMaster,
-    remove_machine::Discard,
-    remove_machine::Destroy,
-    create_machine::Deploy,
-    create_machine::Launch,
-    data_disk::CreateDataDisk,
-    data_disk::AttachDataDisk,
-    data_disk::DeleteDataDisk,
-    lost_agent::RemoveLostAgent,
-    records_written::RecordsWritten,
-    start_machine::Start,
-    registry::InitializeRegistry,
-    set_up::SetUp,
-    configure_masters::RollOut,
-    health::AwaitHealth,
-    health::MarkSetUp,
-    hosts::WriteHosts,
-    replace_agent::Leave,
-    replace_agent::RenewHostKey,
-    replace_agent::Return,
-    move_tasks::RestoreInstances,
-    marathon::SwitchMarathon,
+    cloud::network => AwaitNetwork,
+    cloud::network => CreateNetwork,
+    cloud::network => DeleteNetwork,
+    cloud::adopt_network => AdoptNetwork,
+    rules::own_rules => OwnRules,
+    network_tags => WriteTags,
+    network_tags => RemoveNodeTags,
+    network_tags => RemoveMasterTags,
+    cloud::key_pair => RegisterKeyPair,
+    cloud::key_pair => DeleteKeyPair,
+    cloud::affinity_group => CreateAffinityGroup,
+    cloud::affinity_group => DeleteAffinityGroup,
+    cloud::public_address => AcquireAddress,
+    cloud::public_address => ReleaseAddress,
+    cloud::given_address => AcquireGivenAddress,
+    cloud::given_address => ReserveAddress,
+    rules::firewall => OpenPorts,
+    rules::firewall => ClosePorts,
+    rules::firewall => OpenEgress,
+    rules::load_balancer => CreateLoadBalancerRule,
+    rules::load_balancer => AssignLoadBalancerRule,
+    rules::load_balancer => RemoveMember,
+    rules::port_forwarding => CreatePortForwardingRule,
+    rules::port_forwarding => DeletePortForwardingRule,
+    rules::unmanaged_rule => RemoveRule,
+    agents::drain => MarkPendingRemoval,
+    agents::drain => Drain,
+    masters::check_quorum => CheckQuorum,
+    masters::remove_master => RemoveMaster,
+    machines::remove_machine => Discard,
+    machines::remove_machine => Destroy,
+    machines::create_machine => Deploy,
+    machines::create_machine => Launch,
+    machines::data_disk => CreateDataDisk,
+    machines::data_disk => AttachDataDisk,
+    machines::data_disk => DeleteDataDisk,
+    agents::lost_agent => RemoveLostAgent,
+    cloud::records_written => RecordsWritten,
+    machines::start_machine => Start,
+    masters::registry => InitializeRegistry,
+    nodes::set_up => SetUp,
+    masters::configure_masters => RollOut,
+    nodes::health => AwaitHealth,
+    nodes::health => MarkSetUp,
+    nodes::hosts => WriteHosts,
+    agents::replace_agent => Leave,
+    agents::replace_agent => RenewHostKey,
+    agents::replace_agent => Return,
+    agents::move_tasks => RestoreInstances,
+    masters::marathon => SwitchMarathon,
 }
 
 /// A step's data with the name of its kind.

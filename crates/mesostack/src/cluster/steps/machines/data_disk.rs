@@ -170,21 +170,21 @@ impl StepKind for DeleteDataDisk {
 
 impl RunContext<'_> {
     /// Returns the tag that says that an agent's next machine mounts its data disk. Returns `None` if it gets none.
-    pub(super) fn data_disk_tag(&self, host_name: &str) -> Option<(String, String)> {
+    pub(crate) fn data_disk_tag(&self, host_name: &str) -> Option<(String, String)> {
         let wanted = self.desired.machine(host_name)?;
         let disk = self.known().data_disks.get(host_name)?.to_string();
         self.desired.gets_data_disk(wanted, self.observed).then(|| (identity::data_disk_tag(host_name), disk))
     }
 
     /// Returns the id of the disk that the agent's machine mounts.
-    pub(super) fn mounted_data_disk(&self, host_name: &str) -> Option<Id> {
+    pub(crate) fn mounted_data_disk(&self, host_name: &str) -> Option<Id> {
         let known = self.known();
         let id = known.tags.get(&identity::data_disk_tag(host_name))?;
         known.data_disks.get(host_name).filter(|disk| disk.as_str() == id).cloned()
     }
 
     /// Returns true if the agent's persistent volumes outlast its present machine and its id.
-    pub(super) fn keeps_volumes(&self, host_name: &str) -> bool {
+    pub(crate) fn keeps_volumes(&self, host_name: &str) -> bool {
         let is_deleted = self.desired.changes.delete_data_disks && self.desired.machine(host_name).is_none();
         self.observed.mounted_data_disk(host_name).is_some() && !is_deleted
     }

@@ -28,7 +28,7 @@ impl RunContext<'_> {
     ///
     /// The others would notice a destroyed leader only after 10 s. Its services restart instead of stopping, so that an
     /// interrupted run leaves a healthy cluster.
-    pub(super) async fn change_leaders(&self, work: &Work, host_name: &str) -> Result<(), StepError> {
+    pub(crate) async fn change_leaders(&self, work: &Work, host_name: &str) -> Result<(), StepError> {
         let is_adopted =
             self.observed.machine(host_name).is_some_and(|machine| self.observed.is_adopted(machine));
         let Some(node) = self.replaced_master(host_name).filter(|_| !is_adopted) else { return Ok(()) };

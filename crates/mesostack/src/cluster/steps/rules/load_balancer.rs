@@ -188,7 +188,7 @@ impl StepKind for RemoveMember {
 
 impl RunContext<'_> {
     /// Removes a machine from a load balancer rule.
-    pub(super) async fn remove_member(&self, work: &Work, rule: &Id, machine: &Id) -> Result<(), StepError> {
+    pub(crate) async fn remove_member(&self, work: &Work, rule: &Id, machine: &Id) -> Result<(), StepError> {
         let find = async || {
             let members = self.engine.client.list(&ListLoadBalancerRuleInstances::new(rule)).await;
             absent_as_found(members.map(|members| members.iter().all(|member| member.id != *machine)))
@@ -199,7 +199,7 @@ impl RunContext<'_> {
     }
 
     /// Assigns machines to the load balancer rule of a public port.
-    pub(super) async fn assign_members(
+    pub(crate) async fn assign_members(
         &self,
         work: &Work,
         public_port: u16,

@@ -18,7 +18,7 @@ impl RunContext<'_> {
     /// Lets the ingress of a running master finish its requests. Does nothing for other machines, or without `[ingress]`.
     ///
     /// Fails if the master is to be replaced, and the quorum or the routes need it.
-    pub(super) async fn drain_ingress(&self, work: &Work, host_name: &str) -> Result<(), StepError> {
+    pub(crate) async fn drain_ingress(&self, work: &Work, host_name: &str) -> Result<(), StepError> {
         let machine = self.observed.machine(host_name).filter(|_| self.desired.spec.ingress.is_some());
         let master = machine.filter(|machine| self.desired.role_of(machine) == Some(Role::Master));
         let at = master.and_then(|master| self.desired.endpoint(self.observed, master, &Arc::default()));
@@ -51,7 +51,7 @@ impl RunContext<'_> {
     }
 
     /// Lets the requests end to the tasks that these changes kill. Returns false if that was done before, or without `[ingress]`.
-    pub(super) async fn drain_killed_tasks(
+    pub(crate) async fn drain_killed_tasks(
         &self,
         work: &Work,
         masters: &[NodeEndpoint],

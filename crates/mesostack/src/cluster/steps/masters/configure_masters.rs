@@ -253,7 +253,7 @@ impl RunContext<'_> {
         Ok(())
     }
 
-    /// Waits until a master votes in ZooKeeper and in the registry. The step [`AwaitHealth`](super::AwaitHealth) waits for its
+    /// Waits until a master votes in ZooKeeper and in the registry. The step [`AwaitHealth`](crate::cluster::steps::AwaitHealth) waits for its
     /// other services.
     async fn wait_until_serving(&self, work: &Work, node: &Node, masters: u16) -> Result<(), StepError> {
         let started_at = Instant::now();

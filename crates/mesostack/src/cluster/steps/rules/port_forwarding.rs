@@ -131,7 +131,7 @@ impl StepKind for DeletePortForwardingRule {
 
 impl RunContext<'_> {
     /// Forwards a public port to a machine's port.
-    pub(super) async fn create_port_forwarding_rule(
+    pub(crate) async fn create_port_forwarding_rule(
         &self,
         work: &Work,
         host_name: &str,
@@ -172,7 +172,7 @@ impl RunContext<'_> {
         self.engine.create_once(work, find, create).await
     }
 
-    pub(super) async fn delete_port_forwarding_rule(&self, work: &Work, rule: &Id) -> Result<(), StepError> {
+    pub(crate) async fn delete_port_forwarding_rule(&self, work: &Work, rule: &Id) -> Result<(), StepError> {
         let listed = ListPortForwardingRules::new().id(rule);
         self.engine.delete_once(work, &listed, &resource::DeletePortForwardingRule::new(rule)).await
     }

@@ -85,7 +85,7 @@ impl RunContext<'_> {
     }
 
     /// Checks the quorum right before a machine is destroyed, if it is a master that is being replaced.
-    pub(super) async fn check_removable(&self, host_name: &str) -> Result<(), StepError> {
+    pub(crate) async fn check_removable(&self, host_name: &str) -> Result<(), StepError> {
         match self.replaced_master(host_name) {
             Some(master) => self.check_quorum_survives_without(master).await,
             None => Ok(()),

@@ -70,7 +70,7 @@ impl StepKind for SwitchMarathon {
 
 impl RunContext<'_> {
     /// Moves Marathon's applications to the role of the file. A repair of single nodes leaves them as they are.
-    pub(super) async fn move_applications(&self) -> StepResult {
+    pub(crate) async fn move_applications(&self) -> StepResult {
         if self.desired.changes.only.is_some() {
             return Ok(None);
         }

@@ -30,7 +30,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The agents that are away.
 #[derive(Debug, Default)]
-pub(super) struct AgentsAway {
+pub(crate) struct AgentsAway {
     agents: Mutex<BTreeSet<Ipv4Addr>>,
     /// Notified when one of them is back.
     returned: Notify,

@@ -112,7 +112,7 @@ impl StepKind for Destroy {
 
 impl RunContext<'_> {
     /// Returns whether the account may expunge machines. Makes no call after the cloud has refused that.
-    pub(super) async fn may_expunge(&self) -> Result<bool, StepError> {
+    pub(crate) async fn may_expunge(&self) -> Result<bool, StepError> {
         if self.known().cannot_expunge {
             return Ok(false);
         }
@@ -156,7 +156,7 @@ impl RunContext<'_> {
     }
 
     /// Destroys a machine and expunges it. Where users may not expunge, CloudStack does so after its own delay.
-    pub(super) async fn destroy(&self, work: &Work, id: &Id) -> Result<(), StepError> {
+    pub(crate) async fn destroy(&self, work: &Work, id: &Id) -> Result<(), StepError> {
         let check = async || Ok(());
         if !self.destroy_if(work, id, true, &check).await? {
             self.destroy_if(work, id, false, &check).await?;

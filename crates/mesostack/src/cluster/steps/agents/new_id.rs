@@ -35,7 +35,7 @@ const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The agents that are changing their id.
 #[derive(Debug, Default)]
-pub(super) struct AgentsChangingId {
+pub(crate) struct AgentsChangingId {
     agents: Mutex<BTreeSet<Ipv4Addr>>,
     /// Notified when one of them has registered again.
     returned: Notify,
@@ -45,7 +45,7 @@ pub(super) struct AgentsChangingId {
 
 /// Counts an agent as changing its id until this is dropped.
 #[derive(Debug)]
-pub(super) struct ChangingIdGuard<'a> {
+pub(crate) struct ChangingIdGuard<'a> {
     all: &'a AgentsChangingId,
     agent: Ipv4Addr,
 }
@@ -83,7 +83,7 @@ fn others_have_capacity_for(known: &[AgentResources], away: &BTreeSet<Ipv4Addr>,
 impl RunContext<'_> {
     /// Drains an agent and removes its id, if it would refuse to start with its new configuration. Returns `None` if it
     /// keeps its id.
-    pub(super) async fn drain_if_id_changes(
+    pub(crate) async fn drain_if_id_changes(
         &self,
         work: &Work,
         at: &NodeEndpoint,
@@ -177,7 +177,7 @@ impl RunContext<'_> {
     }
 
     /// Waits until an agent is registered with its new id.
-    pub(super) async fn await_new_id(
+    pub(crate) async fn await_new_id(
         &self,
         work: &Work,
         at: &NodeEndpoint,

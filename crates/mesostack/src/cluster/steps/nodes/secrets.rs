@@ -24,7 +24,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 impl RunContext<'_> {
     /// Returns a node's whole configuration, with its secrets.
-    pub(super) async fn configuration(
+    pub(crate) async fn configuration(
         &self,
         host_name: &str,
         node: &Node,
@@ -37,7 +37,7 @@ impl RunContext<'_> {
     }
 
     /// Adds the cluster's secrets and the substitutes' addresses to the files of a configuration. Its digest covers neither.
-    pub(super) async fn with_secrets(
+    pub(crate) async fn with_secrets(
         &self,
         mut configuration: Configuration,
     ) -> Result<Configuration, StepError> {

@@ -72,7 +72,7 @@ impl StepKind for SetUp {
 
 impl RunContext<'_> {
     /// Waits until a node is reachable, and delivers its configuration.
-    pub(super) async fn set_up(&self, work: &Work, host_name: &str, node: &Node) -> StepResult {
+    pub(crate) async fn set_up(&self, work: &Work, host_name: &str, node: &Node) -> StepResult {
         let at = self.endpoint(host_name, node)?;
         let ensemble = Ensemble::of(self.desired.spec.cluster.masters);
         let configuration = self.configuration(host_name, node, ensemble).await?;

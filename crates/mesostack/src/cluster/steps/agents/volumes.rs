@@ -5,7 +5,7 @@ use crate::cluster::engine::StepError;
 
 impl RunContext<'_> {
     /// Checks that these machines have no persistent volumes but those that the user has given up.
-    pub(super) async fn check_volumes(&self, mut host_names: Vec<&str>) -> Result<(), StepError> {
+    pub(crate) async fn check_volumes(&self, mut host_names: Vec<&str>) -> Result<(), StepError> {
         host_names.retain(|name| !self.keeps_volumes(name));
         let found = self.volume_search.on(host_names).await;
         self.volume_loss.check_covers(found.loss).map_err(StepError::Volumes)

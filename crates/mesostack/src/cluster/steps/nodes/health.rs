@@ -180,7 +180,7 @@ impl RunContext<'_> {
     ///
     /// A node has a slot only during a check. So all nodes are checked in turn, each at least once, however long others are
     /// unhealthy.
-    pub(super) async fn wait_until_healthy(
+    pub(crate) async fn wait_until_healthy(
         &self,
         at: &NodeEndpoint,
         deadline: Instant,

@@ -78,7 +78,7 @@ impl StepKind for RestoreInstances {
 
 /// The moves of a run.
 #[derive(Debug)]
-pub(super) struct Moves {
+pub(crate) struct Moves {
     mover: Mutex<Mover>,
     /// The end of the last question. Locked by the step that asks.
     asked_at: AsyncMutex<Option<Instant>>,
@@ -87,7 +87,7 @@ pub(super) struct Moves {
 }
 
 impl Moves {
-    pub(super) fn new(desired: &Desired, observed: &Observed, actions: &[&Action], limits: &Limits) -> Self {
+    pub(crate) fn new(desired: &Desired, observed: &Observed, actions: &[&Action], limits: &Limits) -> Self {
         let now = Instant::now();
         let mut mover =
             Mover::new(observed.tags().filter_map(MoveRecord::of_tag).collect(), limits.health, now);
@@ -123,7 +123,7 @@ impl Moves {
     }
 
     /// Counts tasks as taken out of the ingress. Returns false if all of them were.
-    pub(super) fn note_drained_tasks(&self, tasks: &[String]) -> bool {
+    pub(crate) fn note_drained_tasks(&self, tasks: &[String]) -> bool {
         let mut drained = self.drained_tasks.lock().unwrap_or_else(PoisonError::into_inner);
         let before = drained.len();
         drained.extend(tasks.iter().cloned());
@@ -131,7 +131,7 @@ impl Moves {
     }
 
     /// Returns the state of the moves. The lock must not be held across an `await`.
-    pub(super) fn mover(&self) -> MutexGuard<'_, Mover> {
+    pub(crate) fn mover(&self) -> MutexGuard<'_, Mover> {
         self.mover.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -209,7 +209,7 @@ impl RunContext<'_> {
     }
 
     /// Waits until applications have the instances again that they have lost with agents that are back.
-    pub(super) async fn await_applications(&self, work: &Work) -> Result<(), StepError> {
+    pub(crate) async fn await_applications(&self, work: &Work) -> Result<(), StepError> {
         let has_ended =
             |mover: &Mover| mover.failure().is_some() || !mover.awaits_recovery() && mover.can_rest();
         if !self.protects_applications() || has_ended(&self.moves.mover()) {

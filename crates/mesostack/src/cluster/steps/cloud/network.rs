@@ -230,7 +230,7 @@ impl DeleteNetwork {
 
 impl RunContext<'_> {
     /// Waits while the network's router is starting or stopping.
-    pub(super) async fn await_network(&self, work: &Work) -> Result<(), StepError> {
+    pub(crate) async fn await_network(&self, work: &Work) -> Result<(), StepError> {
         let id = self.network_id()?;
         let client = &self.engine.client;
         let limit = self.engine.limits.network;

@@ -98,7 +98,7 @@ impl StepKind for InitializeRegistry {
 impl RunContext<'_> {
     /// Lets the existing masters of a new cluster initialize the registry if others could not be created: Mesos would wait for
     /// all of them. Does nothing unless all masters are new, since a replacement must not vote before it has the data.
-    pub(super) async fn initialize_registry_without_absent(
+    pub(crate) async fn initialize_registry_without_absent(
         &self,
         work: &Work,
         ready: &[&WantedMachine],
@@ -132,14 +132,14 @@ impl RunContext<'_> {
     }
 
     /// Returns whether a master's machine is one of those that initialize the registry.
-    pub(super) fn initializes_registry(&self, host_name: &str) -> bool {
+    pub(crate) fn initializes_registry(&self, host_name: &str) -> bool {
         let known = self.known();
         let recorded = known.tags.get(&identity::registry_initializer_tag(host_name));
         recorded.zip(known.machines.get(host_name)).is_some_and(|(id, machine)| id == machine.id.as_str())
     }
 
     /// Removes the tags that say which masters initialize the registry. From then on the masters' marks say who has a vote.
-    pub(super) async fn remove_initializer_tags(&self, work: &Work) -> Result<(), StepError> {
+    pub(crate) async fn remove_initializer_tags(&self, work: &Work) -> Result<(), StepError> {
         let is_initializer = |key: &&String| identity::is_registry_initializer_tag(key);
         let tags = self.known().tags.keys().filter(is_initializer).cloned().collect::<Vec<_>>();
         if tags.is_empty() { Ok(()) } else { self.update_tags(work, &BTreeMap::new(), &tags).await }
