@@ -26,7 +26,7 @@ pub(crate) use self::{
     lease::LeaseOptions,
     machines::{Adopt, Replace, Upgrade, UpgradedNodes},
     moves::Moves,
-    nodes::{CopyFiles, ExportFormat, Logs, Open, Service, Ssh, Status},
+    nodes::{CopyFiles, ExportFormat, Logs, Open, Ssh, Status},
     protection::{Credentials, LoginFiles, Logins, Rotate},
     verify::Verify,
     zone::{DEMO_ZONE, Demo, DemoPackages, Zone, ZoneClock, ZoneFaults, ZoneName, ZoneUp},

@@ -1,11 +1,14 @@
 //! `mesostack logs`: the journal of a node's services.
 
-use super::{
-    arguments::{Logs, Service},
-    exit::Exit,
-    run::Run,
-    ssh::attach,
-};
+use clap::builder::{PossibleValue, PossibleValuesParser};
+use mesostack::node::Service;
+
+use super::{arguments::Logs, exit::Exit, run::Run, ssh::attach};
+
+/// Returns the parser for the values of `--service`.
+pub(super) fn service_names() -> PossibleValuesParser {
+    Service::all().map(|service| PossibleValue::new(service.name).help(service.about)).into()
+}
 
 pub(super) async fn logs(run: &Run, arguments: Logs) -> miette::Result<Exit> {
     attach(run, &arguments.node, Some(&command(&arguments, run.options.json))).await
@@ -15,45 +18,42 @@ pub(super) async fn logs(run: &Run, arguments: Logs) -> miette::Result<Exit> {
 ///
 /// As JSON, each entry of the journal is a line with these fields and the time.
 fn command(arguments: &Logs, json: bool) -> String {
-    let all = [
-        Service::Zookeeper,
-        Service::MesosMaster,
-        Service::MesosAgent,
-        Service::Marathon,
-        Service::Gateway,
-        Service::Tasks,
-        Service::Ingress,
-    ];
-    let services = if arguments.service.is_empty() { &all[..] } else { &arguments.service };
-    let units = services.iter().map(|service| format!(" --unit {}", unit(*service))).collect::<String>();
+    let names = &arguments.service;
+    let services = Service::all().filter(|one| names.is_empty() || names.iter().any(|name| name == one.name));
+    let units = services.flat_map(|one| one.units).map(|unit| format!(" --unit {unit}")).collect::<String>();
     let follow = if arguments.follow { " --follow" } else { "" };
     let form = if json { "json --output-fields MESSAGE,PRIORITY,_SYSTEMD_UNIT" } else { "short-iso" };
     format!("sudo journalctl --no-pager --output {form} --lines {}{follow}{units}", arguments.lines)
 }
 
-fn unit(service: Service) -> &'static str {
-    match service {
-        Service::Zookeeper => "zookeeper",
-        Service::MesosMaster => "mesos-master",
-        Service::MesosAgent => "mesos-agent",
-        Service::Marathon => "marathon",
-        Service::Gateway => "mesos-gateway",
-        Service::Tasks => "mesostack-tasks",
-        Service::Ingress => {
-            "mesostack-ingress --unit mesostack-follower --unit mesostack-names --unit mesostack-resolver"
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use clap::{Args, Command, FromArgMatches};
+
     use super::*;
 
+    fn command_for(options: &[&str]) -> String {
+        let words = [&["logs", "master-1"], options].concat();
+        let matches = Logs::augment_args(Command::new("logs")).try_get_matches_from(words).unwrap();
+        command(&Logs::from_arg_matches(&matches).unwrap(), false)
+    }
+
     #[test]
-    fn a_service_has_its_unit_and_none_means_all() {
-        let logs = |service, follow| Logs { node: "master-1".to_owned(), service, lines: 5, follow };
-        let one = command(&logs(vec![Service::Gateway], true), false);
-        assert!(one.ends_with("--lines 5 --follow --unit mesos-gateway"), "{one}");
-        assert_eq!(command(&logs(Vec::new(), false), true).matches("--unit").count(), 10);
+    fn the_services_of_earlier_releases_keep_their_names() {
+        let one = command_for(&["--service", "gateway", "--follow", "-n", "5"]);
+        assert!(one.ends_with("--lines 5 --follow --unit mesos-gateway.service"), "{one}");
+        for name in ["zookeeper", "mesos-master", "mesos-agent", "marathon", "tasks", "ingress"] {
+            assert!(command_for(&["--service", name]).contains(&format!("{name}.service")), "{name}");
+        }
+    }
+
+    #[test]
+    fn every_service_has_its_units_and_none_means_all() {
+        let all = command_for(&[]);
+        for service in Service::all() {
+            let units = format!(" --unit {}", service.units.join(" --unit "));
+            assert!(command_for(&["--service", service.name]).ends_with(&format!("--lines 100{units}")));
+            assert!(all.contains(&units), "{}", service.name);
+        }
     }
 }

@@ -9,9 +9,10 @@ use secrecy::ExposeSecret;
 use super::{
     File, Script, Unit,
     ports::{CONFIG_DIRECTORY, IMAGE_DIRECTORY},
+    service::{Inputs, Service, Start},
     settings,
 };
-use crate::config::{Spec, TaskFeatures, Tasks};
+use crate::config::{Role, TaskFeatures, Tasks};
 
 /// Device of the bridge network of Mesos' own containers, as in `scripts/prepare-bridge.sh`.
 pub(super) const BRIDGE: &str = "mesos-bridge";
@@ -19,6 +20,16 @@ pub(super) const BRIDGE: &str = "mesos-bridge";
 const DOCKER_CONFIG: &str = "/etc/mesostack/docker";
 /// Description of the tasks' user for systemd-sysusers.
 const USER_FILE: &str = "/etc/sysusers.d/mesostack-tasks.conf";
+
+/// The units are part of an image with Docker, and start with the agent.
+pub(super) const SERVICE: Service = Service {
+    name: "images",
+    about: Some("Removes unused Docker images from a full disk"),
+    units: &["mesostack-images.service", "mesostack-images.timer"],
+    role: Some(Role::Agent),
+    files,
+    start: Start::BeforeDaemons(script),
+};
 
 const DOCKER_DAEMON: &str = r#"{
   "live-restore": true,
@@ -108,7 +119,7 @@ fn own_flags_path() -> String {
 }
 
 /// Creates the files of an agent. They are the same on every image.
-pub(super) fn files(spec: &Spec) -> Vec<File> {
+fn files(Inputs { spec, .. }: Inputs<'_>) -> Vec<File> {
     let all = image_variables(TaskFeatures { limits: true, docker: true });
     let lines = settings::environment_lines(spec, Unit::MesosAgent, &[]);
     let is_of_image = |line: &&str| all.iter().any(|(name, _)| line.split('=').next() == Some(name));
@@ -139,7 +150,7 @@ pub(super) fn logins_variable(tasks: &Tasks) -> Option<(&'static str, String)> {
 }
 
 /// Part of the script that applies a configuration. It creates the tasks' user, and removes logins that are not wanted any more.
-pub(super) fn script(files: &[File]) -> Script {
+fn script(files: &[File]) -> Script {
     let has = |path: &str| files.iter().any(|file| file.path == path);
     let mut script = Script::default();
     if has(USER_FILE) {

@@ -6,19 +6,20 @@
 //! [`settings`] adds the flags of the user's file.
 
 use super::{
-    Facts, File, SecretPart, Unit, authentication, containers, journal, marathon_user,
+    File, SecretPart, Unit, authentication, containers, journal, marathon_user,
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT},
     secret_part::{self, MastersPasswords},
+    service::Inputs,
     settings,
 };
-use crate::config::{self, Node, Spec};
+use crate::config::{self, Spec};
 
 /// Share of the master's memory that Marathon's heap can take, unless the file gives its size.
 const MARATHON_HEAP_PERCENT: u8 = 30;
 
 /// Environment of the Mesos master. It advertises the public address as its host name, so that redirects and
 /// the web interface's requests lead to the gateway. Daemons use `MESOS_IP` among themselves.
-pub(super) fn master(spec: &Spec, (masters, quorum): (&[Node], u16), own: &Node, facts: &Facts) -> File {
+pub(super) fn master(Inputs { spec, ensemble, masters, own, facts }: Inputs<'_>) -> File {
     let zookeeper = match facts.protection {
         Some(protection) if protection.used.authentication => {
             format!("file://{}", secret_part::ZOOKEEPER_URL_FILE)
@@ -27,7 +28,7 @@ pub(super) fn master(spec: &Spec, (masters, quorum): (&[Node], u16), own: &Node,
     };
     let variables = [
         ("MESOS_ZK", zookeeper),
-        ("MESOS_QUORUM", quorum.to_string()),
+        ("MESOS_QUORUM", ensemble.quorum.to_string()),
         ("MESOS_CLUSTER", spec.cluster.name.clone()),
         ("MESOS_IP", own.address.to_string()),
         ("MESOS_PORT", MASTER_PORT.to_string()),
@@ -48,7 +49,7 @@ pub(super) fn master(spec: &Spec, (masters, quorum): (&[Node], u16), own: &Node,
 /// The posix launcher and isolators measure resource use without limiting it, and work on every host. An image
 /// with limits or Docker replaces them: see [`containers`]. Support for systemd is off because it prevents the
 /// agent's start on hosts with cgroups v2.
-pub(super) fn agent(spec: &Spec, masters: &[Node], own: &Node, facts: &Facts) -> File {
+pub(super) fn agent(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> File {
     let mut variables = vec![
         ("MESOS_MASTER", ports::zookeeper_url(masters, "mesos")),
         ("MESOS_IP", own.address.to_string()),
@@ -80,7 +81,7 @@ pub(super) fn agent(spec: &Spec, masters: &[Node], own: &Node, facts: &Facts) ->
 /// Marathon exits when its ZooKeeper server goes away. It only knows the server of its own master. Therefore
 /// it keeps running when another master is lost, unless that one led ZooKeeper. A new master does not change its
 /// configuration. It finds the Mesos leader through the same server.
-pub(super) fn marathon(spec: &Spec, own: &Node, facts: &Facts) -> File {
+pub(super) fn marathon(Inputs { spec, own, facts, .. }: Inputs<'_>) -> File {
     let server = std::slice::from_ref(own);
     let own = own.address.to_string();
     let authenticates = facts.protection.is_some_and(|protection| protection.used.authentication);

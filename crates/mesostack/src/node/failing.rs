@@ -7,7 +7,7 @@ use remote::Command;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{NodeEndpoint, Script, SshNodes, Status, Unit, ZooKeeperRole};
+use super::{NodeEndpoint, Script, SshNodes, Status, Unit};
 
 /// Largest number of services to examine. If more fail, they usually have the same cause.
 const MAX_SERVICES: usize = 5;
@@ -34,23 +34,7 @@ pub struct FailingService {
 impl Status {
     /// Lists the services that do not work, with their nodes.
     pub fn failing_services(&self) -> Vec<(&str, Unit)> {
-        let zookeeper = self.zookeeper.iter().filter(|server| {
-            !matches!(
-                server.role,
-                ZooKeeperRole::Leader | ZooKeeperRole::Follower | ZooKeeperRole::Standalone
-            )
-        });
-        let masters = self.masters.iter().filter(|master| !master.answers || !master.recovered);
-        let marathon = self.marathon.iter().filter(|marathon| !marathon.answers);
-        let agents = self.agents.iter().filter(|agent| agent.state.is_broken());
-        let gateways = self.gateways.iter().filter(|gateway| !gateway.answers);
-        zookeeper
-            .map(|server| (server.node.as_str(), Unit::ZooKeeper))
-            .chain(masters.map(|master| (master.node.as_str(), Unit::MesosMaster)))
-            .chain(marathon.map(|marathon| (marathon.node.as_str(), Unit::Marathon)))
-            .chain(agents.map(|agent| (agent.node.as_str(), Unit::MesosAgent)))
-            .chain(gateways.map(|gateway| (gateway.node.as_str(), Unit::Gateway)))
-            .collect()
+        self.faults().map(|(node, unit, _)| (node, unit)).collect()
     }
 }
 

@@ -6,25 +6,43 @@ use remote::RemoteFile;
 use tokio::time::Instant;
 
 use super::{
-    Configuration, Error, File, NodeEndpoint, SshNodes, containers,
+    Configuration, Error, File, NodeEndpoint, Script, SshNodes, containers,
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
     script,
+    service::{Inputs, Service, Start},
 };
-use crate::{
-    config::{Node, Role, Spec},
-    protection::Protection,
-};
+use crate::config::{Node, Role, Spec};
 
 /// Rules of the firewall.
 pub(super) const RULES_PATH: &str = "/etc/mesostack/firewall.nft";
-/// Service that applies them when the node boots.
-pub(super) const SERVICE: &str = "mesostack-firewall.service";
+/// Unit that applies them when the node boots.
+const UNIT: &str = "mesostack-firewall.service";
 /// Number of addresses after the last master's that count as masters'. A list of addresses has no such ones.
 const NEXT_MASTERS: u16 = 2;
 /// Ports of ZooKeeper's servers for each other.
 const ENSEMBLE_PORTS: [u16; 2] = [2888, 3888];
 
-pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, protection: Protection) -> [File; 2] {
+pub(super) const SERVICE: Service = Service {
+    name: "firewall",
+    about: None,
+    units: &[UNIT],
+    role: None,
+    files,
+    start: Start::AfterDaemons(|files| {
+        if files.iter().any(|file| file.path == RULES_PATH) { script() } else { Script::default() }
+    }),
+};
+
+/// Part of a script that applies the rules, now and at each boot. Images of earlier releases have no `nft`: their nodes work
+/// without it, and `mesostack audit` says so.
+pub(super) fn script() -> Script {
+    let restart = SERVICE.restart_script(&[RULES_PATH]);
+    Script::default().text("if command -v nft >/dev/null; then\n").then(restart).text("fi\n")
+}
+
+/// Creates the files of a node, if the cluster is protected.
+fn files(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Vec<File> {
+    let Some(protection) = facts.protection else { return Vec::new() };
     // With the default dependencies it would follow cloud-init, which follows the network. systemd would then skip one of them.
     let service = format!(
         "# Written by mesostack\n[Unit]\nDescription=Firewall of the Mesos cluster\nDefaultDependencies=no\n\
@@ -34,9 +52,9 @@ pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, protection: Prote
     let rules = if protection.required.firewall { rules(spec, masters, own.role) } else { String::new() };
     // The first two lines remove earlier rules, whether there are any or not.
     let text = format!("# Written by mesostack\ntable inet mesostack\ndelete table inet mesostack\n{rules}");
-    [
+    vec![
         File::public(RULES_PATH, text, &[]),
-        File::public(format!("/etc/systemd/system/{SERVICE}"), service, &[]),
+        File::public(format!("/etc/systemd/system/{UNIT}"), service, &[]),
     ]
 }
 
@@ -101,7 +119,7 @@ impl SshNodes {
         deadline: Instant,
     ) -> Result<(), Error> {
         let files =
-            configuration.files.iter().filter(|file| file.path == RULES_PATH || file.path.ends_with(SERVICE));
+            configuration.files.iter().filter(|file| file.path == RULES_PATH || file.path.ends_with(UNIT));
         let files = files.map(RemoteFile::from).collect::<Vec<_>>();
         let delivered = self.reach(at, deadline).await?.deliver(&files, deadline).await;
         delivered.map_err(|source| Error::Remote { node: at.node.name(), source })?;

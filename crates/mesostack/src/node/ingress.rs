@@ -15,8 +15,9 @@ pub use self::report::{ApplicationRoutes, IngressReport, ingress_remarks};
 use super::{
     Facts, File, Script, SecretPart,
     ports::{AGENT_PORT, NODE_METRICS_PORT},
+    service::{Inputs, Service, Start},
 };
-use crate::config::{Ingress, Node, Role, Spec};
+use crate::config::{Ingress, Role};
 
 /// Port of NSD on the masters.
 pub(super) const DNS_PORT: u16 = 8053;
@@ -28,6 +29,22 @@ pub(super) const STATUS_PORT: u16 = 18406;
 const DIRECTORY: &str = "/etc/mesostack/ingress";
 /// Name of the services' user, and of their folders in /var/lib and /run.
 const USER: &str = "mesostack-ingress";
+
+pub(super) const SERVICE: Service = Service {
+    name: "ingress",
+    about: Some("Routes and names of applications"),
+    units: &[
+        "mesostack-ingress.service",
+        "mesostack-follower.service",
+        "mesostack-names.service",
+        "mesostack-resolver.service",
+        "mesostack-resolv-conf.service",
+        "mesostack-resolv-conf.path",
+    ],
+    role: None,
+    files,
+    start: Start::BeforeDaemons(script),
+};
 
 /// Pairs of a file's name and its text.
 macro_rules! sources {
@@ -62,7 +79,7 @@ fn file(name: &str, text: impl Into<String>) -> File {
 }
 
 /// Creates the files of a node, if the cluster has an ingress.
-pub(super) fn files(spec: &Spec, masters: &[Node], own: &Node, facts: &Facts) -> Vec<File> {
+fn files(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Vec<File> {
     let Some(ingress) = &spec.ingress else { return Vec::new() };
     let address = own.address;
     let servers = masters.iter().map(|master| format!("{}#{DNS_PORT}", master.address)).collect::<Vec<_>>();
@@ -119,7 +136,7 @@ fn certificates(ingress: &Ingress, facts: &Facts) -> Vec<File> {
 }
 
 /// Part of the script that applies a configuration. It starts the ingress, or removes one that the configuration has no more.
-pub(super) fn script(files: &[File]) -> Script {
+fn script(files: &[File]) -> Script {
     let (start, remove) = (format!("{DIRECTORY}/start.sh"), format!("{DIRECTORY}/remove.sh"));
     match files.iter().any(|file| file.path == start) {
         true => Script::default().command(["bash", &start]),

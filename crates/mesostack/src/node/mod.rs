@@ -3,7 +3,7 @@
 //! A node's configuration is a pure function of the specification, the node and the few [`Facts`] that only
 //! the cloud knows. [`render`] returns its files and services with a digest. The same [`Configuration`] is
 //! transferred over SSH ([`set_up`]) or in the machine's user-data ([`user_data`]), and the same script
-//! applies it. The unit files of the services are part of the image ([`units`]).
+//! applies it. A [`Service`] describes each service. The unit files of the daemons are part of the image ([`units`]).
 //!
 //! The engine uses nodes only through the trait [`Nodes`]. [`SshNodes`] implements it.
 
@@ -27,7 +27,6 @@ mod health;
 mod hosts;
 mod ingress;
 mod journal;
-mod logs;
 mod lost_agent;
 mod marathon;
 mod new_id;
@@ -43,6 +42,7 @@ mod replaced_flags;
 mod roles;
 mod script;
 mod secret_part;
+mod service;
 mod set_up;
 mod settings;
 mod shell;
@@ -87,6 +87,8 @@ pub use replaced_flags::replaced_flags;
 pub(crate) use roles::{DEFAULT_ROLE, marathon_user, set_role};
 pub use roles::{RoleChange, RoleConflict, StoredRoles, marathon_role, move_applications};
 pub use secret_part::{GATEWAY_USER, SecretPart};
+pub use service::Service;
+pub(crate) use service::{Fault, MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES};
 pub use set_up::{SetUp, set_up};
 pub(crate) use shell::Script;
 pub use shell::quote;
@@ -98,7 +100,7 @@ pub use status::{
 };
 pub(crate) use status::{LOST_MASTERS_HELP, one_line, read_problems};
 pub use tunnel::Tunnel;
-pub(crate) use unit::{MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES, image_files};
+pub(crate) use unit::image_files;
 pub use unit::{Unit, units};
 pub use user_data::user_data;
 pub(crate) use user_data::user_data_with_disk;

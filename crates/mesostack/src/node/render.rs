@@ -5,8 +5,9 @@ use std::net::Ipv4Addr;
 use serde::Serialize;
 
 use super::{
-    Configuration, Unit, containers, environment, firewall, haproxy, hosts, ingress, journal, logs,
-    secret_part, settings, tasks, unit, zookeeper,
+    Configuration, Service, Unit, hosts, journal, secret_part,
+    service::{self, Inputs},
+    settings, unit,
 };
 use crate::{
     config::{Node, Role, Spec, majority},
@@ -50,31 +51,17 @@ pub fn render_with_ensemble(spec: &Spec, ensemble: Ensemble, node: &Node, facts:
     let spec = &*spec.for_node(node);
     let masters = (1..=ensemble.masters).filter_map(|number| spec.node(Role::Master, number));
     let masters = masters.collect::<Vec<_>>();
+    let inputs = Inputs { spec, ensemble, masters: &masters, own: node, facts };
+    let of_node = |services: &'static [Service]| services.iter().filter(|service| service.is_for(node.role));
+    let files_of = |services| of_node(services).flat_map(|service| (service.files)(inputs));
+    let daemons = of_node(service::BASIC).filter_map(Service::daemon);
+    let enable = daemons.map(|daemon| daemon.unit).collect::<Vec<_>>();
     let mut files =
         vec![hosts::file(spec, &masters, node), journal::journald_config(), unit::needrestart_config()];
-    let enable = match node.role {
-        Role::Master => {
-            files.extend(zookeeper::files(spec, ensemble.masters, node, facts.protection));
-            files.push(environment::master(spec, (&masters, ensemble.quorum), node, facts));
-            files.push(environment::marathon(spec, node, facts));
-            files.push(journal::marathon_logback());
-            files.extend(haproxy::files(spec, &masters, facts));
-            Unit::OF_MASTERS.to_vec()
-        }
-        Role::Agent => {
-            files.push(environment::agent(spec, &masters, node, facts));
-            files.extend(tasks::files());
-            files.extend(containers::files(spec));
-            vec![Unit::MesosAgent]
-        }
-    };
+    files.extend(files_of(service::BASIC));
     files.extend(enable.iter().flat_map(|unit| settings::files(spec, *unit)));
-    if let Some(protection) = facts.protection {
-        files.extend(secret_part::files(&masters, node, protection));
-        files.extend(firewall::files(spec, &masters, node, protection));
-    }
-    files.extend(logs::files(spec));
-    files.extend(ingress::files(spec, &masters, node, facts));
+    files.extend(facts.protection.iter().flat_map(|it| secret_part::files(&masters, node, *it)));
+    files.extend(files_of(service::ADDED));
     let disable = Unit::ALL.into_iter().filter(|unit| !enable.contains(unit)).collect();
     Configuration::new(files, enable, disable)
 }

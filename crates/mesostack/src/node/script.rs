@@ -3,7 +3,7 @@
 //!
 //! User-data has a size limit. So the script has only the parts that a node needs, without their comments.
 
-use super::{Configuration, Script, Unit, containers, firewall, ingress, journal, logs, ports};
+use super::{Configuration, File, Script, Service, Unit, firewall, journal, ports};
 
 /// File with the digest of the applied configuration. It is written last.
 fn node_digest_file() -> String {
@@ -46,7 +46,7 @@ fn prelude() -> Script {
 
 /// Script that applies the firewall's rules, and restarts no other service.
 pub(super) fn only_firewall_script() -> String {
-    prelude().then(firewall_script()).into_text()
+    prelude().then(firewall::script()).into_text()
 }
 
 /// Script that prints those of a master's services that the configuration restarts or stops. Needs root and bash.
@@ -65,7 +65,9 @@ pub(super) fn outdated_script(configuration: &Configuration) -> String {
 /// Script that applies the configuration. It restarts a service only if one of its files has changed. It
 /// needs root and bash.
 pub(super) fn apply_script(configuration: &Configuration) -> String {
-    let has_firewall = configuration.files.iter().any(|file| file.path == firewall::RULES_PATH);
+    let of_services = |part: fn(&Service, &[File]) -> Script| {
+        Service::all().fold(Script::default(), |all, service| all.then(part(service, &configuration.files)))
+    };
     prelude()
         .then(variables(configuration))
         .array("DISABLE", unit_names(&configuration.disable))
@@ -75,13 +77,11 @@ pub(super) fn apply_script(configuration: &Configuration) -> String {
         .variable("MASTER_FLAGS", format!("{}/mesos-master.env", ports::CONFIG_DIRECTORY))
         .variable("MARATHON", Unit::Marathon.name())
         .variable("JOURNALD_FILE", journal::JOURNALD_CONFIG_PATH)
-        .then(containers::script(&configuration.files))
-        .then(ingress::script(&configuration.files))
+        .then(of_services(Service::script_before_daemons))
         .text(include_str!("scripts/stop-services.sh"))
         .text(if configuration.initializes_registry { INITIALIZE_REGISTRY } else { "" })
         .text(include_str!("scripts/start-services.sh"))
-        .then(if has_firewall { firewall_script() } else { Script::default() })
-        .then(logs::script(&configuration.files))
+        .then(of_services(Service::script_after_daemons))
         .text(include_str!("scripts/record-digest.sh"))
         .into_code()
 }
@@ -90,12 +90,3 @@ pub(super) fn apply_script(configuration: &Configuration) -> String {
 /// `mesos-log` is part of every Mesos, in the path or beside mesos-master. It refuses a replica that is not
 /// empty, which already has its vote. Stand-ins of earlier images have no registry to initialize.
 const INITIALIZE_REGISTRY: &str = include_str!("scripts/initialize-registry.sh");
-
-/// Script that applies the rules of the node's firewall, now and at each boot. Images of earlier releases have no `nft`: their
-/// nodes work without it, and `mesostack audit` says so.
-fn firewall_script() -> Script {
-    Script::default()
-        .variable("FIREWALL_RULES", firewall::RULES_PATH)
-        .variable("FIREWALL_SERVICE", firewall::SERVICE)
-        .text(include_str!("scripts/apply-firewall.sh"))
-}

@@ -1,12 +1,23 @@
 //! A service on agents' nodes that ends tasks which the Mesos agent does not end itself.
 
-use super::{File, Unit, ports};
+use super::{
+    File, Unit, ports,
+    service::{Inputs, Service, Start},
+};
+use crate::config::Role;
 
-/// Name of the service. It starts, stops and restarts with the agent's service.
-const SERVICE: &str = "mesostack-tasks.service";
+const UNIT: &str = "mesostack-tasks.service";
 
-/// Creates the files of the service.
-pub(super) fn files() -> [File; 3] {
+pub(super) const SERVICE: Service = Service {
+    name: "tasks",
+    about: Some("Ends tasks of killed executors, and tasks that fill the disk"),
+    units: &[UNIT],
+    role: Some(Role::Agent),
+    files,
+    start: Start::WithAgent,
+};
+
+fn files(_: Inputs<'_>) -> Vec<File> {
     let script = format!("{}/watch-tasks", ports::CONFIG_DIRECTORY);
     let service = format!(
         "# Written by mesostack\n[Unit]\nDescription=Ends tasks of killed executors and tasks that fill the disk\n\
@@ -15,11 +26,11 @@ pub(super) fn files() -> [File; 3] {
         agent = Unit::MesosAgent.name(),
         directory = ports::CONFIG_DIRECTORY,
     );
-    let wanted = format!("# Written by mesostack\n[Unit]\nWants={SERVICE}\n");
+    let wanted = format!("# Written by mesostack\n[Unit]\nWants={UNIT}\n");
     let drop_in = format!("/etc/systemd/system/{}.d/mesostack-tasks.conf", Unit::MesosAgent.name());
-    [
+    vec![
         File::public(script, SCRIPT.to_owned(), &[Unit::MesosAgent]),
-        File::public(format!("/etc/systemd/system/{SERVICE}"), service, &[Unit::MesosAgent]),
+        File::public(format!("/etc/systemd/system/{UNIT}"), service, &[Unit::MesosAgent]),
         File::public(drop_in, wanted, &[Unit::MesosAgent]),
     ]
 }

@@ -92,27 +92,12 @@ pub(crate) struct Logs {
     #[arg(add = names::nodes())]
     pub(crate) node: String,
     /// Only this service; can be used several times
-    #[arg(long, value_enum, value_name = "NAME")]
-    pub(crate) service: Vec<Service>,
+    #[arg(long, value_parser = crate::cli::logs::service_names(), value_name = "NAME")]
+    pub(crate) service: Vec<String>,
     /// Print this many lines
     #[arg(long, short = 'n', value_name = "NUMBER", default_value_t = 100)]
     pub(crate) lines: u32,
     /// Keep printing new lines
     #[arg(long)]
     pub(crate) follow: bool,
-}
-
-/// A service of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Service {
-    Zookeeper,
-    MesosMaster,
-    MesosAgent,
-    Marathon,
-    /// HAProxy
-    Gateway,
-    /// Ends tasks of killed executors, and tasks that fill the disk
-    Tasks,
-    /// Routes and names of applications
-    Ingress,
 }

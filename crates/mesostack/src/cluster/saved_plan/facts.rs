@@ -17,6 +17,7 @@ use crate::{
         AgentAccess, AgentGroup, AntiAffinity, Bootstrap, BuildAccess, Ingress, Measures, Security, Spec,
         Tasks,
     },
+    node::Service,
 };
 
 /// Returns the file's settings.
@@ -121,7 +122,8 @@ fn digest(spec: &Spec) -> String {
         cluster,
         deadlines,
         parallel,
-        logs,
+        // Each service of nodes names its own keys.
+        logs: _,
         program_flags,
         security,
         tasks,
@@ -186,9 +188,7 @@ fn digest(spec: &Spec) -> String {
     if !cluster.master_addresses.is_empty() {
         text += &format!("\nmaster_addresses={:?}", cluster.master_addresses);
     }
-    if let Some(server) = &logs.syslog {
-        text += &format!("\nlogs.syslog={server}");
-    }
+    text.extend(Service::all().filter_map(|service| service.setting(spec)).map(|line| format!("\n{line}")));
     let programs = [
         ("master", &program_flags.master),
         ("agent", &program_flags.agent),

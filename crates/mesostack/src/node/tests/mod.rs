@@ -7,6 +7,7 @@ mod ingress;
 mod protection;
 mod reaching;
 mod removing_agents;
+mod services;
 mod status_evaluation;
 mod tasks;
 mod user_data;

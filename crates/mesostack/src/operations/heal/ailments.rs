@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     cluster::{Desired, MachineState, Observed},
-    config::{NodeName, Role},
-    node::{AgentState, Status, Unit, ZooKeeperRole},
+    config::NodeName,
+    node::{AgentState, Fault, Status, Unit},
 };
 
 /// Fault of a node.
@@ -32,7 +32,7 @@ pub enum Ailment {
 /// Agents that an operator deactivated or drains are left out, and so are machines of others that are stopped: both
 /// can be on purpose. Marathon is left out while an interrupted upgrade keeps it stopped: only one of its versions may run.
 pub fn ailments(desired: &Desired, observed: &Observed, status: &Status) -> BTreeMap<NodeName, Ailment> {
-    let mut found = BTreeMap::new();
+    let (mut found, mut of_daemons) = (BTreeMap::new(), of_daemons(status, observed.is_marathon_stopped()));
     for wanted in &desired.machines {
         let name = NodeName { role: wanted.node.role, number: wanted.node.number };
         let machine = observed.machine(&wanted.host_name);
@@ -46,64 +46,29 @@ pub fn ailments(desired: &Desired, observed: &Observed, status: &Status) -> BTre
             Some(MachineState::Running) if status.has_unfinished_set_up(&name.to_string()) => {
                 Some(Ailment::NotSetUp)
             }
-            Some(MachineState::Running) => match name.role {
-                Role::Master => master(status, &name.to_string(), observed.is_marathon_stopped()),
-                Role::Agent => agent(status, &name.to_string()),
-            },
+            Some(MachineState::Running) => of_daemons.remove(name.to_string().as_str()),
         };
         found.extend(ailment.map(|ailment| (name, ailment)));
     }
     found
 }
 
-fn master(status: &Status, name: &str, is_marathon_stopped: bool) -> Option<Ailment> {
-    let ensemble_leads = status.zookeeper.iter().any(|server| server.role == ZooKeeperRole::Leader);
-    let (mut broken, mut recovering) = (BTreeSet::new(), BTreeSet::new());
-    match status.zookeeper.iter().find(|server| server.node == name).map(|server| server.role) {
-        Some(ZooKeeperRole::Down | ZooKeeperRole::Unreachable) => drop(broken.insert(Unit::ZooKeeper)),
-        Some(ZooKeeperRole::Standalone) if status.zookeeper.len() > 1 => {
-            broken.insert(Unit::ZooKeeper);
+/// Returns the ailments that the checks of the daemons find, by node. Broken daemons precede those that may recover.
+fn of_daemons(status: &Status, is_marathon_stopped: bool) -> BTreeMap<&str, Ailment> {
+    let with = |wanted, ailment: fn(BTreeSet<Unit>) -> Ailment| {
+        let mut units = BTreeMap::<_, BTreeSet<_>>::new();
+        for (node, unit, fault) in status.faults() {
+            if fault == wanted && !(unit == Unit::Marathon && is_marathon_stopped) {
+                units.entry(node).or_default().insert(unit);
+            }
         }
-        // Without a leader, the ensemble lacks other servers.
-        Some(ZooKeeperRole::NotServing) if ensemble_leads => drop(recovering.insert(Unit::ZooKeeper)),
-        _ => {}
-    }
-    match status.masters.iter().find(|master| master.node == name) {
-        Some(master) if !master.answers => drop(broken.insert(Unit::MesosMaster)),
-        Some(master) if !master.recovered && status.leading_master.is_some() => {
-            recovering.insert(Unit::MesosMaster);
-        }
-        _ => {}
-    }
-    let is_marathon_silent =
-        status.marathon.iter().any(|marathon| marathon.node == name && !marathon.answers);
-    if is_marathon_silent && !is_marathon_stopped {
-        broken.insert(Unit::Marathon);
-    }
-    if let Some(gateway) = status.gateways.iter().find(|gateway| gateway.node == name) {
-        match gateway.answers {
-            false => drop(broken.insert(Unit::Gateway)),
-            true if !status.finds_leaders(gateway) => drop(recovering.insert(Unit::Gateway)),
-            true => {}
-        }
-    }
-    match (broken.is_empty(), recovering.is_empty()) {
-        (false, _) => Some(Ailment::Services(broken)),
-        (true, false) => Some(Ailment::Recovering(recovering)),
-        (true, true) => None,
-    }
-}
-
-fn agent(status: &Status, name: &str) -> Option<Ailment> {
-    let units = || [Unit::MesosAgent].into();
-    match status.agents.iter().find(|agent| agent.node == name)?.state {
-        AgentState::Missing | AgentState::Disconnected | AgentState::Unreachable => {
-            Some(Ailment::Services(units()))
-        }
-        AgentState::Returning => Some(Ailment::Recovering(units())),
-        AgentState::Gone => Some(Ailment::Gone),
-        _ => None,
-    }
+        units.into_iter().map(move |(node, units)| (node, ailment(units)))
+    };
+    let mut found = BTreeMap::from_iter(with(Fault::Recovering, Ailment::Recovering));
+    found.extend(with(Fault::Broken, Ailment::Services));
+    let gone = status.agents.iter().filter(|agent| agent.state == AgentState::Gone);
+    found.extend(gone.map(|agent| (agent.node.as_str(), Ailment::Gone)));
+    found
 }
 
 #[cfg(test)]
@@ -115,7 +80,7 @@ mod tests {
     fn marathon_is_not_restarted_while_an_upgrade_keeps_it_stopped() {
         let marathon = MarathonStatus { node: "master-1".to_owned(), answers: false, leading: false };
         let status = Status { marathon: vec![marathon], ..Status::default() };
-        assert_eq!(master(&status, "master-1", false), Some(Ailment::Services([Unit::Marathon].into())));
-        assert_eq!(master(&status, "master-1", true), None);
+        assert_eq!(of_daemons(&status, false)["master-1"], Ailment::Services([Unit::Marathon].into()));
+        assert_eq!(of_daemons(&status, true), BTreeMap::new());
     }
 }

@@ -3,30 +3,34 @@
 //! The distribution's rsyslog does the work, with a configuration of its own: the package's service would also
 //! write every line to the disk again. Without `[logs]` in mesostack.toml, a node has none of these files.
 
-use super::{File, Script, ports};
-use crate::config::{Spec, SyslogServer};
+use super::{Inputs, Service, Start};
+use crate::{config::SyslogServer, node::File};
 
-/// Name of the service.
-const SERVICE: &str = "mesostack-logs.service";
+const UNIT_PATH: &str = "/etc/systemd/system/mesostack-logs.service";
+const CONFIGURATION_PATH: &str = "/etc/mesostack/logs.conf";
 /// Folder in which rsyslog keeps its place in the journal, and its queue.
 const STATE_DIRECTORY: &str = "/var/lib/mesostack-logs";
 /// File that Ubuntu 24.04 includes in rsyslog's AppArmor profile. Other distributions ignore it.
 const APPARMOR_RULES_PATH: &str = "/etc/apparmor.d/rsyslog.d/mesostack-logs";
 
-fn service_path() -> String {
-    format!("/etc/systemd/system/{SERVICE}")
-}
-
-fn configuration_path() -> String {
-    format!("{}/logs.conf", ports::CONFIG_DIRECTORY)
-}
+pub(super) const SERVICE: Service = Service {
+    name: "logs",
+    about: Some("Sends the journal to a syslog server"),
+    units: &["mesostack-logs.service"],
+    role: None,
+    files,
+    start: Start::WhenChanged {
+        paths: &[CONFIGURATION_PATH, UNIT_PATH, APPARMOR_RULES_PATH],
+        setting: |spec| spec.logs.syslog.as_ref().map(|server| format!("logs.syslog={server}")),
+    },
+};
 
 /// Creates the files of the service, if the journal is sent anywhere.
-pub(super) fn files(spec: &Spec) -> Vec<File> {
+fn files(Inputs { spec, .. }: Inputs<'_>) -> Vec<File> {
     let Some(server) = &spec.logs.syslog else { return Vec::new() };
     vec![
-        File::public(configuration_path(), configuration(server), &[]),
-        File::public(service_path(), service(), &[]),
+        File::public(CONFIGURATION_PATH, configuration(server), &[]),
+        File::public(UNIT_PATH, service(), &[]),
         File::public(APPARMOR_RULES_PATH, apparmor_rules(), &[]),
     ]
 }
@@ -34,9 +38,8 @@ pub(super) fn files(spec: &Spec) -> Vec<File> {
 /// Rules that let a confined rsyslog read its configuration and the journal, and keep its state.
 fn apparmor_rules() -> String {
     format!(
-        "# Written by mesostack\n{} r,\n{STATE_DIRECTORY}/{{,**}} rwk,\n/{{run,var}}/log/journal/{{,**}} r,\n\
-         /etc/machine-id r,\n/proc/sys/kernel/random/boot_id r,\n",
-        configuration_path()
+        "# Written by mesostack\n{CONFIGURATION_PATH} r,\n{STATE_DIRECTORY}/{{,**}} rwk,\n/{{run,var}}/log/journal/{{,**}} r,\n\
+         /etc/machine-id r,\n/proc/sys/kernel/random/boot_id r,\n"
     )
 }
 
@@ -48,9 +51,8 @@ fn service() -> String {
          ConditionPathExists=/usr/sbin/rsyslogd\nWants=network-online.target\nAfter=network-online.target\n\
          StartLimitIntervalSec=0\n\n[Service]\nStateDirectory=mesostack-logs\n\
          ExecStartPre=-/usr/lib/rsyslog/reload-apparmor-profile\n\
-         ExecStart=/usr/sbin/rsyslogd -n -i NONE -f {}\nRestart=always\nRestartSec=10\n\n\
-         [Install]\nWantedBy=multi-user.target\n",
-        configuration_path()
+         ExecStart=/usr/sbin/rsyslogd -n -i NONE -f {CONFIGURATION_PATH}\nRestart=always\nRestartSec=10\n\n\
+         [Install]\nWantedBy=multi-user.target\n"
     )
 }
 
@@ -65,18 +67,4 @@ fn configuration(SyslogServer { protocol, host, port }: &SyslogServer) -> String
          \x20      action.resumeRetryCount=\"-1\" queue.type=\"LinkedList\" queue.filename=\"queue\" queue.maxDiskSpace=\"100m\"\n\
          \x20      queue.saveOnShutdown=\"on\")\n"
     )
-}
-
-/// Part of the script that applies a configuration. It starts the service again if its files have changed, and removes
-/// it if the configuration has none.
-pub(super) fn script(files: &[File]) -> Script {
-    let service = service_path();
-    let is_wanted = files.iter().any(|file| file.path == service);
-    Script::default()
-        .variable("LOGS_SERVICE", SERVICE)
-        .array("LOGS_FILES", [configuration_path(), service, APPARMOR_RULES_PATH.to_owned()])
-        .text(match is_wanted {
-            true => include_str!("scripts/start-logs.sh"),
-            false => include_str!("scripts/remove-logs.sh"),
-        })
 }

@@ -1,0 +1,117 @@
+//! The services of nodes. A [`Service`] describes one: its files, its units, how it restarts and how it is checked.
+//!
+//! Rendering, the set-up script, `heal`, `logs` and `status` take their lists from here. To add a service, describe it in a file
+//! like `service/logs.rs`, and append it to [`ADDED`]. Nodes that do not get its files keep their digests.
+
+mod daemons;
+mod logs;
+
+pub(super) use self::daemons::Daemon;
+pub(crate) use self::daemons::{Fault, MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES};
+use super::{Ensemble, Facts, File, Script, containers, firewall, ingress, tasks};
+use crate::config::{Node, Role, Spec};
+
+/// The services whose files precede the files of flags and of secrets. A node's digest depends on the order of its files.
+pub(super) const BASIC: &[Service] = &[
+    daemons::ZOOKEEPER,
+    daemons::MESOS_MASTER,
+    daemons::MARATHON,
+    daemons::MESOS_AGENT,
+    daemons::GATEWAY,
+    tasks::SERVICE,
+    containers::SERVICE,
+];
+
+/// The services that mesostack.toml turns on. Their files are the last ones of a node.
+pub(super) const ADDED: &[Service] = &[firewall::SERVICE, logs::SERVICE, ingress::SERVICE];
+
+/// Description of a service of nodes.
+#[derive(Debug)]
+pub struct Service {
+    /// Name for `mesostack logs --service`.
+    pub name: &'static str,
+    /// Explanation of the name, if it needs one.
+    pub about: Option<&'static str>,
+    /// Names of the systemd units.
+    pub units: &'static [&'static str],
+    /// Role of the nodes that have the service. `None` means all nodes.
+    pub(super) role: Option<Role>,
+    /// Creates the files of a node. There are none if the service is turned off.
+    pub(super) files: fn(Inputs<'_>) -> Vec<File>,
+    pub(super) start: Start,
+}
+
+/// The way in which a set-up starts a service, and restarts it after a change.
+#[derive(Debug)]
+pub(super) enum Start {
+    /// The unit is part of the image. It restarts when a file changes that it reads: see [`File::read_by`].
+    Daemon(Daemon),
+    /// systemd starts and restarts the service with the Mesos agent.
+    WithAgent,
+    /// The service restarts when a file at one of the `paths` changes, and is removed when it is turned off. `setting` returns
+    /// its keys of mesostack.toml as one line, if the file has them. A saved plan is valid only with the same line.
+    WhenChanged { paths: &'static [&'static str], setting: fn(&Spec) -> Option<String> },
+    /// The service has its own part of the script, for a node with these files. The part runs before the daemons restart.
+    BeforeDaemons(fn(&[File]) -> Script),
+    /// The service has its own part of the script, which runs after the daemons have restarted.
+    AfterDaemons(fn(&[File]) -> Script),
+}
+
+/// Everything that the files of a node depend on.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Inputs<'a> {
+    pub(super) spec: &'a Spec,
+    pub(super) ensemble: Ensemble,
+    /// The masters of the ensemble.
+    pub(super) masters: &'a [Node],
+    /// The node that gets the files.
+    pub(super) own: &'a Node,
+    pub(super) facts: &'a Facts,
+}
+
+impl Service {
+    /// Lists all services.
+    pub fn all() -> impl Iterator<Item = &'static Self> {
+        BASIC.iter().chain(ADDED)
+    }
+
+    /// Returns true if nodes with this role can have the service.
+    pub(super) fn is_for(&self, role: Role) -> bool {
+        self.role.is_none_or(|own| own == role)
+    }
+
+    pub(super) fn daemon(&self) -> Option<&Daemon> {
+        if let Start::Daemon(daemon) = &self.start { Some(daemon) } else { None }
+    }
+
+    /// Returns the line of the service for the digest of a saved plan.
+    pub(crate) fn setting(&self, spec: &Spec) -> Option<String> {
+        if let Start::WhenChanged { setting, .. } = self.start { setting(spec) } else { None }
+    }
+
+    /// Part of the set-up script that runs before the daemons restart, on a node with these files.
+    pub(super) fn script_before_daemons(&self, files: &[File]) -> Script {
+        if let Start::BeforeDaemons(script) = self.start { script(files) } else { Script::default() }
+    }
+
+    /// Part of the set-up script that runs after the daemons have restarted, on a node with these files.
+    pub(super) fn script_after_daemons(&self, files: &[File]) -> Script {
+        match self.start {
+            Start::AfterDaemons(script) => script(files),
+            Start::WhenChanged { paths, .. } => match files.iter().any(|file| paths.contains(&&*file.path)) {
+                true => self.restart_script(paths),
+                false => self.variables(paths).text(include_str!("scripts/remove-service.sh")),
+            },
+            _ => Script::default(),
+        }
+    }
+
+    /// Part of a script that enables and restarts the units if a file at one of the `paths` has changed.
+    pub(super) fn restart_script(&self, paths: &[&str]) -> Script {
+        self.variables(paths).text(include_str!("scripts/restart-changed-service.sh"))
+    }
+
+    fn variables(&self, paths: &[&str]) -> Script {
+        Script::default().variable("NAME", self.name).array("UNITS", self.units).array("FILES", paths)
+    }
+}

@@ -1,0 +1,47 @@
+//! The descriptions of services agree with the nodes' files and with each other.
+
+use super::*;
+use crate::{
+    config::{Measures, TaskFeatures},
+    protection::Protection,
+};
+
+/// Returns the configurations of a master and an agent of a cluster with every service.
+fn with_every_service() -> [Configuration; 2] {
+    let text = "cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\nlogs.syslog = 'tcp://192.0.2.5:514'\n[tasks]\n\
+                [ingress]\nallow = ['198.18.0.1']";
+    let (spec, _) = Spec::parse(text, "mesostack.toml", Path::new("/")).unwrap();
+    let facts = Facts { protection: Protection::of_new_cluster(Measures::ALL), ..facts() };
+    [&spec.masters()[0], &spec.agents()[0]].map(|node| render(&spec, node, &facts))
+}
+
+#[test]
+fn every_unit_of_a_node_or_an_image_belongs_to_one_service() {
+    let of_nodes = with_every_service().into_iter().flat_map(|configuration| configuration.files);
+    let of_image = [units(&Packages::StandIn), image_files(TaskFeatures { limits: true, docker: true })];
+    let files = of_nodes.chain(of_image.concat()).collect::<Vec<_>>();
+    let names = files.iter().filter_map(|file| file.path.strip_prefix("/etc/systemd/system/"));
+    for name in names.filter(|name| !name.contains('/')) {
+        assert_eq!(Service::all().filter(|service| service.units.contains(&name)).count(), 1, "{name}");
+    }
+}
+
+#[test]
+fn every_service_has_its_own_name() {
+    let names = Service::all().map(|service| service.name).collect::<BTreeSet<_>>();
+    assert_eq!(names.len(), Service::all().count());
+}
+
+#[test]
+fn status_reads_the_journal_of_every_daemon_that_does_not_answer() {
+    let spec = spec(1, 1);
+    let mut status = Status::default().with_missing_master("master-1".to_owned());
+    status.marathon.push(MarathonStatus { node: "master-1".to_owned(), answers: false, leading: false });
+    let node = "master-1".to_owned();
+    status.gateways.push(GatewayStatus { node, answers: false, finds_mesos: false, finds_marathon: false });
+    let (node, state) = (spec.agents()[0].name(), AgentState::Missing);
+    status.agents.push(AgentStatus { node, registered: false, active: false, id: None, state, group: None });
+    let failing = status.failing_services().into_iter().map(|(_, unit)| unit);
+    assert_eq!(failing.collect::<BTreeSet<_>>(), Unit::ALL.into());
+    assert!(status.faults().all(|(_, _, fault)| fault == Fault::Broken), "heal restarts each of them");
+}
