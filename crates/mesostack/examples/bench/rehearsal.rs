@@ -1,6 +1,7 @@
 //! A zone in this process on simulated time, with fake machines: only calls to the cloud and waits are measured.
 
 use std::{
+    collections::BTreeSet,
     path::Path,
     sync::{
         Arc,
@@ -35,6 +36,7 @@ use mesostack::{
     },
 };
 use remote::{Identity, Target};
+use secrecy::SecretString;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -130,6 +132,63 @@ impl Nodes for FakeMachines {
     async fn agent_resources(&self, _: &[NodeEndpoint]) -> Option<Vec<AgentResources>> {
         self.work(self.health_check).await;
         Some(self.agents.iter().map(upgrade::idle).collect())
+    }
+
+    async fn agent_info(&self, _: &NodeEndpoint, _: Instant) -> Result<String, node::Error> {
+        Ok(String::new())
+    }
+
+    async fn read_secrets(&self, _: &NodeEndpoint, _: Instant) -> Result<Option<SecretString>, node::Error> {
+        Ok(None)
+    }
+
+    async fn save_secrets(&self, _: &NodeEndpoint, _: &SecretString, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
+    async fn protect_election(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
+    async fn set_firewall(&self, _: &NodeEndpoint, _: &Configuration, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
+    async fn set_substitutes(&self, _: &NodeEndpoint, _: &str, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
+    async fn restart(
+        &self,
+        _: &NodeEndpoint,
+        _: &BTreeSet<node::Unit>,
+        _: Instant,
+    ) -> Result<(), node::Error> {
+        Ok(())
+    }
+
+    async fn switch_marathon(&self, _: &NodeEndpoint, _: bool, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
+    async fn remove_lost_agent(
+        &self,
+        _: &[NodeEndpoint],
+        _: &node::LostAgent,
+    ) -> Result<Option<String>, node::Error> {
+        Ok(None)
+    }
+
+    async fn stored_roles(&self, _: &[NodeEndpoint]) -> Result<node::StoredRoles, node::Error> {
+        Ok(node::StoredRoles::default())
+    }
+
+    async fn workloads(&self, _: &[NodeEndpoint]) -> Option<node::Workloads> {
+        Some(node::Workloads { capacity: mesos::Capacity::default(), run_specs: Some(Vec::new()) })
+    }
+
+    async fn framework_volumes(&self, _: &[NodeEndpoint]) -> node::FrameworkVolumes {
+        node::FrameworkVolumes { marathon: Some(Vec::new()), unknown: Vec::new() }
     }
 }
 

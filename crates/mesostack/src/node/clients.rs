@@ -1,17 +1,38 @@
 //! Clients for daemons of the masters, through SSH.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
-use mesos::{Address, Connect, Marathon, Ping, zookeeper};
+use futures::FutureExt;
+use mesos::{Address, Connect, Marathon, Master, Ping, Reply, zookeeper};
 use tokio::time::Instant;
 
 use super::{
     Error, NodeEndpoint, SshNodes,
+    drain::ask_masters,
     health::ANSWER_TIMEOUT,
     ports::{GATEWAY_MARATHON_PORT, ZOOKEEPER_PORT},
 };
 
+/// Time limit for finding Marathon, and for an answer of Marathon.
+pub(super) const MARATHON_TIMEOUT: Duration = Duration::from_secs(20);
+
 impl SshNodes {
+    /// Returns the leading master's answer. Returns `None` if no master is leading.
+    pub(super) async fn ask_leading_master<T, F: Future<Output = Result<Reply<T>, mesos::Error>>>(
+        &self,
+        masters: &[NodeEndpoint],
+        ask: impl Fn(Master, Instant) -> F,
+    ) -> Option<T> {
+        let ask = |master| ask(master, Instant::now() + ANSWER_TIMEOUT).map(|reply| reply.ok()?.leading());
+        ask_masters(self, masters, ask).await
+    }
+
+    /// Returns a client for the leading Marathon, or an error if no instance leads.
+    pub(super) async fn answering_marathon(&self, masters: &[NodeEndpoint]) -> Result<Marathon, Error> {
+        let marathon = self.leading_marathon(masters, Instant::now() + MARATHON_TIMEOUT).await;
+        marathon.ok_or_else(|| Error::marathon("no instance leads"))
+    }
+
     /// Returns a client for a master's ZooKeeper server.
     ///
     /// # Errors

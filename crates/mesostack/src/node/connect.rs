@@ -13,7 +13,9 @@ use remote::{Command, Session};
 use tokio::time::Instant;
 use zeroize::Zeroizing;
 
-use super::{Script, SshNodes, operator_password::OperatorPassword, ports::OPERATOR_FILE};
+use super::{
+    Error, NodeEndpoint, Script, SshNodes, operator_password::OperatorPassword, ports::OPERATOR_FILE,
+};
 
 /// Upper limit for one connection. Callers have shorter deadlines of their own.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -47,6 +49,18 @@ impl ThroughSession {
 }
 
 impl SshNodes {
+    /// Runs a script as root. `what` describes the script in errors.
+    pub(super) async fn run_as_root(
+        &self,
+        at: &NodeEndpoint,
+        what: &str,
+        script: String,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        let (session, command) = (self.reach(at, deadline).await?, Command::new(script).as_root());
+        session.run_checked(what, &command, deadline, |_, _| ()).await.map(drop).map_err(at.error())
+    }
+
     /// Returns the connections through a session. Reads the node's password, unless it is known.
     pub(super) async fn through(&self, session: Session) -> Arc<ThroughSession> {
         let target = session.target();

@@ -148,7 +148,7 @@ impl DrainState {
         {
             return look.led.clone();
         }
-        let led = find_leader(way, masters).await.map(Arc::new);
+        let led = ask_masters(way, masters, known_agents).await.map(Arc::new);
         *last = Some(LeaderPoll { masters: masters.to_vec(), led: led.clone(), polled_at: Instant::now() });
         led
     }
@@ -302,20 +302,24 @@ pub(super) fn is_refusal(error: &mesos::Error) -> bool {
     matches!(error, mesos::Error::Status { status: 400..=499, .. })
 }
 
-/// Finds the leading master. All masters are asked concurrently, each with its own time limit, so that an
+/// Returns the first answer of the masters. All masters are asked concurrently, each with its own time limit, so that an
 /// unreachable one does not block the others.
-async fn find_leader(way: &impl MasterConnector, masters: &[NodeEndpoint]) -> Option<(Master, KnownAgents)> {
-    let asked = masters.iter().map(|at| ask_master(way, at)).collect::<FuturesUnordered<_>>();
-    let mut leading = std::pin::pin!(asked.filter_map(std::future::ready));
-    leading.next().await
+pub(super) async fn ask_masters<T, F: Future<Output = Option<T>>>(
+    way: &impl MasterConnector,
+    masters: &[NodeEndpoint],
+    ask: impl Fn(Master) -> F,
+) -> Option<T> {
+    let asked = masters.iter().map(async |at| {
+        let deadline = Instant::now() + ANSWER_TIMEOUT;
+        let connect = timeout_at(deadline, way.connect(at, deadline)).await.ok()??;
+        ask(Master::new(connect, Address::new(at.node.address.to_string(), MASTER_PORT))).await
+    });
+    std::pin::pin!(asked.collect::<FuturesUnordered<_>>().filter_map(std::future::ready)).next().await
 }
 
 /// Returns the agents that a master knows, if it is leading. Those that are gone are left out.
-async fn ask_master(way: &impl MasterConnector, at: &NodeEndpoint) -> Option<(Master, KnownAgents)> {
+async fn known_agents(master: Master) -> Option<(Master, KnownAgents)> {
     let soon = || Instant::now() + ANSWER_TIMEOUT;
-    let reached_by = soon();
-    let connect = timeout_at(reached_by, way.connect(at, reached_by)).await.ok()??;
-    let master = Master::new(connect, Address::new(at.node.address.to_string(), MASTER_PORT));
     let mut agents = master.known_agents(soon()).await.ok().and_then(Reply::leading)?;
     // Mesos goes on listing a recovered agent after it was marked as gone.
     if !agents.recovered.is_empty()

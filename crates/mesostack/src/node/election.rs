@@ -11,7 +11,6 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use mesos::zookeeper::{Mode, SessionError};
-use remote::Command;
 use tokio::time::{Instant, sleep};
 
 use super::{Error, NodeEndpoint, Script, SshNodes, Unit, ZooKeeperData, zookeeper_data::MESOS_ROOT};
@@ -143,22 +142,14 @@ impl SshNodes {
         deadline: Instant,
     ) -> Result<(), Error> {
         let session = self.reach(at, deadline).await?;
-        let failed = |source| Error::Remote { node: at.node.name(), source };
-        let ending = EndingCandidates::of(&session, services, deadline).await.map_err(failed)?;
+        let ending = EndingCandidates::of(&session, services, deadline).await.map_err(at.error())?;
         let is_first = |unit: &Unit| {
             *unit == Unit::MesosMaster || *unit == Unit::ZooKeeper && ending.ends_zookeeper_leader()
         };
         let (first, later): (BTreeSet<_>, BTreeSet<_>) = services.iter().copied().partition(is_first);
-        let restart = async |units: BTreeSet<Unit>| {
-            if units.is_empty() {
-                return Ok(());
-            }
-            let command = Command::new(restart_script(&units)).as_root();
-            session
-                .run_checked("restarting services", &command, deadline, |_, _| ())
-                .await
-                .map(drop)
-                .map_err(failed)
+        let restart = async |units: BTreeSet<Unit>| match units.is_empty() {
+            true => Ok(()),
+            false => self.run_as_root(at, "restarting services", restart_script(&units), deadline).await,
         };
         let ended = match restart(first).await {
             Ok(()) => ending.remove().await.map_err(|refusal| Error::zookeeper(at, refusal)),

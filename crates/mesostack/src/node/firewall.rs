@@ -2,13 +2,9 @@
 //!
 //! Other ports are left alone. SSH and the gateway have no rule here: the virtual router decides who reaches them.
 
-use remote::RemoteFile;
-use tokio::time::Instant;
-
 use super::{
-    Configuration, Error, File, NodeEndpoint, Script, SshNodes, containers,
+    Configuration, File, Script, containers,
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
-    script,
     service::{Inputs, Service, Start},
 };
 use crate::config::{Node, Role, Spec};
@@ -16,7 +12,7 @@ use crate::config::{Node, Role, Spec};
 /// Rules of the firewall.
 pub(super) const RULES_PATH: &str = "/etc/mesostack/firewall.nft";
 /// Unit that applies them when the node boots.
-const UNIT: &str = "mesostack-firewall.service";
+pub(super) const UNIT: &str = "mesostack-firewall.service";
 /// Number of addresses after the last master's that count as masters'. A list of addresses has no such ones.
 const NEXT_MASTERS: u16 = 2;
 /// Ports of ZooKeeper's servers for each other.
@@ -107,24 +103,5 @@ impl Configuration {
         self.files.retain(|file| file.path != RULES_PATH);
         self.files.extend(other.files.into_iter().filter(|file| file.path == RULES_PATH));
         self
-    }
-}
-
-impl SshNodes {
-    /// Applies the firewall of a configuration, and nothing else of it.
-    pub(super) async fn apply_firewall(
-        &self,
-        at: &NodeEndpoint,
-        configuration: &Configuration,
-        deadline: Instant,
-    ) -> Result<(), Error> {
-        let files =
-            configuration.files.iter().filter(|file| file.path == RULES_PATH || file.path.ends_with(UNIT));
-        let files = files.map(RemoteFile::from).collect::<Vec<_>>();
-        let delivered = self.reach(at, deadline).await?.deliver(&files, deadline).await;
-        delivered.map_err(|source| Error::Remote { node: at.node.name(), source })?;
-        self.run_as_root(at, "changing the firewall", script::only_firewall_script(), deadline).await?;
-        self.release(at).await;
-        Ok(())
     }
 }

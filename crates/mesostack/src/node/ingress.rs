@@ -5,7 +5,7 @@
 //! asks the masters for names in `mesos`. Without `[ingress]` in mesostack.toml, a node has none of these files.
 
 mod report;
-mod requests;
+pub(super) mod requests;
 mod units;
 
 use secrecy::ExposeSecret;

@@ -81,12 +81,20 @@ pub enum Error {
     /// Marathon has definitions that its role does not allow.
     #[error("{0}; {help}", help = RoleConflict::HELP)]
     Role(RoleConflict),
+    /// An implementation of [`Nodes`] lacks the method with this name.
+    #[error(
+        "a request was not sent to the nodes, since their connection lacks `Nodes::{0}`; implement that method"
+    )]
+    NotImplemented(&'static str),
 }
 
 /// Callback for the condition that an operation is waiting for.
 pub type ReportWait<'a> = dyn Fn(&str) + Send + Sync + 'a;
 
 /// Operations of the engine on nodes. Calls for different nodes run concurrently.
+///
+/// Methods have defaults only so that implementations for earlier releases compile. No default reports success: it fails with
+/// [`Error::NotImplemented`], or answers that nothing is known.
 #[async_trait]
 pub trait Nodes: Send + Sync + std::fmt::Debug {
     /// Waits until the node can be reached.
@@ -134,161 +142,129 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
     ///
     /// # Errors
     /// Fails if a master leads, and requests to it keep failing.
-    async fn remove_lost_agent(
-        &self,
-        _masters: &[NodeEndpoint],
-        _agent: &LostAgent,
-    ) -> Result<Option<String>, Error> {
-        Ok(None)
+    async fn remove_lost_agent(&self, _: &[NodeEndpoint], _: &LostAgent) -> Result<Option<String>, Error> {
+        Err(Error::NotImplemented("remove_lost_agent"))
     }
 
     /// Returns the agent's flags from its environment file, and whether a new id is pending.
     ///
     /// # Errors
-    /// Fails if the node is not reached by `deadline`.
-    async fn agent_info(&self, _at: &NodeEndpoint, _deadline: Instant) -> Result<String, Error> {
-        Ok(String::new())
+    /// Fails if the node is not reached by the deadline.
+    async fn agent_info(&self, _: &NodeEndpoint, _: Instant) -> Result<String, Error> {
+        Err(Error::NotImplemented("agent_info"))
     }
 
     /// Records on an agent's node that a new id is pending.
     ///
     /// # Errors
-    /// Fails if the node is not reached or the record not written by `deadline`.
-    async fn note_new_id(&self, _at: &NodeEndpoint, _deadline: Instant) -> Result<(), Error> {
-        Ok(())
+    /// Fails if the node is not reached or the record not written by the deadline.
+    async fn note_new_id(&self, _: &NodeEndpoint, _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("note_new_id"))
     }
 
     /// Ends a drained agent with its remaining tasks, and removes its old id and the record. The next set-up
     /// starts it under a new id.
     ///
     /// # Errors
-    /// Fails if the node is not reached or the id not removed by `deadline`.
-    async fn end_old_id(&self, _at: &NodeEndpoint, _work_dir: &str, _deadline: Instant) -> Result<(), Error> {
-        Ok(())
+    /// Fails if the node is not reached or the id not removed by the deadline.
+    async fn end_old_id(&self, _: &NodeEndpoint, _work_dir: &str, _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("end_old_id"))
     }
 
     /// Returns the file with the cluster's secrets from a master. Returns `None` if it has none.
     ///
     /// # Errors
-    /// Fails if the node is not reached by `deadline`.
-    async fn read_secrets(
-        &self,
-        _at: &NodeEndpoint,
-        _deadline: Instant,
-    ) -> Result<Option<SecretString>, Error> {
-        Ok(None)
+    /// Fails if the node is not reached by the deadline.
+    async fn read_secrets(&self, _: &NodeEndpoint, _: Instant) -> Result<Option<SecretString>, Error> {
+        Err(Error::NotImplemented("read_secrets"))
     }
 
     /// Saves the cluster's secrets on a master, for root alone. Its services do not change.
     ///
     /// # Errors
-    /// Fails if the node is not reached by `deadline`, or the file cannot be written.
-    async fn save_secrets(
-        &self,
-        _at: &NodeEndpoint,
-        _secrets: &SecretString,
-        _deadline: Instant,
-    ) -> Result<(), Error> {
-        Ok(())
+    /// Fails if the node is not reached by the deadline, or the file cannot be written.
+    async fn save_secrets(&self, _: &NodeEndpoint, _: &SecretString, _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("save_secrets"))
     }
 
     /// Applies the firewall of a configuration. The node's services do not change.
     ///
     /// # Errors
-    /// Fails if the node is not reached by `deadline`, or refuses the rules.
-    async fn set_firewall(
-        &self,
-        _at: &NodeEndpoint,
-        _configuration: &Configuration,
-        _deadline: Instant,
-    ) -> Result<(), Error> {
-        Ok(())
+    /// Fails if the node is not reached by the deadline, or refuses the rules.
+    async fn set_firewall(&self, _: &NodeEndpoint, _: &Configuration, _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("set_firewall"))
     }
 
     /// Replaces the lines for substitute agents in the node's `/etc/hosts`. The node's services do not change.
     ///
     /// # Errors
-    /// Fails if the node is not reached by `deadline`, or the file cannot be written.
-    async fn set_substitutes(
-        &self,
-        _at: &NodeEndpoint,
-        _lines: &str,
-        _deadline: Instant,
-    ) -> Result<(), Error> {
-        Ok(())
+    /// Fails if the node is not reached by the deadline, or the file cannot be written.
+    async fn set_substitutes(&self, _: &NodeEndpoint, _lines: &str, _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("set_substitutes"))
     }
 
     /// Lets only masters take part in their election, through the ZooKeeper server of a healthy master.
     ///
     /// # Errors
-    /// Fails if the node is not reached by `deadline`, or ZooKeeper refuses.
-    async fn protect_election(&self, _at: &NodeEndpoint, _deadline: Instant) -> Result<(), Error> {
-        Ok(())
+    /// Fails if the node is not reached by the deadline, or ZooKeeper refuses.
+    async fn protect_election(&self, _: &NodeEndpoint, _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("protect_election"))
     }
 
     /// Restarts services of a node.
     ///
     /// # Errors
-    /// Fails if the node is not reached by `deadline`, or a service does not start.
-    async fn restart(
-        &self,
-        _at: &NodeEndpoint,
-        _services: &BTreeSet<Unit>,
-        _deadline: Instant,
-    ) -> Result<(), Error> {
-        Ok(())
+    /// Fails if the node is not reached by the deadline, or a service does not start.
+    async fn restart(&self, _: &NodeEndpoint, _: &BTreeSet<Unit>, _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("restart"))
     }
 
     /// Returns true if the ingress of a master runs, and has routes from Marathon.
-    async fn serves_routes(&self, _master: &NodeEndpoint) -> bool {
-        true
+    async fn serves_routes(&self, _: &NodeEndpoint) -> bool {
+        false
     }
 
-    /// Stops the ingress of a master after its requests have ended, or after a time limit.
-    async fn drain_ingress(&self, _master: &NodeEndpoint) {}
+    /// Stops the ingress of a master after its requests have ended, or after a time limit. Callers go on whether or not that worked.
+    async fn drain_ingress(&self, _: &NodeEndpoint) {}
 
     /// Takes tasks out of the ingress, and waits until their connections have ended, or until a time limit. `tasks` has ids of
     /// applications' tasks and of pods' instances. Those that are not stopped serve again after five minutes.
-    async fn drain_connections(&self, _masters: &[NodeEndpoint], _tasks: &[String]) {}
+    async fn drain_connections(&self, _: &[NodeEndpoint], _tasks: &[String]) {}
 
     /// Returns the agents that the leading master knows, with their total and used resources. Returns `None`
     /// if no master is leading.
-    async fn agent_resources(&self, _masters: &[NodeEndpoint]) -> Option<Vec<AgentResources>> {
+    async fn agent_resources(&self, _: &[NodeEndpoint]) -> Option<Vec<AgentResources>> {
         None
     }
 
     /// Returns the agents' unused resources, and Marathon's applications. Returns `None` if no master is leading.
-    async fn workloads(&self, _masters: &[NodeEndpoint]) -> Option<Workloads> {
-        Some(Workloads { capacity: mesos::Capacity::default(), run_specs: Some(Vec::new()) })
+    async fn workloads(&self, _: &[NodeEndpoint]) -> Option<Workloads> {
+        None
     }
 
     /// Sends requests that move tasks, and returns the answer to each.
-    async fn change_workloads(
-        &self,
-        _masters: &[NodeEndpoint],
-        changes: &[WorkloadChange],
-    ) -> Vec<ChangeOutcome> {
+    async fn change_workloads(&self, _: &[NodeEndpoint], changes: &[WorkloadChange]) -> Vec<ChangeOutcome> {
         vec![ChangeOutcome::Refused("these nodes move no tasks".to_owned()); changes.len()]
     }
 
     /// Returns the agents that the leading master knows, with their persistent volumes. Returns `None` if no master is
     /// leading.
-    async fn registered_volumes(&self, _masters: &[NodeEndpoint]) -> Option<Vec<AgentVolumes>> {
+    async fn registered_volumes(&self, _: &[NodeEndpoint]) -> Option<Vec<AgentVolumes>> {
         None
     }
 
     /// Returns the ids of the persistent volumes on an agent's disk. Returns `None` if the disk cannot be read.
-    async fn volumes_on_disk(&self, _at: &NodeEndpoint) -> Option<Vec<String>> {
+    async fn volumes_on_disk(&self, _: &NodeEndpoint) -> Option<Vec<String>> {
         None
     }
 
     /// Returns what the frameworks know of their persistent volumes.
-    async fn framework_volumes(&self, _masters: &[NodeEndpoint]) -> FrameworkVolumes {
-        FrameworkVolumes { marathon: Some(Vec::new()), unknown: Vec::new() }
+    async fn framework_volumes(&self, _: &[NodeEndpoint]) -> FrameworkVolumes {
+        FrameworkVolumes::default()
     }
 
     /// Returns the frameworks that the leading master knows. Returns `None` if no master is leading.
-    async fn frameworks(&self, _masters: &[NodeEndpoint]) -> Option<Vec<FrameworkInfo>> {
+    async fn frameworks(&self, _: &[NodeEndpoint]) -> Option<Vec<FrameworkInfo>> {
         None
     }
 
@@ -296,33 +272,32 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
     ///
     /// # Errors
     /// Fails if Marathon does not answer.
-    async fn stored_roles(&self, _masters: &[NodeEndpoint]) -> Result<StoredRoles, Error> {
-        Ok(StoredRoles::default())
+    async fn stored_roles(&self, _: &[NodeEndpoint]) -> Result<StoredRoles, Error> {
+        Err(Error::NotImplemented("stored_roles"))
     }
 
     /// Changes fields of Marathon's applications in one request.
     ///
     /// # Errors
     /// Fails if Marathon does not answer, or refuses.
-    async fn update_applications(&self, _masters: &[NodeEndpoint], _updates: &[Value]) -> Result<(), Error> {
-        Ok(())
+    async fn update_applications(&self, _: &[NodeEndpoint], _updates: &[Value]) -> Result<(), Error> {
+        Err(Error::NotImplemented("update_applications"))
     }
 
     /// Starts or stops Marathon on a master, until the next call or the next change of its configuration.
     ///
     /// # Errors
-    /// Fails if the node is not reached by `deadline`, or the service refuses.
-    async fn switch_marathon(
-        &self,
-        _at: &NodeEndpoint,
-        _runs: bool,
-        _deadline: Instant,
-    ) -> Result<(), Error> {
-        Ok(())
+    /// Fails if the node is not reached by the deadline, or the service refuses.
+    async fn switch_marathon(&self, _: &NodeEndpoint, _runs: bool, _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("switch_marathon"))
     }
 }
 
 impl Error {
+    pub(super) fn marathon(why: impl ToString) -> Self {
+        Self::Marathon { why: why.to_string() }
+    }
+
     pub(crate) fn zookeeper(at: &NodeEndpoint, why: impl std::fmt::Display) -> Self {
         Self::ZooKeeper { node: at.node.name(), why: why.to_string() }
     }

@@ -6,19 +6,31 @@ use std::{
 };
 
 use async_trait::async_trait;
-use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
-use remote::{RemoteFile, Wait};
+use futures::{StreamExt, future::join_all, stream};
+use mesos::{AgentResources, AgentVolumes, ChangeReply, FrameworkInfo};
+use remote::{Command, RemoteFile, Wait};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use super::{
     ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, Error, FrameworkVolumes, Health, LostAgent,
-    Members, NodeEndpoint, Nodes, ReportWait, SetUp, SshNodes, Status, StoredRoles, Unit, WorkloadChange,
-    Workloads, connect::read_file_command, health, hosts, ports::SECRETS_FILE,
+    Members, NodeEndpoint, Nodes, ReportWait, Script, SetUp, SshNodes, Status, StoredRoles, Unit,
+    WorkloadChange, Workloads,
+    clients::MARATHON_TIMEOUT,
+    connect::read_file_command,
+    firewall,
+    health::{self, ANSWER_TIMEOUT},
+    hosts,
+    ingress::requests::DRAIN_TIMEOUT,
+    new_id,
+    ports::{CONFIG_DIRECTORY, SECRETS_FILE},
+    script, volumes,
 };
 use crate::config::Node;
 
+/// Largest number of simultaneous requests that move tasks.
+const MAX_CONCURRENT_REQUESTS: usize = 8;
 /// Pause before connecting again to a node that disconnected.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(300);
 
@@ -64,7 +76,7 @@ impl Nodes for SshNodes {
             reached => reached?,
         };
         let checked = async { health::check(self.through(session).await, &at.node).await };
-        let checked = tokio::time::timeout_at(deadline, checked).await;
+        let checked = timeout_at(deadline, checked).await;
         // The session is released even if the node will be checked again, because there may be many unhealthy
         // nodes.
         self.release(at).await;
@@ -100,15 +112,17 @@ impl Nodes for SshNodes {
     }
 
     async fn agent_info(&self, at: &NodeEndpoint, deadline: Instant) -> Result<String, Error> {
-        self.fetch_agent_info(at, deadline).await
+        let session = self.reach(at, deadline).await?;
+        let output = session.run(&Command::new(new_id::query_script()).as_root(), deadline, |_, _| ()).await;
+        output.map(|output| output.stdout_text()).map_err(at.error())
     }
 
     async fn note_new_id(&self, at: &NodeEndpoint, deadline: Instant) -> Result<(), Error> {
-        self.write_new_id_note(at, deadline).await
+        self.run_as_root(at, "noting that the agent gets a new id", new_id::note_script(), deadline).await
     }
 
     async fn end_old_id(&self, at: &NodeEndpoint, work_dir: &str, deadline: Instant) -> Result<(), Error> {
-        self.remove_id(at, work_dir, deadline).await
+        self.run_as_root(at, "removing the agent's old id", new_id::removal_script(work_dir), deadline).await
     }
 
     async fn read_secrets(
@@ -120,8 +134,7 @@ impl Nodes for SshNodes {
         let command = read_file_command(SECRETS_FILE);
         let output =
             session.run_checked("reading the cluster's secrets", &command, deadline, |_, _| ()).await;
-        let output = output.map_err(|source| Error::Remote { node: at.node.name(), source })?;
-        let text = SecretString::from(output.stdout_text());
+        let text = SecretString::from(output.map_err(at.error())?.stdout_text());
         Ok(Some(text).filter(|text| !text.expose_secret().trim().is_empty()))
     }
 
@@ -138,8 +151,7 @@ impl Nodes for SshNodes {
             owner: "root:root".to_owned(),
             contents: secrets.expose_secret().as_bytes().to_vec(),
         };
-        let saved = session.deliver(&[file], deadline).await;
-        saved.map_err(|source| Error::Remote { node: at.node.name(), source })
+        session.deliver(&[file], deadline).await.map_err(at.error())
     }
 
     async fn set_firewall(
@@ -148,7 +160,13 @@ impl Nodes for SshNodes {
         configuration: &Configuration,
         deadline: Instant,
     ) -> Result<(), Error> {
-        self.apply_firewall(at, configuration, deadline).await
+        let is_of_firewall = |path: &str| path == firewall::RULES_PATH || path.ends_with(firewall::UNIT);
+        let files = configuration.files.iter().filter(|file| is_of_firewall(&file.path));
+        let files = files.map(RemoteFile::from).collect::<Vec<_>>();
+        self.reach(at, deadline).await?.deliver(&files, deadline).await.map_err(at.error())?;
+        self.run_as_root(at, "changing the firewall", script::only_firewall_script(), deadline).await?;
+        self.release(at).await;
+        Ok(())
     }
 
     async fn set_substitutes(&self, at: &NodeEndpoint, lines: &str, deadline: Instant) -> Result<(), Error> {
@@ -178,19 +196,29 @@ impl Nodes for SshNodes {
     }
 
     async fn drain_ingress(&self, master: &NodeEndpoint) {
-        self.stop_ingress(master).await;
+        self.run_drain(master, include_str!("ingress/drain-master.sh")).await;
     }
 
     async fn drain_connections(&self, masters: &[NodeEndpoint], tasks: &[String]) {
-        self.drain_routes(masters, tasks).await;
+        let script = Script::default().variable("LIMIT", DRAIN_TIMEOUT.as_secs()).array("TASKS", tasks);
+        let script = script.text(include_str!("ingress/drain-tasks.sh")).into_text();
+        join_all(masters.iter().map(|at| self.run_drain(at, &script))).await;
     }
 
     async fn agent_resources(&self, masters: &[NodeEndpoint]) -> Option<Vec<AgentResources>> {
-        self.fetch_agent_resources(masters).await
+        self.ask_leading_master(masters, |master, by| async move { master.agent_resources(by).await }).await
     }
 
     async fn workloads(&self, masters: &[NodeEndpoint]) -> Option<Workloads> {
-        self.fetch_workloads(masters).await
+        let deadline = Instant::now() + MARATHON_TIMEOUT;
+        // Marathon is first, so that the resources of each listed task count as used.
+        let run_specs = match self.leading_marathon(masters, deadline).await {
+            Some(marathon) => marathon.run_specs(deadline).await.ok(),
+            None => None,
+        };
+        let capacity =
+            self.ask_leading_master(masters, |master, by| async move { master.capacity(by).await });
+        Some(Workloads { capacity: capacity.await?, run_specs })
     }
 
     async fn change_workloads(
@@ -198,34 +226,75 @@ impl Nodes for SshNodes {
         masters: &[NodeEndpoint],
         changes: &[WorkloadChange],
     ) -> Vec<ChangeOutcome> {
-        self.send_changes(masters, changes).await
+        let marathon = self.leading_marathon(masters, Instant::now() + MARATHON_TIMEOUT).await;
+        let sent = changes
+            .iter()
+            .map(|change| self.send_change(masters, marathon.as_ref(), change))
+            .collect::<Vec<_>>();
+        stream::iter(sent).buffered(MAX_CONCURRENT_REQUESTS).collect().await
     }
 
     async fn registered_volumes(&self, masters: &[NodeEndpoint]) -> Option<Vec<AgentVolumes>> {
-        self.fetch_registered_volumes(masters).await
+        self.ask_leading_master(masters, |master, by| async move { master.agent_volumes(by).await }).await
     }
 
     async fn volumes_on_disk(&self, at: &NodeEndpoint) -> Option<Vec<String>> {
-        self.fetch_volumes_on_disk(at).await
+        let deadline = Instant::now() + ANSWER_TIMEOUT;
+        let session = timeout_at(deadline, self.reach(at, deadline)).await.ok()?.ok()?;
+        let command = Command::new(volumes::script(CONFIG_DIRECTORY)).as_root();
+        let deadline = Instant::now() + ANSWER_TIMEOUT;
+        let output = session.run_checked("listing persistent volumes", &command, deadline, |_, _| ()).await;
+        self.release(at).await;
+        Some(output.ok()?.stdout_text().lines().map(str::to_owned).collect())
     }
 
     async fn framework_volumes(&self, masters: &[NodeEndpoint]) -> FrameworkVolumes {
-        self.fetch_framework_volumes(masters).await
+        let of_marathon = async {
+            let marathon = self.leading_marathon(masters, Instant::now() + 3 * ANSWER_TIMEOUT).await?;
+            let deadline = Instant::now() + 2 * ANSWER_TIMEOUT;
+            Some((marathon.info(deadline).await.ok()?, marathon.local_volumes(deadline).await.ok()?))
+        };
+        let (of_marathon, frameworks) = tokio::join!(of_marathon, self.frameworks(masters));
+        let (info, marathon) = of_marathon.unzip();
+        let marathon_id = info.and_then(|info| info.framework_id);
+        let others = frameworks
+            .into_iter()
+            .flatten()
+            .filter(|one| one.has_role() && Some(&one.id) != marathon_id.as_ref());
+        FrameworkVolumes { marathon, unknown: others.map(|one| one.name).collect() }
     }
 
     async fn frameworks(&self, masters: &[NodeEndpoint]) -> Option<Vec<FrameworkInfo>> {
-        self.fetch_frameworks(masters).await
+        self.ask_leading_master(masters, |master, by| async move { master.frameworks(by).await }).await
     }
 
     async fn stored_roles(&self, masters: &[NodeEndpoint]) -> Result<StoredRoles, Error> {
-        self.fetch_stored_roles(masters).await
+        let marathon = self.answering_marathon(masters).await?;
+        let deadline = Instant::now() + MARATHON_TIMEOUT;
+        let answers =
+            tokio::try_join!(marathon.role(deadline), marathon.apps(deadline), marathon.pods(deadline));
+        answers.map(|(role, apps, pods)| StoredRoles { role, apps, pods }).map_err(Error::marathon)
     }
 
     async fn update_applications(&self, masters: &[NodeEndpoint], updates: &[Value]) -> Result<(), Error> {
-        self.send_updates(masters, updates).await
+        let marathon = self.answering_marathon(masters).await?;
+        let reply = marathon.update_apps(updates, Instant::now() + MARATHON_TIMEOUT).await;
+        match reply.map_err(Error::marathon)? {
+            ChangeReply::Accepted => Ok(()),
+            ChangeReply::Busy { reason } => Err(Error::marathon(reason)),
+            ChangeReply::Exists => Err(Error::marathon("it reports a conflict")),
+        }
     }
 
     async fn switch_marathon(&self, at: &NodeEndpoint, runs: bool, deadline: Instant) -> Result<(), Error> {
-        self.switch_marathon_service(at, runs, deadline).await
+        let (what, verb) = match runs {
+            true => ("starting Marathon", "enable"),
+            false => ("stopping Marathon", "disable"),
+        };
+        let script = Script::default()
+            .variables(&[("SERVICE", Unit::Marathon.name()), ("VERB", verb)])
+            .text(include_str!("scripts/switch-service.sh"))
+            .into_text();
+        self.run_as_root(at, what, script, deadline).await
     }
 }

@@ -42,6 +42,13 @@ pub struct NodeEndpoint {
     pub masters: Arc<[NodeEndpoint]>,
 }
 
+impl NodeEndpoint {
+    /// Returns a function that names this node in an error of its connection.
+    pub(super) fn error(&self) -> impl Fn(remote::Error) -> Error {
+        |source| Error::Remote { node: self.node.name(), source }
+    }
+}
+
 /// SSH access to nodes. Connections are kept and shared.
 #[derive(Debug)]
 pub struct SshNodes {
@@ -111,9 +118,8 @@ impl SshNodes {
     /// than `wait` allows.
     pub async fn reach(&self, at: &NodeEndpoint, wait: impl Into<Wait>) -> Result<Session, Error> {
         let wait = wait.into();
-        let failed = |source| Error::Remote { node: at.node.name(), source };
         if at.node.ssh_port.is_some() {
-            return self.reach_directly(at, wait).await.map_err(failed);
+            return self.reach_directly(at, wait).await.map_err(at.error());
         }
         if at.masters.is_empty() {
             return Err(Error::NoMaster { node: at.node.name() });
@@ -121,7 +127,7 @@ impl SshNodes {
         let jump = |attempts| self.jump_session(at, attempts, wait);
         let target = self.target(at);
         let reach = wait_until_reachable_through(jump, &target, &self.identity, wait);
-        self.kept_or_new_session(at, &target, reach, wait.deadline()).await.map_err(failed)
+        self.kept_or_new_session(at, &target, reach, wait.deadline()).await.map_err(at.error())
     }
 
     async fn reach_directly(&self, at: &NodeEndpoint, wait: Wait) -> Result<Session, remote::Error> {

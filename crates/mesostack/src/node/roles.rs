@@ -5,16 +5,13 @@
 
 use std::{fmt, time::Duration};
 
-use mesos::ChangeReply;
 use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::{Error, NodeEndpoint, Nodes, SshNodes};
+use super::{Error, NodeEndpoint, Nodes};
 use crate::config::Spec;
 
-/// Time limit for finding Marathon, and for its answers.
-const MARATHON_TIMEOUT: Duration = Duration::from_secs(20);
 /// Pause before a move is tried again.
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
 
@@ -167,42 +164,6 @@ pub async fn move_applications(
                 sleep(RETRY_PAUSE).await
             }
             ended => return ended,
-        }
-    }
-}
-
-fn marathon_error(why: impl ToString) -> Error {
-    Error::Marathon { why: why.to_string() }
-}
-
-impl SshNodes {
-    async fn answering_marathon(&self, masters: &[NodeEndpoint]) -> Result<mesos::Marathon, Error> {
-        let marathon = self.leading_marathon(masters, Instant::now() + MARATHON_TIMEOUT).await;
-        marathon.ok_or_else(|| marathon_error("no instance leads"))
-    }
-
-    pub(super) async fn fetch_stored_roles(&self, masters: &[NodeEndpoint]) -> Result<StoredRoles, Error> {
-        let marathon = self.answering_marathon(masters).await?;
-        let deadline = Instant::now() + MARATHON_TIMEOUT;
-        let answers =
-            tokio::try_join!(marathon.role(deadline), marathon.apps(deadline), marathon.pods(deadline));
-        answers.map(|(role, apps, pods)| StoredRoles { role, apps, pods }).map_err(marathon_error)
-    }
-
-    pub(super) async fn send_updates(
-        &self,
-        masters: &[NodeEndpoint],
-        updates: &[Value],
-    ) -> Result<(), Error> {
-        let marathon = self.answering_marathon(masters).await?;
-        match marathon
-            .update_apps(updates, Instant::now() + MARATHON_TIMEOUT)
-            .await
-            .map_err(marathon_error)?
-        {
-            ChangeReply::Accepted => Ok(()),
-            ChangeReply::Busy { reason } => Err(marathon_error(reason)),
-            ChangeReply::Exists => Err(marathon_error("it reports a conflict")),
         }
     }
 }

@@ -7,11 +7,12 @@ use async_trait::async_trait;
 use tokio::time::Instant;
 
 use super::{
-    Configuration, DrainOutcome, DrainedAgent, Error, Health, NodeEndpoint, Nodes, ReportWait, SetUp, Status,
+    Configuration, DrainOutcome, DrainedAgent, Error, FrameworkVolumes, Health, LostAgent, NodeEndpoint,
+    Nodes, ReportWait, SetUp, Status, StoredRoles, Workloads,
 };
 use crate::config::Node;
 
-/// Nodes that exist as records of the cloud only.
+/// Nodes that exist as records of the cloud only. They have no registered agents, applications or volumes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SimulatedNodes;
 
@@ -45,5 +46,21 @@ impl Nodes for SimulatedNodes {
         _: &ReportWait<'_>,
     ) -> DrainOutcome {
         DrainOutcome::NotConnected
+    }
+
+    async fn remove_lost_agent(&self, _: &[NodeEndpoint], _: &LostAgent) -> Result<Option<String>, Error> {
+        Ok(None)
+    }
+
+    async fn workloads(&self, _: &[NodeEndpoint]) -> Option<Workloads> {
+        Some(Workloads { capacity: mesos::Capacity::default(), run_specs: Some(Vec::new()) })
+    }
+
+    async fn framework_volumes(&self, _: &[NodeEndpoint]) -> FrameworkVolumes {
+        FrameworkVolumes { marathon: Some(Vec::new()), unknown: Vec::new() }
+    }
+
+    async fn stored_roles(&self, _: &[NodeEndpoint]) -> Result<StoredRoles, Error> {
+        Ok(StoredRoles::default())
     }
 }

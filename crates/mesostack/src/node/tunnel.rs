@@ -64,13 +64,12 @@ impl Tunnel {
     async fn connect_to(&self, endpoint: &NodeEndpoint) -> Result<Stream, Error> {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         let session = self.nodes.reach(endpoint, deadline).await?;
-        let failed = |source| Error::Remote { node: endpoint.node.name(), source };
         match session.open_stream("127.0.0.1", self.port, deadline).await {
             Err(remote::Error::StreamRefused { .. }) => {
                 let address = endpoint.node.address.to_string();
-                session.open_stream(&address, self.port, deadline).await.map_err(failed)
+                session.open_stream(&address, self.port, deadline).await.map_err(endpoint.error())
             }
-            opened => opened.map_err(failed),
+            opened => opened.map_err(endpoint.error()),
         }
     }
 

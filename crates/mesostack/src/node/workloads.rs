@@ -1,17 +1,9 @@
 //! Marathon's applications with the agents' unused resources, and the requests that move their tasks.
 
-use std::time::Duration;
-
-use futures::{StreamExt, stream};
 use mesos::{Capacity, ChangeReply, DefinitionKind, Marathon, Reply, RunSpec};
 use tokio::time::Instant;
 
-use super::{NodeEndpoint, SshNodes};
-
-/// Time limit for an answer of Marathon.
-const MARATHON_TIMEOUT: Duration = Duration::from_secs(20);
-/// Largest number of simultaneous requests.
-const MAX_CONCURRENT_REQUESTS: usize = 8;
+use super::{NodeEndpoint, SshNodes, clients::MARATHON_TIMEOUT};
 
 /// The agents, and what Marathon runs on them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,32 +53,7 @@ impl ChangeOutcome {
 }
 
 impl SshNodes {
-    pub(super) async fn fetch_workloads(&self, masters: &[NodeEndpoint]) -> Option<Workloads> {
-        let deadline = Instant::now() + MARATHON_TIMEOUT;
-        // Marathon is first, so that the resources of each listed task count as used.
-        let run_specs = match self.leading_marathon(masters, deadline).await {
-            Some(marathon) => marathon.run_specs(deadline).await.ok(),
-            None => None,
-        };
-        let capacity = self
-            .ask_leading_master(masters, |master, deadline| async move { master.capacity(deadline).await });
-        Some(Workloads { capacity: capacity.await?, run_specs })
-    }
-
-    pub(super) async fn send_changes(
-        &self,
-        masters: &[NodeEndpoint],
-        changes: &[WorkloadChange],
-    ) -> Vec<ChangeOutcome> {
-        let marathon = self.leading_marathon(masters, Instant::now() + MARATHON_TIMEOUT).await;
-        let sent = changes
-            .iter()
-            .map(|change| self.send_change(masters, marathon.as_ref(), change))
-            .collect::<Vec<_>>();
-        stream::iter(sent).buffered(MAX_CONCURRENT_REQUESTS).collect().await
-    }
-
-    async fn send_change(
+    pub(super) async fn send_change(
         &self,
         masters: &[NodeEndpoint],
         marathon: Option<&Marathon>,

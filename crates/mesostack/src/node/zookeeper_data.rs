@@ -191,7 +191,6 @@ impl SshNodes {
     /// The master is not reached by `deadline`, or others have set its ZooKeeper up.
     pub async fn zookeeper_data(&self, at: &NodeEndpoint, deadline: Instant) -> Result<ZooKeeperData, Error> {
         let read = ZooKeeperData::read(&self.reach(at, deadline).await?, deadline).await;
-        let data = read.map_err(|source| Error::Remote { node: at.node.name(), source })?;
-        data.ok_or_else(|| Error::zookeeper(at, format!("{SETTINGS_PATH} is missing")))
+        read.map_err(at.error())?.ok_or_else(|| Error::zookeeper(at, format!("{SETTINGS_PATH} is missing")))
     }
 }

@@ -20,6 +20,7 @@ use mesostack::{
     },
 };
 use secrecy::ExposeSecret;
+use secrecy::SecretString;
 use tempfile::TempDir;
 use tokio::{net::TcpListener, runtime::Runtime, time::Instant};
 use tokio_util::sync::CancellationToken;
@@ -56,6 +57,22 @@ impl Nodes for SuccessfulNodes {
         _: &ReportWait<'_>,
     ) -> DrainOutcome {
         unreachable!("no agent is removed")
+    }
+
+    async fn agent_info(&self, _: &NodeEndpoint, _: Instant) -> Result<String, node::Error> {
+        Ok(String::new())
+    }
+
+    async fn read_secrets(&self, _: &NodeEndpoint, _: Instant) -> Result<Option<SecretString>, node::Error> {
+        Ok(None)
+    }
+
+    async fn save_secrets(&self, _: &NodeEndpoint, _: &SecretString, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
+    async fn protect_election(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
+        Ok(())
     }
 }
 

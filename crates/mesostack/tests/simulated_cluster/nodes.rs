@@ -279,6 +279,10 @@ impl Nodes for FakeNodes {
         Ok(self.passwords.lock().expect("no panic").of_master(at))
     }
 
+    async fn protect_election(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
     async fn serves_routes(&self, master: &NodeEndpoint) -> bool {
         !self.without_routes.lock().expect("no panic").contains(&master.node.name())
     }

@@ -188,7 +188,7 @@ pub(super) fn masters(spec: &Spec) -> Vec<NodeEndpoint> {
     endpoints(spec.masters())
 }
 
-fn endpoints(nodes: Vec<Node>) -> Vec<NodeEndpoint> {
+pub(super) fn endpoints(nodes: Vec<Node>) -> Vec<NodeEndpoint> {
     let key = remote::HostKeyPair::generate().public;
     let endpoints = nodes.into_iter().map(|node| NodeEndpoint {
         node,

@@ -1,6 +1,7 @@
 //! Properties of every rendered configuration, for clusters of any size, and snapshots of one cluster.
 
 mod applying;
+mod defaults;
 mod digests;
 mod draining;
 mod ingress;
