@@ -10,14 +10,9 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use crate::{
-    cluster::data_disks::tagged_agent,
-    config::{NodeName, Role},
+    cluster::{Record, data_disks::tagged_agent, host_name_of, node_of, tags_of},
+    config::Role,
 };
-
-/// The network's tag with the name of its cluster.
-const CLUSTER: &str = "mesostack.cluster";
-/// The same tag of a network that others made.
-const ADOPTED: &str = "mesostack.adopted";
 
 /// A cluster, and how many virtual machines it has.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -92,15 +87,14 @@ fn summarize(networks: &[Network], machines: &[VirtualMachine]) -> Vec<ClusterSu
     let mut clusters = networks
         .iter()
         .filter_map(|network| {
-            let owner = network.tags.iter().find(|tag| [CLUSTER, ADOPTED].contains(&tag.key.as_str()));
-            let name = owner?.value.clone();
-            let prefix = format!("{name}-");
-            let (adopted, recorded) = (adopted_names(network), agent_groups(network));
+            let tags = tags_of(network);
+            let record = Record::of(&tags);
+            let (name, adopted) = (record.cluster()?.to_owned(), record.adopted_host_names());
             let nodes = by_network.get(&network.id).into_iter().flatten().filter_map(|machine| {
                 let host_name = adopted.get(machine.id.as_str()).copied();
-                let host_name = host_name.unwrap_or_else(|| crate::cluster::host_name_of(machine));
-                let node = host_name.strip_prefix(&prefix)?.parse::<NodeName>().ok()?;
-                Some((node.role, machine.state.as_str() == "Running", recorded.get(host_name).copied()))
+                let host_name = host_name.unwrap_or_else(|| host_name_of(machine));
+                let node = node_of(&name, host_name)?;
+                Some((node.role, machine.state.as_str() == "Running", record.group(host_name)))
             });
             let nodes = nodes.collect::<Vec<_>>();
             let count = |role| nodes.iter().filter(|(other, ..)| *other == role).count();
@@ -124,22 +118,6 @@ fn summarize(networks: &[Network], machines: &[VirtualMachine]) -> Vec<ClusterSu
     clusters
 }
 
-/// Returns the host names of the nodes that others set up, by the ids of their machines. These have other names.
-fn adopted_names(network: &Network) -> BTreeMap<&str, &str> {
-    let marks = network.tags.iter().filter_map(|tag| {
-        let mut words = tag.value.split(' ');
-        let (machine, configuration) = (words.next()?, words.next()?);
-        Some((machine, tag.key.strip_prefix("mesostack.node.").filter(|_| configuration == "adopted")?))
-    });
-    marks.collect()
-}
-
-/// Returns the groups of agents, by their host names.
-fn agent_groups(network: &Network) -> BTreeMap<&str, &str> {
-    let tags = network.tags.iter();
-    tags.filter_map(|tag| Some((tag.key.strip_prefix("mesostack.group.")?, tag.value.as_str()))).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
@@ -159,8 +137,10 @@ mod tests {
                 .expect("a network")
         };
         let gpu = json!({ "key": "mesostack.group.mesos-agent-1", "value": "gpu" });
-        let networks =
-            [network("one", json!([{ "key": CLUSTER, "value": "mesos" }, gpu])), network("other", json!([]))];
+        let networks = [
+            network("one", json!([{ "key": "mesostack.cluster", "value": "mesos" }, gpu])),
+            network("other", json!([])),
+        ];
         let machines = [
             machine("mesos-master-1", "one", "Running"),
             machine("mesos-agent-1", "one", "Stopped"),

@@ -242,7 +242,7 @@ fn check_counts(
 ) {
     let cluster = &desired.spec.cluster;
     // Adopted agents are in no group.
-    let has_group = |node: &NodeName| observed.group_of(&host_name_of(&desired.spec, *node)).is_some();
+    let has_group = |node: &NodeName| observed.record().group(&host_name_of(&desired.spec, *node)).is_some();
     let existing = existing.iter().filter(|node| !has_group(node)).collect::<Vec<_>>();
     let all = || nodes.iter().map(|node| &node.name).chain(existing.iter().copied());
     for (role, path, wanted) in

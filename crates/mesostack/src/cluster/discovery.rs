@@ -18,7 +18,6 @@ mod account;
 mod adoption;
 mod build_disk;
 mod catalogue;
-pub(super) mod convert;
 mod data_disks;
 mod given_address;
 mod key_pairs;
@@ -34,24 +33,22 @@ use cloudstack::{
 };
 use futures::{future, try_join};
 
+pub(super) use self::catalogue::read_for_validation;
 use self::key_pairs::KeyPairs;
-pub use self::{
-    adoption::NetworkChoice,
-    catalogue::{Validation, find_zone, validate},
-    project::in_project,
-};
+pub use self::{adoption::NetworkChoice, catalogue::find_zone, project::in_project};
 pub(crate) use self::{
     build_disk::BuildDisk,
     catalogue::zone_in_templates,
     names::{find_newest, find_only, resource_ref, unsuitable},
 };
 use super::{
+    convert,
     desired::Desired,
     error::Error,
-    planner::limits,
+    record::{is_left_network, templates::is_simulator},
     state::{
         AffinityGroup, Catalogue, LoadBalancerRule, Network, Observed, ResourceRef, RulesBeingRemoved,
-        identity, observed::cluster_address, removed::left_network_description, templates::is_simulator,
+        identity,
     },
 };
 use crate::config::AntiAffinity;
@@ -168,7 +165,7 @@ impl Observed {
                 let zone = network.zone.clone();
                 let mut observed = Self::read_network(client, desired, network, balancers).await?;
                 observed.read_root_disks(client, desired).await?;
-                if limits::is_needed(&desired.with_existing_agents(&observed), &observed) {
+                if adds_resources(&desired.with_existing_agents(&observed), &observed) {
                     let needs_address = observed.public_address().is_none();
                     observed.allowance = account::allowance(client, Some(&zone.id), needs_address).await?;
                 }
@@ -260,11 +257,18 @@ impl Observed {
         )?;
         let group = find_affinity_group(client, desired, &machines).await?;
         let removed = removed::take(&mut machines, &mut forwards, &network);
-        let addresses = addresses.into_iter().filter_map(convert::address).collect::<Vec<_>>();
-        let adopted = network.tags.get(identity::ADOPTED_ADDRESS).map(String::as_str);
-        let replaces_adopted_rules = adopted.is_some() && desired.changes.replace_rules;
-        let adopted = adopted.filter(|_| !replaces_adopted_rules);
-        let ours = cluster_address(&addresses, adopted).map(|address| address.id.clone());
+        let observed = Self {
+            replaces_adopted_rules: network.record().adopted_address().is_some()
+                && desired.changes.replace_rules,
+            removed,
+            is_simulated: machines.iter().any(|machine| is_simulator(&machine.hypervisor)),
+            machines: convert::virtual_machines(machines, &network),
+            public_addresses: addresses.into_iter().filter_map(convert::address).collect(),
+            affinity_group: group,
+            network: Some(network),
+            ..Self::default()
+        };
+        let ours = observed.public_address().map(|address| address.id.clone());
         let range = desired.range();
         let (going, firewall): (Vec<_>, Vec<_>) =
             firewall.into_iter().partition(|rule| convert::is_being_removed(&rule.state));
@@ -276,19 +280,12 @@ impl Observed {
             port_forwarding_rules: going_forwards.into_iter().map(convert::port_forwarding_rule).collect(),
         };
         Ok(Self {
-            replaces_adopted_rules,
-            removed,
             rules_being_removed: going,
-            is_simulated: machines.iter().any(|machine| is_simulator(&machine.hypervisor)),
-            machines: convert::virtual_machines(machines, &network),
             firewall_rules: firewall.into_iter().map(firewall_rule).collect(),
             egress_rules: egress.into_iter().filter_map(|rule| convert::egress_rule(rule, range)).collect(),
             port_forwarding_rules: forwards.into_iter().map(convert::port_forwarding_rule).collect(),
             load_balancer_rules: balancers.into_iter().flatten().collect(),
-            public_addresses: addresses,
-            affinity_group: group,
-            network: Some(network),
-            ..Self::default()
+            ..observed
         })
     }
 }
@@ -348,6 +345,16 @@ impl TemplatesAndOfferings {
     }
 }
 
+/// Returns true if a plan would create or replace something, so that the account's limits matter.
+pub(super) fn adds_resources(desired: &Desired, observed: &Observed) -> bool {
+    observed.public_address().is_none()
+        || desired.machines.iter().any(|wanted| {
+            observed.machine(&wanted.host_name).is_none_or(|machine| {
+                !machine.state.is_usable() || desired.must_replace(wanted, observed, machine)
+            })
+        })
+}
+
 /// Lists all pages.
 async fn list_all<C: ListCommand>(client: &Client, command: C) -> Result<Vec<C::Item>, cloudstack::Error> {
     client.list(&command).await
@@ -377,13 +384,14 @@ fn find_network(desired: &Desired, networks: Vec<resource::Network>) -> Result<F
     let mut found = FoundNetworks::default();
     let mut described = Vec::new();
     for network in networks {
+        let is_left = is_left_network(&network, desired.cluster());
         let (network, display_text) = (convert::network(&network), network.display_text);
-        if display_text == left_network_description(desired.cluster()) {
+        if is_left {
             found.left_networks.extend(network.zone.matches(&spec.cloud.zone).then_some(network.reference));
             continue;
         }
         if !network.zone.matches(&spec.cloud.zone) {
-            let ours = match identity::cluster_of(&network.tags) {
+            let ours = match network.record().cluster() {
                 Some(cluster) => cluster == desired.cluster(),
                 None => display_text == identity::description(desired.cluster()),
             };
@@ -394,7 +402,7 @@ fn find_network(desired: &Desired, networks: Vec<resource::Network>) -> Result<F
         }
         found.zone.get_or_insert_with(|| network.zone.clone());
         let same_name = is_same_name(&network.reference.name, &spec.network.name);
-        match (identity::cluster_of(&network.tags), &found.network) {
+        match (network.record().cluster(), &found.network) {
             (Some(cluster), Some(other)) if cluster == desired.cluster() => {
                 return Err(Error::DuplicateNetworks {
                     cluster: desired.cluster().to_owned(),
@@ -429,7 +437,7 @@ async fn find_affinity_group(
     desired: &Desired,
     machines: &[VirtualMachine],
 ) -> Result<Option<AffinityGroup>, cloudstack::Error> {
-    match convert::affinity_group_of(machines, desired) {
+    match convert::affinity_group_of(machines, desired.cluster()) {
         Some(group) => Ok(Some(group)),
         None => list_affinity_group(client, desired).await,
     }
@@ -443,7 +451,7 @@ async fn list_affinity_group(
     let groups =
         list_all(client, ListAffinityGroups::new().keyword(identity::affinity_group(cluster, false))).await?;
     let groups = groups.into_iter().filter(|group| identity::is_affinity_group(cluster, &group.name));
-    let groups = groups.map(|group| convert::affinity_group(group, desired));
+    let groups = groups.map(|group| convert::affinity_group(group, cluster));
     // The group of others matters only if it has the name that the cluster needs.
     let is_needed = |group: &AffinityGroup| {
         group.name == desired.affinity_group && desired.spec.cluster.anti_affinity != AntiAffinity::None

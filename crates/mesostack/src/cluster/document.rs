@@ -8,8 +8,7 @@ use std::net::Ipv4Addr;
 use serde::{Serialize, Serializer};
 
 use super::{
-    plan::{Drift, Plan, Resources, Totals},
-    service::ServiceEffects,
+    plan::{Drift, Plan, Resources, ServiceEffects, Totals},
     state::{Obstacle, VolumeLoss},
     steps::{Action, Sign},
 };

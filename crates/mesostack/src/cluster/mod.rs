@@ -7,11 +7,12 @@
 //! ```
 //!
 //! The cloud is the state: nothing is kept on disk. The network's tags contain what a later run needs, such as host keys and
-//! the configuration that each node has. `docs/formats.md` lists them. So a plan's steps need no SSH: a node without a tag, or with the
+//! the configuration that each node has. Only `record` reads and spells them. So a plan's steps need no SSH: a node without a tag, or with the
 //! tag of another virtual machine or configuration, is set up, which changes only what differs. These tags are written once
 //! for all nodes of a run, after the cluster was healthy.
 
 mod apply;
+mod convert;
 mod desired;
 mod discovery;
 mod document;
@@ -25,12 +26,14 @@ mod operator_key;
 mod output;
 mod plan;
 mod planner;
+mod record;
 mod saved_plan;
 mod service;
 mod state;
 mod steps;
 #[cfg(test)]
 mod test_model;
+mod validation;
 mod volumes;
 
 pub(crate) use self::discovery::{
@@ -39,15 +42,13 @@ pub(crate) use self::discovery::{
     unsuitable, zone_in_templates,
 };
 pub(crate) use self::planner::{plan_upgrade_tags, root_disk_obstacles, upgrade_target_remark};
+pub(crate) use self::record::{Record, Soak, data_disks, host_name_of, tags_of, templates};
 pub(crate) use self::service::resources_of_other_frameworks;
-pub(crate) use self::state::identity::CLUSTER as CLUSTER_TAG;
-pub(crate) use self::state::{
-    build_id, data_disks, identity::node_of, removed::host_name_of, templates, upgrade_tags::Soak,
-};
+pub(crate) use self::state::{build_id, identity::node_of};
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},
-    discovery::{NetworkChoice, Validation, find_zone, in_project, validate},
+    discovery::{NetworkChoice, find_zone, in_project},
     document::VERSION as PLAN_VERSION,
     engine::{DetachedJob, Limits, StepError},
     error::Error,
@@ -55,21 +56,22 @@ pub use self::{
     moves::{InstanceLoss, LossCause},
     operator_key::{find_key, find_or_make_key},
     output::{Endpoint, Output, interface_url, output},
-    plan::{Drift, Plan, Resources, Step, Totals},
+    plan::{Drift, Plan, Resources, ServiceEffects, Step, Totals},
     planner::{
         AdoptedNode, after_adoption, after_masters_removal, has_lost_masters, plan, plan_adoption,
         plan_agent_replacements, plan_destruction, plan_keeping_marathon, plan_marathon,
         plan_masters_removal, plan_recovery_end,
     },
+    record::host_key_tag,
     saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
-    service::ServiceEffects,
     state::{
         AffinityGroup, Allowance, Catalogue, DataDisk, DataDisks, DiskOfferingChoice, EgressRule,
         FirewallRule, GivenAddress, HasName, LimitedResource, LoadBalancerRule, MachineState, NameIndex,
         Network, NetworkState, Observed, Obstacle, OfferedSizes, OpenPortRange, PersistentVolume,
         PortForwardingRule, PublicAddress, Quota, Removed, ResourceRef, RulesBeingRemoved, Size,
-        VirtualMachine, VolumeLoss, VolumesAtRisk, identity::host_key_tag, obstacles_error,
+        VirtualMachine, VolumeLoss, VolumesAtRisk, obstacles_error,
     },
     steps::{Action, Phase, RuleKind, Sign, Stage, typical_duration},
+    validation::{Validation, validate},
     volumes::{FoundVolumes, VolumeSearch},
 };

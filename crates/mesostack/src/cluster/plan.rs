@@ -5,11 +5,11 @@ use std::{collections::BTreeMap, fmt, net::Ipv4Addr};
 use serde::Serialize;
 
 use super::{
-    service::ServiceEffects,
+    moves::{InstanceLoss, LossCause},
     state::{Obstacle, VolumeLoss},
     steps::{Action, Phase, Sign},
 };
-use crate::{counted, node::RoleChange};
+use crate::{config::Node, counted, node::RoleChange};
 
 /// A graph of steps from the observed cluster to the wanted one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -83,6 +83,35 @@ impl Step {
     pub fn line(&self) -> Option<(Sign, String)> {
         let (sign, text) = self.action.line()?;
         Some((sign, self.reason.iter().fold(text, |text, why| format!("{text}, since {why}"))))
+    }
+}
+
+/// The effects of agents that leave.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct ServiceEffects {
+    /// Applications that run with fewer instances for a while.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub instance_losses: Vec<InstanceLoss>,
+    /// Agents that are created before the steps, and removed after them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub extra_agents: Vec<Node>,
+}
+
+impl fmt::Display for ServiceEffects {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for agent in &self.extra_agents {
+            writeln!(
+                f,
+                "  + extra agent {}, which takes tasks meanwhile and is removed at the end",
+                agent.name()
+            )?;
+        }
+        for loss in &self.instance_losses {
+            let advice =
+                if loss.cause == LossCause::NoRoom { "; --surge adds an agent meanwhile" } else { "" };
+            writeln!(f, "  ! {loss}{advice}")?;
+        }
+        Ok(())
     }
 }
 

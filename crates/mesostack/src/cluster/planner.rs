@@ -61,7 +61,8 @@ pub use self::{
 use super::{
     desired::Desired,
     plan::Plan,
-    state::{Observed, Obstacle, identity},
+    record::{Entry, LONGEST_KEY_PAIR_NAME, SetUpMark, Tag, TagKind},
+    state::{Observed, Obstacle},
     steps::{
         AcquireAddress, AcquireGivenAddress, AwaitNetwork, CreateNetwork, DeleteNetwork, RecordsWritten,
         RegisterKeyPair, WriteTags,
@@ -77,7 +78,7 @@ use crate::{
 pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     let desired = &desired.with_existing_agents(observed);
     let mut plan = empty_plan(desired, observed);
-    let mut obstacles = Vec::new();
+    let mut obstacles = std::mem::take(&mut plan.obstacles);
     network::check(desired, observed, &mut obstacles);
     recovery::check(desired, observed, &mut obstacles);
     check_key_pair(desired, observed, &mut obstacles);
@@ -246,7 +247,7 @@ fn tag_and_key_steps(
     desired: &Desired,
     observed: &Observed,
     (machines, ensemble_state): (&machines::MachineChanges<'_>, &EnsembleState),
-    marks: Vec<(String, String)>,
+    marks: Vec<Tag>,
     (before, discarded): (&Prerequisites, &BTreeMap<String, usize>),
     plan: &mut Plan,
 ) -> (Vec<usize>, Option<usize>) {
@@ -257,60 +258,47 @@ fn tag_and_key_steps(
         0 => desired.spec.cluster.masters,
         written => written,
     };
-    let masters = identity::masters_tag(masters);
-    let key_pair_tag = key_pairs::tag(desired, observed);
-    let missing = machines
-        .to_create
-        .iter()
-        .map(|machine| identity::set_up_tag(&machine.host_name))
-        .collect::<BTreeSet<_>>();
+    let (record, masters) = (observed.record(), Entry::Masters(masters).tag());
+    let host_keys = machines.to_create.iter().map(|machine| machine.host_name.clone()).collect::<Vec<_>>();
+    // The tags of the replaced machines. The tag that marks a machine as being removed stays until the new machine is set
+    // up: it alone says that the node is to exist again.
+    let old =
+        host_keys.iter().flat_map(|name| [TagKind::HostKey, TagKind::SetUp].map(|kind| kind.key_for(name)));
+    let old = old.collect::<BTreeSet<_>>();
     let new = machines
         .to_create
         .iter()
         .filter(|machine| machine.is_master() && ensemble_state.is_replacement(machine.node.number));
-    let new =
-        new.map(|machine| (identity::set_up_tag(&machine.host_name), identity::EMPTY_REPLICA.to_owned()));
-    let adopted = observed.tag(identity::ADOPTED_CLUSTER).is_some();
     let recorded = observed.protection();
     let protection = desired.protection(observed).filter(|wanted| recorded != Some(*wanted));
-    let protection = protection.map(identity::protection_tag);
-    let set = [
-        (identity::CLUSTER, (!adopted).then_some(desired.cluster())),
-        (&key_pair_tag, register.then_some(key_pair.as_str())),
-        (&masters, Some(identity::FLAG_VALUE)),
-    ]
-    .into_iter()
-    .filter_map(|(key, value)| Some((key.to_owned(), value?.to_owned())))
-    .chain(protection)
-    .chain(marks.into_iter().filter(|(key, _)| !missing.contains(key)))
-    .chain(new)
-    .chain(agent_groups::tags(&machines.to_create))
-    .filter(|(key, value)| observed.tag(key) != Some(value))
-    .collect::<BTreeMap<_, _>>();
-    let host_keys = machines.to_create.iter().map(|machine| machine.host_name.clone()).collect::<Vec<_>>();
-    // Tags that are no longer true.
-    let stale =
-        ensemble::recorded_master_counts(observed).map(identity::masters_tag).filter(|tag| *tag != masters);
-    let stale = stale.chain(ensemble_state.obsolete_initializer_tags(observed));
+    let entries = [
+        (!record.is_adopted()).then_some(Entry::Cluster(desired.cluster())),
+        protection.map(Entry::Protection),
+    ];
+    let set = entries
+        .into_iter()
+        .flatten()
+        .chain(agent_groups::entries(&machines.to_create))
+        .map(Entry::tag)
+        .chain([masters.clone()])
+        .chain(register.then(|| record.key_pair_tag(key_pair)))
+        .chain(marks.into_iter().filter(|(key, _)| !old.contains(key)))
+        .chain(new.map(|machine| Entry::SetUp(&machine.host_name, &SetUpMark::empty_replica()).tag()))
+        .filter(|tag| !record.has_tag(tag))
+        .collect::<BTreeMap<_, _>>();
     // Tags are removed before others are written, and the newest state has to be known at any time.
-    let earlier = observed.tags().filter(|tag| {
-        let state = identity::protection_of_tag(*tag);
-        state.is_some_and(|state| recorded.is_some_and(|recorded| state.revision < recorded.revision))
+    let earlier = record.protections().filter(|state| {
+        !set.is_empty() && recorded.is_some_and(|recorded| state.revision < recorded.revision)
     });
-    let earlier = earlier.map(|(key, _)| key);
-    let stale = stale.chain(earlier.filter(|_| !set.is_empty()).cloned());
-    // Tags of the replaced machine. The tag that marks it as being removed stays until the new machine is set
-    // up: it alone says that the node is to exist again.
-    let drop = host_keys
-        .iter()
-        .flat_map(|name| [identity::host_key_tag(name), identity::set_up_tag(name)])
-        .filter(|key| observed.tag(key).is_some())
-        .chain(stale)
-        .chain(agent_groups::obsolete_tags(observed, &machines.to_create))
-        .filter(|key| !set.contains_key(key))
+    let drop = old
+        .into_iter()
+        .chain(record.keys(TagKind::Masters).filter(|key| *key != masters.0))
+        .chain(ensemble_state.obsolete_initializer_tags(observed))
+        .chain(earlier.map(|state| TagKind::Protection.key_for(state)))
+        .chain(agent_groups::obsolete_tags(&machines.to_create))
+        .filter(|key| record.has_key(key) && !set.contains_key(key))
         .collect::<BTreeSet<_>>();
-    let set = set.into_iter().collect::<Vec<_>>();
-    let drop = drop.into_iter().collect::<Vec<_>>();
+    let (set, drop) = (Vec::from_iter(set), Vec::from_iter(drop));
     let tags = (!set.is_empty() || !host_keys.is_empty() || !drop.is_empty()).then(|| {
         // The host key tag is needed as long as the old machine exists.
         let replaced = machines.replaced.keys().filter_map(|name| discarded.get(*name));
@@ -327,9 +315,8 @@ fn tag_and_key_steps(
 
 /// Describes how the protection of an existing cluster differs from the file. `apply` changes it only on request.
 fn protection_remark(desired: &Desired, observed: &Observed) -> Option<String> {
-    let adopted = observed.tag(identity::ADOPTED_CLUSTER).is_some();
-    let runs = observed.tags().next().is_some() && !observed.machines.is_empty();
-    if adopted || !runs || desired.changes.protection.is_some() {
+    let runs = observed.record().own_keys().next().is_some() && !observed.machines.is_empty();
+    if observed.record().is_adopted() || !runs || desired.changes.protection.is_some() {
         return None;
     }
     let current = observed.protection().unwrap_or_else(Protection::none);
@@ -347,7 +334,7 @@ fn protection_remark(desired: &Desired, observed: &Observed) -> Option<String> {
     })
 }
 
-/// Creates a plan without steps.
+/// Creates a plan without steps. Each plan starts from it, so tags that this version cannot read are an obstacle to each.
 fn empty_plan(desired: &Desired, observed: &Observed) -> Plan {
     Plan {
         cluster: desired.cluster().to_owned(),
@@ -357,6 +344,7 @@ fn empty_plan(desired: &Desired, observed: &Observed) -> Plan {
             .iter()
             .filter_map(|machine| Some((machine.reference.name.clone(), machine.name_in_cloud.clone()?)))
             .collect(),
+        obstacles: Vec::from_iter(observed.unreadable_tags()),
         ..Plan::default()
     }
 }
@@ -395,7 +383,7 @@ fn check_key_pair_name(
     obstacles: &mut Vec<Obstacle>,
 ) {
     let length = desired.spec.access.key_pair.chars().count();
-    let longest = identity::LONGEST_KEY_PAIR_NAME;
+    let longest = LONGEST_KEY_PAIR_NAME;
     if observed.key_pair.is_none() && !machines.to_create.is_empty() && length > longest {
         let message =
             format!("the key pair's name has {length} characters, and only {longest} fit into its tag");

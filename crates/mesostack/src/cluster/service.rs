@@ -1,51 +1,21 @@
 //! The effects of a command on the instances of Marathon's applications, and the extra agents that avoid them.
 
-use std::{collections::BTreeSet, fmt};
+use std::collections::BTreeSet;
 
 use mesos::AgentResources;
-use serde::Serialize;
 
 use super::{
     desired::Desired,
-    moves::{InstanceLoss, LossCause, address_of, empty_copy, forecast, take_back, without_marathon},
+    moves::{address_of, empty_copy, forecast, take_back, without_marathon},
     plan::Plan,
     planner::new_id_reason,
-    state::{Observed, Obstacle, identity, join_first_few, move_tags::MoveRecord},
+    state::{Observed, Obstacle, join_first_few},
     steps::Action,
 };
 use crate::{
     config::{Node, Role},
     node::{NodeEndpoint, Nodes, Workloads},
 };
-
-/// The effects of agents that leave.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct ServiceEffects {
-    /// Applications that run with fewer instances for a while.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub instance_losses: Vec<InstanceLoss>,
-    /// Agents that are created before the steps, and removed after them.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub extra_agents: Vec<Node>,
-}
-
-impl fmt::Display for ServiceEffects {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for agent in &self.extra_agents {
-            writeln!(
-                f,
-                "  + extra agent {}, which takes tasks meanwhile and is removed at the end",
-                agent.name()
-            )?;
-        }
-        for loss in &self.instance_losses {
-            let advice =
-                if loss.cause == LossCause::NoRoom { "; --surge adds an agent meanwhile" } else { "" };
-            writeln!(f, "  ! {loss}{advice}")?;
-        }
-        Ok(())
-    }
-}
 
 /// Adds the effects on applications to a plan. `later` has the machines that the command replaces after the plan.
 pub(super) async fn inspect_service(
@@ -86,7 +56,7 @@ pub(super) async fn inspect_service(
         );
         return;
     };
-    let records = observed.tags().filter_map(MoveRecord::of_tag).collect::<Vec<_>>();
+    let records = observed.record().moves().collect::<Vec<_>>();
     take_back(&records, &mut capacity.agents, &mut run_specs);
     let offered = capacity.agents.iter().filter(|agent| agent.agent.takes_tasks());
     let offered = offered.filter_map(address_of).collect::<BTreeSet<_>>();
@@ -134,9 +104,9 @@ pub(super) async fn inspect_service(
 
 /// Returns an agent with the address and the group that its machine has.
 fn running_agent(desired: &Desired, observed: &Observed, host_name: &str) -> Option<Node> {
-    let name = identity::node_of(desired.cluster(), host_name).filter(|name| name.role == Role::Agent)?;
-    let node = desired.spec.node(name.role, name.number)?.in_group(observed.group_of(host_name));
-    Some(Node { address: observed.machine(host_name)?.address?, ..node })
+    let agent = observed.node(desired.cluster(), host_name).filter(|node| node.name.role == Role::Agent)?;
+    let node = desired.spec.node(Role::Agent, agent.name.number)?.in_group(agent.group);
+    Some(Node { address: agent.machine?.address?, ..node })
 }
 
 /// Returns the agents' resources as if Marathon's tasks and what they use did not exist. Moves find room for those.

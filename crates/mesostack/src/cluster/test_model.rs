@@ -5,6 +5,7 @@ use cloudstack::Id;
 use super::{
     desired::{Desired, OperatorKey},
     plan::{Plan, Step},
+    record::{Entry, SetUpMark, Tag, TagKind},
     state::*,
     steps::Action,
 };
@@ -88,9 +89,15 @@ impl TestCloud<'_> {
         self.observed.network.as_mut().expect("a network")
     }
 
-    /// Removes tags of the network by their keys.
-    pub(super) fn remove_tags(&mut self, keys: &[String]) {
-        self.network().tags.retain(|key, _| !keys.contains(key));
+    /// Writes tags of the network, and removes those with the keys in `drop`.
+    pub(super) fn update_tags(&mut self, set: &[Tag], drop: &[String]) {
+        self.network().change_record(set, drop);
+    }
+
+    /// Removes all tags of a kind.
+    pub(super) fn remove_tags(&mut self, kind: TagKind) {
+        let keys = self.observed.record().keys(kind).collect::<Vec<_>>();
+        self.update_tags(&[], &keys);
     }
 
     pub(super) fn machine(&self, host_name: &str) -> &VirtualMachine {
@@ -106,7 +113,7 @@ impl TestCloud<'_> {
     ) -> &mut VirtualMachine {
         let observed = &mut *self.observed;
         assert!(observed.machine(host_name).is_none(), "a second {host_name}");
-        assert!(observed.tag(&identity::host_key_tag(host_name)).is_some(), "{host_name} has no host key");
+        assert!(observed.record().host_key(host_name).is_some(), "{host_name} has no host key");
         let id = Id::from(format!("id-{host_name}-{}", observed.machines.len()));
         observed.machines.push(VirtualMachine {
             reference: ResourceRef { id, name: host_name.to_owned() },
@@ -133,8 +140,14 @@ impl TestCloud<'_> {
         rules.for_each(|rule| rule.members.retain(|member| member != id));
     }
 
-    /// The tag's value that says that a node's machine is set up with the wanted configuration.
-    pub(super) fn set_up_mark(&self, host_name: &str) -> String {
+    /// Records that a node's machine is set up with the wanted configuration, and is not being removed.
+    pub(super) fn mark_set_up(&mut self, host_name: &str) {
+        let tag = Entry::SetUp(host_name, &self.set_up_mark(host_name)).tag();
+        self.update_tags(&[tag], &[TagKind::Removal.key_for(host_name)]);
+    }
+
+    /// Returns the mark that says that a node's machine is set up with the wanted configuration.
+    pub(super) fn set_up_mark(&self, host_name: &str) -> SetUpMark {
         let (desired, machine) = (self.desired, self.machine(host_name));
         let wanted = desired.machine(host_name).expect("a wanted machine");
         let facts = node::Facts {

@@ -19,7 +19,7 @@ use cloudstack::Id;
 pub use alerts::alerts;
 pub use dashboard::dashboard;
 
-use crate::cluster::{self, Desired, Endpoint, Observed, Output, host_key_tag};
+use crate::cluster::{self, Desired, Endpoint, Observed, Output};
 pub use crate::node::quote as shell_quote;
 
 /// A running cluster, as other tools need it.
@@ -82,7 +82,7 @@ impl Export {
         let node = |endpoint: &Endpoint, is_master| ExportedNode {
             endpoint: endpoint.clone(),
             is_master,
-            host_key: observed.tag(&host_key_tag(&endpoint.host_name)).map(str::to_owned),
+            host_key: observed.record().host_key(&endpoint.host_name).map(str::to_owned),
         };
         let masters = output.masters.iter().map(|endpoint| node(endpoint, true));
         let nodes = masters.chain(output.agents.iter().map(|endpoint| node(endpoint, false))).collect();

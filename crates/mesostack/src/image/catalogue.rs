@@ -57,8 +57,7 @@ pub async fn list(client: &Client, zone: &str) -> Result<Vec<Image>> {
         .into_iter()
         .filter(in_zone)
         .filter_map(|template| {
-            let tags = template.tags.iter().map(|tag| (tag.key.as_str(), tag.value.as_str()));
-            let label = Label::from_tags(tags)?;
+            let label = Label::of(&template)?;
             // A tagged template that still has its build's name was never finished.
             if super::build::BuildId::from_name(&template.name).is_some() {
                 return None;
@@ -81,10 +80,7 @@ pub async fn labels(client: &Client) -> Result<BTreeMap<Id, Label>> {
     let templates = client.list(&ListTemplates::new(TemplateFilter::OwnOnly)).await;
     let templates = templates
         .map_err(|source| Error::Cloud { doing: "list images".to_owned(), source: Box::new(source) })?;
-    let label = |template: &Template| {
-        Label::from_tags(template.tags.iter().map(|tag| (tag.key.as_str(), tag.value.as_str())))
-    };
-    Ok(templates.iter().filter_map(|template| Some((template.id.clone(), label(template)?))).collect())
+    Ok(templates.iter().filter_map(|template| Some((template.id.clone(), Label::of(template)?))).collect())
 }
 
 /// Finds an image by its id or by a unique name.

@@ -4,16 +4,14 @@
 
 use std::collections::BTreeMap;
 
+use cloudstack::resource::Template;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::templates::TAG_PREFIX;
+use crate::cluster::templates::{fields_in, label_fields, label_tags};
 
 /// Path of the manifest inside an image.
 pub const PATH: &str = "/etc/mesostack/manifest.json";
-
-/// Longest tag value that CloudStack stores, in characters.
-const TAG_VALUE_LIMIT: usize = 255;
 
 /// Part of the manifest that is known before the installation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -102,7 +100,7 @@ impl Label {
     pub fn tags(&self) -> Vec<(String, String)> {
         let head = &self.head;
         let (built, tasks) = (head.built.to_string(), head.tasks.join(" "));
-        let mut tags = vec![
+        let fields = [
             ("version", head.mesostack.as_str()),
             ("image", &head.image),
             ("build", &head.build),
@@ -112,25 +110,23 @@ impl Label {
             ("base-id", &head.base_id),
             ("base", &head.base),
             ("tasks", &tasks),
-        ]
-        .into_iter()
-        .map(|(key, value)| (format!("{TAG_PREFIX}{key}"), truncate(value)))
-        .collect::<Vec<_>>();
-        tags.extend(
-            self.programs
-                .iter()
-                .map(|(name, version)| (format!("{TAG_PREFIX}program.{name}"), truncate(version))),
-        );
-        tags.retain(|(_, value)| !value.is_empty());
-        tags
+        ];
+        let programs =
+            self.programs.iter().map(|(name, version)| (format!("program.{name}"), version.as_str()));
+        label_tags(fields.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(programs))
     }
 
     /// Parses tags. Returns `None` if they do not belong to a finished image.
     pub fn from_tags<'a>(tags: impl IntoIterator<Item = (&'a str, &'a str)>) -> Option<Self> {
-        let mut known: BTreeMap<&str, &str> = tags
-            .into_iter()
-            .filter_map(|(key, value)| Some((key.strip_prefix(TAG_PREFIX)?, value)))
-            .collect();
+        Self::from_fields(fields_in(tags))
+    }
+
+    /// Reads the label of a template. Returns `None` if the template is no finished image.
+    pub(super) fn of(template: &Template) -> Option<Self> {
+        Self::from_fields(label_fields(template))
+    }
+
+    fn from_fields(mut known: BTreeMap<&str, &str>) -> Option<Self> {
         let mut take = |key: &str| known.remove(key).map(str::to_owned);
         let head = Head {
             mesostack: take("version")?,
@@ -150,10 +146,6 @@ impl Label {
             .collect();
         Some(Self { head, programs })
     }
-}
-
-fn truncate(value: &str) -> String {
-    value.chars().take(TAG_VALUE_LIMIT).collect()
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use cloudstack::{
 
 use crate::{
     cluster::{
-        CLUSTER_SERVICES, CLUSTER_TAG, network_offering_problem, resource_ref, templates::is_own_image,
+        CLUSTER_SERVICES, Record, network_offering_problem, resource_ref, tags_of, templates::is_own_image,
         zone_problem,
     },
     config::login_of,
@@ -136,7 +136,8 @@ pub fn base_templates(templates: &[Template], zone: &str) -> Question {
 
 /// Returns whether a network belongs to the cluster with this name.
 pub fn is_network_of(network: &Network, cluster: &str) -> bool {
-    network.tags.iter().any(|tag| tag.key == CLUSTER_TAG && tag.value == cluster)
+    let tags = tags_of(network);
+    Record::of(&tags).cluster() == Some(cluster) && !Record::of(&tags).is_adopted()
 }
 
 /// Returns the login name that cloud-init makes on a base template.

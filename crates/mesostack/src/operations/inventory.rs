@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::{ErrorContext, Services, UserError, check_machines_are_real};
 use crate::{
-    cluster::{Desired, MachineState, Observed, has_lost_masters, host_key_tag},
+    cluster::{Desired, MachineState, Observed, has_lost_masters},
     config::Node,
     node::{self, Absence, Members, NodeEndpoint, Status},
 };
@@ -39,7 +39,8 @@ impl Inventory<'_> {
         let public_address = observed.public_address().ok_or_else(|| missing("public address"))?.address;
         let host_name = node::host_name(spec, &node);
         let host_key = observed
-            .tag(&host_key_tag(&host_name))
+            .record()
+            .host_key(&host_name)
             .ok_or_else(|| missing(&format!("host key for {}", node.name())))?
             .parse()
             .context(format!("the host key of {host_name} in the tags of the network is invalid"))?;

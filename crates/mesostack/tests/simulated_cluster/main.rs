@@ -23,6 +23,7 @@ mod lagging;
 mod leaders;
 mod lifecycle;
 mod logins;
+mod lost_agents;
 mod manual_changes;
 mod master_disks;
 mod moves;

@@ -1,18 +1,18 @@
 //! Choice of the agents' names.
 //!
 //! The file gives a number of agents for each group. Existing agents stay in their group while they are needed. The ones with
-//! the highest numbers are removed first, unless the command names others. New agents get the lowest free numbers.
+//! the highest numbers are removed first, unless the command names others. A lost agent returns under its own number. Other new agents get the
+//! lowest free numbers.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    MoveOptions,
+    Desired,
     numbers::{Groups, KnownNumbers, choose_numbers},
 };
 use crate::{
-    cluster::state::{MachineState, Observed, PendingRemoval, identity},
-    config::{Node, NodeName, Role, Spec},
-    node,
+    cluster::record::{NodeState, RecordedNode},
+    config::{Node, NodeName, Role},
     protection::Protection,
 };
 
@@ -53,115 +53,77 @@ impl RequestedChanges {
 }
 
 /// Input of the choice of agents.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(in crate::cluster) struct AgentChoice<'a> {
-    pub(super) spec: &'a Spec,
-    pub(super) changes: &'a RequestedChanges,
-    pub(super) moves: &'a MoveOptions,
-    pub(super) observed: &'a Observed,
+    pub(super) desired: &'a Desired,
+    /// The agents of the roster, by their numbers.
+    pub(in crate::cluster) agents: Vec<RecordedNode<'a>>,
 }
 
 impl<'a> AgentChoice<'a> {
     /// Returns the agents that the cluster is to have.
-    pub(super) fn nodes(self) -> Vec<Node> {
-        let node =
-            |(number, group): (u16, Option<&str>)| Some(self.spec.node(Role::Agent, number)?.in_group(group));
+    pub(super) fn nodes(&self) -> Vec<Node> {
+        let node = |(number, group)| Some(self.desired.spec.node(Role::Agent, number)?.in_group(group));
         self.numbers().into_iter().filter_map(node).collect()
     }
 
     /// Returns the numbers of the agents that the cluster is to have, with their groups.
-    pub(in crate::cluster) fn numbers(self) -> Groups<'a> {
+    pub(in crate::cluster) fn numbers(&self) -> Groups<'a> {
+        let mut missing = self.missing().collect::<Vec<_>>();
+        // Where a group has fewer places than missing agents, data counts first, and then having served.
+        missing.sort_by_key(|agent| (agent.data_disk.is_none(), agent.state != NodeState::Lost));
         let mut kept = self.kept();
-        kept.extend(self.lost_with_data_disk(&kept));
-        let tags = self.observed.tags().map(|(key, _)| key);
-        let recorded = tags.filter_map(|key| identity::node_of_group_tag(&self.spec.cluster.name, key));
-        let lost = recorded.map(|node| node.number).filter(|number| {
-            !kept.contains_key(number)
-                && !self.moves.is_extra(agent(*number))
-                && !self.changes.remove.contains(&agent(*number))
-                && self.observed.machine(&self.host_name(*number)).is_none()
-        });
-        let known = KnownNumbers {
-            lost: self.with_groups(lost),
-            machines: self.with_groups(self.machines().map(|(number, _)| number)),
-            kept,
-        };
-        let mut chosen = choose_numbers(&self.spec.cluster.agent_counts().collect::<Vec<_>>(), &known);
-        chosen.extend(self.moves.extra_agents());
+        // A later agent without a data disk can be an extra agent of an interrupted run. It must not take the place of a missing
+        // agent with a disk, whose volumes would stay unused.
+        let without_disk = self.staying().filter(|agent| !agent.is_missing() && agent.data_disk.is_none());
+        let last_without_disk =
+            without_disk.map(|agent| (agent.group, agent.name.number)).collect::<BTreeMap<_, _>>();
+        kept.extend(groups(missing.iter().copied().filter(|agent| {
+            agent.data_disk.is_some() && last_without_disk.get(&agent.group) > Some(&agent.name.number)
+        })));
+        let missing = missing.into_iter().filter(|agent| !kept.contains_key(&agent.name.number));
+        let missing = missing.map(|agent| (agent.name.number, agent.group)).collect();
+        let counts = self.desired.spec.cluster.agent_counts().collect::<Vec<_>>();
+        let mut chosen = choose_numbers(&counts, &KnownNumbers { kept, missing, taken: self.taken() });
+        chosen.extend(self.desired.moves.extra_agents());
         chosen
     }
 
-    /// Returns the lost agents with a data disk whose group has a later agent without one.
-    ///
-    /// That can be an extra agent of an interrupted run. It must not take their place, since their volumes would stay unused.
-    fn lost_with_data_disk(self, kept: &Groups<'a>) -> Groups<'a> {
-        let has_disk = |number| self.observed.mounted_data_disk(&self.host_name(number)).is_some();
-        let disks = self.observed.data_disks.by_agent.keys();
-        let numbers = disks.filter_map(|name| Some(identity::node_of(&self.spec.cluster.name, name)?.number));
-        let mut lost = self.with_groups(numbers.filter(|number| {
-            !kept.contains_key(number)
-                && has_disk(*number)
-                && !self.changes.remove.contains(&agent(*number))
-                && self.observed.tag(&identity::pending_removal_tag(&self.host_name(*number))).is_none()
-        }));
-        lost.retain(|number, group| {
-            kept.range(*number..).any(|(later, other)| other == group && !has_disk(*later))
-        });
-        lost
+    /// Returns the agents that exist or are being replaced, without extra ones and those that are removed.
+    pub(in crate::cluster) fn kept(&self) -> Groups<'a> {
+        groups(self.staying().filter(|agent| !agent.is_missing()))
     }
 
-    /// Returns the agents that exist or are being replaced, without extra ones and those that the command removes.
-    pub(in crate::cluster) fn kept(self) -> Groups<'a> {
-        let existing = self.existing().filter(|number| !self.is_being_removed(*number));
-        let numbers =
-            existing.chain(self.being_replaced()).filter(|number| !self.moves.is_extra(agent(*number)));
-        self.with_groups(numbers.filter(|number| !self.changes.remove.contains(&agent(*number))))
+    /// Lists the agents that are lost or were never created, without extra ones and those that are removed.
+    pub(in crate::cluster) fn missing(&self) -> impl Iterator<Item = &RecordedNode<'a>> {
+        self.staying().filter(|agent| agent.is_missing())
     }
 
-    /// Returns the existing agents.
-    pub(in crate::cluster) fn existing(self) -> impl Iterator<Item = u16> + use<'a> {
-        let machines = self.machines().filter(|(_, state)| *state != MachineState::BeingDestroyed);
-        machines.map(|(number, _)| number)
-    }
-
-    /// Returns the agents that have a virtual machine, in whatever state.
-    fn machines(self) -> impl Iterator<Item = (u16, MachineState)> + use<'a> {
-        self.observed.machines.iter().filter_map(move |machine| {
-            let node = identity::node_of(&self.spec.cluster.name, &machine.reference.name)?;
-            (node.role == Role::Agent).then_some((node.number, machine.state))
-        })
+    /// Returns the numbers that no agent of another group may get: those of machines, and those of agents with a data disk.
+    pub(super) fn taken(&self) -> Groups<'a> {
+        groups(
+            self.agents
+                .iter()
+                .filter(|agent| agent.machine.is_some() || agent.is_missing() && agent.data_disk.is_some()),
+        )
     }
 
     /// Returns the group in which the agent was created.
-    pub(in crate::cluster) fn group(self, number: u16) -> Option<&'a str> {
-        self.observed.group_of(&self.host_name(number))
+    pub(in crate::cluster) fn group(&self, number: u16) -> Option<&'a str> {
+        self.agents[self.agents.binary_search_by_key(&number, |agent| agent.name.number).ok()?].group
     }
 
-    fn with_groups(self, numbers: impl Iterator<Item = u16>) -> Groups<'a> {
-        numbers.map(|number| (number, self.group(number))).collect()
-    }
-
-    fn host_name(self, number: u16) -> String {
-        node::host_name_of(self.spec, agent(number))
-    }
-
-    /// Returns true if an earlier run has started to remove this agent for good.
-    pub(in crate::cluster) fn is_being_removed(self, number: u16) -> bool {
-        let machine = self.observed.machine(&self.host_name(number));
-        machine.and_then(|machine| self.observed.pending_removal(machine)) == Some(PendingRemoval::Permanent)
-    }
-
-    /// Returns the agents whose replacement an earlier run has started, even if their machine is gone.
-    fn being_replaced(self) -> impl Iterator<Item = u16> + use<'a> {
-        self.observed.tags().filter_map(move |(key, mark)| {
-            let node = identity::node_of_tag(&self.spec.cluster.name, key)?;
-            let name = node::host_name_of(self.spec, node);
-            let replaced = *key == identity::pending_removal_tag(&name) && identity::marks_replacement(mark);
-            (replaced && node.role == Role::Agent).then_some(node.number)
+    /// Lists the agents that neither this command nor an earlier run removes, without extra ones.
+    fn staying(&self) -> impl Iterator<Item = &RecordedNode<'a>> {
+        let Desired { changes, moves, .. } = self.desired;
+        self.agents.iter().filter(|agent| {
+            agent.state != NodeState::Leaving
+                && !moves.is_extra(agent.name)
+                && !changes.remove.contains(&agent.name)
         })
     }
 }
 
-fn agent(number: u16) -> NodeName {
-    NodeName { role: Role::Agent, number }
+fn groups<'a: 'b, 'b>(agents: impl Iterator<Item = &'b RecordedNode<'a>>) -> Groups<'a> {
+    agents.map(|agent| (agent.name.number, agent.group)).collect()
 }

@@ -35,7 +35,7 @@ impl Desired {
         Some(NodeEndpoint {
             node: Node { address: machine.address.unwrap_or(node.address), ..node },
             public_address: observed.public_address()?.address,
-            host_key: observed.tag(&identity::host_key_tag(host_name))?.parse().ok()?,
+            host_key: observed.record().host_key(host_name)?.parse().ok()?,
             masters: Arc::clone(masters),
         })
     }

@@ -1,32 +1,28 @@
 //! The cluster without what the file adds or removes: repairs change only nodes that existed.
 
-use std::collections::BTreeSet;
-
 use super::Desired;
-use crate::{
-    cluster::state::{Observed, identity},
-    config::Role,
-};
+use crate::cluster::{record::NodeState, state::Observed};
 
 impl Desired {
     /// Returns the cluster with the numbers of masters and agents that it had, whatever the file says now. A node
-    /// has existed if its host key is known.
+    /// has existed if the roster has it.
     #[must_use]
     pub fn existing(&self, observed: &Observed) -> Self {
         let mut spec = self.spec.clone();
         // While the number of masters changes, there are several tags.
-        let mut masters = observed.tags().filter_map(|(key, _)| identity::masters_of_tag(key));
+        let mut masters = observed.record().master_counts();
         if let (Some(only), None) = (masters.next(), masters.next()) {
             spec.cluster.masters = only;
         }
         let agents = self.agent_choice(observed);
         let kept = agents.kept();
-        let known = observed.tags().filter_map(|(key, _)| identity::node_of_tag(self.cluster(), key));
-        let known = known.filter(|node| node.role == Role::Agent).map(|node| node.number);
-        let known = known.collect::<BTreeSet<_>>();
         let count = |group: Option<&str>, wanted: u16| {
             let there = kept.values().filter(|other| **other == group).count();
-            let known = known.iter().filter(|number| agents.group(**number) == group).count();
+            let known = agents
+                .agents
+                .iter()
+                .filter(|agent| agent.group == group && agent.state != NodeState::Leaving)
+                .count();
             u16::try_from(usize::from(wanted).min(known).max(there)).unwrap_or(u16::MAX)
         };
         spec.cluster.agents = count(None, spec.cluster.agents);

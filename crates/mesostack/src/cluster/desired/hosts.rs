@@ -17,9 +17,9 @@ impl Desired {
     }
 }
 
-/// Returns the value of a node's [`identity::hosts_tag`] once it has these lines. Without lines it has no tag.
+/// Returns the digest that is recorded for a node once it has these lines. Without lines none is recorded.
 ///
-/// The value depends on the host key, so it does not apply to the node's next machine.
+/// The digest depends on the host key, so it does not apply to the node's next machine.
 pub(in crate::cluster) fn hosts_mark(lines: &str, host_key: Option<&str>) -> Option<String> {
     (!lines.is_empty()).then(|| {
         let digest = Sha256::digest(format!("{lines}{}", host_key.unwrap_or_default()));

@@ -8,6 +8,7 @@ mod existing;
 mod hosts;
 mod moves;
 mod numbers;
+mod sizes;
 mod spare_addresses;
 
 use std::{borrow::Cow, net::Ipv4Addr};
@@ -18,7 +19,10 @@ use ipnet::Ipv4Net;
 pub(super) use self::{agents::AgentChoice, hosts::hosts_mark};
 pub use self::{agents::RequestedChanges, moves::MoveOptions};
 use crate::{
-    cluster::state::{HasName, NameIndex, Observed, OpenPortRange, VirtualMachine, identity},
+    cluster::{
+        record::{SetUpMark, TagKind},
+        state::{HasName, NameIndex, Observed, OpenPortRange, VirtualMachine, identity},
+    },
     config::{self, AntiAffinity, CustomSize, DiskSize, Node, NodeName, Role, Spec},
     node::{self, AgentInfo, Ensemble, Facts},
     protection::Protection,
@@ -94,6 +98,12 @@ pub struct WantedMachine {
     pub root_disk: Option<DiskSize>,
     /// Configuration key that sets the size of the root disk.
     pub(crate) root_disk_path: Cow<'static, str>,
+}
+
+impl WantedMachine {
+    pub(in crate::cluster) fn is_master(&self) -> bool {
+        self.node.role == Role::Master
+    }
 }
 
 impl HasName for WantedMachine {
@@ -187,7 +197,7 @@ impl Desired {
     /// Returns the protection that the nodes are to be configured with. An existing cluster keeps its own until the command
     /// requests another one.
     pub fn protection(&self, observed: &Observed) -> Option<Protection> {
-        let exists = observed.tags().any(|(key, _)| identity::is_own_tag(key));
+        let exists = observed.record().own_keys().next().is_some();
         let initial = || Protection::of_new_cluster(self.spec.security.measures).filter(|_| !exists);
         let current = || match self.has_lost_secrets(observed) {
             true => observed.protection().map(Protection::with_lost_secrets),
@@ -199,17 +209,12 @@ impl Desired {
     /// Returns true if nodes were set up and there are no masters any more. New masters make new passwords, so the agents have
     /// to be configured again.
     pub(super) fn has_lost_secrets(&self, observed: &Observed) -> bool {
-        let was_set_up =
-            observed.tags().any(|(key, _)| identity::node_of_set_up_tag(self.cluster(), key).is_some());
+        let record = observed.record();
         // A recovery removes the number of masters. It can be killed while it replaces the tags of the agents.
-        let is_recovering = observed.protection().is_some()
-            && !observed.tags().any(|(key, _)| identity::masters_of_tag(key).is_some());
+        let is_recovering = observed.protection().is_some() && !record.has(TagKind::Masters);
         let mut usable = observed.machines.iter().filter(|machine| machine.state.is_usable());
-        (was_set_up || is_recovering)
-            && !usable.any(|machine| {
-                let node = identity::node_of(self.cluster(), &machine.reference.name);
-                node.is_some_and(|node| node.role == Role::Master)
-            })
+        (record.has(TagKind::SetUp) || is_recovering)
+            && !usable.any(|machine| self.role_of(machine) == Some(Role::Master))
     }
 
     /// Returns a node of the cluster; none if the file leaves no address or port for it.
@@ -219,7 +224,7 @@ impl Desired {
     }
 
     pub(super) fn agent_choice<'a>(&'a self, observed: &'a Observed) -> AgentChoice<'a> {
-        AgentChoice { spec: &self.spec, changes: &self.changes, moves: &self.moves, observed }
+        AgentChoice { desired: self, agents: observed.roster(self.cluster(), Role::Agent) }
     }
 
     fn with_agents(self, agents: Vec<Node>) -> Self {
@@ -287,19 +292,29 @@ impl Desired {
         self.machines.iter().take_while(|machine| machine.node.role == Role::Master)
     }
 
-    /// Returns the value of the tag that says: this machine was set up with this configuration, for an
+    /// Returns the mark that says: this machine was set up with this configuration, for an
     /// ensemble of this size.
-    pub(crate) fn set_up_mark(&self, node: &Node, ensemble: Ensemble, machine: &Id, facts: &Facts) -> String {
+    pub(crate) fn set_up_mark(
+        &self,
+        node: &Node,
+        ensemble: Ensemble,
+        machine: &Id,
+        facts: &Facts,
+    ) -> SetUpMark {
         let configuration = node::render_with_ensemble(&self.spec, ensemble, node, facts);
-        let masters = (node.role == Role::Master).then_some(ensemble.masters);
-        let mark = identity::set_up_mark(machine.as_str(), &configuration.digest, masters);
         match node.role {
             Role::Master => {
                 let short = |unit| configuration.restart_digest(unit)[..8].to_owned();
-                identity::with_service_digests(&mark, &node::Unit::OF_MASTERS.map(short))
+                SetUpMark::of_master(
+                    machine,
+                    &configuration.digest,
+                    ensemble.masters,
+                    &node::Unit::OF_MASTERS.map(short),
+                )
             }
             Role::Agent => {
-                identity::with_agent_info(mark, AgentInfo::from_flags(&self.spec.agent_flags(node)).encode())
+                let info = AgentInfo::from_flags(&self.spec.agent_flags(node)).encode();
+                SetUpMark::of_agent(machine, &configuration.digest, info.as_deref())
             }
         }
     }

@@ -10,29 +10,26 @@ pub(in crate::cluster) type Groups<'a> = BTreeMap<u16, Option<&'a str>>;
 pub(super) struct KnownNumbers<'a> {
     /// Agents that exist or are being replaced, without those that are being removed.
     pub(super) kept: Groups<'a>,
-    /// All virtual machines, also those that are being removed.
-    pub(super) machines: Groups<'a>,
-    /// Agents without a virtual machine whose group is recorded.
-    pub(super) lost: Groups<'a>,
+    /// Agents without a virtual machine, in the order in which they get the places that their group has left.
+    pub(super) missing: Vec<(u16, Option<&'a str>)>,
+    /// Numbers that are not free for another group.
+    pub(super) taken: Groups<'a>,
 }
 
 /// Chooses the numbers of all groups: for each group first the lowest of its own, then the lowest free ones.
 ///
-/// A machine's number is never free for another group. So the change of one group does not move the agents of another.
+/// The change of one group does not move the agents of another group.
 pub(super) fn choose_numbers<'a>(wanted: &[(Option<&'a str>, u16)], known: &KnownNumbers<'_>) -> Groups<'a> {
     let mut chosen = Groups::new();
     for (group, count) in wanted {
-        let own = |numbers: &Groups<'_>| {
-            let own = numbers.iter().filter(|(_, other)| *other == group);
-            own.map(|(number, _)| *number).collect::<Vec<_>>()
-        };
-        // Without a group there is no record, and the lowest free number takes the place of a lost one.
-        let numbers = own(&known.kept).into_iter().chain(own(&known.lost));
-        chosen.extend(numbers.take((*count).into()).map(|number| (number, *group)));
+        let agents =
+            known.kept.iter().map(|(number, group)| (*number, *group)).chain(known.missing.iter().copied());
+        let own = agents.filter(|(_, other)| other == group).take((*count).into());
+        chosen.extend(own.map(|(number, _)| (number, *group)));
     }
     for (group, count) in wanted {
         let missing = usize::from(*count) - chosen.values().filter(|other| *other == group).count();
-        let others = known.machines.iter().filter(|(_, other)| *other != group);
+        let others = known.taken.iter().filter(|(_, other)| *other != group);
         let others = others.map(|(number, _)| *number).collect::<BTreeSet<_>>();
         let free = (1..=u16::MAX).filter(|number| !chosen.contains_key(number) && !others.contains(number));
         let free = free.take(missing).collect::<Vec<_>>();
@@ -54,7 +51,7 @@ mod tests {
     }
 
     fn existing<'a>(of: &[(Option<&'a str>, &[u16])]) -> KnownNumbers<'a> {
-        KnownNumbers { kept: groups(of), machines: groups(of), lost: Groups::new() }
+        KnownNumbers { kept: groups(of), taken: groups(of), missing: Vec::new() }
     }
 
     #[test]
@@ -84,8 +81,8 @@ mod tests {
 
     #[test]
     fn a_lost_agent_comes_back_in_its_group() {
-        let lost = groups(&[(Some("gpu"), &[5])]);
-        let known = KnownNumbers { lost, ..existing(&[(NONE, &[1]), (Some("gpu"), &[4])]) };
+        let missing = vec![(5, Some("gpu"))];
+        let known = KnownNumbers { missing, ..existing(&[(NONE, &[1]), (Some("gpu"), &[4])]) };
         assert_eq!(
             choose_numbers(&[(NONE, 2), (Some("gpu"), 2)], &known),
             groups(&[(NONE, &[1, 2]), (Some("gpu"), &[4, 5])])
@@ -102,7 +99,7 @@ mod tests {
             let machines = there.iter().map(|(number, group)| (*number, NAMES[*group])).collect::<Groups<'_>>();
             let mut kept = machines.clone();
             kept.retain(|number, _| !leaving.contains(number));
-            let known = KnownNumbers { kept: kept.clone(), machines: machines.clone(), lost: Groups::new() };
+            let known = KnownNumbers { kept: kept.clone(), taken: machines.clone(), missing: Vec::new() };
             let wanted = NAMES.into_iter().zip(counts).collect::<Vec<_>>();
             let chosen = choose_numbers(&wanted, &known);
             for (group, count) in &wanted {
@@ -120,7 +117,7 @@ mod tests {
             for (number, group) in &chosen {
                 prop_assert!(machines.get(number).is_none_or(|other| other == group), "{number} runs in another group");
             }
-            let next = KnownNumbers { kept: chosen.clone(), machines: chosen.clone(), lost: Groups::new() };
+            let next = KnownNumbers { kept: chosen.clone(), taken: chosen.clone(), missing: Vec::new() };
             prop_assert_eq!(choose_numbers(&wanted, &next), chosen, "and again the same");
         }
 

@@ -5,11 +5,13 @@ use std::collections::BTreeMap;
 use cloudstack::{Client, Id, resource::*};
 use futures::try_join;
 
-use super::{ClusterResources, TemplatesAndOfferings, convert, key_pairs::KeyPairs, list_all};
+use super::{ClusterResources, TemplatesAndOfferings, key_pairs::KeyPairs, list_all};
 use crate::cluster::{
+    convert,
     desired::Desired,
     error::Error,
-    state::{DataDisk, Network, Observed, Obstacle, identity},
+    record::{Entry, TagKind},
+    state::{DataDisk, Network, Observed, Obstacle},
 };
 
 /// SSH port of every node.
@@ -56,16 +58,16 @@ impl Observed {
             list_all(client, ListVolumes::new().zone_id(&network.zone.id)),
         )?;
         // An adopted cluster keeps its address.
-        let known = network.tags.contains_key(identity::ADOPTED_CLUSTER);
-        let known = known.then(|| network.tags.get(identity::ADOPTED_ADDRESS)).flatten();
-        let known = addresses.iter().find(|address| known.is_some_and(|id| address.id == **id));
+        let known = network.record().adopted_address().filter(|_| network.record().is_adopted());
+        let known = addresses.iter().find(|address| known.is_some_and(|id| address.id == *id));
         let address = known.map(|address| address.id.clone());
         let Some(address) = address.or_else(|| address_of_nodes(&forwards, &addresses)) else {
             let message = format!("network {} has no public address", network.reference.name);
             return Ok(Err(Obstacle::new("network.name", message)
                 .with_help("mesostack reaches nodes by a public address of their network")));
         };
-        let before = network.tags.insert(identity::ADOPTED_ADDRESS.to_owned(), address.to_string());
+        let unchanged = network.clone();
+        network.change_record(&[Entry::AdoptedAddress(&address).tag()], &[]);
         let existing = ClusterResources {
             network: Some(network),
             duplicate_networks: Vec::new(),
@@ -80,12 +82,7 @@ impl Observed {
         let disks = volumes.iter().filter(|volume| volume.type_ == "DATADISK").map(DataDisk::of);
         observed.data_disks.of_others = disks.filter(|disk| !disk.is_tagged).collect();
         // The tag was needed only to read the rules of the right address.
-        if let Some(network) = &mut observed.network {
-            match before {
-                Some(before) => network.tags.insert(identity::ADOPTED_ADDRESS.to_owned(), before),
-                None => network.tags.remove(identity::ADOPTED_ADDRESS),
-            };
-        }
+        observed.network = Some(unchanged);
         Ok(Ok((observed, address)))
     }
 }
@@ -143,8 +140,8 @@ fn choose_network(
         );
         return Err(Obstacle::new("network.name", message).with_help(help));
     }
-    let owner = identity::cluster_of(&network.tags);
-    match owner.filter(|owner| *owner != desired.cluster() || network.tags.contains_key(identity::CLUSTER)) {
+    let record = network.record();
+    match record.cluster().filter(|owner| *owner != desired.cluster() || record.has(TagKind::Cluster)) {
         Some(owner) if owner == desired.cluster() => {
             let message = format!("network {wanted} is that of cluster {owner}, which mesostack made");
             Err(Obstacle::new("cluster.name", message)

@@ -12,31 +12,19 @@ use crate::{
             suitable::{CLUSTER_SERVICES, network_offering_problem, zone_problem},
         },
         error::Error,
-        planner::{self, limits},
-        state::{
-            Catalogue, Observed, Obstacle, OfferedSizes, ResourceRef, Size,
-            templates::{is_simulator, is_unmanaged, marathon_version, simulated_zone_help, task_features},
+        record::templates::{
+            is_simulator, is_unmanaged, marathon_version, simulated_zone_help, task_features,
         },
+        state::{Catalogue, Observed, Obstacle, OfferedSizes, ResourceRef, Size},
     },
     config::{self, BuildAccess},
 };
 
-/// Result of checking a file against the cloud.
-#[derive(Clone, Debug, Default)]
-pub struct Validation {
-    /// Names that the cloud does not have, and everything else that an apply would refuse.
-    pub problems: Vec<Obstacle>,
-    /// Remarks that do not prevent an apply.
-    pub remarks: Vec<String>,
-    /// The existing cluster.
-    pub observed: Observed,
-}
-
-/// Checks everything that an apply needs, in up to 14 calls that change nothing.
-///
-/// # Errors
-/// The API keys are rejected, or a list call fails.
-pub async fn validate(client: &Client, desired: &Desired) -> Result<Validation, Error> {
+/// Reads the cluster, and looks up all names in the file, also those that only an image build needs. The texts are remarks.
+pub(in crate::cluster) async fn read_for_validation(
+    client: &Client,
+    desired: &Desired,
+) -> Result<(Observed, Catalogue, Vec<String>), Error> {
     let spec = &desired.spec;
     let (existing, made_from, networks, zones, network_offerings) = try_join!(
         ClusterResources::read(client, desired),
@@ -56,7 +44,7 @@ pub async fn validate(client: &Client, desired: &Desired) -> Result<Validation, 
         catalogue.look_up_offering(&path, offering, offerings);
     }
     catalogue.look_up_offering("image.offering", &spec.image.offering, offerings);
-    // The plan below checks whether the template is a mesostack image: it knows which templates are in use.
+    // The plan checks whether the template is a mesostack image: it knows which templates are in use.
     catalogue.look_up_image(&spec.image.name, templates, |_| true);
     let base = catalogue.look_up_template("image.base", &spec.image.base, templates);
     let build_offering = catalogue.offerings.get(&spec.image.offering);
@@ -87,28 +75,16 @@ pub async fn validate(client: &Client, desired: &Desired) -> Result<Validation, 
         catalogue.look_up("image.network", "network", name, &networks);
     }
     let observed = Observed::read_details(client, desired, existing, &made_from).await?;
-    let plan = planner::plan(desired, &observed);
-    let remains = plan.unresolved_drift().map(ToString::to_string);
-    let mut remarks = plan.remarks.iter().cloned().chain(remains).collect::<Vec<_>>();
-    let needs = limits::Needs::for_image_build(&catalogue);
-    let mut problems = catalogue.problems;
+    let mut remarks = Vec::new();
     // An existing network serves its cluster, as an adopted one does with a second address.
     let is_named = |offering: &NetworkOffering| {
         resource_ref(&offering.id, &offering.name).matches(&spec.network.offering)
     };
     if observed.network.is_some() && network_offerings.iter().any(is_named) {
-        let unsuitable = problems.extract_if(.., |problem| problem.path == "network.offering");
+        let unsuitable = catalogue.problems.extract_if(.., |problem| problem.path == "network.offering");
         remarks.extend(unsuitable.map(|problem| problem.message));
     }
-    limits::check(&needs, &observed.allowance, &mut problems);
-    for obstacle in plan.obstacles {
-        let is_same =
-            |problem: &Obstacle| problem.path == obstacle.path && problem.message == obstacle.message;
-        if !problems.iter().any(is_same) {
-            problems.push(obstacle);
-        }
-    }
-    Ok(Validation { problems, remarks, observed })
+    Ok((observed, catalogue, remarks))
 }
 
 /// Lists the networks if the file names one for building images.
@@ -231,7 +207,7 @@ impl Catalogue {
             templates.iter().find(|template| template.id == found.id && self.in_zone(template))
         };
         let newest = find(name).map(|template| (&template.id, template.created.unwrap_or_default()));
-        let target = newest.and_then(|(_, created)| observed.upgrade_target(name, created));
+        let target = newest.and_then(|(_, created)| observed.record().upgrade_target(name, created));
         let target = target.filter(|image| find(image).is_some());
         let in_use = |template: &Id| observed.machines.iter().any(|machine| machine.template.id == *template);
         self.look_up_image(desired.changes.image.as_deref().or(target).unwrap_or(name), templates, in_use);

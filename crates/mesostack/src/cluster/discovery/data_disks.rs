@@ -10,7 +10,8 @@ use cloudstack::{
 use super::{find_only, resource_ref, unsuitable};
 use crate::cluster::{
     desired::Desired,
-    state::{DataDisks, DiskOfferingChoice, Observed, Obstacle, identity},
+    record::TagKind,
+    state::{DataDisks, DiskOfferingChoice, Observed, Obstacle},
 };
 
 const OFFERING_KEY: &str = "cluster.data_disk_offering";
@@ -25,7 +26,7 @@ pub(super) async fn read(
     let is_needed = cluster.agent_data_disk.is_some()
         || cluster.groups.iter().any(|group| group.data_disk.is_some())
         || desired.changes.delete_data_disks
-        || observed.tags().any(|(key, _)| identity::is_data_disk_tag(key));
+        || observed.record().has(TagKind::DataDisk);
     let zone = observed.network.as_ref().map(|network| &network.zone).or(observed.catalogue.zone.as_ref());
     let Some(zone) = zone.filter(|_| is_needed) else { return Ok(DataDisks::default()) };
     let volumes = client.list(&ListVolumes::new().type_("DATADISK").zone_id(&zone.id)).await?;

@@ -7,7 +7,8 @@ use cloudstack::{
 
 use crate::cluster::{
     desired::Desired,
-    state::{GivenAddress, Observed, removed::left_network_description},
+    record::is_left_network,
+    state::{GivenAddress, Observed},
 };
 
 /// Reads the state of the given address in up to two calls. Makes none if the file gives no address, or if the cluster has it.
@@ -29,12 +30,10 @@ pub(super) async fn read(
         None => None,
     };
     Ok(Some(match (network, address.state.as_str()) {
-        (Some(network), _) if network.display_text == left_network_description(desired.cluster()) => {
-            GivenAddress::InLeftNetwork {
-                id: address.id,
-                has_router: network.state != NetworkState::Allocated,
-            }
-        }
+        (Some(network), _) if is_left_network(&network, desired.cluster()) => GivenAddress::InLeftNetwork {
+            id: address.id,
+            has_router: network.state != NetworkState::Allocated,
+        },
         (Some(network), _) => GivenAddress::InOtherNetwork(network.name),
         (None, "Free") => GivenAddress::Free(address.id),
         (None, "Reserved") => GivenAddress::Reserved(address.id),

@@ -4,8 +4,11 @@ use std::collections::BTreeSet;
 
 use cloudstack::resource::{PortForwardingRule, VirtualMachine, VirtualMachineState};
 
-use super::convert;
-use crate::cluster::state::{MachineState, Network, Removed, removed};
+use crate::cluster::{
+    convert,
+    record::is_retired,
+    state::{MachineState, Network, Removed},
+};
 
 /// Takes the retired and the destroyed machines out of a network's machines, and the rules of retired ones out of `forwards`.
 ///
@@ -16,7 +19,6 @@ pub(super) fn take(
     network: &Network,
 ) -> Removed {
     let mut found = Removed::default();
-    let is_retired = |machine: &VirtualMachine| removed::retired_host_name(&machine.display_name).is_some();
     let is_destroyed = |machine: &VirtualMachine| machine.state == VirtualMachineState::Destroyed;
     let (gone, others): (Vec<_>, Vec<_>) = std::mem::take(machines)
         .into_iter()

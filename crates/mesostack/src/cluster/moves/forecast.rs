@@ -14,9 +14,9 @@ use super::{
     room::{Move, Room, address_of, by_id, largest_first},
 };
 use crate::{
-    cluster::state::{
-        join_first_few,
-        move_tags::{MoveRecord, application_digest},
+    cluster::{
+        record::{MoveRecord, application_digest},
+        state::join_first_few,
     },
     config::Node,
     node::AGENT_PORT,

@@ -8,7 +8,10 @@ use mesos::{
 
 use super::forecast;
 use crate::{
-    cluster::{state::move_tags::MoveRecord, test_model::desired},
+    cluster::{
+        record::{MoveRecord, Record},
+        test_model::desired,
+    },
     config::Node,
 };
 
@@ -138,7 +141,7 @@ fn records_are_read_from_their_tags() {
         (MoveRecord::Deactivated(Ipv4Addr::new(10, 0, 0, 7)), "mesostack.moving.agent.10.0.0.7", "told"),
     ] {
         let (key, value) = (key.to_owned(), value.to_owned());
-        assert_eq!(MoveRecord::of_tag((&key, &value)).as_ref(), Some(&record));
+        assert_eq!(Record::of(&[(key.clone(), value.clone())].into()).moves().next().as_ref(), Some(&record));
         assert_eq!(record.tag(), (key, value));
     }
 }

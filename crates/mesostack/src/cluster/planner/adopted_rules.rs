@@ -8,7 +8,7 @@ use crate::{
     cluster::{
         desired::Desired,
         plan::Plan,
-        state::{Observed, PublicAddress, identity, open_ports},
+        state::{Observed, PublicAddress, open_ports},
         steps::{CreatePortForwardingRule, OwnRules},
     },
     config::{MARATHON_PORT, MESOS_PORT},
@@ -16,8 +16,8 @@ use crate::{
 
 /// Returns the public address that others chose, if it is not the source NAT address.
 fn extra_address(observed: &Observed) -> Option<&PublicAddress> {
-    let tag = observed.tag(identity::ADOPTED_ADDRESS)?;
-    observed.public_addresses.iter().find(|address| address.id.as_str() == tag && !address.source_nat)
+    let id = observed.record().adopted_address()?;
+    observed.public_addresses.iter().find(|address| address.id.as_str() == id && !address.source_nat)
 }
 
 /// Returns a remark if there is nothing to replace.

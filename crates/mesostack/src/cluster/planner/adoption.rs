@@ -8,10 +8,11 @@ use crate::{
     cluster::{
         desired::Desired,
         plan::Plan,
-        state::{Observed, identity, observed::with_node_names},
+        record::{Entry, SetUpMark, Tag, TagKind, with_node_names},
+        state::Observed,
         steps::AdoptNetwork,
     },
-    config::{NodeName, Role},
+    config::NodeName,
     node,
 };
 
@@ -32,17 +33,12 @@ pub fn plan_adoption(
     let Some(network) = &observed.network else { return plan };
     let keys = nodes.iter().map(|(node, key)| (node, key.to_string()));
     let tags = node_tags(desired, observed, keys);
-    let known = network.tags.contains_key(identity::ADOPTED_CLUSTER);
-    let owner = match known {
-        true => Vec::new(),
-        false => owner_tags(desired, address),
-    };
+    let (record, owner) = (network.record(), owner_tags(desired, observed, address));
     // An adoption that was interrupted leaves tags, perhaps those of other nodes.
-    let left = network.tags.keys().filter(|key| !known && identity::is_own_tag(key));
-    let left = left.filter(|key| tags.iter().chain(&owner).all(|(tag, _)| tag != *key));
-    let drop = left.cloned().collect::<Vec<_>>();
-    let is_written = |(key, value): &(String, String)| network.tags.get(key) == Some(value);
-    if !(tags.iter().chain(&owner).all(is_written) && drop.is_empty()) {
+    let is_left =
+        |key: &String| !record.is_adopted() && tags.iter().chain(&owner).all(|(other, _)| other != key);
+    let drop = record.own_keys().filter(is_left).collect::<Vec<_>>();
+    if !(tags.iter().chain(&owner).all(|tag| record.has_tag(tag)) && drop.is_empty()) {
         let network = network.reference.name.clone();
         plan.add(AdoptNetwork { network, tags, owner, drop }, [], []);
     }
@@ -61,11 +57,8 @@ pub fn after_adoption(
     // The keys do not matter to a plan, only that they are known.
     let tags = node_tags(desired, observed, nodes.iter().map(|node| (node, String::new())));
     if let Some(network) = &mut after.network {
-        if !network.tags.contains_key(identity::ADOPTED_CLUSTER) {
-            network.tags.extend(owner_tags(desired, address));
-        }
-        network.tags.extend(tags);
-        after.machines = with_node_names(observed.machines.iter().cloned(), &network.tags);
+        network.change_record(&[owner_tags(desired, observed, address), tags].concat(), &[]);
+        after.machines = with_node_names(observed.machines.to_vec(), network.record());
     }
     after
 }
@@ -75,27 +68,23 @@ fn node_tags<'a>(
     desired: &Desired,
     observed: &Observed,
     nodes: impl Iterator<Item = (&'a AdoptedNode, String)>,
-) -> Vec<(String, String)> {
+) -> Vec<Tag> {
     let masters = desired.spec.cluster.masters;
     let mut tags = Vec::new();
     for (node, host_key) in nodes {
         let host_name = node::host_name_of(&desired.spec, node.name);
-        let masters = (node.name.role == Role::Master).then_some(masters);
-        tags.push((identity::host_key_tag(&host_name), host_key));
-        tags.push((identity::set_up_tag(&host_name), identity::adopted_mark(node.machine.as_str(), masters)));
+        let mark = SetUpMark::adopted(&node.machine, node.name.role, masters);
+        tags.extend([Entry::HostKey(&host_name, &host_key), Entry::SetUp(&host_name, &mark)].map(Entry::tag));
     }
     // An adopted cluster may be changing its number of masters. Before, the tag can only be left by an interrupted adoption.
-    let is_adopted = observed.tag(identity::ADOPTED_CLUSTER).is_some();
-    if !is_adopted || super::ensemble::recorded_master_counts(observed).next().is_none() {
-        tags.push((identity::masters_tag(masters), identity::FLAG_VALUE.to_owned()));
+    if !observed.record().is_adopted() || !observed.record().has(TagKind::Masters) {
+        tags.push(Entry::Masters(masters).tag());
     }
     tags
 }
 
-/// Returns the tags that make the network the cluster's.
-fn owner_tags(desired: &Desired, address: &Id) -> Vec<(String, String)> {
-    vec![
-        (identity::ADOPTED_ADDRESS.to_owned(), address.to_string()),
-        (identity::ADOPTED_CLUSTER.to_owned(), desired.cluster().to_owned()),
-    ]
+/// Returns the tags that make the network the cluster's, unless the network is adopted already.
+fn owner_tags(desired: &Desired, observed: &Observed, address: &Id) -> Vec<Tag> {
+    let entries = [Entry::AdoptedAddress(address), Entry::AdoptedCluster(desired.cluster())];
+    entries.into_iter().filter(|_| !observed.record().is_adopted()).map(Entry::tag).collect()
 }

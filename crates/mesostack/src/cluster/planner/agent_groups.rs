@@ -4,26 +4,21 @@ use super::machines::MachineChanges;
 use crate::{
     cluster::{
         desired::{Desired, WantedMachine},
-        state::{Observed, identity},
+        record::{Entry, TagKind},
+        state::Observed,
     },
     counted,
 };
 
-/// Returns the tags that record the groups of new agents.
-pub(super) fn tags(to_create: &[&WantedMachine]) -> impl Iterator<Item = (String, String)> {
-    to_create
-        .iter()
-        .filter_map(|wanted| Some((identity::group_tag(&wanted.host_name), wanted.node.group.clone()?)))
+/// Lists the groups of new agents, as they are recorded.
+pub(super) fn entries<'a>(to_create: &[&'a WantedMachine]) -> impl Iterator<Item = Entry<'a>> {
+    to_create.iter().filter_map(|wanted| Some(Entry::Group(&wanted.host_name, wanted.node.group.as_deref()?)))
 }
 
-/// Returns the tags of former agents whose names go to agents without a group.
-pub(super) fn obsolete_tags(
-    observed: &Observed,
-    to_create: &[&WantedMachine],
-) -> impl Iterator<Item = String> {
+/// Lists the keys of the tags that former agents may have left, whose names go to agents without a group.
+pub(super) fn obsolete_tags(to_create: &[&WantedMachine]) -> impl Iterator<Item = String> {
     let without_group = to_create.iter().filter(|wanted| wanted.node.group.is_none());
-    let tags = without_group.map(|wanted| identity::group_tag(&wanted.host_name));
-    tags.filter(|key| observed.tag(key).is_some())
+    without_group.map(|wanted| TagKind::Group.key_for(&wanted.host_name))
 }
 
 /// Returns why an agent of this group is removed.
@@ -44,7 +39,7 @@ pub(super) fn remark(
     observed: &Observed,
     machines: &MachineChanges<'_>,
 ) -> Option<String> {
-    let group_of = |name: &str| observed.group_of(name);
+    let group_of = |name: &str| observed.record().group(name);
     let has_agents = |group: &str| {
         observed.machines.iter().any(|machine| group_of(&machine.reference.name) == Some(group))
     };

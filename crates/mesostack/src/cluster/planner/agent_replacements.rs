@@ -6,7 +6,8 @@ use crate::{
         RequestedChanges,
         desired::{Desired, WantedMachine},
         plan::Plan,
-        state::{MachineState, Observed, ResourceRef, VirtualMachine, identity},
+        record::{PendingRemoval, Tag},
+        state::{MachineState, Observed, ResourceRef, VirtualMachine},
         steps::{
             CreatePortForwardingRule, Deploy, Discard, Drain, Launch, Leave, RenewHostKey, Return, SSH,
             SetUp, Start,
@@ -36,7 +37,8 @@ pub fn plan_agent_replacements(
     for wanted in desired.machines.iter().filter(|wanted| desired.changes.replaces(&wanted.node)) {
         let machine = observed.machine(&wanted.host_name);
         if let (Some(machine), Some(made_from)) = (machine, made_from(wanted, observed)) {
-            add_replacement(wanted, (machine, observed.replacement_mark(machine)), made_from, &mut plan);
+            let tag = observed.removal_tag(machine, PendingRemoval::Replacement);
+            add_replacement(wanted, (machine, tag), made_from, &mut plan);
         }
     }
     super::data_disks::insert_steps(&desired, observed, &mut plan);
@@ -46,7 +48,7 @@ pub fn plan_agent_replacements(
 
 fn add_replacement(
     wanted: &WantedMachine,
-    (machine, mark): (&VirtualMachine, String),
+    (machine, tag): (&VirtualMachine, Tag),
     (offering, size, template): (ResourceRef, CustomSize, ResourceRef),
     plan: &mut Plan,
 ) {
@@ -54,7 +56,6 @@ fn add_replacement(
     // Masters know the agent by its current address, even if the file now says another one.
     let old_node = Node { address: machine.address.unwrap_or(node.address), ..node.clone() };
     let id = machine.reference.id.clone();
-    let tag = (identity::pending_removal_tag(&host_name), mark);
     let leave = Leave { host_name: host_name.clone(), node: old_node.clone(), tag };
     let mut last = plan.add(leave, [], []);
     if machine.state == MachineState::Running {

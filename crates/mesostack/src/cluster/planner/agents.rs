@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use crate::{
     cluster::{
         desired::Desired,
+        record::NodeState,
         state::{Observed, Obstacle},
     },
     config::{self, AgentGroup, NodeName, Role},
@@ -38,7 +39,8 @@ pub(in crate::cluster) fn check(desired: &Desired, observed: &Observed, obstacle
 /// and existing ones can have higher numbers.
 fn check_addresses_and_ports(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
     let agents = desired.agent_choice(observed);
-    let numbers = agents.existing().chain(agents.numbers().into_keys()).collect::<BTreeSet<_>>();
+    let existing = agents.agents.iter().filter(|agent| agent.exists()).map(|agent| agent.name.number);
+    let numbers = existing.chain(agents.numbers().into_keys()).collect::<BTreeSet<_>>();
     // Maps, because there can be ten thousand agents.
     let (mut addresses, mut ports) = (HashMap::new(), HashMap::new());
     for master in desired.spec.masters() {
@@ -98,7 +100,9 @@ fn check_removals_of_group(
     // All agents of a group that the file no longer has are removed anyway.
     let Some(wanted) = wanted_count(desired, group).map(usize::from) else { return };
     let agents = desired.agent_choice(observed);
-    let left = agents.kept().into_values().filter(|other| *other == group).count();
+    let kept = agents.kept().into_values().filter(|other| *other == group).count();
+    // Lost agents return where the file has places for them.
+    let left = wanted.clamp(kept, kept + agents.missing().filter(|agent| agent.group == group).count());
     if left == wanted {
         return;
     }
@@ -110,9 +114,8 @@ fn check_removals_of_group(
         1 => "there is 1 agent".to_owned(),
         _ => format!("there are {left} agents"),
     };
-    let leaving = agents.existing().filter(|number| agents.is_being_removed(*number));
-    let leaving = leaving.filter(|number| agents.group(*number) == group);
-    let leaving = leaving.map(|number| NodeName { role: Role::Agent, number });
+    let leaving = agents.agents.iter().filter(|agent| agent.exists() && agent.state == NodeState::Leaving);
+    let leaving = leaving.filter(|agent| agent.group == group).map(|agent| agent.name);
     let leaving = leaving.filter(|node| !remove.contains(node)).collect::<BTreeSet<_>>();
     let leaving = match leaving.len() {
         0 => String::new(),

@@ -9,6 +9,7 @@ use crate::{
     cluster::{
         desired::{Desired, WantedMachine},
         plan::Plan,
+        record::host_key_tag,
         state::{Observed, Obstacle, VirtualMachine, identity, removed::KEPT_UNTIL},
     },
     config::{NodeName, majority},
@@ -46,8 +47,8 @@ impl<'a> BlockedNodes<'a> {
         }
         // The host key is recorded before the machine is created. Without a record, anyone could have created
         // the machine.
-        let tag = identity::host_key_tag(name);
-        if observed.tag(&tag).is_none() {
+        if observed.record().host_key(name).is_none() {
+            let tag = host_key_tag(name);
             fit = false;
             let what = format!("virtual machine {name}: host key unknown");
             let note = format!(
@@ -123,7 +124,7 @@ impl<'a> BlockedNodes<'a> {
         let what =
             format!("virtual machine {name}: a destroyed one keeps its address {address} {KEPT_UNTIL}");
         let remedy = "ask the cloud's administrator to expunge it, or wait; then run the command again";
-        let has_served = observed.tag(&identity::set_up_tag(name)).is_some();
+        let has_served = observed.record().set_up_mark(name).is_some();
         let are_all_new = changes.recovers
             || desired.spec.cluster.masters == 1
             || !has_served && observed.machines.is_empty();

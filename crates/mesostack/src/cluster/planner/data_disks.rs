@@ -47,7 +47,19 @@ fn in_use_elsewhere(agent: &str, disk: &DataDisk, observed: &Observed) -> Option
 /// Returns true if the command deletes the disk, since no agent of the file uses it or is to get it.
 fn is_deleted(agent: &str, desired: &Desired, observed: &Observed) -> bool {
     desired.changes.delete_data_disks
-        && desired.machine(agent).is_none_or(|wanted| !desired.gets_data_disk(wanted, observed))
+        && match desired.machine(agent) {
+            Some(wanted) => !desired.gets_data_disk(wanted, observed),
+            None => !is_given_up(agent, desired, observed),
+        }
+}
+
+/// Returns true if a lost agent with a data disk does not return, and the command does not name it. The file then has no place
+/// for the agent. Nobody can say which persistent volumes its disk has.
+fn is_given_up(agent: &str, desired: &Desired, observed: &Observed) -> bool {
+    let node = observed.node(desired.cluster(), agent).filter(|_| desired.machine(agent).is_none());
+    node.is_some_and(|node| {
+        node.is_missing() && node.data_disk.is_some() && !desired.changes.remove.contains(&node.name)
+    })
 }
 
 /// Reports agents whose disks differ from the file, and the disks that are kept without their agents.
@@ -64,7 +76,7 @@ pub(super) fn describe(
         let mounted = observed.mounted_data_disk(name);
         let disk = if stays { mounted } else { mounted.or(gib.and(observed.data_disks.by_agent.get(name))) };
         let difference = match (disk, gib) {
-            (None, _) if stays && observed.tag(&identity::data_disk_tag(name)).is_some() => {
+            (None, _) if stays && observed.record().data_disk(name).is_some() => {
                 let note =
                     format!("the agent cannot start; `mesostack replace {}` corrects it", wanted.node.name());
                 plan.add_unresolved(format!("the data disk of {name} is gone"), note);
@@ -92,6 +104,15 @@ pub(super) fn describe(
     let removed = machines.to_remove.iter().filter(|_| !desired.changes.delete_data_disks);
     let kept = removed.filter_map(|machine| observed.data_disks.by_agent.get(&machine.reference.name));
     plan.remarks.extend(kept_remark(kept));
+    for (agent, disk) in
+        observed.data_disks.by_agent.iter().filter(|(agent, _)| is_given_up(agent, desired, observed))
+    {
+        plan.remarks.push(format!(
+            "{agent} is lost, and is not created again because the file asks for fewer agents. Its data disk {} is kept. To get \
+             the agent back, raise the number in the file, or name another agent with --remove",
+            disk.reference.name
+        ));
+    }
 }
 
 fn kept_remark<'a>(disks: impl Iterator<Item = &'a DataDisk>) -> Option<String> {
@@ -265,7 +286,7 @@ fn insert_removal_from_mesos(
     let removal = || removal_from_mesos(name, wanted.node.clone(), observed);
     let is_stopped = observed.machine(name).is_some_and(|machine| machine.state == MachineState::Stopped);
     match (observed.machine(name), steps.creation) {
-        _ if observed.tag(&identity::host_key_tag(name)).is_none() => {}
+        _ if observed.record().host_key(name).is_none() => {}
         (None, Some(creation)) => insertions.first(removal(), vec![creation], Vec::new()),
         _ if observed.mounted_data_disk(name).is_none() => {}
         (_, Some(creation)) => match (steps.removal, steps.start) {

@@ -41,9 +41,7 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
         let name = format!("{} ({})", network.name, network.id);
         plan.add(DeleteNetwork { name, network: network.id.clone() }, [], []);
     }
-    let tags = observed.tags().map(|(key, _)| key);
-    let tags = tags.filter(|key| identity::is_tag_of_masters(desired.cluster(), key)).cloned();
-    let tags = tags.collect::<Vec<_>>();
+    let tags = observed.record().keys_of_ensemble(desired.cluster());
     let disbanded = (!tags.is_empty()).then(|| plan.add(RemoveMasterTags { tags }, [], []));
     let gone = ours
         .into_iter()
@@ -85,7 +83,7 @@ fn key_pair_to_delete(desired: &Desired, observed: &Observed, plan: &mut Plan) -
     let name = &desired.spec.access.key_pair;
     let registered = observed.key_pair.as_ref()?;
     let same = desired.key.as_ref().is_none_or(|key| key.fingerprint == *registered);
-    if !observed.manages_key_pair(name) || !same {
+    if observed.record().key_pairs().all(|ours| ours.name != name) || !same {
         plan.add_unmanaged(format!("key pair {name}"), "not registered for this cluster; kept");
         return None;
     }

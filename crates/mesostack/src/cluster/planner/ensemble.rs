@@ -70,7 +70,8 @@ use super::blocked_nodes::BlockedNodes;
 use crate::{
     cluster::{
         desired::Desired,
-        state::{MachineState, Observed, Obstacle, identity},
+        record::TagKind,
+        state::{MachineState, Observed, Obstacle},
         steps::Stage,
     },
     config::{Node, NodeName, Role, Spec, majority},
@@ -96,40 +97,38 @@ pub(super) struct EnsembleState {
 impl EnsembleState {
     pub(super) fn of(desired: &Desired, observed: &Observed) -> Self {
         let name = |number| node::host_name_of(&desired.spec, NodeName { role: Role::Master, number });
-        let mark = |number| observed.tag(&identity::set_up_tag(&name(number)));
+        let record = observed.record();
+        let mark = |number| record.set_up_mark(&name(number));
         let machine = |number| observed.machine(&name(number)).filter(|machine| machine.state.is_usable());
         let marked = desired.masters().filter_map(|master| {
             let number = master.node.number;
-            Some(identity::marked_masters(mark(number)?).unwrap_or(0).max(number))
+            Some(mark(number)?.masters().unwrap_or(0).max(number))
         });
         let marked = marked.max();
         // Without machines and marks, no master was configured for the number in the tag.
         let any =
             marked.is_some() || desired.masters().any(|master| observed.machine(&master.host_name).is_some());
-        let written = recorded_master_counts(observed).max().filter(|_| any);
+        let written = record.master_counts().max().filter(|_| any);
         let knows = |number, of: u16| {
-            mark(number).and_then(identity::marked_masters).is_some_and(|masters| masters >= of)
+            mark(number).and_then(|mark| mark.masters()).is_some_and(|masters| masters >= of)
         };
         // While a master may still be configured for fewer, the ensemble grows from that number: see
         // `stages`.
         let known =
             (1..=desired.spec.cluster.masters).rev().find(|of| (1..=*of).all(|number| knows(number, *of)));
         let masters = written.map_or(marked, |written| known.max(Some(written))).unwrap_or(0);
-        let is_marked = |number, id: &str| mark(number).and_then(identity::marked_machine) == Some(id);
         let holds = |number: &u16| {
-            machine(*number).is_some_and(|machine| {
-                mark(*number).is_none() || is_marked(*number, machine.reference.id.as_str())
-            })
+            machine(*number)
+                .is_some_and(|machine| mark(*number).is_none_or(|mark| mark.is_of(&machine.reference.id)))
         };
         let holders = (1..=masters).filter(holds).collect::<BTreeSet<_>>();
-        let once = |number: &u16| mark(*number).is_some_and(|mark| mark != identity::EMPTY_REPLICA);
+        let once = |number: &u16| mark(*number).is_some_and(|mark| !mark.is_empty_replica());
         let gone = (1..=masters).filter(|number| once(number) && !holders.contains(number)).collect();
         // Marks are deleted and written again while masters are reconfigured. An interrupted run can leave
         // none.
-        let proven = observed.tag(identity::RECONFIGURING_MASTERS).is_some()
-            || (1..=masters).any(|number| once(&number));
+        let proven = record.is_reconfiguring_masters() || (1..=masters).any(|number| once(&number));
         let initializers = (1..=masters).filter_map(|number| {
-            let id = observed.tag(&identity::registry_initializer_tag(&name(number)))?;
+            let id = record.initializer(&name(number))?;
             Some((number, machine(number).is_some_and(|machine| machine.reference.id.as_str() == id)))
         });
         Self {
@@ -144,8 +143,7 @@ impl EnsembleState {
     /// Returns the tags for initializing a registry that is initialized already. An interrupted run did not
     /// delete them.
     pub(super) fn obsolete_initializer_tags(&self, observed: &Observed) -> Vec<String> {
-        let tags = observed.tags().map(|(key, _)| key);
-        tags.filter(|key| self.was_healthy && identity::is_registry_initializer_tag(key)).cloned().collect()
+        observed.record().keys(TagKind::Initializer).filter(|_| self.was_healthy).collect()
     }
 
     /// Returns true if a tag must say which masters initialize the registry. Mesos initializes that of an odd
@@ -225,12 +223,6 @@ impl EnsembleState {
     }
 }
 
-/// Returns the numbers of masters in the network's tags. An interrupted run can leave several.
-pub(super) fn recorded_master_counts(observed: &Observed) -> impl Iterator<Item = u16> {
-    let tags = observed.tags().map(|(key, _)| key);
-    tags.filter_map(|key| identity::masters_of_tag(key))
-}
-
 /// Returns the stages in which an ensemble grows from `from` to `to` masters.
 pub(super) fn stages(spec: &Spec, from: u16, to: u16) -> Vec<Stage> {
     let nodes = |numbers: std::ops::RangeInclusive<u16>| -> Vec<Node> {
@@ -267,7 +259,7 @@ pub(super) fn check(
         return;
     }
     let (from, to) = (ensemble_state.masters, desired.spec.cluster.masters);
-    let reconfiguring = observed.tag(identity::RECONFIGURING_MASTERS).is_some();
+    let reconfiguring = observed.record().is_reconfiguring_masters();
     let serves = |number: u16| {
         let name = node::host_name_of(&desired.spec, NodeName { role: Role::Master, number });
         let runs = observed.machine(&name).is_some_and(|machine| machine.state == MachineState::Running);

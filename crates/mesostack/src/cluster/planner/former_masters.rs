@@ -11,9 +11,7 @@ use crate::{
     cluster::{
         desired::Desired,
         plan::Plan,
-        state::{
-            FirewallRule, Observed, OpenPortRange, PortForwardingRule, VirtualMachine, identity, open_ports,
-        },
+        state::{FirewallRule, Observed, OpenPortRange, PortForwardingRule, VirtualMachine, open_ports},
         steps::{Action, ClosePorts, OpenPorts, SSH},
     },
     config::{NodeName, Role},
@@ -22,12 +20,8 @@ use crate::{
 
 /// Returns the number of the last master that the cluster has or had, if it is not in the file any more.
 fn last(desired: &Desired, observed: &Observed) -> Option<u16> {
-    let cluster = desired.cluster();
-    let machines = observed.machines.iter();
-    let machines = machines.filter_map(|machine| identity::node_of(cluster, &machine.reference.name));
-    let tags = observed.tags().filter_map(|(key, _)| identity::node_of_tag(cluster, key));
-    let masters = machines.chain(tags).filter(|node| node.role == Role::Master).map(|node| node.number);
-    masters.max().filter(|last| *last > desired.spec.cluster.masters)
+    let last = observed.roster(desired.cluster(), Role::Master).last()?.name.number;
+    (last > desired.spec.cluster.masters).then_some(last)
 }
 
 /// Returns true if the rule leads to the SSH port of a former master. `machine` is the rule's machine; none if the
@@ -50,7 +44,7 @@ pub(super) fn leads_to_one(
     forward.protocol == "tcp"
         && match machine {
             Some(machine) => machine.reference.name == name,
-            None => observed.tag(&identity::host_key_tag(&name)).is_some(),
+            None => observed.record().host_key(&name).is_some(),
         }
 }
 

@@ -3,7 +3,7 @@
 use crate::cluster::{
     desired::{Desired, adopted, hosts_mark},
     plan::Plan,
-    state::{Observed, identity},
+    state::Observed,
     steps::{Action, WriteHosts},
 };
 
@@ -14,8 +14,8 @@ pub(super) fn add_step(desired: &Desired, observed: &Observed, plan: &mut Plan) 
     let lines = desired.substitute_lines(&observed.substitutes());
     let is_outdated = desired.machines.iter().any(|wanted| {
         let name = &wanted.host_name;
-        let mark = hosts_mark(&lines, observed.tag(&identity::host_key_tag(name)));
-        observed.tag(&identity::hosts_tag(name)) != mark.as_deref()
+        let mark = hosts_mark(&lines, observed.record().host_key(name));
+        observed.record().hosts_digest(name) != mark.as_deref()
             && observed.is_in_service(name)
             && adopted::machine(desired, observed, &wanted.node).is_none()
     });

@@ -13,22 +13,11 @@ use crate::cluster::{
     steps::DeleteKeyPair,
 };
 
-/// Returns the cluster's earlier key pairs with their tags, by name.
-pub(super) fn earlier<'a>(desired: &Desired, observed: &'a Observed) -> BTreeMap<&'a str, &'a str> {
-    let now = &desired.spec.access.key_pair;
-    observed.managed_key_pairs().filter(|(name, _)| !is_same_name(name, now)).collect()
-}
-
-/// Returns the tag for the file's key pair. The fingerprint is added when the key pair is registered: at
-/// planning time the key may not exist yet.
-pub(super) fn tag(desired: &Desired, observed: &Observed) -> String {
-    let name = desired.spec.access.key_pair.as_str();
-    let known = observed.managed_key_pairs().find(|(ours, _)| *ours == name);
-    match (known, observed.tag(identity::KEY_PAIR)) {
-        (Some((_, tag)), _) => tag.to_owned(),
-        (None, None) => identity::KEY_PAIR.to_owned(),
-        (None, Some(_)) => identity::further_key_pair_tag(name),
-    }
+/// Returns the cluster's earlier key pairs with the keys of their tags, by name.
+pub(super) fn earlier<'a>(desired: &Desired, observed: &'a Observed) -> BTreeMap<&'a str, String> {
+    let earlier =
+        observed.record().key_pairs().filter(|pair| !is_same_name(pair.name, &desired.spec.access.key_pair));
+    earlier.map(|pair| (pair.name, pair.key)).collect()
 }
 
 /// Refuses to register a key that has another name already: CloudStack refuses it too, but only after the network is made.
@@ -72,7 +61,7 @@ pub(super) fn delete_earlier(
             None => !identity::is_node_name(desired.cluster(), &machine.reference.name),
         };
         if observed.machines.iter().filter(stays).all(unused) {
-            let action = DeleteKeyPair { name: name.to_owned(), tag: Some(tag.to_owned()) };
+            let action = DeleteKeyPair { name: name.to_owned(), tag: Some(tag) };
             plan.add(action, discarded.to_vec(), []);
         }
     }

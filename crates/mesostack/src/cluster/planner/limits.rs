@@ -117,16 +117,6 @@ impl Needs {
     }
 }
 
-/// Returns true if the plan creates or replaces something, so that limits matter.
-pub(crate) fn is_needed(desired: &Desired, observed: &Observed) -> bool {
-    observed.public_address().is_none()
-        || desired.machines.iter().any(|wanted| {
-            observed.machine(&wanted.host_name).is_none_or(|machine| {
-                !machine.state.is_usable() || desired.must_replace(wanted, observed, machine)
-            })
-        })
-}
-
 /// Returns the limits with the use that is left when the machines of `wanted` are gone, as they are in `after`.
 pub(super) fn after_removal(before: &Observed, after: &Observed, wanted: &[&WantedMachine]) -> Allowance {
     let (with, without) = (Needs::of(before, wanted), Needs::of(after, wanted));
@@ -170,6 +160,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::cluster::discovery::adds_resources;
     use crate::cluster::{RequestedChanges, Size, test_model::*};
 
     fn quota(resource: LimitedResource, limit: u64, used: u64) -> Quota {
@@ -213,7 +204,7 @@ mod tests {
     fn limits_do_not_matter_for_a_finished_cluster() {
         let desired = desired(3, 3);
         let mut observed = complete_cluster(&desired);
-        assert!(!is_needed(&desired, &observed));
+        assert!(!adds_resources(&desired, &observed));
         observed.allowance =
             allowed(vec![quota(LimitedResource::Machines, 0, 6), quota(LimitedResource::Addresses, 0, 1)]);
         observed.allowance.free_address = Some(false);
@@ -255,9 +246,9 @@ mod tests {
             Desired::of(&desired.spec, desired.key.clone())
                 .with_changes(RequestedChanges { replace, ..RequestedChanges::default() })
         };
-        assert!(!is_needed(&asking(&larger, None), &observed), "nothing is made");
+        assert!(!adds_resources(&asking(&larger, None), &observed), "nothing is made");
         let larger = asking(&larger, Some("agent-1"));
-        assert!(is_needed(&larger, &observed));
+        assert!(adds_resources(&larger, &observed));
         // No configuration names the old offering any more, so the machine's own size counts.
         observed.machines[1].size = Size { processors: 2, memory_mib: 2048, ..Size::default() };
         observed.machines[1].offering = named("t1.small");

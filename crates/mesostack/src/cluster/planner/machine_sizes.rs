@@ -1,33 +1,11 @@
-//! Processors and memory of nodes: what a deployment sends, and sizes that are too small.
+//! Nodes with too little memory.
 
-use crate::{
-    cluster::{
-        desired::{Desired, WantedMachine},
-        state::{Catalogue, Obstacle, Size},
-    },
-    config::CustomSize,
-};
+use crate::cluster::{desired::Desired, state::Catalogue};
 
 /// The least memory of a master without a warning, in MiB.
 const MASTER_MIB: u64 = 1024;
 /// The least memory of an agent without a warning, in MiB.
 const AGENT_MIB: u64 = 512;
-
-impl WantedMachine {
-    /// Returns the processors and the memory that a deployment sends. That is nothing for an unknown offering.
-    ///
-    /// # Errors
-    /// The file's values do not fit the offering.
-    pub(crate) fn requested_size(&self, catalogue: &Catalogue) -> Result<CustomSize, Obstacle> {
-        let offered = catalogue.offered_sizes.get(&self.offering);
-        offered.map_or(Ok(CustomSize::default()), |offered| offered.request(&self.size_prefix, self.size))
-    }
-
-    /// Returns the size that a new machine gets; zero where it is not known.
-    pub(super) fn new_size(&self, catalogue: &Catalogue) -> Size {
-        catalogue.sizes.get(&self.offering).copied().unwrap_or_default().with(self.size)
-    }
-}
 
 /// Warns of nodes with too little memory for their daemons, once for each key.
 pub(super) fn remarks(desired: &Desired, catalogue: &Catalogue) -> Vec<String> {

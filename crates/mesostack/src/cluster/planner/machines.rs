@@ -11,18 +11,13 @@ use crate::{
     cluster::{
         desired::{Desired, WantedMachine, adopted},
         plan::Plan,
+        record::{Entry, SetUpMark, Tag},
         state::{MachineState, Observed, Obstacle, ResourceRef, VirtualMachine, identity},
         steps::{AwaitHealth, Deploy, InitializeRegistry, Launch, MarkSetUp, RollOut, SetUp, Stage, Start},
     },
     config::{Bootstrap, CustomSize, Role},
     node::{self, Ensemble},
 };
-
-impl WantedMachine {
-    pub(in crate::cluster) fn is_master(&self) -> bool {
-        self.node.role == Role::Master
-    }
-}
 
 /// Wanted and existing machines by what has to happen to them.
 #[derive(Debug, Default)]
@@ -439,16 +434,15 @@ pub(super) fn reconfiguration_marks(
     desired: &Desired,
     observed: &Observed,
     to_configure: &NodesToConfigure<'_>,
-) -> Vec<(String, String)> {
+) -> Vec<Tag> {
     let ensemble = Ensemble::of(desired.spec.cluster.masters);
     let to_configure = to_configure.all().filter(|wanted| !is_set_up(desired, wanted, observed, ensemble));
     let marks = to_configure.filter_map(|wanted| {
-        let (key, machine) = (identity::set_up_tag(&wanted.host_name), observed.machine(&wanted.host_name)?);
-        let mark = observed.tag(&key)?;
-        let this = identity::marked_machine(mark) == Some(machine.reference.id.as_str());
-        this.then(|| match wanted.is_master() {
-            true => (identity::RECONFIGURING_MASTERS.to_owned(), identity::FLAG_VALUE.to_owned()),
-            false => (key, identity::reconfiguring_mark(mark)),
+        let name = &wanted.host_name;
+        let mark = observed.record().set_up_mark(name).filter(|_| observed.was_set_up(name))?;
+        Some(match wanted.is_master() {
+            true => Entry::ReconfiguringMasters.tag(),
+            false => Entry::SetUp(name, &mark.reconfiguring()).tag(),
         })
     });
     marks.collect()
@@ -456,11 +450,11 @@ pub(super) fn reconfiguration_marks(
 
 /// Returns true if the mark says that this machine has this configuration, for an ensemble of this size.
 fn is_set_up(desired: &Desired, wanted: &WantedMachine, observed: &Observed, ensemble: Ensemble) -> bool {
-    if wanted.is_master() && observed.tag(identity::RECONFIGURING_MASTERS).is_some() {
+    if wanted.is_master() && observed.record().is_reconfiguring_masters() {
         return false;
     }
     let mark = wanted_mark(desired, wanted, observed, ensemble);
-    mark.is_some_and(|mark| observed.tag(&identity::set_up_tag(&wanted.host_name)) == Some(&mark))
+    mark.is_some() && observed.record().set_up_mark(&wanted.host_name) == mark
 }
 
 /// Returns the mark that a node's present machine has after its set-up.
@@ -469,7 +463,7 @@ pub(super) fn wanted_mark(
     wanted: &WantedMachine,
     observed: &Observed,
     ensemble: Ensemble,
-) -> Option<String> {
+) -> Option<SetUpMark> {
     let (machine, address) = (observed.machine(&wanted.host_name)?, observed.public_address()?);
     let facts = node::Facts {
         public_address: address.address,

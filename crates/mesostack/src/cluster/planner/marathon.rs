@@ -5,7 +5,8 @@ use crate::{
     cluster::{
         desired::Desired,
         plan::Plan,
-        state::{Observed, ResourceRef, identity},
+        record::{Entry, TagKind},
+        state::{Observed, ResourceRef},
         steps::{Action, SwitchMarathon, WriteTags},
     },
     config::{NodeName, Role},
@@ -20,11 +21,8 @@ pub fn plan_marathon(
     is_over: bool,
 ) -> Plan {
     let mut plan = empty_plan(desired, observed);
-    let tag = identity::MARATHON_STOPPED.to_owned();
-    let marked = (!is_over && observed.tag(&tag).is_none()).then(|| {
-        let set = vec![(tag.clone(), identity::FLAG_VALUE.to_owned())];
-        plan.add(WriteTags { set, host_keys: Vec::new(), drop: Vec::new() }, [], [])
-    });
+    let marked = (!is_over && !observed.is_marathon_stopped())
+        .then(|| plan.add(WriteTags::setting(vec![Entry::MarathonStopped.tag()]), [], []));
     let mut switched = Vec::new();
     for (names, runs) in [(start, true), (stop, false)] {
         let is_named = |number| names.contains(&NodeName { role: Role::Master, number });
@@ -34,7 +32,7 @@ pub fn plan_marathon(
         }
     }
     if is_over {
-        plan.add(WriteTags { set: Vec::new(), host_keys: Vec::new(), drop: vec![tag] }, switched, []);
+        plan.add(WriteTags::removing(vec![TagKind::MarathonStopped.key()]), switched, []);
     }
     plan
 }
@@ -77,12 +75,5 @@ impl Plan {
         self.steps
             .iter()
             .any(|step| matches!(&step.action, Action::Deploy(deploy) if deploy.node.role == Role::Master))
-    }
-}
-
-impl Observed {
-    /// Returns whether an upgrade has stopped Marathon on masters, and was interrupted.
-    pub fn is_marathon_stopped(&self) -> bool {
-        self.tag(identity::MARATHON_STOPPED).is_some()
     }
 }

@@ -13,7 +13,7 @@ use crate::{
     cluster::{
         desired::Desired,
         plan::Plan,
-        state::{FirewallRule, Observed, OpenPortRange, PortForwardingRule, VirtualMachine, identity},
+        state::{FirewallRule, Observed, OpenPortRange, PortForwardingRule, VirtualMachine},
         steps::{DeletePortForwardingRule, SSH},
     },
     config::{AgentAccess, NodeName, Role},
@@ -133,19 +133,14 @@ fn agent_of(
     let led_there = match machine {
         Some(machine) => machine.reference.name == name,
         // CloudStack does not show a machine that is being removed, but its host key tag still exists.
-        None => observed.tag(&identity::host_key_tag(&name)).is_some(),
+        None => observed.record().host_key(&name).is_some(),
     };
     led_there.then_some(name)
 }
 
 /// Returns the range of ports of all existing, former and wanted agents.
 fn ports(desired: &Desired, observed: &Observed) -> Option<(u16, u16)> {
-    let cluster = desired.cluster();
-    let machines = observed.machines.iter();
-    let machines = machines.filter_map(|machine| identity::node_of(cluster, &machine.reference.name));
-    let tags = observed.tags().map(|(key, _)| key);
-    let tags = tags.filter_map(|key| identity::node_of_tag(cluster, key));
-    let agents = machines.chain(tags).filter(|node| node.role == Role::Agent).map(|node| node.number);
+    let agents = observed.roster(desired.cluster(), Role::Agent).into_iter().map(|agent| agent.name.number);
     let count = agents.chain([desired.spec.cluster.all_agents()]).max().filter(|count| *count > 0)?;
     let first = desired.spec.access.first_agent_port;
     Some((first, first.saturating_add(count - 1)))

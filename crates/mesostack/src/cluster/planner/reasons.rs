@@ -7,7 +7,8 @@ use super::{
 use crate::{
     cluster::{
         desired::{Desired, WantedMachine},
-        state::{MachineState, Observed, identity},
+        record::{NodeState, SetUpMark},
+        state::{MachineState, Observed},
     },
     config::{Node, Role},
     counted,
@@ -21,19 +22,16 @@ pub(super) fn for_creating(
     machines: &MachineChanges<'_>,
 ) -> Option<String> {
     let name = wanted.host_name.as_str();
-    let tag = |key: String| observed.tag(&key);
     if machines.destroys(name) {
         // The step that removes the old machine shows the reason.
         return None;
     }
-    let why = if tag(identity::pending_removal_tag(name)).is_some_and(identity::marks_replacement) {
-        "an earlier run started to replace it"
-    } else if tag(identity::set_up_tag(name)).is_some_and(|mark| mark != identity::EMPTY_REPLICA) {
-        "its machine is gone"
-    } else {
-        // The host key tag is written before the machine is created.
-        tag(identity::host_key_tag(name))?;
-        "its machine is gone, or an earlier run was interrupted before it was created"
+    let why = match observed.node_state(name) {
+        NodeState::BeingReplaced => "an earlier run started to replace it",
+        NodeState::Lost | NodeState::Leaving | NodeState::Retired => "its machine is gone",
+        // The host key is recorded before the machine is created.
+        _ if observed.record().host_key(name).is_none() => return None,
+        _ => "its machine is gone, or an earlier run was interrupted before it was created",
     };
     Some(why.to_owned())
 }
@@ -56,17 +54,16 @@ pub(super) fn for_configuring(
 ) -> String {
     let name = wanted.host_name.as_str();
     let masters = desired.spec.cluster.masters;
-    let id = observed.machine(name).map(|machine| machine.reference.id.as_str());
-    let broken_off = wanted.is_master() && observed.tag(identity::RECONFIGURING_MASTERS).is_some();
-    let why = match observed.tag(&identity::set_up_tag(name)) {
+    let broken_off = wanted.is_master() && observed.record().is_reconfiguring_masters();
+    let why = match observed.record().set_up_mark(name).filter(|mark| !mark.is_empty_replica()) {
         _ if to_configure.new_machines.contains(name) => "its machine is replaced",
         _ if to_configure.started_machines.contains(name) => "its machine did not run",
-        None | Some(identity::EMPTY_REPLICA) => "it was never seen healthy",
-        Some(mark) if identity::marked_machine(mark) != id => "its machine is not the one that was set up",
-        Some(mark) if broken_off || identity::is_reconfiguring_mark(mark) => {
+        None => "it was never seen healthy",
+        Some(_) if !observed.was_set_up(name) => "its machine is not the one that was set up",
+        Some(mark) if broken_off || mark.is_reconfiguring() => {
             "a run that changed its configuration was interrupted"
         }
-        Some(mark) if wanted.is_master() && identity::marked_masters(mark) != Some(masters) => {
+        Some(mark) if wanted.is_master() && mark.masters() != Some(masters) => {
             return format!("it is configured for another number of masters than {masters}");
         }
         Some(_) if !wanted.is_master() => match new_id_reason(desired, observed, &wanted.node) {
@@ -76,20 +73,20 @@ pub(super) fn for_configuring(
             None => "its configuration changed; mesos-agent can restart, and keeps its tasks",
         },
         Some(mark) => {
-            let wanted = wanted_mark(desired, wanted, observed, Ensemble::of(masters)).unwrap_or_default();
-            return format!("its configuration changed; {}", restarts(mark, &wanted));
+            let wanted = wanted_mark(desired, wanted, observed, Ensemble::of(masters));
+            let after = wanted.as_ref().map(SetUpMark::service_digests).unwrap_or_default();
+            return format!("its configuration changed; {}", restarts(&mark.service_digests(), &after));
         }
     };
     why.to_owned()
 }
 
-/// Says which services of a master restart when its mark changes.
-fn restarts(before: &str, after: &str) -> String {
-    let (before, after) = (identity::marked_service_digests(before), identity::marked_service_digests(after));
+/// Says which services of a master restart when their digests change.
+fn restarts(before: &[&str], after: &[&str]) -> String {
     if before.len() != after.len() {
         return "all its services can restart".to_owned();
     }
-    let units = Unit::OF_MASTERS.into_iter().zip(before.iter().zip(&after));
+    let units = Unit::OF_MASTERS.into_iter().zip(before.iter().zip(after));
     let changed =
         units.filter(|(_, (before, after))| before != after).map(|(unit, _)| unit).collect::<Vec<_>>();
     // Marathon exits with its ZooKeeper server.
@@ -110,8 +107,8 @@ pub(in crate::cluster) fn new_id_reason(
     observed: &Observed,
     node: &Node,
 ) -> Option<String> {
-    let mark = observed.tag(&identity::set_up_tag(&node::host_name(&desired.spec, node)));
-    let before = identity::marked_agent_info(mark.filter(|_| node.role == Role::Agent)?);
+    let mark = observed.record().set_up_mark(&node::host_name(&desired.spec, node));
+    let before = mark.as_ref().filter(|_| node.role == Role::Agent)?.agent_info();
     let info = AgentInfo::from_flags(&desired.spec.agent_flags(node));
     let restart = match AgentInfo::decode(before) {
         _ if info.encode().unwrap_or_default() == before => RestartEffect::Continues,

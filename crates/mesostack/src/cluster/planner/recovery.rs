@@ -8,7 +8,8 @@ use crate::{
     cluster::{
         desired::Desired,
         plan::Plan,
-        state::{MachineState, Observed, Obstacle, VirtualMachine, identity},
+        record::{Entry, TagKind},
+        state::{MachineState, Observed, Obstacle, VirtualMachine},
         steps::{Destroy, RemoveMasterTags, WriteTags},
     },
     config::Role,
@@ -17,13 +18,6 @@ use crate::{
 /// Returns true if most masters are lost with their data, so that `apply` refuses to go on.
 pub fn has_lost_masters(desired: &Desired, observed: &Observed) -> bool {
     EnsembleState::of(desired, observed).report_lost_majority(&mut Vec::new())
-}
-
-impl Observed {
-    /// Returns the file with the masters' data, if a recovery was interrupted.
-    pub fn interrupted_recovery(&self) -> Option<&str> {
-        self.tag(identity::RECOVERING)
-    }
 }
 
 /// Refuses other changes while the data of the lost masters is not back.
@@ -41,10 +35,7 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
 /// that still counts as lost.
 pub fn plan_masters_removal(desired: &Desired, observed: &Observed, saved: Option<&str>) -> Plan {
     let mut plan = empty_plan(desired, observed);
-    let written = saved.map(|file| {
-        let set = vec![(identity::RECOVERING.to_owned(), file.to_owned())];
-        plan.add(WriteTags { set, host_keys: Vec::new(), drop: Vec::new() }, [], [])
-    });
+    let written = saved.map(|file| plan.add(WriteTags::setting(vec![Entry::Recovering(file).tag()]), [], []));
     let gone = observed
         .machines
         .iter()
@@ -54,8 +45,7 @@ pub fn plan_masters_removal(desired: &Desired, observed: &Observed, saved: Optio
             plan.add(Destroy { host_name, machine: id }, written, [])
         })
         .collect::<Vec<_>>();
-    let tags = observed.tags().map(|(key, _)| key);
-    let tags = tags.filter(|key| identity::is_tag_of_masters(desired.cluster(), key)).cloned().collect();
+    let tags = observed.record().keys_of_ensemble(desired.cluster());
     plan.add(RemoveMasterTags { tags }, gone.into_iter().chain(written), []);
     plan
 }
@@ -76,7 +66,7 @@ pub fn after_masters_removal(desired: &Desired, observed: &Observed) -> Observed
         .retain(|rule| removed.iter().all(|machine| machine.reference.id != rule.machine));
     after.allowance = limits::after_removal(observed, &after, &desired.masters().collect::<Vec<_>>());
     if let Some(network) = &mut after.network {
-        network.tags.retain(|key, _| !identity::is_tag_of_masters(desired.cluster(), key));
+        network.change_record(&[], &observed.record().keys_of_ensemble(desired.cluster()));
     }
     after
 }
@@ -85,8 +75,7 @@ pub fn after_masters_removal(desired: &Desired, observed: &Observed) -> Observed
 pub fn plan_recovery_end(desired: &Desired, observed: &Observed) -> Plan {
     let mut plan = empty_plan(desired, observed);
     if observed.interrupted_recovery().is_some() {
-        let drop = vec![identity::RECOVERING.to_owned()];
-        plan.add(WriteTags { set: Vec::new(), host_keys: Vec::new(), drop }, [], []);
+        plan.add(WriteTags::removing(vec![TagKind::Recovering.key()]), [], []);
     }
     plan
 }

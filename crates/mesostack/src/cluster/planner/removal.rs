@@ -7,6 +7,7 @@ use crate::{
     cluster::{
         desired::Desired,
         plan::Plan,
+        record::{PendingRemoval, TagKind},
         state::{MachineState, Observed, VirtualMachine, identity},
         steps::{Action, CheckQuorum, Discard, Drain, MarkPendingRemoval, RemoveNodeTags},
     },
@@ -28,7 +29,7 @@ pub(super) fn discard_steps(
     let reason =
         |machine: &VirtualMachine| match identity::node_of(desired.cluster(), &machine.reference.name) {
             Some(node) if node.role == Role::Master => reasons::for_fewer_masters(desired),
-            _ => agent_groups::removal_reason(desired, observed.group_of(&machine.reference.name)),
+            _ => agent_groups::removal_reason(desired, observed.record().group(&machine.reference.name)),
         };
     let failed =
         machines.failed.values().map(|machine| (*machine, "its first start failed".to_owned(), false));
@@ -38,16 +39,16 @@ pub(super) fn discard_steps(
     let (mut tags, mut marked) = (Vec::new(), Vec::new());
     for (machine, _, replaced) in &leaving {
         let name = &machine.reference.name;
-        let agent = identity::node_of(desired.cluster(), name).is_some_and(|node| node.role == Role::Agent);
-        let mark = match replaced {
-            true => observed.replacement_mark(machine),
-            false => identity::pending_removal_mark(machine.reference.id.as_str(), false),
+        let Some(agent) = observed.node(desired.cluster(), name).filter(|node| node.name.role == Role::Agent)
+        else {
+            continue;
         };
-        let tag = (identity::pending_removal_tag(name), mark);
+        // Without the mark, an agent with a data disk would count as lost after an interrupted run.
+        let needs_mark = *replaced || machine.state == MachineState::Running || agent.data_disk.is_some();
         // A removal that an earlier run has marked keeps its kind.
-        let known = observed.pending_removal(machine).is_some();
-        if agent && !known && (*replaced || machine.state == MachineState::Running) {
-            tags.push(tag);
+        if needs_mark && observed.pending_removal(machine).is_none() {
+            let kind = if *replaced { PendingRemoval::Replacement } else { PendingRemoval::Permanent };
+            tags.push(observed.removal_tag(machine, kind));
             marked.push(name.clone());
         }
     }
@@ -117,21 +118,26 @@ pub(super) fn forget_step(
     if desired.changes.only.is_some() {
         return;
     }
-    let unwanted = |key: &&String| {
-        let node = identity::node_of_tag(desired.cluster(), key);
-        node.is_some_and(|node| desired.machine(&node::host_name_of(&desired.spec, node)).is_none())
+    let host_name = |node| node::host_name_of(&desired.spec, node);
+    let unwanted =
+        observed.record().keys_of_nodes(desired.cluster()).map(|(node, key)| (host_name(node), key));
+    let unwanted = unwanted.filter(|(name, _)| desired.machine(name).is_none());
+    let key = |kind: TagKind, machine: &VirtualMachine| {
+        (machine.reference.name.clone(), kind.key_for(&machine.reference.name))
     };
-    let tags = observed.tags().map(|(key, _)| key);
-    let leaving = machines.to_remove.iter().chain(&machines.leaving_masters);
-    let leaving = leaving.map(|machine| identity::pending_removal_tag(&machine.reference.name));
+    let leaving = machines
+        .to_remove
+        .iter()
+        .chain(&machines.leaving_masters)
+        .map(|machine| key(TagKind::Removal, machine));
     // An interrupted run can have deleted the mark, and this one writes it again.
-    let marks = machines.leaving_masters.iter().map(|machine| identity::set_up_tag(&machine.reference.name));
-    let tags = tags.filter(unwanted).cloned().chain(leaving).chain(marks).collect::<BTreeSet<_>>();
-    let tags = tags.into_iter().collect::<Vec<_>>();
+    let marks = machines.leaving_masters.iter().map(|machine| key(TagKind::SetUp, machine));
+    let (host_names, tags): (BTreeSet<_>, BTreeSet<_>) = unwanted.chain(leaving).chain(marks).unzip();
     if !tags.is_empty() {
-        let nodes = tags.iter().filter_map(|key| identity::node_of_tag(desired.cluster(), key));
-        let host_names = nodes.map(|node| node::host_name_of(&desired.spec, node)).collect::<BTreeSet<_>>();
-        let host_names = host_names.into_iter().collect();
-        plan.add(RemoveNodeTags { host_names, tags }, over, []);
+        plan.add(
+            RemoveNodeTags { host_names: Vec::from_iter(host_names), tags: Vec::from_iter(tags) },
+            over,
+            [],
+        );
     }
 }

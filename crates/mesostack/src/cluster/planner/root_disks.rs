@@ -5,25 +5,6 @@ use crate::cluster::{
     state::{Catalogue, Observed, Obstacle},
 };
 
-impl WantedMachine {
-    /// Returns the size in GiB that a new root disk gets; none if it is the image's and that is not known.
-    pub(crate) fn new_root_disk_gib(&self, catalogue: &Catalogue) -> Option<u64> {
-        let of_file = self.root_disk.map(|size| size.gib());
-        self.offered_root_disk_gib(catalogue).or(of_file).max(catalogue.image_gib())
-    }
-
-    /// Returns the root size of the service offering, if it has one. CloudStack then ignores any other.
-    fn offered_root_disk_gib(&self, catalogue: &Catalogue) -> Option<u64> {
-        catalogue.sizes.get(&self.offering).map(|size| size.root_disk_gib).filter(|gib| *gib > 0)
-    }
-}
-
-impl Catalogue {
-    fn image_gib(&self) -> Option<u64> {
-        self.template_sizes.get(&self.template.as_ref()?.id).copied()
-    }
-}
-
 /// Reports the root disks, processors and memory that new machines cannot get. Machines with the same problem share one obstacle.
 pub(super) fn check(new: &[&WantedMachine], catalogue: &Catalogue, obstacles: &mut Vec<Obstacle>) {
     let of_machine =

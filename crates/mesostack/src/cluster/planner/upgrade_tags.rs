@@ -5,10 +5,8 @@ use crate::{
     cluster::{
         desired::Desired,
         plan::Plan,
-        state::{
-            Observed,
-            upgrade_tags::{Soak, is_upgrade_tag},
-        },
+        record::{Soak, TagKind},
+        state::Observed,
         steps::WriteTags,
     },
     node::quote,
@@ -19,16 +17,15 @@ use crate::{
 pub(crate) fn plan_upgrade_tags(desired: &Desired, observed: &Observed, soak: Option<Soak>) -> Plan {
     let mut plan = empty_plan(desired, observed);
     let Some(image) = &observed.catalogue.template else { return plan };
-    let newest = observed.catalogue.passed_over;
-    let target = newest.map(|newest| observed.target_tag(&image.id, &desired.spec.image.name, newest));
+    let (record, newest) = (observed.record(), observed.catalogue.passed_over);
+    let target = newest.map(|newest| record.target_tag(&image.id, &desired.spec.image.name, newest));
     let mut set = target.into_iter().chain(soak.map(|soak| soak.tag(&image.id))).collect::<Vec<_>>();
-    let is_outdated = |key: &&String| is_upgrade_tag(key) && set.iter().all(|(wanted, _)| wanted != *key);
-    let drop = observed.tags().map(|(key, _)| key).filter(is_outdated).cloned().collect::<Vec<_>>();
-    set.retain(|(key, value)| observed.tag(key) != Some(value));
-    let written = (!set.is_empty())
-        .then(|| plan.add(WriteTags { set, host_keys: Vec::new(), drop: Vec::new() }, [], []));
+    let recorded = record.keys(TagKind::Soak).chain(record.keys(TagKind::Target));
+    let drop = recorded.filter(|key| set.iter().all(|(wanted, _)| wanted != key)).collect::<Vec<_>>();
+    set.retain(|tag| !record.has_tag(tag));
+    let written = (!set.is_empty()).then(|| plan.add(WriteTags::setting(set), [], []));
     if !drop.is_empty() {
-        plan.add(WriteTags { set: Vec::new(), host_keys: Vec::new(), drop }, written, []);
+        plan.add(WriteTags::removing(drop), written, []);
     }
     plan
 }

@@ -252,8 +252,8 @@ pub(super) fn observed_facts(observed: &Observed) -> Facts {
             named(&network.offering)
         );
         see(format!("network {}", named(&network.reference)), how);
-        for (key, value) in &network.tags {
-            see(format!("tag {key}"), value.clone());
+        for (key, value) in network.record().texts() {
+            see(format!("tag {key}"), value.to_owned());
         }
     }
     for disk in observed.data_disks.by_agent.values() {

@@ -2,23 +2,19 @@
 
 mod allowance;
 pub(crate) mod build_id;
-pub(crate) mod data_disks;
+mod data_disks;
 mod first_few;
 mod given_address;
 pub(in crate::cluster) mod identity;
-pub(in crate::cluster) mod move_tags;
 pub(in crate::cluster) mod name_index;
-pub(in crate::cluster) mod observed;
+mod observed;
 mod obstacle;
 mod offered_sizes;
 pub(in crate::cluster) mod open_ports;
-pub(crate) mod removed;
-pub(crate) mod templates;
-pub(in crate::cluster) mod upgrade_tags;
+pub(in crate::cluster) mod removed;
 mod volumes;
 
 pub(in crate::cluster) use self::first_few::join_first_few;
-pub(crate) use self::observed::PendingRemoval;
 pub use self::{
     allowance::{Allowance, LimitedResource, Quota, Size},
     data_disks::{DataDisk, DataDisks, DiskOfferingChoice},

@@ -1,9 +1,6 @@
 //! Resources of the cluster as they exist in the cloud. Plain data; `discovery` reads it.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    net::Ipv4Addr,
-};
+use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use cloudstack::{Id, is_same_name};
 use ipnet::Ipv4Net;
@@ -13,10 +10,7 @@ use super::{
     Allowance, DataDisks, GivenAddress, HasName, NameIndex, Obstacle, OfferedSizes, OpenPortRange, Removed,
     Size, identity,
 };
-use crate::{
-    config::{NodeName, Role, TaskFeatures},
-    protection::Protection,
-};
+use crate::config::{Role, TaskFeatures};
 
 /// The cluster's existing resources, and the offerings and templates that new ones are created from.
 #[derive(Clone, Debug, Default)]
@@ -122,6 +116,7 @@ pub struct Network {
     pub offering: ResourceRef,
     /// True if outgoing traffic is allowed unless a rule denies it.
     pub egress_allowed: bool,
+    /// The network's tags by their keys. Within this crate, only `record` reads them.
     pub tags: BTreeMap<String, String>,
 }
 
@@ -305,15 +300,6 @@ impl MachineState {
     }
 }
 
-/// Removal of a machine that an earlier run started.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum PendingRemoval {
-    /// The node is removed too.
-    Permanent,
-    /// A new machine replaces it.
-    Replacement,
-}
-
 /// The masters' affinity group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AffinityGroup {
@@ -323,86 +309,10 @@ pub struct AffinityGroup {
     pub managed: bool,
 }
 
-/// Gives adopted machines the host names of their nodes, as the network's tags say.
-pub(in crate::cluster) fn with_node_names(
-    machines: impl Iterator<Item = VirtualMachine>,
-    tags: &BTreeMap<String, String>,
-) -> NameIndex<VirtualMachine> {
-    if !tags.contains_key(identity::ADOPTED_CLUSTER) {
-        return machines.collect();
-    }
-    let adopted = tags.iter().filter_map(|(key, mark)| identity::adopted_machine(key, mark));
-    let names = adopted.map(|(name, id)| (id, name)).collect::<BTreeMap<_, _>>();
-    let machines = machines.collect::<Vec<_>>();
-    let taken = machines.iter().filter_map(|machine| names.get(machine.reference.id.as_str()).copied());
-    let taken = taken.collect::<BTreeSet<_>>();
-    let machines = machines.into_iter().map(|mut machine| {
-        let ResourceRef { id, name } = &mut machine.reference;
-        match names.get(id.as_str()) {
-            Some(node) if name.as_str() != *node => {
-                machine.name_in_cloud = Some(std::mem::replace(name, (*node).to_owned()));
-            }
-            // Only one machine can be the node.
-            None if taken.contains(name.as_str()) => *name = format!("{name} ({id})"),
-            _ => {}
-        }
-        machine
-    });
-    machines.collect()
-}
-
-/// Returns the address at which a cluster is reached. `adopted` is the id in the network's tag.
-pub(in crate::cluster) fn cluster_address<'a>(
-    addresses: &'a [PublicAddress],
-    adopted: Option<&str>,
-) -> Option<&'a PublicAddress> {
-    let adopted = addresses.iter().find(|address| Some(address.id.as_str()) == adopted);
-    adopted.or_else(|| addresses.iter().find(|address| address.source_nat))
-}
-
 impl Observed {
     /// Indexes the machines by id.
     pub(crate) fn machines_by_id(&self) -> BTreeMap<&Id, &VirtualMachine> {
         self.machines.iter().map(|machine| (&machine.reference.id, machine)).collect()
-    }
-
-    /// Returns the address at which the cluster is reached: the network's source NAT address, or another one if the
-    /// cluster was adopted with it.
-    pub fn public_address(&self) -> Option<&PublicAddress> {
-        cluster_address(&self.public_addresses, self.adopted_address())
-    }
-
-    /// Returns the id of the public address that others chose, unless this command leaves it.
-    fn adopted_address(&self) -> Option<&str> {
-        self.tag(identity::ADOPTED_ADDRESS).filter(|_| !self.replaces_adopted_rules)
-    }
-
-    /// Returns the protection that the nodes are configured with. An interrupted change can leave two tags: the later one
-    /// counts.
-    pub fn protection(&self) -> Option<Protection> {
-        let states = self.tags().filter_map(identity::protection_of_tag);
-        states.max_by_key(|protection| protection.revision)
-    }
-
-    /// Returns true if others set this machine up, and no machine of mesostack's has replaced it.
-    pub fn is_adopted(&self, machine: &VirtualMachine) -> bool {
-        let mark = self.tag(&identity::set_up_tag(&machine.reference.name));
-        mark.is_some_and(|mark| {
-            identity::is_adopted_mark(mark)
-                && identity::marked_machine(mark) == Some(machine.reference.id.as_str())
-        })
-    }
-
-    /// Returns the node that a machine is already, if the network was adopted.
-    pub(crate) fn known_node(&self, cluster: &str, machine: &VirtualMachine) -> Option<NodeName> {
-        self.tag(identity::ADOPTED_CLUSTER)?;
-        self.tag(&identity::host_key_tag(&machine.reference.name))?;
-        identity::node_of(cluster, &machine.reference.name)
-    }
-
-    /// Returns true if the firewall rules that others made stay as they are.
-    pub(crate) fn keeps_adopted_rules(&self) -> bool {
-        self.adopted_address().is_some()
     }
 
     /// Returns true if the egress rules together allow all traffic that matters: one rule for everything, or one
@@ -421,42 +331,6 @@ impl Observed {
 
     pub fn machine(&self, host_name: &str) -> Option<&VirtualMachine> {
         self.machines.find_by_name(host_name)
-    }
-
-    /// Returns the group in which an agent was created.
-    pub(crate) fn group_of(&self, host_name: &str) -> Option<&str> {
-        self.tag(&identity::group_tag(host_name))
-    }
-
-    /// Returns the removal that an earlier run started for exactly this machine.
-    pub(crate) fn pending_removal(&self, machine: &VirtualMachine) -> Option<PendingRemoval> {
-        let mark = self.tag(&identity::pending_removal_tag(&machine.reference.name))?;
-        let this = |replaced| mark == identity::pending_removal_mark(machine.reference.id.as_str(), replaced);
-        match (this(false), this(true) || mark == self.replacement_mark(machine)) {
-            (true, _) => Some(PendingRemoval::Permanent),
-            (_, true) => Some(PendingRemoval::Replacement),
-            _ => None,
-        }
-    }
-
-    /// Returns true if the machine runs and its set-up was finished once, with whatever configuration.
-    pub(crate) fn is_in_service(&self, host_name: &str) -> bool {
-        self.machine(host_name).is_some_and(|machine| machine.state == MachineState::Running)
-            && self.was_set_up(host_name)
-    }
-
-    /// Returns true if a node's present machine was set up, whether or not it runs.
-    pub(crate) fn was_set_up(&self, host_name: &str) -> bool {
-        let marked = self.tag(&identity::set_up_tag(host_name)).and_then(identity::marked_machine);
-        self.machine(host_name).is_some_and(|machine| marked == Some(machine.reference.id.as_str()))
-    }
-
-    /// Returns true if a node's machine runs and its set-up was never finished. Masters that are reconfigured can have no mark
-    /// either.
-    pub fn lacks_set_up(&self, role: Role, host_name: &str) -> bool {
-        let runs = self.machine(host_name).is_some_and(|machine| machine.state == MachineState::Running);
-        let may_be_reconfigured = role == Role::Master && self.tag(identity::RECONFIGURING_MASTERS).is_some();
-        runs && !self.is_in_service(host_name) && !may_be_reconfigured
     }
 
     /// Lists hosts that run several masters, as a remark for each host. CloudStack can place them so in spite
@@ -481,16 +355,6 @@ impl Observed {
         remarks.collect()
     }
 
-    /// Returns the keys and values of the network's tags.
-    pub(crate) fn tags(&self) -> impl Iterator<Item = (&String, &String)> {
-        self.network.iter().flat_map(|network| &network.tags)
-    }
-
-    /// Returns the value of a tag of the network.
-    pub fn tag(&self, key: &str) -> Option<&str> {
-        self.network.as_ref()?.tags.get(key).map(String::as_str)
-    }
-
     /// Returns true if the network has no router and no running machine. Rules can then be created in any
     /// order.
     pub(crate) fn nothing_runs(&self) -> bool {
@@ -507,17 +371,5 @@ impl Observed {
     pub(crate) fn router_is_changing(&self) -> bool {
         let on_its_way = || self.machines.iter().any(|machine| machine.state == MachineState::Changing);
         self.network.as_ref().is_some_and(|network| network.state.is_changing(on_its_way))
-    }
-
-    /// Lists the key pairs that were registered for this cluster: name and tag.
-    pub(crate) fn managed_key_pairs(&self) -> impl Iterator<Item = (&str, &str)> {
-        let tags = self.tags();
-        tags.filter(|(key, _)| identity::is_key_pair_tag(key))
-            .map(|(key, mark)| (identity::marked_key_pair(mark).0, key.as_str()))
-    }
-
-    /// Returns true if the key pair was registered for this cluster.
-    pub(crate) fn manages_key_pair(&self, name: &str) -> bool {
-        self.managed_key_pairs().any(|(ours, _)| ours == name)
     }
 }

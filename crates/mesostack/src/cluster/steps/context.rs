@@ -7,19 +7,19 @@ use std::{
 };
 
 use cloudstack::Id;
-use remote::{HostKey, HostKeyPair};
+use remote::HostKeyPair;
 use tokio::sync::{OnceCell, Semaphore};
 
 use super::{
     Action,
     agents::{agents_away::AgentsAway, move_tasks::Moves, new_id::AgentsChangingId},
-    tag_queue::TagQueue,
 };
 use crate::{
     cluster::{
         desired::{Desired, WantedMachine},
         engine::{Engine, StepError},
-        state::{MachineState, Observed, VolumeLoss, identity},
+        record::{Recorder, SetUpMark},
+        state::{MachineState, Observed, VolumeLoss},
         volumes::VolumeSearch,
     },
     config::Node,
@@ -44,8 +44,8 @@ pub(in crate::cluster) struct RunContext<'a> {
     pub(super) agents_away: AgentsAway,
     /// The moves of Marathon's tasks from agents that leave.
     pub(super) moves: Moves,
-    /// Changes of the network's tags that are not written yet.
-    pub(super) tag_queue: TagQueue,
+    /// The network's tags.
+    pub(super) record: Recorder,
     /// Masters that join others in this run.
     pub(super) joining_masters: Vec<Node>,
     /// The protection that nodes are configured with.
@@ -81,7 +81,7 @@ impl<'a> RunContext<'a> {
             protection: desired.protection(observed),
             secrets: OnceCell::new(),
             agents_away: AgentsAway::default(),
-            tag_queue: TagQueue::default(),
+            record: Recorder::new(observed),
             joining_masters: joining_masters.flatten().flat_map(|stage| stage.nodes.clone()).collect(),
             volume_loss,
             volume_search: VolumeSearch::new(desired, observed, nodes),
@@ -132,7 +132,9 @@ impl<'a> RunContext<'a> {
     /// Returns how a node is reached.
     pub(super) fn endpoint(&self, host_name: &str, node: &Node) -> Result<NodeEndpoint, StepError> {
         let public_address = self.facts(host_name)?.public_address;
-        let host_key = self.known().host_key(host_name);
+        let generated = self.known().host_keys.get(host_name).map(|pair| pair.public.clone());
+        let host_key =
+            generated.or_else(|| self.record.read(|record| record.host_key(host_name)?.parse().ok()));
         let host_key = host_key.ok_or_else(|| StepError::unknown(format!("the host key of {host_name}")))?;
         let masters = match node.ssh_port {
             Some(_) => Vec::new(),
@@ -169,13 +171,13 @@ impl<'a> RunContext<'a> {
         self.observed.is_in_service(host_name) && self.state_before(host_name).is_some()
     }
 
-    /// Returns the tag's value that says that a node's machine is set up for an ensemble of masters.
+    /// Returns the mark that says that a node's machine is set up for an ensemble of masters.
     pub(super) fn set_up_mark(
         &self,
         host_name: &str,
         node: &Node,
         ensemble: Ensemble,
-    ) -> Result<String, StepError> {
+    ) -> Result<SetUpMark, StepError> {
         let (machine, facts) = (self.machine_id(host_name)?, self.facts(host_name)?);
         Ok(self.desired.set_up_mark(&self.at_its_address(host_name, node), ensemble, &machine, &facts))
     }
@@ -199,8 +201,6 @@ pub(super) struct KnownResources {
     pub(super) retired: BTreeMap<String, Id>,
     /// Load balancer rules by public port.
     pub(super) load_balancer_rules: BTreeMap<u16, Id>,
-    /// The network's tags.
-    pub(super) tags: BTreeMap<String, String>,
     /// Host keys of machines that are about to be created.
     pub(super) host_keys: BTreeMap<String, HostKeyPair>,
     /// Machines that are being recreated, with everything that belongs to them.
@@ -246,7 +246,6 @@ impl KnownResources {
             substitutes: observed.substitutes(),
             retired: retired.map(|(name, machine)| (name.clone(), machine.reference.id.clone())).collect(),
             load_balancer_rules: rules.map(|rule| (rule.public_port, rule.id.clone())).collect(),
-            tags: observed.network.as_ref().map(|network| network.tags.clone()).unwrap_or_default(),
             ..Self::default()
         }
     }
@@ -263,13 +262,5 @@ impl KnownResources {
         self.substitutes.extend(is_substitute.then(|| (host_name.to_owned(), address)));
         self.machines.insert(host_name.to_owned(), machine);
         self.created.insert(host_name.to_owned(), address);
-    }
-
-    /// Returns a machine's host key: the one that this run generated, or the one in the network's tags.
-    fn host_key(&self, host_name: &str) -> Option<HostKey> {
-        match self.host_keys.get(host_name) {
-            Some(pair) => Some(pair.public.clone()),
-            None => self.tags.get(&identity::host_key_tag(host_name))?.parse().ok(),
-        }
     }
 }

@@ -8,7 +8,6 @@
 
 mod context;
 mod network_tags;
-mod tag_queue;
 #[cfg(test)]
 mod tests;
 

@@ -6,10 +6,8 @@
 use std::time::Duration;
 
 use cloudstack::{
-    Id, JobLength, TagList,
-    resource::{
-        CreateTags, CreateTemplate, ListTemplates, ListVolumes, Template, TemplateFilter, UpdateTemplate,
-    },
+    Id, JobLength,
+    resource::{CreateTemplate, ListTemplates, ListVolumes, Template, TemplateFilter, UpdateTemplate},
 };
 use tokio::time::sleep;
 
@@ -18,7 +16,7 @@ use super::{
     temporary::{BuildId, Purpose},
 };
 use crate::{
-    cluster::templates::BY_MESOSTACK,
+    cluster::templates::{BY_MESOSTACK, tag_command},
     image::{
         error::{Error, Result},
         lookup::BuildInputs,
@@ -70,8 +68,7 @@ pub(super) async fn make(
 
 /// Writes the label as tags of the template.
 pub(super) async fn label(run: &Run<'_>, template: &Id, label: &Label) -> Result<()> {
-    let command =
-        CreateTags::new([template.clone()], "Template", label.tags().into_iter().collect::<TagList>());
+    let command = tag_command(template, label.tags());
     run.run_job("write the template's tags", &command, JobLength::Short).await?;
     Ok(())
 }

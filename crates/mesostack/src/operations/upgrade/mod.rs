@@ -146,7 +146,8 @@ impl Upgrade {
                 Role::Master => {}
             }
         }
-        let (upgraded_agents, unfinished_soak) = (upgraded.len(), observed.unfinished_soak(&image.id));
+        let (upgraded_agents, unfinished_soak) =
+            (upgraded.len(), observed.record().unfinished_soak(&image.id));
         Some(Self {
             image,
             masters,

@@ -17,7 +17,7 @@ use crate::{
             forecast::is_unmovable,
             room::{Move, Room, address_of, by_id, largest_first},
         },
-        state::move_tags::{MoveRecord, application_digest},
+        record::{MoveRecord, application_digest},
     },
     counted,
     node::{WorkloadChange, Workloads},

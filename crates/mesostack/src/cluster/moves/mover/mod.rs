@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::{applications::Application, room::address_of};
 use crate::{
-    cluster::state::move_tags::MoveRecord,
+    cluster::record::MoveRecord,
     node::{ChangeOutcome, WorkloadChange, Workloads},
 };
 

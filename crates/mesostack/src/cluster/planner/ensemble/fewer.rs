@@ -9,7 +9,8 @@ use crate::{
             machines::{AccessSteps, MachineChanges},
             reasons,
         },
-        state::{MachineState, Observed, Obstacle, PendingRemoval, identity},
+        record::PendingRemoval,
+        state::{MachineState, Observed, Obstacle, identity},
         steps::{Discard, RemoveMaster},
     },
     config::{NodeName, Role, majority},
@@ -54,7 +55,7 @@ pub(in crate::cluster::planner) fn check_fewer(
         return;
     }
     // While masters are being added, the next one may already be known to the others.
-    let reconfiguring = observed.tag(identity::RECONFIGURING_MASTERS).is_some();
+    let reconfiguring = observed.record().is_reconfiguring_masters();
     if !ensemble_state.shrinks(to) && (machines.leaving_masters.is_empty() || !reconfiguring) {
         return;
     }
@@ -91,7 +92,7 @@ pub(in crate::cluster::planner) fn check_fewer(
         let address = desired.spec.node(Role::Master, *number).map(|node| node.address);
         machines.blocked.contains(&name)
             || machine.address != address
-            || observed.tag(&identity::host_key_tag(&name)).is_none()
+            || observed.record().host_key(&name).is_none()
             || observed.is_adopted(machine)
     };
     let unmanageable = (1..=from).filter(is_unmanageable).map(|number| master(number).to_string());

@@ -5,6 +5,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::cluster::{
     plan,
+    record::Entry,
     steps::{Action, Discard, RollOut, WriteTags},
     test_model::{complete_cluster, desired, empty_zone, simulate_step},
 };
@@ -50,7 +51,7 @@ fn replaced_master_is_set_up_after_a_check_of_the_others() {
     let plan = plan(&desired(3, 1), &without(3, &["mesos-master-2"]));
     let alone = |action: &&Action| matches!(action, Action::RollOut(RollOut { host_names, .. }) if *host_names == ["mesos-master-2"]);
     assert!(steps(&plan).iter().any(alone), "{plan}");
-    let marked = |action: &&Action| matches!(action, Action::WriteTags(WriteTags { set, .. }) if set.contains(&(identity::set_up_tag("mesos-master-2"), identity::EMPTY_REPLICA.to_owned())));
+    let marked = |action: &&Action| matches!(action, Action::WriteTags(WriteTags { set, .. }) if set.contains(&(TagKind::SetUp.key_for("mesos-master-2"), "new".to_owned())));
     assert!(steps(&plan).iter().any(marked), "{plan}");
 }
 
@@ -72,14 +73,14 @@ fn masters_that_were_never_healthy_count_as_an_ensemble() {
 fn ensemble_grows_while_marks_are_being_rewritten() {
     let mut observed = complete_cluster(&desired(4, 1));
     let tags = &mut observed.network.as_mut().expect("it").tags;
-    tags.insert(identity::RECONFIGURING_MASTERS.to_owned(), identity::FLAG_VALUE.to_owned());
+    tags.insert(TagKind::ReconfiguringMasters.key(), "told".to_owned());
     for number in 1..=4 {
-        tags.remove(&identity::set_up_tag(&format!("mesos-master-{number}")));
+        tags.remove(&TagKind::SetUp.key_for(format!("mesos-master-{number}")));
     }
     let grown = plan(&desired(5, 1), &observed);
     assert!(grown.obstacles.is_empty(), "{grown}");
     assert!(steps(&grown).iter().any(|action| matches!(action, Action::RollOut(_))), "{grown}");
-    observed.network.as_mut().expect("it").tags.remove(identity::RECONFIGURING_MASTERS);
+    observed.network.as_mut().expect("it").tags.remove(&TagKind::ReconfiguringMasters.key());
     assert_eq!(plan(&desired(5, 1), &observed).obstacles.len(), 1, "nobody has ever seen them serve");
 }
 
@@ -87,15 +88,15 @@ fn ensemble_grows_while_marks_are_being_rewritten() {
 fn tag_is_written_before_masters_are_reconfigured() {
     let wanted = desired(3, 1);
     let mut observed = complete_cluster(&wanted);
-    let key = identity::set_up_tag("mesos-master-1");
+    let key = TagKind::SetUp.key_for("mesos-master-1");
     let tags = &mut observed.network.as_mut().expect("it").tags;
-    let other = identity::set_up_mark(tags[&key].split(' ').next().expect("a machine"), "other", Some(3));
+    let other = format!("{} other 3", tags[&key].split(' ').next().expect("a machine"));
     tags.insert(key, other);
     let plan = plan(&wanted, &observed);
     let Some(Action::WriteTags(WriteTags { set, .. })) = steps(&plan).first().copied() else {
         panic!("{plan}")
     };
-    assert_eq!(*set, [(identity::RECONFIGURING_MASTERS.to_owned(), identity::FLAG_VALUE.to_owned())]);
+    assert_eq!(*set, [Entry::ReconfiguringMasters.tag()]);
     let step = plan.steps.iter().find(|step| matches!(step.action, Action::RollOut(_))).expect("it");
     assert!(step.after.contains(&0));
 }
@@ -105,10 +106,10 @@ fn ensemble_grows_from_the_smallest_configured_number() {
     let wanted = desired(4, 1);
     let mut observed = complete_cluster(&wanted);
     let tags = &mut observed.network.as_mut().expect("it").tags;
-    tags.remove(&identity::masters_tag(4));
-    tags.insert(identity::masters_tag(3), identity::FLAG_VALUE.to_owned());
+    tags.remove(&TagKind::Masters.key_for(4));
+    tags.insert(TagKind::Masters.key_for(3), "told".to_owned());
     assert_eq!(EnsembleState::of(&wanted, &observed).masters, 4, "all are marked");
-    let key = identity::set_up_tag("mesos-master-2");
+    let key = TagKind::SetUp.key_for("mesos-master-2");
     let old = observed.tag(&key).expect("a mark").replace(" 4 ", " 3 ");
     observed.network.as_mut().expect("it").tags.insert(key, old);
     assert_eq!(EnsembleState::of(&wanted, &observed).masters, 3);

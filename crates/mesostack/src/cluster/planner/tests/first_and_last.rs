@@ -104,7 +104,7 @@ fn destruction_removes_the_network_last() {
 fn destruction_keeps_unmanaged_resources() {
     let desired = desired(1, 1);
     let mut observed = complete_cluster(&desired);
-    network(&mut observed).tags.remove(identity::KEY_PAIR);
+    network(&mut observed).tags.remove(&TagKind::KeyPair.key());
     let down = crate::cluster::plan_destruction(&desired, &observed);
     assert!(!has(&down, |action| matches!(action, Action::DeleteKeyPair(_))));
     observed.machines.push(VirtualMachine { reference: named("jumphost"), ..observed.machines[0].clone() });

@@ -17,7 +17,7 @@ fn seen_for_another(observed: &Observed) -> Observed {
 }
 
 fn pairs(observed: &Observed) -> Vec<&str> {
-    observed.managed_key_pairs().map(|(name, _)| name).collect()
+    observed.record().key_pairs().map(|pair| pair.name).collect()
 }
 
 #[test]

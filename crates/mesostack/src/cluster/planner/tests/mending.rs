@@ -54,8 +54,8 @@ fn lost_machine_is_created_again_with_a_new_host_key_and_rules() {
         _ => None,
     });
     let (set, drop) = tags.expect("tags");
-    assert_eq!(drop, [identity::host_key_tag("mesos-master-2")], "its old key");
-    let mark = (identity::set_up_tag("mesos-master-2"), identity::EMPTY_REPLICA.to_owned());
+    assert_eq!(drop, [TagKind::HostKey.key_for("mesos-master-2")], "its old key");
+    let mark = (TagKind::SetUp.key_for("mesos-master-2"), "new".to_owned());
     assert_eq!(set, [mark], "and a mark that it knows nothing yet");
     assert!(has(
         &next,
@@ -116,10 +116,10 @@ fn only_machines_that_were_never_set_up_lack_it() {
     };
     assert_eq!(lacks(&observed), [""; 0]);
     let tags = &mut network(&mut observed).tags;
-    tags.remove(&identity::set_up_tag("mesos-agent-2"));
-    tags.remove(&identity::set_up_tag("mesos-master-3"));
+    tags.remove(&TagKind::SetUp.key_for("mesos-agent-2"));
+    tags.remove(&TagKind::SetUp.key_for("mesos-master-3"));
     assert_eq!(lacks(&observed), ["master-3", "agent-2"]);
-    network(&mut observed).tags.insert(identity::RECONFIGURING_MASTERS.to_owned(), String::new());
+    network(&mut observed).tags.insert(TagKind::ReconfiguringMasters.key(), String::new());
     assert_eq!(lacks(&observed), ["agent-2"], "masters lose their marks while they are reconfigured");
 }
 
@@ -139,10 +139,10 @@ fn plans_show_the_reasons_for_repairs() {
         Action::Destroy(Destroy { host_name: "mesos-agent-1".to_owned(), machine: id("mesos-agent-1") });
     simulate_step(&wanted, &mut observed, &gone);
     let tags = &mut network(&mut observed).tags;
-    let mark = |machine: &Id, digest: &str| identity::set_up_mark(machine.as_str(), digest, None);
-    tags.insert(identity::set_up_tag("mesos-agent-2"), mark(&id("mesos-agent-2"), "of old"));
-    tags.insert(identity::set_up_tag("mesos-agent-3"), mark(&id("mesos-agent-1"), "of old"));
-    tags.remove(&identity::set_up_tag("mesos-agent-4"));
+    let mark = |machine: &Id, digest: &str| format!("{machine} {digest}");
+    tags.insert(TagKind::SetUp.key_for("mesos-agent-2"), mark(&id("mesos-agent-2"), "old"));
+    tags.insert(TagKind::SetUp.key_for("mesos-agent-3"), mark(&id("mesos-agent-1"), "old"));
+    tags.remove(&TagKind::SetUp.key_for("mesos-agent-4"));
     assert_eq!(
         reasons(&plan(&wanted, &observed)),
         [
@@ -153,9 +153,10 @@ fn plans_show_the_reasons_for_repairs() {
         ]
     );
     let tags = &mut network(&mut observed).tags;
-    tags.remove(&identity::set_up_tag("mesos-agent-1"));
-    let mark = identity::reconfiguring_mark(&tags[&identity::set_up_tag("mesos-agent-2")]);
-    tags.insert(identity::set_up_tag("mesos-agent-2"), mark);
+    tags.remove(&TagKind::SetUp.key_for("mesos-agent-1"));
+    let mark =
+        format!("{} -", tags[&TagKind::SetUp.key_for("mesos-agent-2")].split(' ').next().expect("a machine"));
+    tags.insert(TagKind::SetUp.key_for("mesos-agent-2"), mark);
     let next = plan(&wanted, &observed);
     assert!(reasons(&next)[0].ends_with(
         ": its machine is gone, or an earlier run was interrupted before it \

@@ -14,6 +14,7 @@ mod properties;
 mod recovery;
 mod replacing;
 mod tasks;
+mod unreadable_tags;
 
 use cloudstack::Id;
 use proptest::prelude::*;
@@ -24,6 +25,7 @@ use crate::{
         OperatorKey, RequestedChanges,
         engine::ConcurrencyGroup,
         plan::Plan,
+        record::TagKind,
         state::*,
         steps::{Action, MarkSetUp, Phase, RecordsWritten, Sign},
         test_model::*,

@@ -63,7 +63,7 @@ fn missing_offerings_matter_only_if_something_is_created_from_them() {
 #[test]
 fn key_pair_with_too_long_a_name_is_refused() {
     let mut desired = desired(1, 1);
-    let longest = identity::LONGEST_KEY_PAIR_NAME;
+    let longest = crate::cluster::record::LONGEST_KEY_PAIR_NAME;
     desired.spec.access.key_pair = "k".repeat(longest);
     assert!(plan(&desired, &empty_zone(&desired)).obstacles.is_empty());
     desired.spec.access.key_pair.push('k');

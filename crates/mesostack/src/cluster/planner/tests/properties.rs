@@ -195,8 +195,7 @@ proptest! {
         for number in 1u16..12 {
             prop_assert_eq!(open(2221 + number), number <= last, "agent {}", number);
         }
-        let tags = observed.tags().map(|(key, _)| key);
-        let tagged = tags.filter_map(|key| identity::node_of_tag("mesos", key));
+        let tagged = observed.record().keys_of_nodes("mesos").map(|(node, _)| node);
         prop_assert!(tagged.filter(|node| node.role == Role::Agent).all(|node| expected.contains(&node.number)));
     }
 

@@ -78,7 +78,7 @@ fn two_agents_with_wrong_addresses_are_replaced_one_after_another() {
 fn two_agents_without_host_keys_are_replaced_one_after_another() {
     let mut observed = complete_cluster(&desired(3, 2));
     for name in ["mesos-agent-1", "mesos-agent-2"] {
-        network(&mut observed).tags.remove(&identity::host_key_tag(name));
+        network(&mut observed).tags.remove(&TagKind::HostKey.key_for(name));
     }
     let notes = remaining(&plan(&desired(3, 2), &observed));
     assert!(notes[0].contains("host key unknown") && notes[0].contains("mesostack replace agent-1"));
@@ -90,7 +90,7 @@ fn masters_without_host_keys_are_replaced_if_the_others_have_a_quorum() {
     let lost = |masters| {
         let mut observed = complete_cluster(&desired(masters, 1));
         for name in ["mesos-master-1", "mesos-master-2"] {
-            network(&mut observed).tags.remove(&identity::host_key_tag(name));
+            network(&mut observed).tags.remove(&TagKind::HostKey.key_for(name));
         }
         observed
     };
@@ -102,14 +102,14 @@ fn masters_without_host_keys_are_replaced_if_the_others_have_a_quorum() {
     let mut observed = lost(3);
     network(&mut observed)
         .tags
-        .insert(identity::host_key_tag("mesos-master-1"), "ssh-ed25519 AAAA".to_owned());
+        .insert(TagKind::HostKey.key_for("mesos-master-1"), "ssh-ed25519 AAAA".to_owned());
     mended_one_after_the_other(&mut observed, (3, 1), &["master-2"]);
 }
 
 #[test]
 fn blocked_node_does_not_stop_other_steps() {
     let mut observed = complete_cluster(&desired(3, 2));
-    network(&mut observed).tags.remove(&identity::host_key_tag("mesos-agent-1"));
+    network(&mut observed).tags.remove(&TagKind::HostKey.key_for("mesos-agent-1"));
     observed.machines[3].state = MachineState::Stopped;
     observed.port_forwarding_rules.retain(|forward| forward.public_ports.0 != 2222);
     observed.machines[4].state = MachineState::Stopped;
@@ -185,12 +185,12 @@ fn wrong_addresses_of_most_masters_are_an_obstacle() {
 fn masters_are_not_reconfigured_while_the_quorum_is_at_risk() {
     let otherwise = |masters| {
         let mut observed = complete_cluster(&desired(masters, 1));
-        network(&mut observed).tags.remove(&identity::host_key_tag("mesos-master-1"));
+        network(&mut observed).tags.remove(&TagKind::HostKey.key_for("mesos-master-1"));
         for number in 1..=masters {
-            let key = identity::set_up_tag(&format!("mesos-master-{number}"));
+            let key = TagKind::SetUp.key_for(format!("mesos-master-{number}"));
             let tags = &mut network(&mut observed).tags;
             let machine = tags[&key].split(' ').next().expect("a machine").to_owned();
-            tags.insert(key, identity::set_up_mark(&machine, "of old", Some(masters)));
+            tags.insert(key, format!("{machine} old {masters}"));
         }
         observed
     };

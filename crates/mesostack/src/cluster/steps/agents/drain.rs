@@ -31,12 +31,12 @@ impl StepKind for MarkPendingRemoval {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         run.check_volumes(self.host_names.iter().map(String::as_str).collect()).await?;
-        run.update_tags(work, &self.tags.iter().cloned().collect(), &[]).await.map(|()| None)
+        run.update_tags(work, &self.tags, &[]).await.map(|()| None)
     }
 
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
-        cloud.network().tags.extend(self.tags.iter().cloned());
+        cloud.update_tags(&self.tags, &[]);
     }
 }
 

@@ -1,7 +1,7 @@
 //! Moves of Marathon's tasks before an agent is drained. All steps of a run share one [`Mover`], and take turns at asking for it.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     net::Ipv4Addr,
     sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
@@ -21,10 +21,8 @@ use crate::{
         desired::Desired,
         engine::{Limits, StepError},
         moves::{Departure, MoveFailure, Mover, address_of},
-        state::{
-            Observed, identity,
-            move_tags::{MoveRecord, is_move_tag},
-        },
+        record::{MoveRecord, TagKind},
+        state::Observed,
     },
     config::{Node, Role},
     events::Work,
@@ -72,7 +70,7 @@ impl StepKind for RestoreInstances {
 
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
-        cloud.network().tags.retain(|key, _| !is_move_tag(key));
+        cloud.remove_tags(TagKind::Move);
     }
 }
 
@@ -89,8 +87,7 @@ pub(crate) struct Moves {
 impl Moves {
     pub(crate) fn new(desired: &Desired, observed: &Observed, actions: &[&Action], limits: &Limits) -> Self {
         let now = Instant::now();
-        let mut mover =
-            Mover::new(observed.tags().filter_map(MoveRecord::of_tag).collect(), limits.health, now);
+        let mut mover = Mover::new(observed.record().moves().collect(), limits.health, now);
         let agents = || desired.machines.iter().filter(|wanted| wanted.node.role == Role::Agent);
         if actions.iter().any(|action| matches!(action, Action::Leave(_))) {
             let image = observed.catalogue.template.as_ref().map(|image| &image.id);
@@ -196,7 +193,7 @@ impl RunContext<'_> {
         let workloads = self.nodes()?.workloads(&self.reachable_masters()).await;
         let mut agents = workloads.iter().flat_map(|workloads| &workloads.capacity.agents);
         if agents.any(|known| address_of(known) == Some(agent.address) && known.agent.takes_tasks()) {
-            self.update_tags(work, &BTreeMap::new(), &[identity::pending_removal_tag(host_name)]).await?;
+            self.update_tags(work, &[], &[TagKind::Removal.key_for(host_name)]).await?;
         }
         Ok(())
     }
@@ -293,15 +290,10 @@ impl RunContext<'_> {
 
     /// Writes the tags of the mover's records. `prunes` removes the others. Returns false if they were right.
     async fn write_move_tags(&self, work: &Work, prunes: bool) -> Result<bool, StepError> {
-        let tags = self.moves.mover().records().iter().map(MoveRecord::tag).collect::<BTreeMap<_, _>>();
-        let (is_missing, obsolete) = {
-            let known = &self.known().tags;
-            let obsolete = known.keys().filter(|key| prunes && is_move_tag(key) && !tags.contains_key(*key));
-            (
-                tags.iter().any(|(key, value)| known.get(key) != Some(value)),
-                obsolete.cloned().collect::<Vec<_>>(),
-            )
-        };
+        let tags = self.moves.mover().records().iter().map(MoveRecord::tag).collect::<Vec<_>>();
+        let is_missing = self.record.read(|record| !tags.iter().all(|tag| record.has_tag(tag)));
+        let mut obsolete = self.record.keys(TagKind::Move);
+        obsolete.retain(|key| prunes && tags.iter().all(|(wanted, _)| wanted != key));
         match is_missing || !obsolete.is_empty() {
             true => self.update_tags(work, &tags, &obsolete).await.map(|()| true),
             false => Ok(false),

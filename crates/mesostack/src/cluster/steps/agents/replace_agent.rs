@@ -1,7 +1,7 @@
 //! An agent that an upgrade replaces while others are away too. Between these steps are the usual ones: its virtual machine is
 //! drained, removed, created, started and set up.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use serde::Serialize;
 use tokio::time::Instant;
@@ -10,11 +10,7 @@ use super::{Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
 use crate::cluster::test_model::TestCloud;
 use crate::{
-    cluster::{
-        engine::{ConcurrencyGroup, StepError},
-        moves::Departure,
-        state::identity,
-    },
+    cluster::{engine::ConcurrencyGroup, moves::Departure, record::TagKind},
     config::Node,
     events::{Event, Work},
     node::Ensemble,
@@ -54,14 +50,14 @@ impl StepKind for Leave {
         run.wait_for_departure(work, &self.node).await?;
         run.check_volumes(vec![&self.host_name]).await?;
         run.move_tasks(work, &self.node, Departure { returns: true, is_marked: false }).await?;
-        run.update_tags(work, &[self.tag.clone()].into(), &[]).await?;
+        run.update_tags(work, std::slice::from_ref(&self.tag), &[]).await?;
         run.engine.departures.keep();
         Ok(None)
     }
 
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
-        cloud.network().tags.extend([self.tag.clone()]);
+        cloud.update_tags(std::slice::from_ref(&self.tag), &[]);
     }
 }
 
@@ -74,7 +70,7 @@ pub struct RenewHostKey {
 impl RenewHostKey {
     /// The keys of the tags about the old machine.
     fn old_tags(&self) -> [String; 2] {
-        [identity::host_key_tag(&self.host_name), identity::set_up_tag(&self.host_name)]
+        [TagKind::HostKey, TagKind::SetUp].map(|kind| kind.key_for(&self.host_name))
     }
 }
 
@@ -97,9 +93,8 @@ impl StepKind for RenewHostKey {
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
         assert!(cloud.observed.machine(&self.host_name).is_none(), "{} needs its host key", self.host_name);
-        cloud.remove_tags(&self.old_tags());
-        let key = (identity::host_key_tag(&self.host_name), "ssh-ed25519 AAAA".to_owned());
-        cloud.network().tags.extend([key]);
+        let key = crate::cluster::record::Entry::HostKey(&self.host_name, "ssh-ed25519 AAAA").tag();
+        cloud.update_tags(&[key], &self.old_tags());
     }
 }
 
@@ -142,24 +137,14 @@ impl StepKind for Return {
         run.engine.departures.give_back();
         run.engine.slots_added.notify_one();
         run.engine.emit(Event::NodeReady { work: work.clone(), node: self.node.name() });
-        let mark = self.mark(run)?;
-        run.update_tags_later(work, &mark, &[identity::pending_removal_tag(&self.host_name)]).await?;
+        let mark =
+            run.set_up_tag(&self.host_name, &self.node, Ensemble::of(run.desired.spec.cluster.masters))?;
+        run.update_tags_later(work, &[mark], &[TagKind::Removal.key_for(&self.host_name)]).await?;
         run.await_applications(work).await.map(|()| None)
     }
 
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
-        let mark = cloud.set_up_mark(&self.host_name);
-        cloud.network().tags.remove(&identity::pending_removal_tag(&self.host_name));
-        cloud.network().tags.insert(identity::set_up_tag(&self.host_name), mark);
-    }
-}
-
-impl Return {
-    /// Returns the tag that says that the new machine is set up.
-    fn mark(&self, run: &RunContext<'_>) -> Result<BTreeMap<String, String>, StepError> {
-        let ensemble = Ensemble::of(run.desired.spec.cluster.masters);
-        let mark = run.set_up_mark(&self.host_name, &self.node, ensemble)?;
-        Ok([(identity::set_up_tag(&self.host_name), mark)].into())
+        cloud.mark_set_up(&self.host_name);
     }
 }

@@ -33,16 +33,16 @@ impl StepKind for AdoptNetwork {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.update_tags(work, &self.tags.iter().cloned().collect(), &self.drop).await?;
-        for (key, value) in &self.owner {
-            run.update_tags(work, &[(key.clone(), value.clone())].into(), &[]).await?;
+        run.update_tags(work, &self.tags, &self.drop).await?;
+        for tag in self.owner.chunks(1) {
+            run.update_tags(work, tag, &[]).await?;
         }
         Ok(None)
     }
 
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
-        cloud.remove_tags(&self.drop);
-        cloud.network().tags.extend(self.tags.iter().chain(&self.owner).cloned());
+        cloud.update_tags(&self.tags, &self.drop);
+        cloud.update_tags(&self.owner, &[]);
     }
 }

@@ -1,7 +1,5 @@
 //! The SSH key pair that the machines are created with.
 
-use std::collections::BTreeMap;
-
 use cloudstack::resource::*;
 use serde::Serialize;
 
@@ -9,10 +7,7 @@ use super::{Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::cluster::test_model::TestCloud;
 use crate::{
-    cluster::{
-        engine::{StepError, absent_as_found, accept_not_found},
-        state::identity,
-    },
+    cluster::engine::{StepError, absent_as_found, accept_not_found},
     events::Work,
 };
 
@@ -96,7 +91,7 @@ impl StepKind for DeleteKeyPair {
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let kept = run.delete_key_pair(work, &self.name).await?;
         // A key pair that is kept, since others use it, no longer belongs to the cluster alone: its tag goes as well.
-        run.update_tags(work, &BTreeMap::new(), self.tag.as_slice()).await?;
+        run.update_tags(work, &[], self.tag.as_slice()).await?;
         Ok(kept)
     }
 
@@ -106,7 +101,7 @@ impl StepKind for DeleteKeyPair {
             cloud.observed.key_pair = None;
         }
         if let Some(tag) = &self.tag {
-            cloud.network().tags.remove(tag);
+            cloud.update_tags(&[], std::slice::from_ref(tag));
         }
     }
 }
@@ -149,11 +144,11 @@ impl RunContext<'_> {
 
     /// Returns the fingerprint that the network's tags record for a key pair of the cluster.
     fn registered_fingerprint(&self, name: &str) -> Option<String> {
-        let known = self.known();
-        let mut pairs = known.tags.iter().filter(|(key, _)| identity::is_key_pair_tag(key));
-        pairs.find_map(|(_, mark)| match identity::marked_key_pair(mark) {
-            (ours, fingerprint) if ours == name => fingerprint.map(str::to_owned),
-            _ => None,
+        self.record.read(|record| {
+            record
+                .key_pairs()
+                .filter(|pair| pair.name == name)
+                .find_map(|pair| pair.fingerprint.map(str::to_owned))
         })
     }
 }

@@ -22,7 +22,8 @@ use crate::{
             OnDuplicate, StepError,
             retry_policy::{self, Verdict},
         },
-        state::{MachineState, NetworkState, ResourceRef, identity, removed},
+        record,
+        state::{MachineState, NetworkState, ResourceRef, identity},
     },
     events::{Event, Work},
 };
@@ -157,9 +158,9 @@ impl StepKind for DeleteNetwork {
             let machines = client.list(&ListVirtualMachines::new().network_id(&self.network)).await?;
             let mut is_empty = true;
             for machine in &machines {
-                let is_retired = removed::retired_host_name(&machine.display_name).is_some();
+                let is_retired = record::is_retired(machine);
                 if !is_retired
-                    && !identity::is_node_name(run.desired.cluster(), removed::host_name_of(machine))
+                    && !identity::is_node_name(run.desired.cluster(), record::host_name_of(machine))
                 {
                     let problem = format!("{} is in it, and is not this cluster's", machine.name);
                     return Err(StepError::Conflict { what: "the network".to_owned(), problem });
@@ -208,15 +209,14 @@ impl DeleteNetwork {
             // The display text decides, whatever tags an interrupted run leaves.
             let command = resource::UpdateNetwork::new(id)
                 .name(format!("{}-destroyed", self.name))
-                .display_text(removed::left_network_description(run.desired.cluster()));
+                .display_text(record::left_network_description(run.desired.cluster()));
             engine
                 .create_once(work, async || Ok(None), async || engine.run_network_job(&command).await)
                 .await?;
         }
         if run.network_id().is_ok_and(|own| own == *id) {
-            let tags =
-                run.known().tags.keys().filter(|key| identity::is_own_tag(key)).cloned().collect::<Vec<_>>();
-            run.update_tags(work, &Default::default(), &tags).await?;
+            let keys = run.record.read(|record| record.own_keys().collect::<Vec<_>>());
+            run.update_tags(work, &[], &keys).await?;
         }
         let message = format!(
             "the cloud keeps the destroyed machines with their root disks, by default for one or two days, since this account \

@@ -15,7 +15,8 @@ use crate::{
             ConcurrencyGroup, StepError,
             retry_policy::{self, Verdict},
         },
-        state::{MachineState, ResourceRef, removed},
+        record,
+        state::{MachineState, ResourceRef},
     },
     config::{CustomSize, Node, Role},
     events::Work,
@@ -185,7 +186,7 @@ impl DeployProgress {
     /// Continues with the next substitute's name.
     fn rename(&mut self, host_name: &str) {
         self.substitute += 1;
-        self.name = format!("{}{}", removed::substitute_prefix(host_name), self.substitute);
+        self.name = record::substitute_name(host_name, self.substitute);
         (self.attempt, self.may_be_created) = (1, false);
     }
 }

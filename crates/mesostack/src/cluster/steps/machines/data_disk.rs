@@ -2,18 +2,15 @@
 
 use std::time::Duration;
 
-use cloudstack::{Id, JobLength, TagList, resource::*};
+use cloudstack::{Id, JobLength, resource::*};
 use serde::Serialize;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 use crate::{
     cluster::{
         engine::{ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found, retry_policy},
-        state::{
-            DataDisk, DataDisks, ResourceRef,
-            data_disks::{self, AGENT_TAG},
-            identity,
-        },
+        record::data_disks,
+        state::{DataDisk, DataDisks, ResourceRef},
     },
     events::Work,
 };
@@ -57,8 +54,7 @@ impl StepKind for CreateDataDisk {
             Some(untagged) => untagged.reference.id.clone(),
             None => self.create(run, work).await?,
         };
-        let tags = TagList::from_iter([(AGENT_TAG, self.host_name.as_str())]);
-        let command = CreateTags::new(vec![disk.clone()], "Volume", tags);
+        let command = data_disks::tag_command(&disk, &self.host_name);
         let find = async || Ok(run.fetch_data_disk(&disk).await?.filter(|disk| disk.is_tagged).map(drop));
         let engine = &run.engine;
         let tag = async || {
@@ -169,18 +165,16 @@ impl StepKind for DeleteDataDisk {
 }
 
 impl RunContext<'_> {
-    /// Returns the tag that says that an agent's next machine mounts its data disk. Returns `None` if it gets none.
-    pub(crate) fn data_disk_tag(&self, host_name: &str) -> Option<(String, String)> {
-        let wanted = self.desired.machine(host_name)?;
-        let disk = self.known().data_disks.get(host_name)?.to_string();
-        self.desired.gets_data_disk(wanted, self.observed).then(|| (identity::data_disk_tag(host_name), disk))
+    /// Returns the data disk that an agent's next machine mounts. Returns `None` if it gets none.
+    pub(in crate::cluster::steps) fn next_data_disk(&self, host_name: &str) -> Option<Id> {
+        let gets_one = self.desired.gets_data_disk(self.desired.machine(host_name)?, self.observed);
+        self.known().data_disks.get(host_name).filter(|_| gets_one).cloned()
     }
 
     /// Returns the id of the disk that the agent's machine mounts.
-    pub(crate) fn mounted_data_disk(&self, host_name: &str) -> Option<Id> {
-        let known = self.known();
-        let id = known.tags.get(&identity::data_disk_tag(host_name))?;
-        known.data_disks.get(host_name).filter(|disk| disk.as_str() == id).cloned()
+    pub(in crate::cluster::steps) fn mounted_data_disk(&self, host_name: &str) -> Option<Id> {
+        let disk = self.known().data_disks.get(host_name).cloned();
+        disk.filter(|disk| self.record.read(|record| record.data_disk(host_name) == Some(disk.as_str())))
     }
 
     /// Returns true if the agent's persistent volumes outlast its present machine and its id.

@@ -5,9 +5,10 @@ use cloudstack::{Id, JobLength, resource::*};
 use super::{RunContext, context::KnownMachine};
 use crate::{
     cluster::{
-        discovery::convert,
+        convert,
         engine::{StepError, retry_policy},
-        state::{self, MachineState, removed},
+        record::{self},
+        state::{self, MachineState},
     },
     config::{CustomSize, DiskSize, Node, Role},
     events::Work,
@@ -41,7 +42,7 @@ impl RunContext<'_> {
     ) -> Result<bool, StepError> {
         let Some(id) = self.known().retired.remove(host_name) else { return Ok(false) };
         let Some(listed) = self.find_machine(work, &id).await? else { return Ok(false) };
-        let is_substitute = listed.name.starts_with(&removed::substitute_prefix(host_name));
+        let is_substitute = record::is_substitute(&listed, host_name);
         let has_name = is_substitute || listed.name == host_name;
         let machine = convert::virtual_machine(listed, &self.network_id()?);
         if machine.state != MachineState::Stopped {
@@ -74,7 +75,8 @@ impl RunContext<'_> {
     /// Returns true if the machine has everything that a new one would get and that a restore does not change.
     fn can_become(&self, machine: &state::VirtualMachine, node: &Node, offering: &Id) -> bool {
         // Such a tag says that the machine leaves for good, or may initialize the registry. Neither holds for the new one.
-        let is_named_by_tag = self.known().tags.values().any(|value| value == machine.reference.id.as_str());
+        let is_named_by_tag =
+            self.record.read(|record| record.is_leaving_or_initializer(&machine.reference.id));
         machine.offering.id == *offering
             && machine.address == Some(node.address)
             && !machine.in_other_networks

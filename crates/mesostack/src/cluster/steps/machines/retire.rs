@@ -6,7 +6,8 @@ use super::RunContext;
 use crate::{
     cluster::{
         engine::{OnDuplicate, StepError},
-        state::{MachineState, removed},
+        record::{self},
+        state::MachineState,
     },
     events::Work,
 };
@@ -25,7 +26,7 @@ impl RunContext<'_> {
             return Ok(false);
         }
         self.stop_if(work, id, check).await?;
-        let shown = removed::retired_display_name(host_name);
+        let shown = record::retired_display_name(host_name);
         self.update_machine(work, &UpdateVirtualMachine::new(id).display_name(shown)).await?;
         Ok(true)
     }

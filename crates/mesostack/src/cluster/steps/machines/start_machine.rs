@@ -15,7 +15,8 @@ use crate::{
             ConcurrencyGroup, StepError,
             retry_policy::{self, Verdict},
         },
-        state::{MachineState, identity},
+        record::{Entry, SetUpMark, TagKind},
+        state::MachineState,
     },
     config::AntiAffinity,
     counted,
@@ -219,11 +220,12 @@ impl RunContext<'_> {
         let wanted = wanted.ok_or_else(|| StepError::unknown(format!("the wanted machine {host_name}")))?;
         // The private host key exists only in the run that generated it.
         if !self.known().host_keys.contains_key(host_name) {
-            let old = [identity::host_key_tag(host_name), identity::set_up_tag(host_name)];
+            let old = [TagKind::HostKey, TagKind::SetUp].map(|kind| kind.key_for(host_name));
             // The new master replaces one that had data: it has to get the data from the others first.
-            let had_data = wanted.is_master() && self.known().tags.contains_key(&old[1]);
-            let new = had_data.then(|| (old[1].clone(), identity::EMPTY_REPLICA.to_owned()));
-            let new = new.into_iter().collect::<Vec<_>>();
+            let had_data =
+                wanted.is_master() && self.record.read(|record| record.set_up_mark(host_name)).is_some();
+            let new =
+                Vec::from_iter(had_data.then(|| Entry::SetUp(host_name, &SetUpMark::empty_replica()).tag()));
             self.write_tags(work, &new, &[host_name.to_owned()], &old).await?;
         }
         let catalogue = &self.observed.catalogue;

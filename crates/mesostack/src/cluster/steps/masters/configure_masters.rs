@@ -9,7 +9,7 @@ use super::{Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::cluster::{state::MachineState, test_model::TestCloud};
 use crate::{
-    cluster::{engine::StepError, state::identity},
+    cluster::engine::StepError,
     config::{Node, Role},
     events::Work,
     node::{self, Ensemble, RestartedServices, Status},
@@ -301,7 +301,6 @@ impl RunContext<'_> {
         node: &Node,
         ensemble: Ensemble,
     ) -> Result<(), StepError> {
-        let mark = self.set_up_mark(host_name, node, ensemble)?;
-        self.update_tags(work, &[(identity::set_up_tag(host_name), mark)].into(), &[]).await
+        self.update_tags(work, &[self.set_up_tag(host_name, node, ensemble)?], &[]).await
     }
 }

@@ -1,6 +1,6 @@
 //! The masters' replicated registry.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use futures::{StreamExt, future::try_join_all, stream::FuturesUnordered};
 use serde::Serialize;
@@ -13,7 +13,11 @@ use crate::cluster::{
     test_model::TestCloud,
 };
 use crate::{
-    cluster::{desired::WantedMachine, engine::StepError, state::identity},
+    cluster::{
+        desired::WantedMachine,
+        engine::StepError,
+        record::{Entry, Tag, TagKind},
+    },
     config::majority,
     counted,
     events::Work,
@@ -57,11 +61,11 @@ impl StepKind for InitializeRegistry {
             Some(Ok(run.initializer_tag(host_name).ok()?))
         });
         let mut answers = answers.collect::<FuturesUnordered<_>>();
-        let (mut tags, mut until) = (BTreeMap::new(), limit);
+        let (mut tags, mut until) = (Vec::new(), limit);
         let mut refused = None;
         while let Ok(Some(answer)) = timeout_at(until, answers.next()).await {
             match answer {
-                Some(Ok(tag)) => tags.extend([tag]),
+                Some(Ok(tag)) => tags.push(tag),
                 Some(Err(error)) if error.is_key_refused() => refused = Some(error),
                 Some(Err(_)) | None => {}
             }
@@ -86,11 +90,11 @@ impl StepKind for InitializeRegistry {
         let running = machines.filter(|machine| machine.state == MachineState::Running);
         let tags = running.map(|machine| {
             let ResourceRef { id, name } = &machine.reference;
-            (identity::registry_initializer_tag(name), id.to_string())
+            Entry::Initializer(name, id).tag()
         });
         let tags = tags.collect::<Vec<_>>();
         if tags.len() >= usize::from(majority(cloud.desired.spec.cluster.masters)) {
-            cloud.network().tags.extend(tags);
+            cloud.update_tags(&tags, &[]);
         }
     }
 }
@@ -107,13 +111,13 @@ impl RunContext<'_> {
         let masters = ready.iter().filter(|machine| machine.is_master()).collect::<Vec<_>>();
         let existing = masters.len();
         let are_new = self.desired.masters().all(|master| self.observed.machine(&master.host_name).is_none());
-        let is_initialized = self.known().tags.keys().any(|key| identity::is_registry_initializer_tag(key));
+        let is_initialized = self.record.read(|record| record.has(TagKind::Initializer));
         if !are_new || is_initialized || existing == usize::from(all) || existing < usize::from(majority(all))
         {
             return Ok(());
         }
         let tags = masters.iter().map(|master| self.initializer_tag(&master.host_name));
-        self.update_tags(work, &tags.collect::<Result<BTreeMap<_, _>, _>>()?, &[]).await?;
+        self.update_tags(work, &tags.collect::<Result<Vec<_>, _>>()?, &[]).await?;
         let set_up = masters.iter().map(|master| self.set_up(work, &master.host_name, &master.node));
         try_join_all(set_up).await.map(drop)
     }
@@ -123,25 +127,16 @@ impl RunContext<'_> {
     pub(super) async fn mark_second_master_as_initializer(&self, work: &Work) -> Result<(), StepError> {
         let second = self.desired.masters().nth(1).ok_or_else(|| StepError::unknown("the second master"))?;
         let tag = self.initializer_tag(&second.host_name)?;
-        self.update_tags(work, &[tag].into(), &[]).await
+        self.update_tags(work, &[tag], &[]).await
     }
 
     /// Returns the tag that says that a master's machine initializes the registry.
-    fn initializer_tag(&self, host_name: &str) -> Result<(String, String), StepError> {
-        Ok((identity::registry_initializer_tag(host_name), self.machine_id(host_name)?.to_string()))
+    fn initializer_tag(&self, host_name: &str) -> Result<Tag, StepError> {
+        Ok(Entry::Initializer(host_name, &self.machine_id(host_name)?).tag())
     }
 
     /// Returns whether a master's machine is one of those that initialize the registry.
     pub(crate) fn initializes_registry(&self, host_name: &str) -> bool {
-        let known = self.known();
-        let recorded = known.tags.get(&identity::registry_initializer_tag(host_name));
-        recorded.zip(known.machines.get(host_name)).is_some_and(|(id, machine)| id == machine.id.as_str())
-    }
-
-    /// Removes the tags that say which masters initialize the registry. From then on the masters' marks say who has a vote.
-    pub(crate) async fn remove_initializer_tags(&self, work: &Work) -> Result<(), StepError> {
-        let is_initializer = |key: &&String| identity::is_registry_initializer_tag(key);
-        let tags = self.known().tags.keys().filter(is_initializer).cloned().collect::<Vec<_>>();
-        if tags.is_empty() { Ok(()) } else { self.update_tags(work, &BTreeMap::new(), &tags).await }
+        self.initializer_tag(host_name).is_ok_and(|tag| self.record.read(|record| record.has_tag(&tag)))
     }
 }

@@ -11,9 +11,9 @@ use super::{
     configure_masters::{MARATHON_TIMEOUT, STATUS_INTERVAL},
 };
 #[cfg(test)]
-use crate::cluster::{state::MachineState, test_model::TestCloud};
+use crate::cluster::{record::TagKind, state::MachineState, test_model::TestCloud};
 use crate::{
-    cluster::{engine::StepError, state::identity},
+    cluster::{engine::StepError, record::Entry},
     config::{Node, Role},
     events::Work,
     node::{self, Configuration, Ensemble, NodeEndpoint, Status, Unit},
@@ -86,17 +86,15 @@ impl StepKind for RemoveMaster {
             let template = Some(machine.template.id.to_string());
             let facts = node::Facts { public_address, template, protection };
             let mark = cloud.desired.set_up_mark(&node, ensemble, &machine.reference.id, &facts);
-            tags.push((identity::set_up_tag(&host_name), mark));
+            tags.push(Entry::SetUp(&host_name, &mark).tag());
         }
         if let Some(machine) = cloud.observed.machine(&self.host_name) {
             assert_eq!(machine.state, MachineState::Running);
-            let mark = identity::pending_removal_mark(machine.reference.id.as_str(), false);
-            tags.push((identity::pending_removal_tag(&self.host_name), mark));
+            tags.push(Entry::Removal(&self.host_name, &machine.reference.id).tag());
         }
-        tags.push((identity::masters_tag(ensemble.masters), identity::FLAG_VALUE.to_owned()));
-        let all = &mut cloud.network().tags;
-        all.retain(|key, _| identity::masters_of_tag(key).is_none());
-        all.extend(tags);
+        tags.push(Entry::Masters(ensemble.masters).tag());
+        cloud.remove_tags(TagKind::Masters);
+        cloud.update_tags(&tags, &[]);
     }
 }
 
@@ -120,14 +118,12 @@ impl Removal<'_, '_> {
         let ensemble = Ensemble::of(self.leaving.number - 1);
         let mut elected = false;
         if self.at.is_some() {
-            let machine = run.machine_id(self.host_name)?;
-            let mark = identity::pending_removal_mark(machine.as_str(), false);
-            let tag = identity::pending_removal_tag(self.host_name);
-            let is_continued = run.known().tags.get(&tag) == Some(&mark);
+            let tag = Entry::Removal(self.host_name, &run.machine_id(self.host_name)?).tag();
+            let is_continued = run.record.read(|record| record.has_tag(&tag));
             if !is_continued {
                 let status = self.wait_for_others().await?;
                 elected = status.leading_master.as_ref() == Some(&self.leaving.name());
-                run.update_tags(self.work, &[(tag, mark)].into(), &[]).await?;
+                run.update_tags(self.work, &[tag], &[]).await?;
                 if self.leaving.number > 3 {
                     elected |= Box::pin(self.move_leaders(status)).await?;
                 }
@@ -364,11 +360,8 @@ impl Removal<'_, '_> {
     async fn record(&self, ensemble: Ensemble) -> Result<(), StepError> {
         let run = self.run;
         let host_name = |node: &Node| node::host_name(&run.desired.spec, node);
-        let marks = self.others.iter().map(|node| {
-            let name = host_name(node);
-            Ok::<_, StepError>((identity::set_up_tag(&name), run.set_up_mark(&name, node, ensemble)?))
-        });
-        run.update_tags(self.work, &marks.collect::<Result<_, _>>()?, &[]).await?;
+        let marks = self.others.iter().map(|node| run.set_up_tag(&host_name(node), node, ensemble));
+        run.update_tags(self.work, &marks.collect::<Result<Vec<_>, _>>()?, &[]).await?;
         run.write_master_count(self.work, ensemble.masters).await?;
         if ensemble.masters == run.desired.spec.cluster.masters {
             run.known().set_up.extend(self.others.iter().map(host_name));

@@ -1,9 +1,6 @@
 //! The end of a run: the cluster becomes healthy, and the nodes are marked as set up.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::BTreeSet, time::Duration};
 
 use futures::{StreamExt, stream::FuturesUnordered};
 use serde::Serialize;
@@ -13,7 +10,11 @@ use super::{Phase, RunContext, StepKind, StepResult, context::KnownResources};
 #[cfg(test)]
 use crate::cluster::test_model::TestCloud;
 use crate::{
-    cluster::{desired::WantedMachine, engine::StepError, state::identity},
+    cluster::{
+        desired::WantedMachine,
+        engine::StepError,
+        record::{Entry, Tag, TagKind},
+    },
     events::{Event, Work},
     node::{self, Ensemble, Health, NodeEndpoint},
 };
@@ -114,27 +115,20 @@ impl StepKind for MarkSetUp {
         };
         let ensemble = Ensemble::of(run.desired.spec.cluster.masters);
         // The tags about replaced machines are needed until the new ones are set up.
-        let replaced = healthy.iter().map(|machine| identity::pending_removal_tag(&machine.host_name));
-        let replaced = replaced.filter(|tag| run.known().tags.contains_key(tag)).collect::<Vec<_>>();
-        let marks = healthy.into_iter().map(|machine| {
-            let mark = run.set_up_mark(&machine.host_name, &machine.node, ensemble)?;
-            Ok::<_, StepError>((identity::set_up_tag(&machine.host_name), mark))
-        });
-        let marks = marks.collect::<Result<BTreeMap<_, _>, StepError>>()?;
-        run.update_tags(work, &marks, &replaced).await?;
+        let replaced = healthy.iter().map(|machine| TagKind::Removal.key_for(&machine.host_name));
+        let marks = healthy.iter().map(|machine| run.set_up_tag(&machine.host_name, &machine.node, ensemble));
+        run.update_tags(work, &marks.collect::<Result<Vec<_>, _>>()?, &replaced.collect::<Vec<_>>()).await?;
         // Until a master's mark says who has a vote, the tags of the registry's initializers do.
-        if marks.keys().any(|key| identity::is_tag_of_masters(run.desired.cluster(), key)) {
-            run.remove_initializer_tags(work).await?;
+        if healthy.iter().any(|machine| machine.is_master()) {
+            run.update_tags(work, &[], &run.record.keys(TagKind::Initializer)).await?;
         }
-        let marked = marks.into_keys().collect::<BTreeSet<_>>();
-        if let Some(outdated) = run.marks_if_all_masters_configured(ensemble, &marked) {
+        if let Some(outdated) = run.marks_if_all_masters_configured(ensemble, &healthy) {
             // From now on the masters' own marks say which of them have another configuration.
-            if run.known().tags.contains_key(identity::RECONFIGURING_MASTERS) {
+            if run.record.read(|record| record.is_reconfiguring_masters()) {
                 run.update_tags(work, &outdated, &[]).await?;
             }
             run.write_master_count(work, ensemble.masters).await?;
-            let reconfiguring = [identity::RECONFIGURING_MASTERS.to_owned()];
-            run.update_tags(work, &BTreeMap::new(), &reconfiguring).await?;
+            run.update_tags(work, &[], &[TagKind::ReconfiguringMasters.key()]).await?;
         }
         Ok(moved)
     }
@@ -142,36 +136,29 @@ impl StepKind for MarkSetUp {
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
         for name in &self.host_names {
-            let mark = cloud.set_up_mark(name);
-            cloud.network().tags.remove(&identity::pending_removal_tag(name));
-            cloud.network().tags.insert(identity::set_up_tag(name), mark);
+            cloud.mark_set_up(name);
         }
         let desired = cloud.desired;
         let is_master = |name: &String| desired.machine(name).is_some_and(|wanted| wanted.is_master());
         if self.host_names.iter().any(is_master) {
-            cloud.network().tags.retain(|key, _| !identity::is_registry_initializer_tag(key));
+            cloud.remove_tags(TagKind::Initializer);
         }
         let masters = desired.spec.cluster.masters;
-        let mut marks =
-            desired.masters().map(|master| cloud.observed.tag(&identity::set_up_tag(&master.host_name)));
-        if !marks.all(|mark| mark.and_then(identity::marked_masters) == Some(masters)) {
+        let mark = |cloud: &TestCloud<'_>, name: &str| cloud.observed.record().set_up_mark(name);
+        let knows_all = |name: &str| mark(cloud, name).and_then(|mark| mark.masters()) == Some(masters);
+        if !desired.masters().all(|master| knows_all(&master.host_name)) {
             return;
         }
-        if cloud.observed.tag(identity::RECONFIGURING_MASTERS).is_some() {
-            for master in desired.masters() {
-                let wanted = cloud.set_up_mark(&master.host_name);
-                let tag = identity::set_up_tag(&master.host_name);
-                let mark = cloud.network().tags.get_mut(&tag).expect("a mark");
-                if *mark != wanted && !identity::is_adopted_mark(mark) {
-                    *mark = identity::reconfiguring_mark(mark);
+        if cloud.observed.record().is_reconfiguring_masters() {
+            for name in desired.masters().map(|master| &master.host_name) {
+                let mark = mark(cloud, name).expect("a mark");
+                if mark != cloud.set_up_mark(name) && !mark.is_adopted() {
+                    cloud.update_tags(&[Entry::SetUp(name, &mark.reconfiguring()).tag()], &[]);
                 }
             }
         }
-        let tags = &mut cloud.network().tags;
-        tags.retain(|key, _| {
-            identity::masters_of_tag(key).is_none() && key != identity::RECONFIGURING_MASTERS
-        });
-        tags.insert(identity::masters_tag(masters), identity::FLAG_VALUE.to_owned());
+        cloud.remove_tags(TagKind::Masters);
+        cloud.update_tags(&[Entry::Masters(masters).tag()], &[TagKind::ReconfiguringMasters.key()]);
     }
 }
 
@@ -260,25 +247,23 @@ impl RunContext<'_> {
     fn marks_if_all_masters_configured(
         &self,
         ensemble: Ensemble,
-        marked: &BTreeSet<String>,
-    ) -> Option<BTreeMap<String, String>> {
-        let mut outdated = BTreeMap::new();
+        marked: &[&WantedMachine],
+    ) -> Option<Vec<Tag>> {
+        let mut outdated = Vec::new();
         // An earlier run may have started to configure them otherwise.
-        let may_differ = self.observed.tag(identity::RECONFIGURING_MASTERS).is_some();
+        let may_differ = self.observed.record().is_reconfiguring_masters();
         for master in self.desired.masters() {
-            let key = identity::set_up_tag(&master.host_name);
-            let mark = self.known().tags.get(&key).cloned()?;
-            let wanted = self.set_up_mark(&master.host_name, &master.node, ensemble).ok()?;
+            let name = &master.host_name;
+            let mark = self.record.read(|record| record.set_up_mark(name))?;
+            let wanted = self.set_up_mark(name, &master.node, ensemble).ok()?;
             // The configuration of a master that others set up is never known.
-            if marked.contains(&key) || mark == wanted && !may_differ || identity::is_adopted_mark(&mark) {
+            if marked.contains(&master) || mark == wanted && !may_differ || mark.is_adopted() {
                 continue;
             }
-            if identity::marked_masters(&mark) != Some(ensemble.masters)
-                || identity::marked_machine(&mark) != identity::marked_machine(&wanted)
-            {
+            if mark.masters() != Some(ensemble.masters) || !mark.is_of(&self.machine_id(name).ok()?) {
                 return None;
             }
-            outdated.insert(key, identity::reconfiguring_mark(&mark));
+            outdated.push(Entry::SetUp(name, &mark.reconfiguring()).tag());
         }
         Some(outdated)
     }

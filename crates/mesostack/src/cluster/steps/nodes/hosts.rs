@@ -1,6 +1,6 @@
 //! The substitute agents in the nodes' `/etc/hosts`.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use futures::{StreamExt, stream};
 use serde::Serialize;
@@ -11,7 +11,7 @@ use crate::{
     cluster::{
         desired::{WantedMachine, adopted, hosts_mark},
         engine::StepError,
-        state::identity,
+        record::{Entry, TagKind},
     },
     events::Work,
 };
@@ -60,13 +60,13 @@ impl RunContext<'_> {
     /// A run that is limited to some nodes does not fail because of another one. The next plan has a step for that node.
     pub(super) async fn write_hosts(&self, work: &Work) -> Result<(), StepError> {
         let lines = self.substitute_lines();
-        let tag = |wanted: &WantedMachine| identity::hosts_tag(&wanted.host_name);
+        let tag = |wanted: &WantedMachine, digest: &str| Entry::Hosts(&wanted.host_name, digest).tag();
         let mark = |wanted: &WantedMachine| {
-            let host_key = self.known().tags.get(&identity::host_key_tag(&wanted.host_name)).cloned();
-            hosts_mark(&lines, host_key.as_deref())
+            self.record.read(|record| hosts_mark(&lines, record.host_key(&wanted.host_name)))
         };
         let outdated = self.desired.machines.iter().filter(|wanted| {
-            let recorded = self.known().tags.get(&tag(wanted)).cloned();
+            let recorded =
+                self.record.read(|record| record.hosts_digest(&wanted.host_name).map(str::to_owned));
             let is_set_up = self.known().set_up.contains(&wanted.host_name);
             recorded != mark(wanted)
                 && (is_set_up || self.still_serves(&wanted.host_name))
@@ -79,17 +79,17 @@ impl RunContext<'_> {
         self.engine.emit_waiting(work, "the nodes to get the addresses of substitutes");
         if !lines.is_empty() {
             // After an interruption these tags say that the nodes may have lines, also if no substitute is left by then.
-            let unknown = outdated.iter().map(|wanted| (tag(wanted), UNKNOWN_LINES.to_owned()));
-            self.update_tags(work, &unknown.collect(), &[]).await?;
+            let unknown = outdated.iter().map(|wanted| tag(wanted, UNKNOWN_LINES));
+            self.update_tags(work, &unknown.collect::<Vec<_>>(), &[]).await?;
         }
         let writes = outdated.iter().map(|wanted| self.write_hosts_of(wanted, &lines)).collect::<Vec<_>>();
         let writes = stream::iter(writes).buffered(self.engine.limits.nodes.max(1));
         let results = writes.collect::<Vec<_>>().await;
-        let (mut marks, mut obsolete, mut failure) = (BTreeMap::new(), Vec::new(), None);
+        let (mut marks, mut obsolete, mut failure) = (Vec::new(), Vec::new(), None);
         for (wanted, result) in outdated.into_iter().zip(results) {
             match (result, mark(wanted)) {
-                (Ok(()), Some(mark)) => marks.extend([(tag(wanted), mark)]),
-                (Ok(()), None) => obsolete.push(tag(wanted)),
+                (Ok(()), Some(mark)) => marks.push(tag(wanted, &mark)),
+                (Ok(()), None) => obsolete.push(TagKind::Hosts.key_for(&wanted.host_name)),
                 (Err(error), _) if self.desired.changes.include(&wanted.node) => failure = Some(error),
                 (Err(_), _) => {}
             }

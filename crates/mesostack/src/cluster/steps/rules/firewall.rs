@@ -11,7 +11,7 @@ use crate::cluster::{
     test_model::TestCloud,
 };
 use crate::{
-    cluster::{discovery::convert, engine::ConcurrencyGroup, state::OpenPortRange},
+    cluster::{convert, engine::ConcurrencyGroup, state::OpenPortRange},
     events::Work,
 };
 

@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::{RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::cluster::test_model::TestCloud;
-use crate::{cluster::state::identity, events::Work};
+use crate::{cluster::record::TagKind, events::Work};
 
 /// Removes the tag that keeps others' rules and names their public address. The cluster's address is the source NAT
 /// address then, and its firewall rules follow `access.allow`.
@@ -38,12 +38,11 @@ impl StepKind for OwnRules {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let tag = [identity::ADOPTED_ADDRESS.to_owned()];
-        run.update_tags(work, &Default::default(), &tag).await.map(|()| None)
+        run.update_tags(work, &[], &[TagKind::AdoptedAddress.key()]).await.map(|()| None)
     }
 
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
-        cloud.remove_tags(&[identity::ADOPTED_ADDRESS.to_owned()]);
+        cloud.remove_tags(TagKind::AdoptedAddress);
     }
 }

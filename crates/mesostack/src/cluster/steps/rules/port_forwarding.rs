@@ -11,7 +11,7 @@ use super::{RunContext, Sign, StepKind, StepResult};
 use crate::cluster::test_model::TestCloud;
 use crate::{
     cluster::{
-        discovery::convert,
+        convert,
         engine::{ConcurrencyGroup, StepError},
         state::PortForwardingRule,
     },

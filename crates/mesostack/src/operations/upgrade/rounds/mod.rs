@@ -15,8 +15,8 @@ use self::marathon_instances::Switches;
 use super::{Batch, Command, Error, MarathonChange, Options, Upgrade, list};
 use crate::{
     cluster::{
-        self, Desired, Observed, Plan, RequestedChanges, ResourceRef, VolumeLoss, host_key_tag,
-        plan_agent_replacements, plan_upgrade_tags, resources_of_other_frameworks, upgrade_target_remark,
+        self, Desired, Observed, Plan, RequestedChanges, ResourceRef, VolumeLoss, plan_agent_replacements,
+        plan_upgrade_tags, resources_of_other_frameworks, upgrade_target_remark,
     },
     config::{Node, NodeName, Role, Spec},
     counted,
@@ -320,7 +320,7 @@ impl<C: Command> Rounds<'_, C> {
     fn endpoint(&self, observed: &Observed, node: Node) -> Result<NodeEndpoint, Error> {
         let unknown = || Error::UnknownHostKey(node.name());
         let host_name = node::host_name(&self.desired.spec, &node);
-        let host_key = observed.tag(&host_key_tag(&host_name)).ok_or_else(unknown)?;
+        let host_key = observed.record().host_key(&host_name).ok_or_else(unknown)?;
         let host_key = host_key.parse().map_err(|_| unknown())?;
         let public_address = observed.public_address().ok_or_else(unknown)?.address;
         Ok(NodeEndpoint { node, public_address, host_key, masters: Vec::new().into() })

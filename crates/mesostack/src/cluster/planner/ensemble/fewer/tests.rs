@@ -7,6 +7,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::cluster::{
     plan,
+    record::Entry,
     steps::{Action, WriteTags},
     test_model::{complete_cluster, desired, simulate_plan, simulate_step},
 };
@@ -55,7 +56,7 @@ fn masters_leave_one_at_a_time_before_their_machines_and_rules_go() {
     let after = plan(&fewer, &observed);
     assert!(after.is_empty() && after.drift.is_empty(), "{after}");
     assert_eq!(master_names(&observed), ["mesos-master-1", "mesos-master-2", "mesos-master-3"].into());
-    assert!(!observed.tags().any(|(key, _)| key.contains("master-4") || key.contains("master-5")));
+    assert!(!observed.record().texts().any(|(key, _)| key.contains("master-4") || key.contains("master-5")));
 }
 
 #[test]
@@ -116,7 +117,7 @@ fn master_that_was_not_taken_in_yet_is_destroyed_first() {
 fn marks_are_made_invalid_before_a_master_leaves() {
     let next = plan(&desired(1, 0), &complete_cluster(&desired(2, 0)));
     let Action::WriteTags(WriteTags { set, .. }) = &next.steps[0].action else { panic!("{next}") };
-    assert_eq!(*set, [(identity::RECONFIGURING_MASTERS.to_owned(), identity::FLAG_VALUE.to_owned())]);
+    assert_eq!(*set, [Entry::ReconfiguringMasters.tag()]);
     assert!(next.steps[1].after.contains(&0), "{next}");
 }
 

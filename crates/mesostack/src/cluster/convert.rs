@@ -9,15 +9,15 @@ use cloudstack::{
 use ipnet::Ipv4Net;
 
 use crate::cluster::{
-    desired::Desired,
+    record::{self},
     state::{
         AffinityGroup, EgressRule, FirewallRule, LoadBalancerRule, MachineState, NameIndex, Network,
         NetworkState, OpenPortRange, PortForwardingRule, PublicAddress, ResourceRef, Size, VirtualMachine,
-        identity, observed, removed,
+        identity,
     },
 };
 
-pub(in crate::cluster) fn network(network: &resource::Network) -> Network {
+pub(super) fn network(network: &resource::Network) -> Network {
     Network {
         reference: ResourceRef { id: network.id.clone(), name: network.name.clone() },
         state: NetworkState::of(network.state.as_str()),
@@ -29,25 +29,25 @@ pub(in crate::cluster) fn network(network: &resource::Network) -> Network {
         },
         // CloudStack omits the field where outgoing traffic is denied.
         egress_allowed: network.egress_default_policy.unwrap_or(false),
-        tags: network.tags.iter().map(|tag| (tag.key.clone(), tag.value.clone())).collect(),
+        tags: record::tags_of(network),
     }
 }
 
-pub(in crate::cluster) fn address(address: resource::PublicIpAddress) -> Option<PublicAddress> {
+pub(super) fn address(address: resource::PublicIpAddress) -> Option<PublicAddress> {
     Some(PublicAddress { address: address.ip_address?, id: address.id, source_nat: address.is_source_nat })
 }
 
 /// Converts the network's machines. Adopted ones get the host names of their nodes.
-pub(in crate::cluster) fn virtual_machines(
+pub(super) fn virtual_machines(
     machines: Vec<resource::VirtualMachine>,
     network: &Network,
 ) -> NameIndex<VirtualMachine> {
     let machines = machines.into_iter().map(|machine| virtual_machine(machine, &network.reference.id));
-    observed::with_node_names(machines, &network.tags)
+    record::with_node_names(machines.collect(), network.record())
 }
 
-pub(in crate::cluster) fn virtual_machine(machine: resource::VirtualMachine, network: &Id) -> VirtualMachine {
-    let name = removed::host_name_of(&machine).to_owned();
+pub(super) fn virtual_machine(machine: resource::VirtualMachine, network: &Id) -> VirtualMachine {
+    let name = record::host_name_of(&machine).to_owned();
     let nic = machine.nic.iter().find(|nic| nic.network_id == *network);
     VirtualMachine {
         address: nic.and_then(|nic| nic.ip_address),
@@ -72,7 +72,7 @@ pub(in crate::cluster) fn virtual_machine(machine: resource::VirtualMachine, net
     }
 }
 
-pub(in crate::cluster) fn is_being_removed(state: &resource::RuleState) -> bool {
+pub(super) fn is_being_removed(state: &resource::RuleState) -> bool {
     matches!(state, resource::RuleState::Revoke | resource::RuleState::Deleting)
 }
 
@@ -113,15 +113,12 @@ fn port_range(first: Option<u16>, last: Option<u16>) -> (u16, u16) {
 }
 
 /// Converts a firewall rule; none if it is being removed. `ours` is the id of the cluster's public address.
-pub(in crate::cluster) fn active_firewall_rule(
-    rule: resource::FirewallRule,
-    ours: Option<&Id>,
-) -> Option<FirewallRule> {
+pub(super) fn active_firewall_rule(rule: resource::FirewallRule, ours: Option<&Id>) -> Option<FirewallRule> {
     (!is_being_removed(&rule.state)).then(|| firewall_rule(rule, ours))
 }
 
 /// Converts a firewall rule in any state.
-pub(in crate::cluster) fn firewall_rule(rule: resource::FirewallRule, ours: Option<&Id>) -> FirewallRule {
+pub(super) fn firewall_rule(rule: resource::FirewallRule, ours: Option<&Id>) -> FirewallRule {
     let (first, last) = port_range(rule.start_port, rule.end_port);
     let protocol = protocol(&rule.protocol);
     let sources = parse_sources(&rule.cidr_list).filter(|_| protocol == Protocol::Tcp);
@@ -140,10 +137,7 @@ pub(in crate::cluster) fn firewall_rule(rule: resource::FirewallRule, ours: Opti
 
 /// Converts an egress rule; none if it is being removed. CloudStack returns the source 0.0.0.0/0 as the guest
 /// range, so both mean every guest.
-pub(in crate::cluster) fn egress_rule(
-    rule: resource::EgressFirewallRule,
-    guests: Ipv4Net,
-) -> Option<EgressRule> {
+pub(super) fn egress_rule(rule: resource::EgressFirewallRule, guests: Ipv4Net) -> Option<EgressRule> {
     if is_being_removed(&rule.state) {
         return None;
     }
@@ -164,14 +158,12 @@ pub(in crate::cluster) fn egress_rule(
 }
 
 /// Converts a port forwarding rule; none if it is being removed.
-pub(in crate::cluster) fn active_port_forwarding_rule(
-    rule: resource::PortForwardingRule,
-) -> Option<PortForwardingRule> {
+pub(super) fn active_port_forwarding_rule(rule: resource::PortForwardingRule) -> Option<PortForwardingRule> {
     (!is_being_removed(&rule.state)).then(|| port_forwarding_rule(rule))
 }
 
 /// Converts a port forwarding rule in any state.
-pub(in crate::cluster) fn port_forwarding_rule(rule: resource::PortForwardingRule) -> PortForwardingRule {
+pub(super) fn port_forwarding_rule(rule: resource::PortForwardingRule) -> PortForwardingRule {
     PortForwardingRule {
         public_ports: (rule.public_port, rule.public_end_port.unwrap_or(rule.public_port)),
         private_port: rule.private_port,
@@ -182,7 +174,7 @@ pub(in crate::cluster) fn port_forwarding_rule(rule: resource::PortForwardingRul
     }
 }
 
-pub(in crate::cluster) fn load_balancer_rule(
+pub(super) fn load_balancer_rule(
     rule: resource::LoadBalancerRule,
     members: Vec<resource::VirtualMachine>,
 ) -> LoadBalancerRule {
@@ -199,26 +191,22 @@ pub(in crate::cluster) fn load_balancer_rule(
     }
 }
 
-pub(in crate::cluster) fn affinity_group(group: resource::AffinityGroup, desired: &Desired) -> AffinityGroup {
-    let described = group.description.as_deref() == Some(&identity::description(desired.cluster()));
+pub(super) fn affinity_group(group: resource::AffinityGroup, cluster: &str) -> AffinityGroup {
+    let described = group.description.as_deref() == Some(&identity::description(cluster));
     let is_anti_affinity = group.type_.ends_with(identity::ANTI_AFFINITY);
     AffinityGroup { managed: is_anti_affinity && described, id: group.id, name: group.name }
 }
 
 /// Returns the masters' affinity group as one of its members names it. Only this cluster's runs assign its
 /// machines to a group of that name, so the group is the cluster's.
-pub(in crate::cluster) fn affinity_group_of(
+pub(super) fn affinity_group_of(
     machines: &[resource::VirtualMachine],
-    desired: &Desired,
+    cluster: &str,
 ) -> Option<AffinityGroup> {
-    let mut ours = machines
-        .iter()
-        .filter(|machine| identity::is_node_name(desired.cluster(), removed::host_name_of(machine)));
+    let mut ours =
+        machines.iter().filter(|machine| identity::is_node_name(cluster, record::host_name_of(machine)));
     let group = ours.find_map(|machine| {
-        machine
-            .affinity_group
-            .iter()
-            .find(|group| identity::is_affinity_group(desired.cluster(), &group.name))
+        machine.affinity_group.iter().find(|group| identity::is_affinity_group(cluster, &group.name))
     })?;
     Some(AffinityGroup { id: group.id.clone(), name: group.name.clone(), managed: true })
 }

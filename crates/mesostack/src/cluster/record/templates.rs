@@ -1,11 +1,42 @@
 //! Tags and descriptions of templates. They say whether one is an image of mesostack, and what it provides.
 
-use cloudstack::resource::Template;
+use std::collections::BTreeMap;
 
+use cloudstack::{
+    Id, TagList,
+    resource::{CreateTags, Template},
+};
+
+use super::{
+    Tag,
+    kind::{LONGEST_VALUE, PREFIX},
+};
 use crate::config::TaskFeatures;
 
-/// Prefix of the keys of an image's tags.
-pub(crate) const TAG_PREFIX: &str = "mesostack.";
+/// Spells the fields of an image's label as tags. Values are truncated to CloudStack's limit, and empty values are omitted.
+pub(crate) fn label_tags<'a>(fields: impl Iterator<Item = (String, &'a str)>) -> Vec<Tag> {
+    let fields = fields.filter(|(_, value)| !value.is_empty());
+    fields
+        .map(|(name, value)| (format!("{PREFIX}{name}"), value.chars().take(LONGEST_VALUE).collect()))
+        .collect()
+}
+
+/// Returns the call that writes these tags of a template.
+pub(crate) fn tag_command(template: &Id, tags: Vec<Tag>) -> CreateTags {
+    CreateTags::new([template.clone()], "Template", TagList::from_iter(tags))
+}
+
+/// Reads the fields of an image's label from tags, by their names.
+pub(crate) fn fields_in<'a>(
+    tags: impl IntoIterator<Item = (&'a str, &'a str)>,
+) -> BTreeMap<&'a str, &'a str> {
+    tags.into_iter().filter_map(|(key, value)| Some((key.strip_prefix(PREFIX)?, value))).collect()
+}
+
+/// Reads the fields of a template's label, by their names.
+pub(crate) fn label_fields(template: &Template) -> BTreeMap<&str, &str> {
+    fields_in(template.tags.iter().map(|tag| (tag.key.as_str(), tag.value.as_str())))
+}
 
 /// Returns true if a template was certainly not built by mesostack.
 ///
@@ -26,10 +57,8 @@ pub(crate) fn is_unmanaged(template: &Template) -> bool {
 
 /// Returns the parts of `[tasks]` that an image provides. Returns `None` for the stand-ins, and if the tags don't say.
 pub(crate) fn task_features(template: &Template) -> Option<TaskFeatures> {
-    let tag = |name: &str| {
-        let tag = template.tags.iter().find(|tag| tag.key.strip_prefix(TAG_PREFIX) == Some(name));
-        tag.map(|tag| tag.value.as_str())
-    };
+    let fields = label_fields(template);
+    let tag = |name: &str| fields.get(name).copied();
     let is_finished = ["version", "image", "build", "built", "recipe"].iter().all(|name| tag(name).is_some());
     let names = tag("tasks").unwrap_or_default().split_whitespace().map(str::to_owned).collect::<Vec<_>>();
     (is_finished && tag("source") != Some("standin")).then(|| TaskFeatures::from_names(&names))
@@ -37,8 +66,7 @@ pub(crate) fn task_features(template: &Template) -> Option<TaskFeatures> {
 
 /// Returns the version of Marathon in an image, if its tags say it.
 pub(crate) fn marathon_version(template: &Template) -> Option<String> {
-    let tag = template.tags.iter().find(|tag| tag.key.strip_prefix(TAG_PREFIX) == Some("program.marathon"));
-    tag.map(|tag| tag.value.clone())
+    label_fields(template).get("program.marathon").map(|version| (*version).to_owned())
 }
 
 /// Returns true for CloudStack's simulator, whose machines are records. Nothing of theirs answers at their addresses.
@@ -56,8 +84,7 @@ pub(crate) fn simulated_zone_help(template: &str) -> String {
 
 /// Returns true if a template has the tags or the description of mesostack's images.
 pub(crate) fn is_own_image(template: &Template) -> bool {
-    template.display_text.contains(BY_MESOSTACK)
-        || template.tags.iter().any(|tag| tag.key.starts_with(TAG_PREFIX))
+    template.display_text.contains(BY_MESOSTACK) || !label_fields(template).is_empty()
 }
 
 /// Part of every image's description. mesostack's version follows.

@@ -11,6 +11,8 @@ use std::{
 
 use tokio::sync::Mutex as AsyncMutex;
 
+use super::{Tag, Tags};
+
 /// The changes that are not written yet.
 #[derive(Debug, Default)]
 pub(super) struct TagQueue {
@@ -22,16 +24,16 @@ pub(super) struct TagQueue {
 /// Tags to write and keys of tags to remove.
 #[derive(Debug)]
 pub(super) struct TagChange {
-    set: BTreeMap<String, String>,
+    set: Tags,
     drop: Vec<String>,
     written: AtomicBool,
 }
 
 impl TagQueue {
     /// Adds a change, which any later write includes.
-    pub(super) fn add(&self, set: &BTreeMap<String, String>, drop: &[String]) -> Arc<TagChange> {
+    pub(super) fn add(&self, set: &[Tag], drop: &[String]) -> Arc<TagChange> {
         let written = AtomicBool::new(false);
-        let change = Arc::new(TagChange { set: set.clone(), drop: drop.to_vec(), written });
+        let change = Arc::new(TagChange { set: set.iter().cloned().collect(), drop: drop.to_vec(), written });
         self.waiting().push(Arc::clone(&change));
         change
     }
@@ -40,7 +42,7 @@ impl TagQueue {
     pub(super) async fn write<E>(
         &self,
         own: Arc<TagChange>,
-        write: impl AsyncFn(&BTreeMap<String, String>, &[String]) -> Result<(), E>,
+        write: impl AsyncFn(&Tags, &[String]) -> Result<(), E>,
     ) -> Result<(), E> {
         let _lock = self.writing.lock().await;
         if own.written.load(Ordering::Relaxed) {
@@ -69,7 +71,7 @@ impl TagQueue {
 }
 
 /// Merges changes in their order: the last one decides about a tag.
-fn merge(changes: &[Arc<TagChange>]) -> (BTreeMap<String, String>, Vec<String>) {
+fn merge(changes: &[Arc<TagChange>]) -> (Tags, Vec<String>) {
     let (mut set, mut drop) = (BTreeMap::new(), BTreeSet::new());
     for change in changes {
         for key in change.drop.iter().filter(|key| !change.set.contains_key(*key)) {
@@ -90,20 +92,20 @@ mod tests {
 
     use super::*;
 
-    fn set(key: &str) -> BTreeMap<String, String> {
+    fn set(key: &str) -> Tags {
         [(key.to_owned(), "value".to_owned())].into()
     }
 
     #[tokio::test(start_paused = true)]
     async fn changes_during_a_write_are_written_together() {
         let (queue, calls) = (TagQueue::default(), RefCell::new(Vec::new()));
-        let write = async |set: &BTreeMap<String, String>, _: &[String]| {
+        let write = async |set: &Tags, _: &[String]| {
             calls.borrow_mut().push(set.keys().cloned().collect::<String>());
             tokio::time::sleep(Duration::from_secs(1)).await;
             // The first call fails, and its error reaches only the step that made it.
             if calls.borrow().len() == 1 { Err(()) } else { Ok(()) }
         };
-        let update = async |key: &str| queue.write(queue.add(&set(key), &[]), write).await;
+        let update = async |key: &str| queue.write(queue.add(&Vec::from_iter(set(key)), &[]), write).await;
         let results = tokio::join!(update("a"), update("b"), update("c"));
         assert_eq!(results, (Err(()), Ok(()), Ok(())));
         assert_eq!(*calls.borrow(), ["a", "bc"]);
@@ -111,7 +113,7 @@ mod tests {
 
     #[test]
     fn the_last_change_decides_about_a_tag() {
-        let change = |set: BTreeMap<String, String>, drop: &[&str]| {
+        let change = |set: Tags, drop: &[&str]| {
             let drop = drop.iter().map(|key| (*key).to_owned()).collect();
             Arc::new(TagChange { set, drop, written: AtomicBool::new(false) })
         };

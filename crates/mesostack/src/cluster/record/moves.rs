@@ -4,13 +4,11 @@ use std::net::Ipv4Addr;
 
 use sha2::{Digest, Sha256};
 
-use super::identity::FLAG_VALUE;
+use super::{Record, Tag, TagKind, entry::FLAG_VALUE};
 
-/// Prefix of all these tags.
-const MOVING: &str = "mesostack.moving.";
-/// Prefix of the tags about agents, after [`MOVING`].
+/// Start of the subject of the tags about agents.
 const AGENT: &str = "agent.";
-/// Prefix of the tags about applications and pods, after [`MOVING`].
+/// Start of the subject of the tags about applications and pods.
 const INSTANCES: &str = "instances.";
 
 /// A change that is about to be made. Its tag is written first.
@@ -27,28 +25,30 @@ pub(in crate::cluster) fn application_digest(id: &str) -> String {
     hex::encode(&Sha256::digest(id)[..8])
 }
 
-/// Returns true if the tag with this key is a [`MoveRecord`].
-pub(in crate::cluster) fn is_move_tag(key: &str) -> bool {
-    key.starts_with(MOVING)
-}
-
 impl MoveRecord {
-    pub(in crate::cluster) fn tag(&self) -> (String, String) {
-        match self {
-            Self::Deactivated(address) => (format!("{MOVING}{AGENT}{address}"), FLAG_VALUE.to_owned()),
+    pub(in crate::cluster) fn tag(&self) -> Tag {
+        let (subject, value) = match self {
+            Self::Deactivated(address) => (format!("{AGENT}{address}"), FLAG_VALUE.to_owned()),
             Self::Raised { application, raised, own } => {
-                (format!("{MOVING}{INSTANCES}{application}.{raised}"), own.to_string())
+                (format!("{INSTANCES}{application}.{raised}"), own.to_string())
             }
-        }
+        };
+        (TagKind::Move.key_for(subject), value)
     }
 
-    pub(in crate::cluster) fn of_tag((key, value): (&String, &String)) -> Option<Self> {
-        let key = key.strip_prefix(MOVING)?;
-        if let Some(address) = key.strip_prefix(AGENT) {
+    pub(super) fn read(subject: &str, value: &str) -> Option<Self> {
+        if let Some(address) = subject.strip_prefix(AGENT) {
             return address.parse().ok().map(Self::Deactivated);
         }
-        let (application, raised) = key.strip_prefix(INSTANCES)?.split_once('.')?;
+        let (application, raised) = subject.strip_prefix(INSTANCES)?.split_once('.')?;
         let (raised, own) = (raised.parse().ok()?, value.parse().ok()?);
         (own < raised).then(|| Self::Raised { application: application.to_owned(), raised, own })
+    }
+}
+
+impl<'a> Record<'a> {
+    /// Lists the changes that runs have made to move tasks, and have not taken back.
+    pub(in crate::cluster) fn moves(self) -> impl Iterator<Item = MoveRecord> + use<'a> {
+        self.all(TagKind::Move).filter_map(|(subject, value)| MoveRecord::read(subject, value))
     }
 }

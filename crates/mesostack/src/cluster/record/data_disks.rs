@@ -1,0 +1,95 @@
+//! The tag and the name by which a volume is recognized as an agent's data disk.
+//!
+//! A volume is an agent's if its tag names the agent. It outlasts the agent and the cluster. A tag of the network says that the
+//! agent's present machine mounts it.
+
+use cloudstack::{
+    Id, TagList,
+    resource::{CreateTags, Volume},
+};
+
+use super::{kind::PREFIX, unreadable::unreadable_obstacle};
+use crate::cluster::state::{DataDisk, DataDisks, MachineState, Obstacle, ResourceRef, identity};
+
+/// Volume tag with the host name of the agent as its value.
+const AGENT_TAG: &str = "mesostack.agent";
+/// End of a new volume's name, after the agent's host name.
+const NAME_SUFFIX: &str = "-data";
+
+/// Returns the call that records a volume as this agent's data disk.
+pub(crate) fn tag_command(volume: &Id, host_name: &str) -> CreateTags {
+    CreateTags::new(vec![volume.clone()], "Volume", TagList::from_iter([(AGENT_TAG, host_name)]))
+}
+
+/// Returns the name of a new data disk.
+pub(crate) fn name_of(host_name: &str) -> String {
+    format!("{host_name}{NAME_SUFFIX}")
+}
+
+/// Returns the host name of the agent that a volume's tag names. A deleted volume belongs to none.
+pub(crate) fn tagged_agent(volume: &Volume) -> Option<&str> {
+    volume.tags.iter().find(|tag| tag.key == AGENT_TAG && !is_deleted(volume)).map(|tag| tag.value.as_str())
+}
+
+pub(crate) fn is_deleted(volume: &Volume) -> bool {
+    matches!(volume.state.as_str(), "Destroy" | "Destroying" | "Expunging" | "Expunged")
+}
+
+/// Returns the host name of the agent for which a volume without tags was created. Such a volume has never had storage.
+fn intended_agent(volume: &Volume) -> Option<&str> {
+    let is_unused =
+        volume.tags.is_empty() && volume.state == "Allocated" && volume.virtual_machine_id.is_none();
+    volume.name.strip_suffix(NAME_SUFFIX).filter(|_| is_unused)
+}
+
+/// Reports the tags of mesostack on a data disk that this version does not know.
+fn unreadable_tags(volume: &Volume) -> Option<Obstacle> {
+    let keys = volume.tags.iter().map(|tag| tag.key.clone());
+    let unknown = keys.filter(|key| key.starts_with(PREFIX) && key != AGENT_TAG).collect::<Vec<_>>();
+    (!unknown.is_empty()).then(|| unreadable_obstacle(&format!("the data disk {}", volume.name), unknown))
+}
+
+impl DataDisks {
+    /// Finds the disks of a cluster among the volumes of its zone.
+    pub(crate) fn among(cluster: &str, volumes: &[Volume]) -> Self {
+        let mut volumes = Vec::from_iter(volumes);
+        // All runs choose the same volume.
+        volumes.sort_by_key(|volume| (tagged_agent(volume).is_none(), &volume.id));
+        let mut found = Self::default();
+        for volume in volumes {
+            let agent = tagged_agent(volume).or_else(|| intended_agent(volume));
+            let Some(agent) = agent.filter(|name| identity::is_node_name(cluster, name)) else { continue };
+            found.conflicts.extend(unreadable_tags(volume));
+            let disk = DataDisk::of(volume);
+            match found.by_agent.get(agent) {
+                None => drop(found.by_agent.insert(agent.to_owned(), disk)),
+                Some(_) if !disk.is_tagged => found.duplicates.push(disk),
+                Some(first) => {
+                    let message = format!(
+                        "the volumes {} and {} are both data disks of {agent}",
+                        first.reference.id, volume.id
+                    );
+                    let help =
+                        format!("remove the tag {AGENT_TAG} from the one that the agent is not to use");
+                    found.conflicts.push(Obstacle::new("cluster", message).with_help(help));
+                }
+            }
+        }
+        found
+    }
+}
+
+impl DataDisk {
+    pub(crate) fn of(volume: &Volume) -> Self {
+        let machine =
+            |id: &Id| ResourceRef { id: id.clone(), name: volume.vm_name.clone().unwrap_or_default() };
+        Self {
+            reference: ResourceRef { id: volume.id.clone(), name: volume.name.clone() },
+            size_gib: volume.size.div_ceil(1 << 30),
+            machine: volume.virtual_machine_id.as_ref().map(machine),
+            is_machine_destroyed: volume.vm_state.as_deref().map(MachineState::of)
+                == Some(MachineState::BeingDestroyed),
+            is_tagged: tagged_agent(volume).is_some(),
+        }
+    }
+}

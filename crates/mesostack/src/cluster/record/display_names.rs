@@ -1,0 +1,101 @@
+//! The marks in names, display names and display texts, and the node that a machine with another name stands for.
+//!
+//! [`Removed`](crate::cluster::Removed) explains retired machines, substitutes and left networks.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cloudstack::resource;
+
+use super::{Record, SetUpMark, TagKind};
+use crate::cluster::state::{NameIndex, ResourceRef, VirtualMachine};
+
+/// End of a retired machine's display name.
+const RETIRED: &str = " (retired by mesostack)";
+/// Text between a node's host name and the number of its substitute.
+const SUBSTITUTE: &str = "-r";
+
+/// Returns the display name of a retired machine.
+pub(crate) fn retired_display_name(host_name: &str) -> String {
+    format!("{host_name}{RETIRED}")
+}
+
+pub(crate) fn is_retired(machine: &resource::VirtualMachine) -> bool {
+    machine.display_name.ends_with(RETIRED)
+}
+
+/// Returns the name of a node's substitute. Its display name is the node's host name.
+pub(crate) fn substitute_name(host_name: &str, number: usize) -> String {
+    format!("{host_name}{SUBSTITUTE}{number}")
+}
+
+/// Returns true if a machine has the name of a substitute for this node.
+pub(crate) fn is_substitute(machine: &resource::VirtualMachine, host_name: &str) -> bool {
+    let number = machine.name.strip_prefix(host_name).and_then(|rest| rest.strip_prefix(SUBSTITUTE));
+    number.is_some_and(|number| number.parse::<u32>().is_ok())
+}
+
+/// Returns the host name that a machine stands for: its node's for a substitute or a retired machine, otherwise its own.
+pub(crate) fn host_name_of(machine: &resource::VirtualMachine) -> &str {
+    let shown = machine.display_name.as_str();
+    shown.strip_suffix(RETIRED).or(is_substitute(machine, shown).then_some(shown)).unwrap_or(&machine.name)
+}
+
+/// Returns the display text of a network that a destroyed cluster has left.
+pub(crate) fn left_network_description(cluster: &str) -> String {
+    format!("Left by the destroyed Mesos cluster {cluster}, made by mesostack")
+}
+
+pub(crate) fn is_left_network(network: &resource::Network, cluster: &str) -> bool {
+    network.display_text == left_network_description(cluster)
+}
+
+impl<'a> Record<'a> {
+    /// Returns the host names of the nodes that others set up, by the ids of their machines. These machines can have other names.
+    pub(crate) fn adopted_host_names(self) -> BTreeMap<String, &'a str> {
+        let marks = self.all(TagKind::SetUp).map(|(host_name, mark)| (host_name, SetUpMark(mark.to_owned())));
+        let adopted = marks.filter(|(_, mark)| mark.is_adopted());
+        adopted.filter_map(|(host_name, mark)| Some((mark.word(0)?.to_owned(), host_name))).collect()
+    }
+}
+
+/// Gives adopted machines the host names of their nodes.
+pub(crate) fn with_node_names(
+    mut machines: Vec<VirtualMachine>,
+    record: Record<'_>,
+) -> NameIndex<VirtualMachine> {
+    let names = record.adopted_host_names();
+    let taken = machines.iter().filter_map(|machine| names.get(machine.reference.id.as_str()).copied());
+    let taken = taken.collect::<BTreeSet<_>>();
+    for machine in &mut machines {
+        let ResourceRef { id, name } = &mut machine.reference;
+        match names.get(id.as_str()) {
+            Some(node) if name.as_str() != *node => {
+                machine.name_in_cloud = Some(std::mem::replace(name, (*node).to_owned()));
+            }
+            // Only one machine can be the node.
+            None if taken.contains(name.as_str()) => *name = format!("{name} ({id})"),
+            _ => {}
+        }
+    }
+    machines.into_iter().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_substitutes_and_retired_machines_stand_for_another_name() {
+        for (name, shown, host_name) in [
+            ("mesos-agent-1", "mesos-agent-1", "mesos-agent-1"),
+            ("mesos-agent-1", "database", "mesos-agent-1"),
+            ("mesos-agent-1-r2", "mesos-agent-1", "mesos-agent-1"),
+            ("mesos-agent-1-r2", "mesos-agent-1-r2", "mesos-agent-1-r2"),
+            ("mesos-agent-1-router", "mesos-agent-1", "mesos-agent-1-router"),
+            ("removed-7", "mesos-agent-1 (retired by mesostack)", "mesos-agent-1"),
+        ] {
+            let machine = serde_json::json!({ "id": "7", "name": name, "displayname": shown });
+            assert_eq!(host_name_of(&serde_json::from_value(machine).expect("a machine")), host_name);
+        }
+    }
+}

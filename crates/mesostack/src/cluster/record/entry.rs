@@ -1,0 +1,131 @@
+//! The facts that a run records as tags of the cluster's network.
+
+use cloudstack::Id;
+
+use super::{SetUpMark, TagKind};
+use crate::protection::{LoginChanges, Protection};
+
+/// The key and the value of a tag.
+pub(crate) type Tag = (String, String);
+
+/// Value of tags whose key says everything.
+pub(super) const FLAG_VALUE: &str = "told";
+/// Word after the machine's id in a removal's tag, if a new machine replaces the old machine.
+pub(super) const REPLACEMENT: &str = "anew";
+/// Number of a host key's last characters that distinguish it from another key.
+const KEY_END_LENGTH: usize = 12;
+
+/// Removal of a machine that a run has started.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum PendingRemoval {
+    /// The node is removed too.
+    Permanent,
+    /// A new machine replaces the old machine.
+    Replacement,
+}
+
+/// A fact to record. A variant about one node has the node's host name first.
+///
+/// CloudStack changes a tag only by deleting it first. So a fact that must be known at every moment is part of its key.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Entry<'a> {
+    /// The name of the cluster that the network belongs to.
+    Cluster(&'a str),
+    /// The cluster's name, if others made the network. Versions of mesostack that cannot work with such a cluster do not know
+    /// the tag: to them, the network belongs to somebody else.
+    AdoptedCluster(&'a str),
+    /// The public address that leads to an adopted cluster. While the tag exists, the firewall rules that others made stay.
+    AdoptedAddress(&'a Id),
+    /// The number of masters in the ensemble. It is written before the first master is configured for that number, and the
+    /// earlier number is removed after the last master.
+    Masters(u16),
+    /// Running masters are being reconfigured. The masters' marks cannot say this: a mark is deleted before it is written
+    /// again, and it also says which masters have ever been healthy.
+    ReconfiguringMasters,
+    /// An upgrade has stopped Marathon on some masters, since its version changes.
+    MarathonStopped,
+    /// The file with the masters' data that `mesostack recover` has not brought back yet.
+    Recovering(&'a str),
+    /// The protection of the nodes. It is written before the first node is configured in that way, and the earlier
+    /// protection is removed afterwards.
+    Protection(Protection),
+    /// A node's public host key. It is written before the machine is created.
+    HostKey(&'a str, &'a str),
+    /// An agent's group. It is written before the machine is created, and stays as long as the agent.
+    Group(&'a str, &'a str),
+    /// The data disk that an agent's machine mounts. It is written with the host key.
+    DataDisk(&'a str, &'a Id),
+    /// A digest of the substitute agents in a node's `/etc/hosts`.
+    Hosts(&'a str, &'a str),
+    /// The machine and the configuration with which a node was set up.
+    SetUp(&'a str, &'a SetUpMark),
+    /// The machine of a node that is removed for good. It is written before an agent is drained: Mesos cannot undo a drain, so a
+    /// later run has to finish the removal.
+    Removal(&'a str, &'a Id),
+    /// The machine of a node that gets another machine, and its host key. A reinstalled machine has the same id and another
+    /// host key, so the tag does not apply to a reinstalled machine.
+    Replacement(&'a str, &'a Id, Option<&'a str>),
+    /// The machine of a master that initializes the registry. It is written before any master has a vote. A later machine has
+    /// another id, and so learns the data from the other masters.
+    Initializer(&'a str, &'a Id),
+}
+
+impl Entry<'_> {
+    /// Spells the fact as a tag.
+    pub(crate) fn tag(self) -> Tag {
+        let flag = || FLAG_VALUE.to_owned();
+        match self {
+            Self::Cluster(name) => (TagKind::Cluster.key(), name.to_owned()),
+            Self::AdoptedCluster(name) => (TagKind::AdoptedCluster.key(), name.to_owned()),
+            Self::AdoptedAddress(id) => (TagKind::AdoptedAddress.key(), id.to_string()),
+            Self::Masters(masters) => (TagKind::Masters.key_for(masters), flag()),
+            Self::ReconfiguringMasters => (TagKind::ReconfiguringMasters.key(), flag()),
+            Self::MarathonStopped => (TagKind::MarathonStopped.key(), flag()),
+            Self::Recovering(file) => (TagKind::Recovering.key(), file.to_owned()),
+            Self::Protection(state) => (TagKind::Protection.key_for(state), protection_value(state)),
+            Self::HostKey(node, key) => (TagKind::HostKey.key_for(node), key.to_owned()),
+            Self::Group(node, group) => (TagKind::Group.key_for(node), group.to_owned()),
+            Self::DataDisk(node, id) => (TagKind::DataDisk.key_for(node), id.to_string()),
+            Self::Hosts(node, digest) => (TagKind::Hosts.key_for(node), digest.to_owned()),
+            Self::SetUp(node, mark) => (TagKind::SetUp.key_for(node), mark.0.clone()),
+            Self::Removal(node, id) => (TagKind::Removal.key_for(node), id.to_string()),
+            Self::Replacement(node, id, key) => {
+                let key = key.and_then(|key| key.split(' ').nth(1)).unwrap_or("-");
+                let end = key.get(key.len().saturating_sub(KEY_END_LENGTH)..).unwrap_or(key);
+                (TagKind::Removal.key_for(node), format!("{id} {REPLACEMENT} {end}"))
+            }
+            Self::Initializer(node, id) => (TagKind::Initializer.key_for(node), id.to_string()),
+        }
+    }
+}
+
+/// Returns the value of the protection's tag. It names the generation of the masters' passwords among themselves, once they
+/// were changed. The numbers of changes to the logins follow, once there were any.
+fn protection_value(protection: Protection) -> String {
+    match (protection.masters_generation, protection.logins) {
+        (1, LoginChanges { all: 0, .. }) => FLAG_VALUE.to_owned(),
+        (changed, LoginChanges { all: 0, .. }) => changed.to_string(),
+        (generation, LoginChanges { all, frameworks }) => format!("{generation}.{all}.{frameworks}"),
+    }
+}
+
+/// Reads the protection from the subject and the value of its tag.
+pub(super) fn read_protection(state: &str, value: &str) -> Option<Protection> {
+    let numbers = value.split('.').map(|number| number.parse().ok()).collect::<Option<Vec<u32>>>();
+    let (masters_generation, all, frameworks) = match numbers.as_deref() {
+        None if value == FLAG_VALUE => (1, 0, 0),
+        Some(&[generation]) => (generation, 0, 0),
+        Some(&[generation, all, frameworks]) => (generation, all, frameworks),
+        _ => return None,
+    };
+    Some(Protection { masters_generation, logins: LoginChanges { all, frameworks }, ..state.parse().ok()? })
+}
+
+/// Reads the kind of a removal and the machine's id from the value of the removal's tag.
+pub(super) fn read_removal(value: &str) -> Option<(PendingRemoval, &str)> {
+    match *value.split(' ').collect::<Vec<_>>() {
+        [machine] => Some((PendingRemoval::Permanent, machine)),
+        [machine, REPLACEMENT] | [machine, REPLACEMENT, _] => Some((PendingRemoval::Replacement, machine)),
+        _ => None,
+    }
+}

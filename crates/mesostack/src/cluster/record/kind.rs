@@ -1,0 +1,105 @@
+//! The kinds of tags that a cluster's network has, and their keys.
+
+use std::fmt::Display;
+
+/// Start of the keys of all tags that mesostack writes.
+pub(super) const PREFIX: &str = "mesostack.";
+/// Longest key or value of a tag that CloudStack stores, in characters.
+pub(super) const LONGEST_VALUE: usize = 255;
+
+/// A kind of tag of the cluster's network. [`Entry`](super::Entry) says what each kind records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TagKind {
+    Cluster,
+    AdoptedCluster,
+    AdoptedAddress,
+    KeyPair,
+    FurtherKeyPair,
+    Masters,
+    ReconfiguringMasters,
+    MarathonStopped,
+    Recovering,
+    Protection,
+    Target,
+    Soak,
+    Move,
+    HostKey,
+    Group,
+    DataDisk,
+    Hosts,
+    SetUp,
+    Removal,
+    Initializer,
+}
+
+/// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
+/// subject, such as a host name or a number.
+const KEYS: [(TagKind, &str); 20] = [
+    (TagKind::Cluster, "cluster"),
+    (TagKind::AdoptedCluster, "adopted"),
+    (TagKind::AdoptedAddress, "adopted.address"),
+    (TagKind::KeyPair, "keypair"),
+    (TagKind::FurtherKeyPair, "keypair."),
+    (TagKind::Masters, "masters."),
+    (TagKind::ReconfiguringMasters, "telling"),
+    (TagKind::MarathonStopped, "marathon.stopped"),
+    (TagKind::Recovering, "recovering"),
+    (TagKind::Protection, "security."),
+    (TagKind::Target, "target."),
+    (TagKind::Soak, "soak."),
+    (TagKind::Move, "moving."),
+    (TagKind::HostKey, "hostkey."),
+    (TagKind::Group, "group."),
+    (TagKind::DataDisk, "disk."),
+    (TagKind::Hosts, "hosts."),
+    (TagKind::SetUp, "node."),
+    (TagKind::Removal, "leaving."),
+    (TagKind::Initializer, "begins."),
+];
+
+impl TagKind {
+    /// The kinds that are about one node, and that are removed with the node.
+    pub(super) const OF_NODES: [Self; 6] =
+        [Self::HostKey, Self::Group, Self::DataDisk, Self::Hosts, Self::SetUp, Self::Removal];
+
+    /// Returns the key of a kind without a subject. For another kind, it returns the start of all keys.
+    pub(crate) fn key(self) -> String {
+        self.key_for("")
+    }
+
+    /// Returns the key of the tag about this subject.
+    pub(crate) fn key_for(self, subject: impl Display) -> String {
+        format!("{PREFIX}{}{subject}", KEYS[self as usize].1)
+    }
+
+    /// Splits a key into its kind and its subject. Returns `None` if this version does not know the key.
+    pub(super) fn of(key: &str) -> Option<(Self, &str)> {
+        let key = key.strip_prefix(PREFIX)?;
+        KEYS.iter().find_map(|(kind, start)| {
+            let subject = key.strip_prefix(start)?;
+            (start.ends_with('.') != subject.is_empty()).then_some((*kind, subject))
+        })
+    }
+}
+
+/// Returns the key of the network tag with a node's public host key. The tag is written before the machine is
+/// created.
+pub fn host_key_tag(host_name: &str) -> String {
+    TagKind::HostKey.key_for(host_name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_key_is_read_as_its_own_kind_and_is_in_the_manual() {
+        let manual = include_str!("../../../../../docs/formats.md");
+        for (kind, start) in KEYS {
+            let subject = if start.ends_with('.') { "a.b" } else { "" };
+            assert_eq!(kind.key(), format!("mesostack.{start}"));
+            assert_eq!(TagKind::of(&kind.key_for(subject)), Some((kind, subject)));
+            assert!(manual.contains(&format!("`{}", kind.key())), "{kind:?}");
+        }
+    }
+}

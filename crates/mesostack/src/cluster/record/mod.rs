@@ -1,0 +1,45 @@
+//! The record of a cluster in the cloud: its tags, and the marks in display names and display texts.
+//!
+//! There is no state file, so a later run knows only what the record says. No other code reads or spells a tag or a mark.
+//! `docs/formats.md` lists them all.
+//!
+//! - [`Record`] reads the tags of the cluster's network, and [`Observed::roster`] joins them with the machines to a list of nodes.
+//! - [`Entry`] spells a tag, and [`TagKind`] the key of a tag to remove. Plans carry both as text, which they never look into.
+//! - [`Recorder`] changes the tags during a run.
+//!
+//! [`Observed::roster`]: super::Observed::roster
+
+pub(crate) mod data_disks;
+mod display_names;
+mod entry;
+mod key_pairs;
+mod kind;
+mod moves;
+mod network;
+mod queue;
+mod recorder;
+mod roster;
+mod set_up_mark;
+pub(crate) mod templates;
+mod unreadable;
+mod upgrades;
+
+pub use self::kind::host_key_tag;
+pub(crate) use self::{
+    display_names::host_name_of,
+    network::{Record, Tags, tags_of},
+    upgrades::Soak,
+};
+pub(super) use self::{
+    display_names::{
+        is_left_network, is_retired, is_substitute, left_network_description, retired_display_name,
+        substitute_name, with_node_names,
+    },
+    entry::{Entry, PendingRemoval, Tag},
+    key_pairs::{LONGEST_KEY_PAIR_NAME, with_fingerprint},
+    kind::TagKind,
+    moves::{MoveRecord, application_digest},
+    recorder::Recorder,
+    roster::{NodeState, RecordedNode},
+    set_up_mark::SetUpMark,
+};

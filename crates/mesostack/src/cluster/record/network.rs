@@ -1,0 +1,221 @@
+//! Reads the tags of a cluster's network.
+
+use std::collections::BTreeMap;
+
+use cloudstack::{Id, resource};
+
+use super::{SetUpMark, Tag, TagKind, entry::read_protection, kind::PREFIX};
+use crate::{
+    cluster::state::{Network, Observed, PublicAddress, identity::node_of},
+    config::{NodeName, Role},
+    protection::Protection,
+};
+
+/// The tags of a resource, by their keys.
+pub(crate) type Tags = BTreeMap<String, String>;
+
+/// Returns the tags of a network as the API lists it.
+pub(crate) fn tags_of(network: &resource::Network) -> Tags {
+    network.tags.iter().map(|tag| (tag.key.clone(), tag.value.clone())).collect()
+}
+
+/// The facts in the tags of a network. [`Entry`](super::Entry) says when each fact is written.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Record<'a> {
+    tags: &'a Tags,
+}
+
+impl<'a> Record<'a> {
+    pub(crate) fn of(tags: &'a Tags) -> Self {
+        Self { tags }
+    }
+
+    /// Returns the name of the cluster that the network belongs to.
+    pub(crate) fn cluster(self) -> Option<&'a str> {
+        self.value(TagKind::Cluster, "").or_else(|| self.value(TagKind::AdoptedCluster, ""))
+    }
+
+    /// Returns true if others made the network, and a cluster has adopted it.
+    pub(crate) fn is_adopted(self) -> bool {
+        self.has(TagKind::AdoptedCluster)
+    }
+
+    /// Returns the id of the public address that others chose for an adopted cluster.
+    pub(crate) fn adopted_address(self) -> Option<&'a str> {
+        self.value(TagKind::AdoptedAddress, "")
+    }
+
+    pub(crate) fn is_reconfiguring_masters(self) -> bool {
+        self.has(TagKind::ReconfiguringMasters)
+    }
+
+    /// Lists the recorded numbers of masters. An interrupted run can leave several.
+    pub(crate) fn master_counts(self) -> impl Iterator<Item = u16> + use<'a> {
+        self.all(TagKind::Masters).filter_map(|(masters, _)| masters.parse().ok())
+    }
+
+    /// Lists the recorded states of the protection. An interrupted change can leave two.
+    pub(crate) fn protections(self) -> impl Iterator<Item = Protection> + use<'a> {
+        self.all(TagKind::Protection).filter_map(|(state, value)| read_protection(state, value))
+    }
+
+    /// Returns the public host key of a node's present or next machine, as a line of `known_hosts` has it.
+    pub(crate) fn host_key(self, host_name: &str) -> Option<&'a str> {
+        self.value(TagKind::HostKey, host_name)
+    }
+
+    /// Returns the group in which an agent was created.
+    pub(crate) fn group(self, host_name: &str) -> Option<&'a str> {
+        self.value(TagKind::Group, host_name)
+    }
+
+    /// Returns the id of the data disk that an agent's machine mounts.
+    pub(crate) fn data_disk(self, host_name: &str) -> Option<&'a str> {
+        self.value(TagKind::DataDisk, host_name)
+    }
+
+    /// Returns the digest of the substitute agents in a node's `/etc/hosts`.
+    pub(crate) fn hosts_digest(self, host_name: &str) -> Option<&'a str> {
+        self.value(TagKind::Hosts, host_name)
+    }
+
+    pub(crate) fn set_up_mark(self, host_name: &str) -> Option<SetUpMark> {
+        self.value(TagKind::SetUp, host_name).map(|mark| SetUpMark(mark.to_owned()))
+    }
+
+    /// Returns the id of the machine with which a master initializes the registry.
+    pub(crate) fn initializer(self, host_name: &str) -> Option<&'a str> {
+        self.value(TagKind::Initializer, host_name)
+    }
+
+    /// Returns true if the machine leaves for good, or may initialize the registry.
+    pub(crate) fn is_leaving_or_initializer(self, machine: &Id) -> bool {
+        self.all(TagKind::Removal).chain(self.all(TagKind::Initializer)).any(|(_, id)| id == machine.as_str())
+    }
+
+    /// Returns true if the network has a tag of this kind.
+    pub(crate) fn has(self, kind: TagKind) -> bool {
+        self.all(kind).next().is_some()
+    }
+
+    /// Returns true if the network has a tag with this key.
+    pub(crate) fn has_key(self, key: &str) -> bool {
+        self.tags.contains_key(key)
+    }
+
+    /// Returns true if the network has this tag already.
+    pub(crate) fn has_tag(self, (key, value): &Tag) -> bool {
+        self.tags.get(key) == Some(value)
+    }
+
+    /// Lists the keys of the tags of this kind.
+    pub(crate) fn keys(self, kind: TagKind) -> impl Iterator<Item = String> + use<'a> {
+        self.all(kind).map(move |(subject, _)| kind.key_for(subject))
+    }
+
+    /// Lists the keys of all tags that mesostack has written.
+    pub(crate) fn own_keys(self) -> impl Iterator<Item = String> + use<'a> {
+        self.starting_with(PREFIX.to_owned()).map(|(key, _)| key.to_owned())
+    }
+
+    /// Lists the keys of the tags that are removed with their node, each with the node.
+    pub(crate) fn keys_of_nodes(self, cluster: &str) -> impl Iterator<Item = (NodeName, String)> {
+        TagKind::OF_NODES.into_iter().flat_map(move |kind| {
+            self.all(kind).filter_map(move |(name, _)| Some((node_of(cluster, name)?, kind.key_for(name))))
+        })
+    }
+
+    /// Lists the keys of the tags that describe the masters' ensemble: its size, its set-up and its registry.
+    pub(crate) fn keys_of_ensemble(self, cluster: &str) -> Vec<String> {
+        let is_of_ensemble = |key: &String| match TagKind::of(key) {
+            Some((TagKind::SetUp, name)) => {
+                node_of(cluster, name).is_some_and(|node| node.role == Role::Master)
+            }
+            Some((kind, _)) => matches!(
+                kind,
+                TagKind::Masters
+                    | TagKind::ReconfiguringMasters
+                    | TagKind::MarathonStopped
+                    | TagKind::Initializer
+            ),
+            None => false,
+        };
+        self.own_keys().filter(is_of_ensemble).collect()
+    }
+
+    /// Lists all tags as text, also those of others. A saved plan compares them.
+    pub(crate) fn texts(self) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
+        self.starting_with(String::new())
+    }
+
+    pub(super) fn value(self, kind: TagKind, subject: &str) -> Option<&'a str> {
+        self.tags.get(&kind.key_for(subject)).map(String::as_str)
+    }
+
+    /// Lists the subjects and the values of the tags of a kind.
+    pub(super) fn all(self, kind: TagKind) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
+        self.starting_with(kind.key()).filter_map(move |(key, value)| {
+            TagKind::of(key).filter(|(other, _)| *other == kind).map(|(_, subject)| (subject, value))
+        })
+    }
+
+    /// Lists tags without a search through the others: a plan asks once for each of thousands of nodes.
+    fn starting_with(self, start: String) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
+        let tags = self.tags.range(start.clone()..).take_while(move |(key, _)| key.starts_with(&start));
+        tags.map(|(key, value)| (key.as_str(), value.as_str()))
+    }
+}
+
+impl Network {
+    pub(crate) fn record(&self) -> Record<'_> {
+        Record::of(&self.tags)
+    }
+
+    /// Changes the tags in memory, as a step would change them in the cloud.
+    pub(crate) fn change_record(&mut self, set: &[Tag], drop: &[String]) {
+        self.tags.retain(|key, _| !drop.contains(key));
+        self.tags.extend(set.iter().cloned());
+    }
+}
+
+impl Observed {
+    /// Returns the facts in the network's tags. There are none without a network.
+    pub(crate) fn record(&self) -> Record<'_> {
+        static NO_TAGS: Tags = Tags::new();
+        self.network.as_ref().map_or(Record::of(&NO_TAGS), Network::record)
+    }
+
+    /// Returns the value of a tag of the network.
+    pub fn tag(&self, key: &str) -> Option<&str> {
+        self.record().tags.get(key).map(String::as_str)
+    }
+
+    /// Returns the protection that the nodes are configured with. An interrupted change can leave two tags: the later one
+    /// counts.
+    pub fn protection(&self) -> Option<Protection> {
+        self.record().protections().max_by_key(|protection| protection.revision)
+    }
+
+    /// Returns the file with the masters' data, if a recovery was interrupted.
+    pub fn interrupted_recovery(&self) -> Option<&str> {
+        self.record().value(TagKind::Recovering, "")
+    }
+
+    /// Returns whether an upgrade has stopped Marathon on masters, and was interrupted.
+    pub fn is_marathon_stopped(&self) -> bool {
+        self.record().has(TagKind::MarathonStopped)
+    }
+
+    /// Returns the address at which the cluster is reached: the network's source NAT address, or another one if the
+    /// cluster was adopted with it.
+    pub fn public_address(&self) -> Option<&PublicAddress> {
+        let adopted = self.record().adopted_address().filter(|_| !self.replaces_adopted_rules);
+        let adopted = self.public_addresses.iter().find(|address| Some(address.id.as_str()) == adopted);
+        adopted.or_else(|| self.public_addresses.iter().find(|address| address.source_nat))
+    }
+
+    /// Returns true if the firewall rules that others made stay as they are.
+    pub(crate) fn keeps_adopted_rules(&self) -> bool {
+        self.record().adopted_address().is_some() && !self.replaces_adopted_rules
+    }
+}

@@ -1,0 +1,215 @@
+//! The nodes of a cluster, as its machines and the tags of its network describe them together.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
+};
+
+use super::{
+    Entry, PendingRemoval, Tag, TagKind,
+    entry::{REPLACEMENT, read_removal},
+};
+use crate::{
+    cluster::state::{DataDisk, MachineState, Observed, VirtualMachine, identity::node_of},
+    config::{NodeName, Role},
+};
+
+/// A node that the cluster has, had until recently, or is about to get.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RecordedNode<'a> {
+    pub(crate) name: NodeName,
+    /// The node's machine, in whatever state. A retired machine is no node's.
+    pub(crate) machine: Option<&'a VirtualMachine>,
+    /// The group in which an agent was created.
+    pub(crate) group: Option<&'a str>,
+    /// The disk that an agent's machine mounts as its work directory, or did before the machine was lost.
+    pub(crate) data_disk: Option<&'a DataDisk>,
+    /// The public host key of the node's present or next machine.
+    pub(crate) host_key: Option<&'a str>,
+    pub(crate) state: NodeState,
+}
+
+/// The state of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NodeState {
+    /// The node's machine was never set up, or is still to be created.
+    New,
+    /// The node's machine was set up, and runs.
+    Serving,
+    /// The node's machine was set up, and does not run.
+    Stopped,
+    /// The machine that was set up is gone, although no run has removed it.
+    Lost,
+    /// A run has started to remove the node for good. The machine may be gone already.
+    Leaving,
+    /// A run has started to give the node another machine, which does not exist yet.
+    BeingReplaced,
+    /// The node's machine is retired, and waits to be reinstalled or destroyed.
+    Retired,
+}
+
+impl RecordedNode<'_> {
+    /// Returns true if the node has a machine that is not being destroyed.
+    pub(crate) fn exists(&self) -> bool {
+        self.machine.is_some_and(|machine| machine.state != MachineState::BeingDestroyed)
+    }
+
+    /// Returns true if the node has no machine, although no run has started to remove or to replace the node.
+    pub(crate) fn is_missing(&self) -> bool {
+        !self.exists() && !matches!(self.state, NodeState::Leaving | NodeState::BeingReplaced)
+    }
+}
+
+impl Observed {
+    /// Lists the nodes of a role that have a machine or a tag, by their numbers.
+    pub(crate) fn roster(&self, cluster: &str, role: Role) -> Vec<RecordedNode<'_>> {
+        let recorded = TagKind::OF_NODES.into_iter().flat_map(|kind| self.record().all(kind));
+        let machines = self.machines.iter().map(|machine| machine.reference.name.as_str());
+        let host_names = recorded.map(|(host_name, _)| host_name).chain(machines).collect::<BTreeSet<_>>();
+        let nodes = host_names.into_iter().filter_map(|host_name| self.node(cluster, host_name));
+        let mut nodes = nodes.filter(|node| node.name.role == role).collect::<Vec<_>>();
+        nodes.sort_by_key(|node| node.name.number);
+        nodes
+    }
+
+    /// Returns the node with this host name. Returns `None` if the name is not that of a node of the cluster.
+    pub(crate) fn node(&self, cluster: &str, host_name: &str) -> Option<RecordedNode<'_>> {
+        Some(RecordedNode {
+            name: node_of(cluster, host_name)?,
+            machine: self.machine(host_name),
+            group: self.record().group(host_name),
+            data_disk: self.mounted_data_disk(host_name),
+            host_key: self.record().host_key(host_name),
+            state: self.node_state(host_name),
+        })
+    }
+
+    pub(crate) fn node_state(&self, host_name: &str) -> NodeState {
+        let machine = self.machine(host_name).filter(|machine| machine.state != MachineState::BeingDestroyed);
+        let removal = match machine {
+            Some(machine) => self.pending_removal(machine),
+            None => {
+                self.record().value(TagKind::Removal, host_name).and_then(read_removal).map(|(kind, _)| kind)
+            }
+        };
+        let has_served = || self.record().set_up_mark(host_name).is_some_and(|mark| !mark.is_empty_replica());
+        match (removal, machine) {
+            (Some(PendingRemoval::Permanent), _) => NodeState::Leaving,
+            (Some(PendingRemoval::Replacement), _) => NodeState::BeingReplaced,
+            (None, Some(_)) if !self.was_set_up(host_name) => NodeState::New,
+            (None, Some(machine)) if machine.state == MachineState::Running => NodeState::Serving,
+            (None, Some(_)) => NodeState::Stopped,
+            (None, None) if self.removed.retired.contains_key(host_name) => NodeState::Retired,
+            (None, None) if has_served() => NodeState::Lost,
+            (None, None) => NodeState::New,
+        }
+    }
+
+    /// Returns the removal that an earlier run started for exactly this machine.
+    pub(crate) fn pending_removal(&self, machine: &VirtualMachine) -> Option<PendingRemoval> {
+        let value = self.record().value(TagKind::Removal, &machine.reference.name)?;
+        let (kind, id) = read_removal(value)?;
+        // 10b1a07 and earlier wrote no end of the host key.
+        let applies = value.ends_with(REPLACEMENT) || value == self.removal_tag(machine, kind).1;
+        (applies && id == machine.reference.id.as_str()).then_some(kind)
+    }
+
+    /// Returns the tag that says that this machine is being removed.
+    pub(crate) fn removal_tag(&self, machine: &VirtualMachine, kind: PendingRemoval) -> Tag {
+        let (name, id) = (&machine.reference.name, &machine.reference.id);
+        match kind {
+            PendingRemoval::Permanent => Entry::Removal(name, id).tag(),
+            PendingRemoval::Replacement => Entry::Replacement(name, id, self.record().host_key(name)).tag(),
+        }
+    }
+
+    /// Returns true if the machine runs and its set-up was finished once, with whatever configuration. The node may be leaving.
+    pub(crate) fn is_in_service(&self, host_name: &str) -> bool {
+        self.machine(host_name).is_some_and(|machine| machine.state == MachineState::Running)
+            && self.was_set_up(host_name)
+    }
+
+    /// Returns true if a node's present machine was set up, whether or not it runs.
+    pub(crate) fn was_set_up(&self, host_name: &str) -> bool {
+        let marked = self.machine(host_name).zip(self.record().set_up_mark(host_name));
+        marked.is_some_and(|(machine, mark)| mark.is_of(&machine.reference.id))
+    }
+
+    /// Returns true if a node's machine runs and its set-up was never finished. Masters that are reconfigured can have no mark
+    /// either.
+    pub fn lacks_set_up(&self, role: Role, host_name: &str) -> bool {
+        let runs = self.machine(host_name).is_some_and(|machine| machine.state == MachineState::Running);
+        let may_be_reconfigured = role == Role::Master && self.record().is_reconfiguring_masters();
+        runs && !self.is_in_service(host_name) && !may_be_reconfigured
+    }
+
+    /// Returns true if others set this machine up, and no machine of mesostack's has replaced it.
+    pub fn is_adopted(&self, machine: &VirtualMachine) -> bool {
+        let mark = self.record().set_up_mark(&machine.reference.name);
+        mark.is_some_and(|mark| mark.is_adopted() && mark.is_of(&machine.reference.id))
+    }
+
+    /// Returns the node that a machine is already, if the network was adopted.
+    pub(crate) fn known_node(&self, cluster: &str, machine: &VirtualMachine) -> Option<NodeName> {
+        let node = self.node(cluster, &machine.reference.name)?;
+        (self.record().is_adopted() && node.host_key.is_some()).then_some(node.name)
+    }
+
+    /// Returns the disk that the agent's machine mounts as its work directory, or did before it was lost.
+    pub fn mounted_data_disk(&self, host_name: &str) -> Option<&DataDisk> {
+        let id = self.record().data_disk(host_name)?;
+        self.data_disks.by_agent.get(host_name).filter(|disk| disk.reference.id == *id)
+    }
+
+    /// Returns the address of a node's machine, if that is a substitute.
+    pub(crate) fn substitute_address(&self, host_name: &str) -> Option<Ipv4Addr> {
+        let machine = self.machine(host_name)?;
+        machine.address.filter(|_| machine.name_in_cloud.is_some() && !self.is_adopted(machine))
+    }
+
+    /// Returns the addresses of the substitutes by their nodes' host names.
+    pub(crate) fn substitutes(&self) -> BTreeMap<String, Ipv4Addr> {
+        let usable = self.machines.iter().filter(|machine| machine.state != MachineState::Failed);
+        let names = usable.map(|machine| &machine.reference.name);
+        names.filter_map(|name| Some((name.clone(), self.substitute_address(name)?))).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::test_model::{complete_cluster, desired};
+
+    #[test]
+    fn the_roster_has_the_state_of_each_node() {
+        let mut observed = complete_cluster(&desired(1, 10));
+        let name = |number: u16| format!("mesos-agent-{number}");
+        let machine = |number| observed.machine(&name(number)).expect("a machine").clone();
+        let retired = machine(9);
+        let set = [
+            observed.removal_tag(&machine(5), PendingRemoval::Permanent),
+            observed.removal_tag(&machine(6), PendingRemoval::Permanent),
+            observed.removal_tag(&machine(7), PendingRemoval::Replacement),
+            observed.removal_tag(&machine(8), PendingRemoval::Replacement),
+            Entry::HostKey(&name(11), "ssh-ed25519 AAAA").tag(),
+            // The tag is about an earlier machine.
+            Entry::Removal(&name(10), &"other".into()).tag(),
+        ];
+        let drop = [TagKind::SetUp.key_for(name(2))];
+        observed.network.as_mut().expect("a network").change_record(&set, &drop);
+        observed.machines.retain(|machine| ![4, 6, 8, 9].map(name).contains(&machine.reference.name));
+        observed.removed.retired.insert(name(9), retired);
+        let stopped = observed.machines.iter_mut().find(|machine| machine.reference.name == name(3));
+        stopped.expect("a machine").state = MachineState::Stopped;
+
+        let roster = observed.roster("mesos", Role::Agent);
+        let states = roster.iter().map(|node| format!("{} {:?}", node.name.number, node.state));
+        assert_eq!(
+            states.collect::<Vec<_>>().join(", "),
+            "1 Serving, 2 New, 3 Stopped, 4 Lost, 5 Leaving, 6 Leaving, 7 BeingReplaced, 8 BeingReplaced, 9 Retired, \
+             10 Serving, 11 New"
+        );
+        let missing = roster.iter().filter(|node| node.is_missing()).map(|node| node.name.number);
+        assert_eq!(missing.collect::<Vec<_>>(), [4, 9, 11]);
+    }
+}

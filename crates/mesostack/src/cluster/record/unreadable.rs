@@ -1,0 +1,115 @@
+//! Tags of mesostack that this version cannot read.
+//!
+//! A later version has probably written such a tag. A change that ignored the tag could undo what it records: an unknown measure
+//! of protection, for example, would make all nodes look unprotected.
+
+use super::{
+    MoveRecord, SetUpMark, Soak, TagKind,
+    entry::{read_protection, read_removal},
+    kind::PREFIX,
+    upgrades::read_target,
+};
+use crate::cluster::state::{Observed, Obstacle, identity::node_of, join_first_few};
+
+impl Observed {
+    /// Returns the obstacle to every change if the cluster's network has a tag of mesostack that this version cannot read.
+    pub(crate) fn unreadable_tags(&self) -> Option<Obstacle> {
+        // The tags of a network that belongs to no cluster are from an interrupted adoption, and the next adoption removes them.
+        let cluster = self.record().cluster()?;
+        let own = self.record().texts().filter(|(key, _)| key.starts_with(PREFIX));
+        let unreadable = own.filter(|(key, value)| !is_readable(cluster, key, value));
+        let unreadable = unreadable.map(|(key, value)| format!("{key} = {value:?}")).collect::<Vec<_>>();
+        (!unreadable.is_empty()).then(|| unreadable_obstacle("the cluster's network", unreadable))
+    }
+}
+
+/// Reports the tags of a resource that this version cannot read.
+pub(super) fn unreadable_obstacle(resource: &str, tags: Vec<String>) -> Obstacle {
+    let (version, tags) = (env!("CARGO_PKG_VERSION"), join_first_few(tags));
+    let message = format!("{resource} has tags that mesostack {version} cannot read: {tags}");
+    Obstacle::new("cluster", message).with_help(
+        "update mesostack, since a later version has probably written these tags. If somebody wrote a tag by hand, correct \
+         or remove it in CloudStack",
+    )
+}
+
+fn is_readable(cluster: &str, key: &str, value: &str) -> bool {
+    let Some((kind, subject)) = TagKind::of(key) else { return false };
+    let node = node_of(cluster, subject);
+    match kind {
+        TagKind::Cluster
+        | TagKind::AdoptedCluster
+        | TagKind::AdoptedAddress
+        | TagKind::KeyPair
+        | TagKind::FurtherKeyPair
+        | TagKind::ReconfiguringMasters
+        | TagKind::MarathonStopped
+        | TagKind::Recovering => true,
+        TagKind::Masters => subject.parse::<u16>().is_ok(),
+        TagKind::Protection => read_protection(subject, value).is_some(),
+        TagKind::Target => subject.parse::<u32>().is_ok() && read_target(value).is_some(),
+        TagKind::Soak => Soak::read(value).is_some(),
+        TagKind::Move => MoveRecord::read(subject, value).is_some(),
+        // A host key that cannot be read keeps only its node from being reached, and `replace` corrects that.
+        TagKind::HostKey | TagKind::Group | TagKind::DataDisk | TagKind::Hosts | TagKind::Initializer => {
+            node.is_some()
+        }
+        TagKind::SetUp => node.is_some_and(|node| SetUpMark(value.to_owned()).is_readable(node.role)),
+        TagKind::Removal => node.is_some() && read_removal(value).is_some(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_tags_of_all_releases_are_readable() {
+        for (key, value) in [
+            ("cluster", "mesos"),
+            ("adopted.address", "7"),
+            ("keypair", "my key"),
+            ("keypair.my key", "my key aa:bb"),
+            ("masters.3", "told"),
+            ("telling", "told"),
+            ("security.1.tpafm.tpaf.tpaf.1", "told"),
+            ("security.7.tpafm.tpaf.tpaf.2.1", "2"),
+            ("security.9.pa.pa.-.2", "1.4.1"),
+            ("target.2", "7 2026-01-01T00:00:00Z debian 12"),
+            ("soak.7", "600 2"),
+            ("moving.agent.172.16.0.101", "told"),
+            ("moving.instances.0123456789abcdef.3", "2"),
+            ("hostkey.mesos-agent-1", "anything"),
+            ("node.mesos-master-1", "new"),
+            ("node.mesos-master-1", "7 digest 3"),
+            ("node.mesos-master-1", "7 - 3 a.b.c.d"),
+            ("node.mesos-agent-1", "7 adopted"),
+            ("node.mesos-agent-1", "7 digest info"),
+            ("leaving.mesos-agent-1", "7"),
+            ("leaving.mesos-agent-1", "7 anew"),
+            ("leaving.mesos-agent-1", "7 anew 0123456789ab"),
+        ] {
+            assert!(is_readable("mesos", &format!("{PREFIX}{key}"), value), "{key} = {value}");
+        }
+    }
+
+    #[test]
+    fn unknown_keys_and_unknown_parts_are_unreadable() {
+        for (key, value) in [
+            ("vpc", "7"),
+            ("cluster.kind", "vpc"),
+            ("masters.three", "told"),
+            ("security.1.tpafem.tpafe.tpafe.1", "told"),
+            ("security.1.tpafm.tpaf.tpaf.1", "1.2.3.4"),
+            ("target.2", "7"),
+            ("soak.7", "600 2 more"),
+            ("moving.pod.7", "2"),
+            ("hostkey.mesos-gateway-1", "ssh-ed25519 AAAA"),
+            ("node.mesos-master-1", "7 digest 3 a.b.c.d more"),
+            ("node.mesos-agent-1", "new"),
+            ("leaving.mesos-agent-1", "7 later"),
+        ] {
+            assert!(!is_readable("mesos", &format!("{PREFIX}{key}"), value), "{key} = {value}");
+        }
+    }
+}

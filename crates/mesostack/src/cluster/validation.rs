@@ -1,0 +1,44 @@
+//! Checks a file against the cloud.
+
+use cloudstack::Client;
+
+use super::{
+    desired::Desired,
+    discovery::read_for_validation,
+    error::Error,
+    planner::{self, limits},
+    state::{Observed, Obstacle},
+};
+
+/// Result of checking a file against the cloud.
+#[derive(Clone, Debug, Default)]
+pub struct Validation {
+    /// Names that the cloud does not have, and everything else that an apply would refuse.
+    pub problems: Vec<Obstacle>,
+    /// Remarks that do not prevent an apply.
+    pub remarks: Vec<String>,
+    /// The existing cluster.
+    pub observed: Observed,
+}
+
+/// Checks everything that an apply needs, in up to 14 calls that change nothing.
+///
+/// # Errors
+/// The API keys are rejected, or a list call fails.
+pub async fn validate(client: &Client, desired: &Desired) -> Result<Validation, Error> {
+    let (observed, catalogue, of_names) = read_for_validation(client, desired).await?;
+    let plan = planner::plan(desired, &observed);
+    let remains = plan.unresolved_drift().map(ToString::to_string);
+    let remarks = plan.remarks.iter().cloned().chain(remains).chain(of_names).collect();
+    let needs = limits::Needs::for_image_build(&catalogue);
+    let mut problems = catalogue.problems;
+    limits::check(&needs, &observed.allowance, &mut problems);
+    for obstacle in plan.obstacles {
+        let is_same =
+            |problem: &Obstacle| problem.path == obstacle.path && problem.message == obstacle.message;
+        if !problems.iter().any(is_same) {
+            problems.push(obstacle);
+        }
+    }
+    Ok(Validation { problems, remarks, observed })
+}
