@@ -12,7 +12,7 @@ use crate::{
 /// The zone. Its nodes take no time, since the zone's own time does not include them.
 const TIMES: Times = Times {
     round_trip: Duration::from_millis(50),
-    record: Duration::ZERO,
+    record: Duration::from_millis(100),
     router: Duration::from_secs(20),
     router_change: Duration::from_secs(1),
     machine: Duration::from_secs(8),
@@ -23,9 +23,9 @@ const TIMES: Times = Times {
 
 /// Prints the table.
 pub(crate) async fn run() -> Outcome {
-    head("Router 20 s, start 8 s, rule 1 s, call 50 ms, 25 workers", "the zone's own time");
+    head("Router 20 s, start 8 s, rule 1 s, job 100 ms, call 50 ms, 25 workers", "the zone's own time");
     for (agents, access, how) in
-        [(50, "", ""), (500, "", ""), (500, "agents = 'bastion'", " behind the masters")]
+        [(3, "", ""), (50, "", ""), (500, "", ""), (500, "agents = 'bastion'", " behind the masters")]
     {
         let rehearsal =
             Rehearsal::open(&TIMES.zone(), &file(3, agents, access, "range = '10.0.0.0/22'")).await?;

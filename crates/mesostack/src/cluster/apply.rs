@@ -183,18 +183,7 @@ impl<'a> Run<'a> {
             running_work: Arc::clone(&self.running_work),
             listener: Arc::clone(&self.context.listener),
         };
-        let step = async {
-            let _lock = match group {
-                ConcurrencyGroup::NetworkQueue
-                    if !self.engine().is_network_allocated.load(Ordering::Relaxed) =>
-                {
-                    Some(self.engine().network_rule_lock.lock().await)
-                }
-                _ => None,
-            };
-            action.run(&self.steps, &work).await
-        };
-        let result = report_jobs(Arc::new(recorder), &work, step).await;
+        let result = report_jobs(Arc::new(recorder), &work, action.run(&self.steps, &work)).await;
         self.running_work.finish_step(&work);
         if group == ConcurrencyGroup::Machines {
             match &result {

@@ -78,7 +78,7 @@ impl From<&Spec> for Limits {
 /// Steps that share a limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(in crate::cluster) enum ConcurrencyGroup {
-    /// Rules of the public address, one call at a time. Otherwise each waits for the address's lock in steps of 5 s.
+    /// Rules of the network. Their calls are sent one at a time, since CloudStack locks the public address.
     NetworkQueue,
     /// Jobs of machines.
     Machines,

@@ -21,7 +21,7 @@ use std::{
     time::Duration,
 };
 
-use cloudstack::{AsyncCommand, Client, Id, JobLength, resource::VirtualMachine};
+use cloudstack::{AsyncCommand, Client, Command, Id, JobLength, resource::*};
 use tokio::{
     sync::{Mutex, Notify},
     time::Instant,
@@ -66,9 +66,10 @@ pub(super) struct Engine {
     /// Notified when the limit of a concurrency group has grown.
     pub(super) slots_added: Notify,
     vm_status_batch: VmStatusBatch,
-    /// Held while rules of a running router are written, also by steps of other concurrency groups. CloudStack processes the
-    /// rules of one public address one after another, and lets concurrent calls wait in steps of 5 s.
+    /// Held by a machine's step from its wait for the router until its rules are written.
     pub(super) network_rule_lock: Mutex<()>,
+    /// Held while the cloud may have locked the public address, by steps of any concurrency group.
+    address_lock: Mutex<()>,
     /// True if the last job in the network's queue timed out.
     network_queue_stalled: AtomicBool,
 }
@@ -96,6 +97,7 @@ impl Engine {
             slots_added: Notify::new(),
             vm_status_batch: VmStatusBatch::default(),
             network_rule_lock: Mutex::default(),
+            address_lock: Mutex::default(),
             network_queue_stalled: AtomicBool::new(false),
             limits,
         }
@@ -140,19 +142,23 @@ impl Engine {
     /// Behind a job that timed out no other one ends, until that one has ended. So the next jobs get a short timeout, until one
     /// of them ends.
     ///
-    /// CloudStack locks the address for a call, and not for its job. So in a network without a router, the next step sends its
-    /// call as soon as this one is answered.
+    /// CloudStack locks the public address during each call that creates a rule, and during the job of a new firewall rule.
+    /// A call that finds the address locked sleeps for 5 s. So the next call is sent when this job has ended. In a network
+    /// without a router, the next call is sent as soon as this call is answered, unless this job takes the lock.
     pub(super) async fn run_network_job<C: AsyncCommand>(
         &self,
         command: &C,
     ) -> Result<C::Outcome, cloudstack::Error> {
+        let lock = self.address_lock.lock().await;
         let is_stalled = self.network_queue_stalled.load(Ordering::Relaxed);
         let deadline = match is_stalled {
             true => Instant::now() + self.limits.short_job.min(STALLED_QUEUE_TIMEOUT),
             false => self.short_job_deadline(),
         };
         let started = self.client.start(command).await?;
-        let _released = (self.is_network_allocated.load(Ordering::Relaxed) && !is_stalled).then(|| {
+        let is_allocated = self.is_network_allocated.load(Ordering::Relaxed);
+        let _released = (is_allocated && !is_stalled && C::NAME != CreateFirewallRule::NAME).then(|| {
+            drop(lock);
             self.slots_added.notify_one();
             self.rule_concurrency.release_slot()
         });
