@@ -71,6 +71,10 @@ impl Nodes for SuccessfulNodes {
         Ok(())
     }
 
+    async fn stored_roles(&self, _: &[NodeEndpoint]) -> Result<node::StoredRoles, node::Error> {
+        Ok(node::StoredRoles::default())
+    }
+
     async fn protect_election(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
         Ok(())
     }
