@@ -89,7 +89,10 @@ async fn a_hanging_rule_is_waited_for_once() {
     cluster.zone.set_faults(&Faults::seeded(1).job("createPortForwardingRule", When::nth(3), hang));
     let started = Instant::now();
     let unfinished = cluster.apply_over(cluster.client(), &file(3, 20)).await.expect_err("a job hangs");
-    assert_eq!(unfinished.detached.len(), 21, "{unfinished}");
+    // The assignments of the masters are sent after the first three forwarding rules, so they wait too.
+    let detached = |command| unfinished.detached.iter().filter(|job| job.command == command).count();
+    let counts = [detached("createPortForwardingRule"), detached("assignToLoadBalancerRule")];
+    assert_eq!((counts, unfinished.detached.len()), ([21, 2], 23), "{unfinished}");
     // Three minutes for the first rule, and none for the others.
     assert!(started.elapsed() < Duration::from_secs(20 * 60), "{:?}", started.elapsed());
 }
