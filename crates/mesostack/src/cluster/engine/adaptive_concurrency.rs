@@ -19,6 +19,7 @@ const MAX_RELEASED_PER_SLOT: usize = 7;
 pub(in crate::cluster) struct AdaptiveConcurrency {
     maximum: usize,
     limit: AtomicUsize,
+    max_released: usize,
     /// The number of steps that only wait, and let others run meanwhile.
     released: AtomicUsize,
 }
@@ -31,12 +32,17 @@ impl AdaptiveConcurrency {
     /// Creates a limit of at most `most`. With `gently` it starts low, for new machines in a network.
     pub(in crate::cluster) fn new(most: usize, gently: bool) -> Self {
         let limit = if gently { INITIAL.min(most) } else { most };
-        Self { maximum: most, limit: AtomicUsize::new(limit), released: AtomicUsize::new(0) }
+        let max_released = most.saturating_mul(MAX_RELEASED_PER_SLOT);
+        Self { maximum: most, limit: AtomicUsize::new(limit), max_released, released: AtomicUsize::new(0) }
+    }
+
+    /// Sets how many steps that only wait let others run.
+    pub(in crate::cluster) fn with_max_released(self, max_released: usize) -> Self {
+        Self { max_released, ..self }
     }
 
     pub(in crate::cluster) fn limit(&self) -> usize {
-        let released =
-            self.released.load(Ordering::Relaxed).min(self.maximum.saturating_mul(MAX_RELEASED_PER_SLOT));
+        let released = self.released.load(Ordering::Relaxed).min(self.max_released);
         self.limit.load(Ordering::Relaxed).saturating_add(released)
     }
 

@@ -47,6 +47,9 @@ use crate::{
 
 /// The timeout of a job while the network's queue is stalled.
 const STALLED_QUEUE_TIMEOUT: Duration = Duration::from_secs(20);
+/// The most open jobs of rules that let the next call pass. The end of a job is noticed up to a second late while many
+/// machines are deployed, and about 20 calls fit into that time.
+const MAX_OPEN_RULE_JOBS: usize = 20;
 
 /// The client, limits and locks that all steps of a run share.
 pub(super) struct Engine {
@@ -91,7 +94,7 @@ impl Engine {
             stop_token,
             machine_concurrency: AdaptiveConcurrency::new(limits.machines, creates_machines),
             node_concurrency: AdaptiveConcurrency::new(limits.nodes, false),
-            rule_concurrency: AdaptiveConcurrency::new(1, false),
+            rule_concurrency: AdaptiveConcurrency::new(1, false).with_max_released(MAX_OPEN_RULE_JOBS),
             is_network_allocated: AtomicBool::new(false),
             departures: KeptSlots::new(replacements),
             slots_added: Notify::new(),
@@ -155,7 +158,8 @@ impl Engine {
             true => Instant::now() + self.limits.short_job.min(STALLED_QUEUE_TIMEOUT),
             false => self.short_job_deadline(),
         };
-        let started = self.client.start(command).await?;
+        // All later rules wait for this call, so it does not queue behind the calls of machines.
+        let started = self.client.high_priority().start(command).await?;
         let is_allocated = self.is_network_allocated.load(Ordering::Relaxed);
         let _released = (is_allocated && !is_stalled && C::NAME != CreateFirewallRule::NAME).then(|| {
             drop(lock);
