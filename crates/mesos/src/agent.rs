@@ -1,5 +1,5 @@
-//! Client for a Mesos agent. A healthy agent is not necessarily registered: only its metrics and the leading master's
-//! list show that.
+//! Client for a Mesos agent. A healthy agent is not necessarily registered: only the leading master knows that; see
+//! [`Master::agent`](crate::Master::agent).
 
 use std::sync::Arc;
 
@@ -55,13 +55,22 @@ impl Agent {
         self.get("/health", deadline).await?.ok().map(drop)
     }
 
-    /// Returns the agent's metrics; see [`Metrics::registered`].
+    /// Returns the agent's metrics.
     ///
     /// # Errors
     /// The same as [`Master::metrics`](crate::Master::metrics).
     pub async fn metrics(&self, deadline: Instant) -> Result<Metrics, Error> {
         let answer = self.get("/metrics/snapshot", deadline).await?.ok()?;
         Metrics::parse(&answer.body).map_err(|reason| answer.unreadable(reason))
+    }
+
+    /// Returns the agent's id, or `None` if no master has given it one yet. An agent keeps its id when it restarts.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`](crate::Master::metrics). The status is 503 while the agent recovers its tasks.
+    pub async fn id(&self, deadline: Instant) -> Result<Option<String>, Error> {
+        let state: StateReply = self.get("/state", deadline).await?.json()?;
+        Ok(Some(state.id).filter(|id| !id.is_empty()))
     }
 
     /// Returns the executors of all frameworks. Those that have ended come first, the oldest first.
@@ -107,6 +116,7 @@ impl Agent {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct StateReply {
+    id: String,
     frameworks: Vec<FrameworkReply>,
     completed_frameworks: Vec<FrameworkReply>,
 }

@@ -47,22 +47,24 @@ impl Metrics {
         self.is_one("master/elected")
     }
 
-    /// Returns true when this master's replica of the registrar's log has recovered: it votes.
+    /// Returns true when this master's replica of the registrar's log has recovered: it votes. That does not show that the
+    /// other replicas are enough for a quorum.
     pub fn log_recovered(&self) -> bool {
         self.is_one("registrar/log/recovered")
     }
 
-    /// Returns the number of masters in the registrar's log, including this one.
+    /// Returns the number of replicas of the registrar's log that this master sees, including its own.
     pub fn log_ensemble_size(&self) -> Option<u32> {
         self.count("registrar/log/ensemble_size")
     }
 
-    /// Returns the number of registered and connected agents, as the leading master counts them.
+    /// Returns the number of agents that are connected and not deactivated, as the leading master counts them.
     pub fn active_agents(&self) -> Option<u32> {
         self.count("master/slaves_active")
     }
 
-    /// Returns true when this agent is registered with a master.
+    /// Returns true when this agent knows of a leading master. Despite the metric's name, that master may not have accepted
+    /// the agent; [`Master::agent`](crate::Master::agent) shows whether it has.
     pub fn registered(&self) -> bool {
         self.is_one("slave/registered")
     }

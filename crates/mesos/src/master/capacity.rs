@@ -10,6 +10,7 @@ use tokio::time::Instant;
 
 use super::replies::AgentReply;
 use super::{Master, RegisteredAgent, Reply, leader_reply, resources::texts};
+use crate::http::from_json;
 use crate::{Amounts, Error};
 
 /// The role of resources without a reservation.
@@ -47,7 +48,7 @@ impl Master {
     /// # Errors
     /// The same as [`Master::metrics`].
     pub async fn capacity(&self, deadline: Instant) -> Result<Reply<Capacity>, Error> {
-        self.ask_leader("/slaves", deadline, |answer| Ok(answer.decode::<CapacityReply>()?.into())).await
+        self.ask_leader("/slaves", deadline, |body| Ok(from_json::<CapacityReply>(body)?.into())).await
     }
 
     /// Stops the offers of an agent's resources. Its tasks go on.

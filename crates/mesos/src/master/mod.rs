@@ -136,10 +136,7 @@ impl Master {
     /// # Errors
     /// The same as [`Master::metrics`].
     pub async fn state(&self, deadline: Instant) -> Result<Reply<MasterState>, Error> {
-        self.ask_leader("/state", deadline, |answer| {
-            MasterState::parse(&answer.body).map_err(|reason| answer.unreadable(reason))
-        })
-        .await
+        self.ask_leader("/state", deadline, MasterState::parse).await
     }
 
     /// Returns the registered agents.
@@ -147,10 +144,17 @@ impl Master {
     /// # Errors
     /// The same as [`Master::metrics`].
     pub async fn agents(&self, deadline: Instant) -> Result<Reply<Vec<RegisteredAgent>>, Error> {
-        self.ask_leader("/slaves", deadline, |answer| {
-            replies::agents(&answer.body).map_err(|reason| answer.unreadable(reason))
-        })
-        .await
+        self.ask_leader("/slaves", deadline, replies::agents).await
+    }
+
+    /// Returns the registered agent with this id, if there is one. The master sends no other agents.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`].
+    pub async fn agent(&self, id: &str, deadline: Instant) -> Result<Reply<Option<RegisteredAgent>>, Error> {
+        // Old versions of Mesos ignore the parameter.
+        let find = |body: &[u8]| Ok(replies::agents(body)?.into_iter().find(|agent| agent.id == id));
+        self.ask_leader(&format!("/slaves?slave_id={id}"), deadline, find).await
     }
 
     /// Returns the registered agents with their drains, and the agents that have not returned to a new leader.
@@ -158,10 +162,7 @@ impl Master {
     /// # Errors
     /// The same as [`Master::metrics`].
     pub async fn agent_list(&self, deadline: Instant) -> Result<Reply<AgentList>, Error> {
-        self.ask_leader("/slaves", deadline, |answer| {
-            AgentList::parse(&answer.body).map_err(|reason| answer.unreadable(reason))
-        })
-        .await
+        self.ask_leader("/slaves", deadline, AgentList::parse).await
     }
 
     /// Returns the agents that the registry has as unreachable or gone. Every master has the endpoint, but only the
@@ -193,10 +194,7 @@ impl Master {
     /// # Errors
     /// The same as [`Master::metrics`].
     pub async fn agent_resources(&self, deadline: Instant) -> Result<Reply<Vec<AgentResources>>, Error> {
-        self.ask_leader("/slaves", deadline, |answer| {
-            resources::parse(&answer.body).map_err(|reason| answer.unreadable(reason))
-        })
-        .await
+        self.ask_leader("/slaves", deadline, resources::parse).await
     }
 
     /// Returns the registered agents with their persistent volumes.
@@ -204,10 +202,7 @@ impl Master {
     /// # Errors
     /// The same as [`Master::metrics`].
     pub async fn agent_volumes(&self, deadline: Instant) -> Result<Reply<Vec<AgentVolumes>>, Error> {
-        self.ask_leader("/slaves", deadline, |answer| {
-            volumes::parse(&answer.body).map_err(|reason| answer.unreadable(reason))
-        })
-        .await
+        self.ask_leader("/slaves", deadline, volumes::parse).await
     }
 
     /// Returns the frameworks with their settings, also those that are not connected.
@@ -215,10 +210,7 @@ impl Master {
     /// # Errors
     /// The same as [`Master::metrics`].
     pub async fn frameworks(&self, deadline: Instant) -> Result<Reply<Vec<FrameworkInfo>>, Error> {
-        self.ask_leader("/frameworks", deadline, |answer| {
-            frameworks::parse(&answer.body).map_err(|reason| answer.unreadable(reason))
-        })
-        .await
+        self.ask_leader("/frameworks", deadline, frameworks::parse).await
     }
 
     /// Drains an agent and removes it permanently. The agent gets no new tasks, and its tasks are ended within
@@ -269,10 +261,12 @@ impl Master {
         &self,
         path: &str,
         deadline: Instant,
-        read: impl FnOnce(Answer) -> Result<T, Error>,
+        parse: impl FnOnce(&[u8]) -> Result<T, String>,
     ) -> Result<Reply<T>, Error> {
-        let answer = self.daemon.get(path, deadline).await?;
-        leader_reply(answer, |answer| read(answer.ok()?))
+        leader_reply(self.daemon.get(path, deadline).await?, |answer| {
+            let answer = answer.ok()?;
+            parse(&answer.body).map_err(|reason| answer.unreadable(reason))
+        })
     }
 }
 

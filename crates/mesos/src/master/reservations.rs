@@ -7,6 +7,7 @@ use tokio::time::Instant;
 
 use super::{Master, Reply};
 use crate::Error;
+use crate::http::from_json;
 
 /// Resources of an agent that are reserved for an instance of Marathon.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,8 +24,7 @@ impl Master {
     /// # Errors
     /// The same as [`Master::metrics`].
     pub async fn reservations(&self, deadline: Instant) -> Result<Reply<BTreeSet<Reservation>>, Error> {
-        self.ask_leader("/slaves", deadline, |answer| Ok(answer.decode::<AgentsReply>()?.reservations()))
-            .await
+        self.ask_leader("/slaves", deadline, |body| Ok(from_json::<AgentsReply>(body)?.reservations())).await
     }
 }
 

@@ -8,10 +8,14 @@ use tokio::time::Instant;
 use super::ports::{
     AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT,
 };
-use crate::config::{Node, Role};
+use super::{NodeEndpoint, SshNodes};
+use crate::config::Role;
 
 /// Time limit for one reply. A Marathon without a leader needs about 3 s to report that.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// Missing condition of an agent that runs. Only the master's log shows whether it has refused the agent.
+const NOT_ACCEPTED: &str =
+    "the leading master to accept the agent, which it has refused or not yet heard from";
 
 /// Health of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,10 +33,14 @@ pub(super) type Missing = String;
 ///
 /// # Errors
 /// Returns the first missing condition, in the order in which the daemons become ready.
-pub(super) async fn check(connect: Arc<dyn Connect>, node: &Node) -> Result<(), Missing> {
-    match node.role {
-        Role::Master => master(connect, node.address).await,
-        Role::Agent => agent(connect, node.address).await,
+pub(super) async fn check(
+    nodes: &SshNodes,
+    connect: Arc<dyn Connect>,
+    at: &NodeEndpoint,
+) -> Result<(), Missing> {
+    match at.node.role {
+        Role::Master => master(connect, at.node.address).await,
+        Role::Agent => agent(nodes, connect, at).await,
     }
 }
 
@@ -71,11 +79,16 @@ async fn master(connect: Arc<dyn Connect>, own: Ipv4Addr) -> Result<(), Missing>
     }
 }
 
-async fn agent(connect: Arc<dyn Connect>, own: Ipv4Addr) -> Result<(), Missing> {
-    let agent = Agent::new(connect, Address::new(own.to_string(), AGENT_PORT));
-    match agent.metrics(Instant::now() + ANSWER_TIMEOUT).await {
-        Ok(metrics) if metrics.registered() => Ok(()),
-        Ok(_) => Err("the agent to register with the leading master".to_owned()),
-        Err(_) => Err("the agent to answer".to_owned()),
+/// Checks that the leading master has accepted the agent. The agent's own metrics do not show that.
+async fn agent(nodes: &SshNodes, connect: Arc<dyn Connect>, at: &NodeEndpoint) -> Result<(), Missing> {
+    let own = Address::new(at.node.address.to_string(), AGENT_PORT);
+    let id = Agent::new(connect, own.clone()).id(Instant::now() + ANSWER_TIMEOUT).await;
+    let id = &id.map_err(|_| "the agent to answer")?.ok_or(NOT_ACCEPTED)?;
+    let listed =
+        nodes.ask_leading_master(&at.masters, |master, by| async move { master.agent(id, by).await });
+    match listed.await.ok_or("a leading master to answer")? {
+        // The master may still list an earlier machine with this id. A deactivated agent is never active.
+        Some(agent) if agent.address == Some(own) && (agent.active || agent.deactivated) => Ok(()),
+        _ => Err(NOT_ACCEPTED.to_owned()),
     }
 }

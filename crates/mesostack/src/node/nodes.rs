@@ -117,8 +117,9 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
     /// Checks a node once.
     ///
     /// A master is healthy if its ZooKeeper serves, its Mesos master and Marathon know their leaders, and its
-    /// gateway finds them. An agent is healthy if it is registered. Masters depend on each other, so all of
-    /// them must be set up before the first check. A node that does not answer by `deadline` is not ready.
+    /// gateway finds them. An agent is healthy if the leading one of `at.masters` has accepted it. Masters depend
+    /// on each other, so all of them must be set up before the first check. A node that does not answer by
+    /// `deadline` is not ready.
     ///
     /// # Errors
     /// Fails if a repeated check would not help, for example because of another host key.

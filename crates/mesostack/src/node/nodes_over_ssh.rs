@@ -75,7 +75,7 @@ impl Nodes for SshNodes {
             }
             reached => reached?,
         };
-        let checked = async { health::check(self.through(session).await, &at.node).await };
+        let checked = async { health::check(self, self.through(session).await, at).await };
         let checked = timeout_at(deadline, checked).await;
         // The session is released even if the node will be checked again, because there may be many unhealthy
         // nodes.

@@ -38,7 +38,7 @@ pub struct NodeEndpoint {
     pub public_address: Ipv4Addr,
     /// Expected host key.
     pub host_key: HostKey,
-    /// Masters through which the node is reached if it has no port of its own. Each of them can be used.
+    /// Masters of an agent. They are asked for its health, and any of them leads to it if it has no port of its own.
     pub masters: Arc<[NodeEndpoint]>,
 }
 

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::{ErrorContext, Services, UserError, check_machines_are_real};
 use crate::{
     cluster::{Desired, MachineState, Observed, has_lost_masters},
-    config::Node,
+    config::{Node, Role},
     node::{self, Absence, Members, NodeEndpoint, Status},
 };
 
@@ -44,10 +44,10 @@ impl Inventory<'_> {
             .ok_or_else(|| missing(&format!("host key for {}", node.name())))?
             .parse()
             .context(format!("the host key of {host_name} in the tags of the network is invalid"))?;
-        let masters = match node.ssh_port {
-            Some(_) => Vec::new(),
+        let masters = match node.role {
+            Role::Master => Vec::new(),
             // Connections go only through masters with a known host key.
-            None => spec.masters().into_iter().filter_map(|master| self.endpoint(master).ok()).collect(),
+            Role::Agent => spec.masters().into_iter().flat_map(|master| self.endpoint(master)).collect(),
         };
         Ok(NodeEndpoint { node, public_address, host_key, masters: masters.into() })
     }

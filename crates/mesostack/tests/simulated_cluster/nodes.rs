@@ -228,6 +228,9 @@ impl Nodes for FakeNodes {
         if at.node.role == Role::Master && !self.voters.lock().expect("no panic").master_votes(at) {
             return Ok(Health::WaitingFor("its registry to catch up with the other masters'".to_owned()));
         }
+        if at.node.role == Role::Agent && at.masters.is_empty() {
+            return Ok(Health::WaitingFor("a leading master to answer".to_owned()));
+        }
         if at.node.role == Role::Agent && !self.passwords.lock().expect("no panic").lets_in(at) {
             return Ok(Health::WaitingFor("the masters to accept its password".to_owned()));
         }

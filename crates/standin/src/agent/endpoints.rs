@@ -51,10 +51,11 @@ fn view(show: fn(&Agent) -> Value) -> axum::routing::MethodRouter<Arc<Agent>> {
 
 async fn snapshot(State(agent): Shared, Query(parameters): Parameters) -> Response {
     agent.snapshots.wait().await;
-    let registered = agent.registered.borrow().is_some();
+    let knows_leader = agent.leader.borrow().is_some();
     let tasks = agent.tasks().count() as f64;
     let metrics = json!({
-        "slave/registered": f64::from(u8::from(registered)),
+        // As in Mesos, the leader need not have accepted the agent.
+        "slave/registered": f64::from(u8::from(knows_leader)),
         "slave/uptime_secs": master::now() - agent.started,
         "slave/recovery_errors": 0.0,
         "slave/tasks_running": tasks,
@@ -67,7 +68,7 @@ async fn snapshot(State(agent): Shared, Query(parameters): Parameters) -> Respon
 }
 
 fn state(agent: &Agent) -> Value {
-    let registered = agent.registered.borrow().clone();
+    let leader = agent.leader.borrow().clone();
     let id = agent.identity().id().unwrap_or_default().to_owned();
     let resources = agent.info.resources.json();
     let mut state = json!({
@@ -76,7 +77,7 @@ fn state(agent: &Agent) -> Value {
         "hostname": agent.info.hostname,
         "start_time": agent.started,
         "capabilities": CAPABILITIES,
-        "master_hostname": registered.map(|master| master.hostname),
+        "master_hostname": leader.map(|master| master.hostname),
         "resources": resources,
         "unreserved_resources": resources,
         "reserved_resources": {},

@@ -53,6 +53,8 @@ struct Agent {
     identity: Mutex<Identity>,
     /// The Unix time of the start.
     started: f64,
+    /// The leading master, as far as the agent knows.
+    leader: watch::Sender<Option<Leader>>,
     /// The master with which the agent is registered.
     registered: watch::Sender<Option<Leader>>,
     /// The time of the master's last ping.
@@ -142,6 +144,7 @@ async fn start(flags: Flags, environment: &[(String, String)]) -> Result<Exit, E
         snapshots: RateLimit::of(environment).map_err(refuse)?,
         identity: Mutex::new(identity),
         started: master::now(),
+        leader: watch::Sender::new(None),
         registered: watch::Sender::new(None),
         pinged: Mutex::new(Instant::now()),
         disconnected: Notify::new(),
@@ -150,12 +153,11 @@ async fn start(flags: Flags, environment: &[(String, String)]) -> Result<Exit, E
 }
 
 async fn run(agent: Arc<Agent>, detector: Detector, listener: tokio::net::TcpListener) -> Exit {
-    let leader = watch::Sender::new(None);
-    let leader_known = leader.subscribe();
+    let leader_known = agent.leader.subscribe();
     let server = http::serve(listener, endpoints::router(Arc::clone(&agent)));
     let exit = tokio::select! {
         error = server => Exit::failed(1, format!("Failed to serve: {error}")),
-        never = detector.follow(&leader) => match never {},
+        never = detector.follow(&agent.leader) => match never {},
         never = tasks::follow_master(&agent) => match never {},
         exit = registration::stay_registered(&agent, leader_known) => exit,
         exit = leave_on_signal(&agent) => exit,

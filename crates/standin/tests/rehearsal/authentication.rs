@@ -205,7 +205,9 @@ async fn an_agent_needs_the_credential_that_its_master_knows() {
     })
     .await;
     agent(&without).health(soon()).await.unwrap();
-    assert!(!agent(&without).metrics(soon()).await.unwrap().registered());
+    let metric = agent(&without).metrics(soon()).await.unwrap().get("slave/registered");
+    assert_eq!(metric, Some(1.0), "as in Mesos, the metric says only that the agent knows of a leader");
+    assert_eq!(master(&strict).agents(soon()).await.unwrap(), Reply::Leading(Vec::new()));
     let mut wrong = without.kill().with(&credential("wrong")).start();
     assert_eq!(wrong.ended().await.code(), Some(1));
     assert!(wrong.log().contains("refused authentication"), "{}", wrong.log());

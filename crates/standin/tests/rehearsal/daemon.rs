@@ -40,6 +40,8 @@ pub(crate) struct Plan {
 pub(crate) struct Daemon {
     child: Child,
     plan: Plan,
+    /// Length of the log when the process started.
+    log_start: usize,
     /// Set if an agent's tasks are left for its next run.
     leaves_tasks: bool,
 }
@@ -129,6 +131,7 @@ impl Plan {
 
     pub(crate) fn start(self) -> Daemon {
         let log = std::fs::OpenOptions::new().create(true).append(true).open(&self.log).unwrap();
+        let log_start = log.metadata().unwrap().len().try_into().unwrap();
         let child = Command::new(PROGRAM)
             .arg(self.role)
             .args(&self.arguments)
@@ -139,7 +142,7 @@ impl Plan {
             .stderr(log)
             .spawn()
             .unwrap();
-        Daemon { child, plan: self, leaves_tasks: false }
+        Daemon { child, plan: self, log_start, leaves_tasks: false }
     }
 }
 
@@ -150,6 +153,11 @@ impl Daemon {
 
     pub(crate) fn log(&self) -> String {
         std::fs::read_to_string(&self.plan.log).unwrap()
+    }
+
+    /// Returns the log without the lines of the plan's earlier processes.
+    pub(crate) fn log_since_start(&self) -> String {
+        self.log().split_off(self.log_start)
     }
 
     /// Kills the daemon with SIGKILL. An agent's tasks end when its directory is removed, at the latest.

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::daemon::{Daemon, Plan, free_port};
 use super::zookeeper::ZooKeeper;
-use super::{active_agents, agent, facts, leading, master, soon, until};
+use super::{active_agents, agent, facts, leading, master, saved_id, soon, until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_masters_elect_a_leader_and_replace_a_killed_one() {
@@ -53,10 +53,11 @@ async fn three_masters_elect_a_leader_and_replace_a_killed_one() {
     }
     for daemon in &agents {
         agent(daemon).health(soon()).await.unwrap();
-        until("the agent knows that it is registered", || async {
-            agent(daemon).metrics(soon()).await.ok()?.registered().then_some(())
+        until("the agent knows of a leader", || async {
+            agent(daemon).metrics(soon()).await.ok()?.get("slave/registered").filter(|known| *known == 1.0)
         })
         .await;
+        saved_id(daemon).await;
     }
 
     let killed = Instant::now();

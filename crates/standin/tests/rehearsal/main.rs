@@ -66,7 +66,7 @@ async fn until<T, F: Future<Output = Option<T>>>(what: &str, mut ask: impl FnMut
 /// Waits until an agent has saved its id. The master lists it a moment earlier.
 async fn saved_id(daemon: &Daemon) {
     until("the agent is registered", || async {
-        agent(daemon).metrics(soon()).await.ok()?.registered().then_some(())
+        daemon.log_since_start().contains("Registered with master@").then_some(())
     })
     .await;
 }

@@ -22,7 +22,7 @@ use crate::{
         state::{MachineState, Observed, VolumeLoss},
         volumes::VolumeSearch,
     },
-    config::Node,
+    config::{Node, Role},
     node::{self, Ensemble, NodeEndpoint, Nodes},
     protection::{Protection, Secrets},
 };
@@ -136,9 +136,9 @@ impl<'a> RunContext<'a> {
         let host_key =
             generated.or_else(|| self.record.read(|record| record.host_key(host_name)?.parse().ok()));
         let host_key = host_key.ok_or_else(|| StepError::unknown(format!("the host key of {host_name}")))?;
-        let masters = match node.ssh_port {
-            Some(_) => Vec::new(),
-            None => self.reachable_masters(),
+        let masters = match node.role {
+            Role::Master => Vec::new(),
+            Role::Agent => self.reachable_masters(),
         };
         let node = self.at_its_address(host_name, node);
         Ok(NodeEndpoint { node, public_address, host_key, masters: masters.into() })

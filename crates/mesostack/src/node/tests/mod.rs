@@ -1,5 +1,6 @@
 //! Properties of every rendered configuration, for clusters of any size, and snapshots of one cluster.
 
+mod agent_health;
 mod applying;
 mod defaults;
 mod digests;

@@ -13,15 +13,15 @@ use self::server::Server;
 use super::*;
 
 /// A cluster whose masters are separate SSH servers, and whose agents are all the same server.
-struct SshCluster {
+pub(super) struct SshCluster {
     masters: Vec<Option<Server>>,
     master_endpoints: Arc<[NodeEndpoint]>,
     agent_server: Server,
-    nodes: SshNodes,
+    pub(super) nodes: SshNodes,
 }
 
 impl SshCluster {
-    fn start(masters: u16) -> Self {
+    pub(super) fn start(masters: u16) -> Self {
         let identity = Identity::generate();
         let authorized = [identity.public_openssh()];
         let behind = Server::start(&authorized);
@@ -36,7 +36,7 @@ impl SshCluster {
         Self { masters, master_endpoints, agent_server: behind, nodes }
     }
 
-    fn agent(&self, number: u16) -> NodeEndpoint {
+    pub(super) fn agent(&self, number: u16) -> NodeEndpoint {
         let agent = at(Role::Agent, number, &self.agent_server.target(), None);
         NodeEndpoint { masters: Arc::clone(&self.master_endpoints), ..agent }
     }
@@ -58,7 +58,7 @@ fn at(role: Role, number: u16, target: &Target, ssh_port: Option<u16>) -> NodeEn
     }
 }
 
-fn deadline() -> Instant {
+pub(super) fn deadline() -> Instant {
     Instant::now() + Duration::from_secs(60)
 }
 
