@@ -28,6 +28,8 @@ cd "$work"
 . "$here/parts.sh"
 # shellcheck source=tests/real/data.sh
 . "$here/data.sh"
+# shellcheck source=tests/real/new_clusters.sh
+. "$here/new_clusters.sh"
 # shellcheck source=tests/real/gaps.sh
 . "$here/gaps.sh"
 # shellcheck source=tests/real/service.sh
