@@ -11,7 +11,7 @@ use super::{
     protect::{Change, after_plan, change_state, observe},
 };
 use crate::{
-    cluster::{Observed, Plan},
+    cluster::{Observed, Phase, Plan},
     protection::{LoginKind, LoginName, Protection, Secrets},
 };
 
@@ -51,6 +51,9 @@ impl LoginChange {
 
 /// Changes the logins of a running cluster. Returns false if it had this change before, and `None` if the user does not want it.
 ///
+/// The removal of a name that the masters do not have returns false. It changes nothing, unless an earlier change was interrupted:
+/// that can be the removal of this name, so it is finished.
+///
 /// # Errors
 /// The change was refused, or did not finish. The same change continues it.
 pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> Result<Option<bool>> {
@@ -70,8 +73,15 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
         let help = "nothing was changed. Run `mesostack apply` first: its plan says what it needs";
         let checked = operation.check(&observed, plan.clone()).await?;
         let checked = checked.map_err(|refusal| operation.refused(refusal, help))?;
-        let secrets = change.apply_to(read_secrets(operation, &observed).await?)?;
-        let logins = secrets.logins.changes();
+        let secrets = read_secrets(operation, &observed).await?;
+        let is_unknown = matches!(change, LoginChange::Remove(name) if secrets.logins.get(name).is_none());
+        let logins = change.apply_to(secrets)?.logins.changes();
+        if is_unknown && logins == current.logins && !may_continue_change(&plan, current) {
+            if !plan.is_empty() {
+                operation.command.note("nothing was changed. If a removal was interrupted, `mesostack apply` finishes it");
+            }
+            return Ok(Some(false));
+        }
         let restarts = [
             ("the gateways", logins != current.logins),
             ("the Mesos masters", logins.frameworks != current.logins.frameworks),
@@ -81,6 +91,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
         let effects = after_plan(
             &checked,
             &match restarts.is_empty() {
+                _ if is_unknown => "An interrupted change of the masters is finished.".to_owned(),
                 true => "The logins stay as they are.".to_owned(),
                 false => format!(
                     "{} One at a time, {} restart. Tasks keep running.",
@@ -112,9 +123,15 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
             save_secrets(operation, &observed, &secrets).await?;
             change_state(operation, observed, current, next).await?;
         }
-        Ok(Some(true))
+        Ok(Some(!is_unknown))
     });
     changing.await
+}
+
+/// Returns true if the plan can be the rest of a change of the logins. A plan that begins a change writes tags first.
+fn may_continue_change(plan: &Plan, current: Protection) -> bool {
+    let only_configures = plan.steps.iter().all(|step| step.action.phase() == Phase::Nodes);
+    current.logins.all > 0 && !plan.is_empty() && only_configures
 }
 
 /// Reads the cluster. Logins need what new passwords need: passwords, and no interrupted change of the measures.

@@ -65,3 +65,17 @@ async fn no_login_is_added_while_a_master_does_not_answer() {
     assert!(refused.to_string().contains("needs all masters"), "{refused}");
     assert!(logins(&cluster).is_empty());
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_removal_of_an_unknown_login_changes_nothing_although_the_file_has_changes() {
+    let cluster = TestCluster::running(&file(3, 1)).await;
+    change(&cluster, &LoginChange::Add("alice".parse().unwrap(), LoginKind::Full)).await.unwrap();
+    let mistyped = LoginChange::Remove("alcie".parse().unwrap());
+    for changed in [file(3, 2), format!("{}[mesos.master]\noffer_timeout = \"1mins\"\n", file(3, 1))] {
+        let command = TestCommand::of(&cluster);
+        let operation = command.operation(&cluster, cluster.client(), &changed);
+        assert_eq!(Box::pin(change_logins(&operation, &mistyped)).await.unwrap(), Some(false));
+        assert!(command.questions.borrow().is_empty() && command.journals().is_empty());
+    }
+    assert_eq!(logins(&cluster).len(), 1);
+}
