@@ -4,6 +4,7 @@
 //! It reaches the user and the nodes only through a [`Command`], so tests run the same code as the program.
 
 mod apply;
+mod change;
 mod check;
 mod error;
 pub mod heal;

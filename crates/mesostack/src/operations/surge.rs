@@ -2,9 +2,9 @@
 
 use miette::Result;
 
-use super::{Operation, check_obstacles};
+use super::{Operation, change::Consent, check_obstacles};
 use crate::{
-    cluster::{Applied, Desired, Observed, Plan, RequestedChanges},
+    cluster::{Applied, Desired, Observed, Plan, RequestedChanges, plan_keeping_marathon},
     config::NodeName,
     timeline::Estimate,
 };
@@ -44,9 +44,11 @@ impl Operation<'_> {
     /// Plans for the cluster as it is now, and carries that out. The user has agreed to the effects of `confirmed`.
     async fn apply_again(&self, desired: Desired, confirmed: &Plan) -> Result<Applied> {
         let operation = Operation { desired, ..self.clone() };
-        let observed = operation.observe().await?;
-        let plan = Plan { volume_loss: confirmed.volume_loss.clone(), ..operation.plan(&observed) };
+        let (mut observed, consent) = (operation.observe().await?, Consent::to(confirmed));
+        let plan = plan_keeping_marathon(&operation.desired, &mut observed);
         check_obstacles(&plan.obstacles, &self.source)?;
+        consent.check(&observed, &plan)?;
+        let plan = Plan { volume_loss: consent.volume_loss, ..plan };
         operation.apply(observed, &plan, None).await
     }
 }

@@ -55,6 +55,7 @@ mod scripted_http;
 mod services;
 mod speed;
 mod stock_accounts;
+mod surge;
 mod terraform;
 mod test_cluster;
 mod timeouts;

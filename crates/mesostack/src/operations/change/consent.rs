@@ -1,0 +1,99 @@
+//! The removals that the user has confirmed. A command that plans again removes nothing else.
+
+use std::collections::BTreeSet;
+
+use crate::{
+    cluster::{Action, Observed, Plan, Sign, VolumeLoss},
+    config::NodeName,
+    operations::UserError,
+};
+
+/// The removals that the user has confirmed.
+#[derive(Debug, Default)]
+pub(in crate::operations) struct Consent {
+    /// The removals of the confirmed plan. See [`removal`].
+    removals: BTreeSet<String>,
+    /// Host names of the nodes that may lose whichever machine they have.
+    nodes: BTreeSet<String>,
+    /// The public SSH ports of the extra agents.
+    extra_ports: Vec<u16>,
+    /// The persistent volumes that may be destroyed. The steps check them.
+    pub(in crate::operations) volume_loss: VolumeLoss,
+}
+
+impl Consent {
+    /// Returns the consent to a plan. It includes the machines that the command creates, such as those of extra agents.
+    pub(in crate::operations) fn to(plan: &Plan) -> Self {
+        let actions = || plan.steps.iter().map(|step| &step.action);
+        let created = actions().filter(|action| matches!(action, Action::Deploy(_) | Action::Launch(_)));
+        let extra_agents = plan.service.extra_agents.iter();
+        let consent = Self {
+            removals: actions().filter_map(removal).collect(),
+            nodes: created.filter_map(Action::host_name).map(str::to_owned).collect(),
+            extra_ports: extra_agents.clone().filter_map(|agent| agent.ssh_port).collect(),
+            volume_loss: plan.volume_loss.clone(),
+        };
+        consent.and_machines_of(
+            &plan.cluster,
+            extra_agents.map(|agent| NodeName { role: agent.role, number: agent.number }),
+        )
+    }
+
+    /// Adds nodes whose machines later plans replace.
+    pub(in crate::operations) fn and_machines_of(
+        mut self,
+        cluster: &str,
+        nodes: impl IntoIterator<Item = NodeName>,
+    ) -> Self {
+        self.nodes.extend(nodes.into_iter().map(|node| format!("{cluster}-{node}")));
+        self
+    }
+
+    /// Checks that a plan removes only what the user has confirmed.
+    pub(in crate::operations) fn check(&self, observed: &Observed, plan: &Plan) -> Result<(), UserError> {
+        let refused = plan.steps.iter().filter(|step| !self.allows(observed, &step.action));
+        let lines = refused.filter_map(|step| step.line()).map(|(_, line)| format!("\n  - {line}"));
+        let lines = lines.collect::<String>();
+        if lines.is_empty() {
+            return Ok(());
+        }
+        Err(UserError::new(
+            format!("the command has stopped, since it would now remove what you have not confirmed:{lines}"),
+            "the cloud has changed since the confirmation. Run the command again, and check what it shows",
+        ))
+    }
+
+    fn allows(&self, observed: &Observed, action: &Action) -> bool {
+        if removal(action).is_none_or(|removal| self.removals.contains(&removal)) {
+            return true;
+        }
+        match action {
+            Action::Discard(_) | Action::Destroy(_) => {
+                action.host_name().is_some_and(|name| self.nodes.contains(name))
+            }
+            Action::ClosePorts(step) => {
+                let rule = observed.firewall_rules.iter().find(|rule| rule.id == step.rule);
+                rule.and_then(|rule| rule.open_ports.as_ref()).is_some_and(|open| {
+                    self.extra_ports.iter().any(|port| (open.first..=open.last).contains(port))
+                })
+            }
+            // These resources are the cluster's own, hold no data, and become obsolete when machines are replaced.
+            Action::RemoveNodeTags(_)
+            | Action::DeletePortForwardingRule(_)
+            | Action::DeleteKeyPair(_)
+            | Action::DeleteAffinityGroup(_) => !self.nodes.is_empty(),
+            // A repeated API call has created this network, and no machine is in it.
+            Action::DeleteNetwork(step) => observed.duplicate_networks.contains(&step.network),
+            _ => false,
+        }
+    }
+}
+
+/// Returns a text that identifies a removal in all plans. Returns `None` for a step that removes nothing.
+fn removal(action: &Action) -> Option<String> {
+    match action {
+        // The step's name has only the machine's name, which a later machine can have too.
+        Action::Discard(step) => Some(step.machine.to_string()),
+        _ => action.line().filter(|(sign, _)| *sign == Sign::Remove).map(|_| action.name()),
+    }
+}
