@@ -6,23 +6,24 @@ use cloudstack::Id;
 use futures::future::join_all;
 use mesostack::{
     adopt::{GivenHostKey, KnownHosts, Proposal, ProposedNode, TerraformState, fits_into_tag, propose},
-    cluster::{AdoptedNode, NetworkChoice, Observed, obstacles_error, plan_adoption},
+    cluster::{AdoptedNode, NetworkChoice, Observed, plan_adoption},
     config::{Node, Role},
     node::NodeEndpoint,
+    operations::{OBSERVE_TIMEOUT, Operation, Planned, apply::apply_plan, check_obstacles},
 };
 use remote::{HostKey, Session, shown_host_key, shown_host_key_through};
 use tokio::time::Instant;
 
 use super::{
-    apply::{OBSERVE_TIMEOUT, PlanCommand, confirm_and_apply},
+    apply::{Scope, print_outcome},
     arguments::Adopt,
     cluster::Cluster,
     confirmation::ask_yes_or_no,
     exit::Exit,
-    lease::with_lease,
     report::{ErrorContext, UserError},
     run::{Run, TimeBudget},
     simulated::check_machines_are_real,
+    terminal::Terminal,
 };
 
 /// Time limit for reading the host keys. All machines are asked at the same time.
@@ -33,67 +34,44 @@ const COMPARISON_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 const SSH: u16 = 22;
 
 pub(super) async fn adopt(run: &Run, arguments: Adopt) -> miette::Result<Exit> {
-    let time_budget = run.time_budget();
     let state = arguments.state.as_deref().map(TerraformState::read).transpose()?;
-    let opened = run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), Cluster::open(run)).await?;
+    let terminal = Terminal::open(run, arguments.confirmation, arguments.lease_options).await?;
+    let operation = terminal.operation("adopt");
     if run.is_dry_run {
-        let (_, _, proposal) = read(run, &opened, time_budget, (&arguments, state.as_ref())).await?;
-        run.print_answer(&proposal, || proposal.to_string())?;
-        check_obstacles(&opened, &proposal)?;
-        return Ok(Exit::Done);
+        return propose_nodes(run, &operation, &arguments, state.as_ref()).await.map(|_| Exit::Done);
     }
-    with_lease(run, opened, (arguments.lease_options, time_budget), async |run, cluster, lease| {
-        let (observed, address, proposal) =
-            read(run, cluster, time_budget, (&arguments, state.as_ref())).await?;
-        run.print_event("adoption", &proposal, || proposal.to_string())?;
-        check_obstacles(cluster, &proposal)?;
-        let given = &arguments.host_key;
+    let adopting = apply_plan(&operation, "Take over this cluster?", async |operation| {
+        // The loss of the lease ends the questions about host keys too.
+        let run = &Run { stop: operation.stop.clone(), ..run.clone() };
+        let (observed, address, proposal) = propose_nodes(run, operation, &arguments, state.as_ref()).await?;
+        let (cluster, time_budget, given) = (&terminal.cluster, terminal.time_budget, &arguments.host_key);
         let keys = HostKeys { run, cluster, observed: &observed, time_budget, given, proposal: &proposal };
-        let nodes = keys.of_all_nodes().await?;
-        let plan = plan_adoption(&cluster.desired, &observed, (&nodes, &address));
-        let command = PlanCommand {
-            name: "adopt",
-            question: "Take over this cluster?",
-            confirmation: arguments.confirmation,
-            checks_health: false,
-            lease,
-            time_budget,
-        };
-        confirm_and_apply(run, cluster, &command, observed, &plan).await
-    })
-    .await
+        let plan = plan_adoption(&operation.desired, &observed, (&keys.of_all_nodes().await?, &address));
+        Ok(Planned::new(&operation.desired, observed, plan))
+    });
+    print_outcome(&terminal, adopting.await?, Scope::Steps).await
 }
 
-/// Reads the network, and matches its machines with the file.
-async fn read(
+/// Reads the network, matches its machines with the file, and prints the result. Fails with its obstacles.
+async fn propose_nodes(
     run: &Run,
-    cluster: &Cluster,
-    time_budget: TimeBudget,
-    (arguments, state): (&Adopt, Option<&TerraformState>),
+    Operation { client, desired, source, time_budget, .. }: &Operation<'_>,
+    arguments: &Adopt,
+    state: Option<&TerraformState>,
 ) -> miette::Result<(Observed, Id, Proposal)> {
     let choice = match (&arguments.network, state.map(|state| state.networks.as_slice())) {
         (Some(given), _) => NetworkChoice::Given(given),
         (None, Some([network])) => NetworkChoice::OfState(network),
         _ => NetworkChoice::OfFile,
     };
-    let desired = &cluster.desired;
-    let reading = async { Ok(Observed::read_for_adoption(&cluster.client, desired, choice).await?) };
+    let reading = async { Ok(Observed::read_for_adoption(client, desired, choice).await?) };
     let found = run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), reading).await?;
-    let (observed, address) = match found {
-        Ok(found) => found,
-        Err(obstacle) => {
-            let problem = obstacle.to_problem(&cluster.document.source);
-            return Err(cluster.document.source.report(vec![problem]).into());
-        }
-    };
+    let (observed, address) = found.map_err(|obstacle| source.report(vec![obstacle.to_problem(source)]))?;
     let named = arguments.node.iter().cloned().collect::<BTreeMap<_, _>>();
     let proposal = propose(desired, (&observed, &address), state, &named);
+    run.print_event("adoption", &proposal, || proposal.to_string())?;
+    check_obstacles(&proposal.obstacles, source)?;
     Ok((observed, address, proposal))
-}
-
-fn check_obstacles(cluster: &Cluster, proposal: &Proposal) -> miette::Result<()> {
-    obstacles_error(&proposal.obstacles, &cluster.document.source)
-        .map_or(Ok(()), |refused| Err(refused.into()))
 }
 
 /// Finds the host keys of the nodes. No key is accepted only because a machine shows it.

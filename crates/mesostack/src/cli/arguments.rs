@@ -290,7 +290,7 @@ pub(crate) struct Validate {
 }
 
 /// Options of the commands that ask before they change something. [`Command::is_dry_run`] lists these commands.
-#[derive(Args, Clone, Copy, Debug)]
+#[derive(Args, Clone, Copy, Debug, Default)]
 pub(crate) struct Confirmation {
     /// Do not ask for confirmation; required if there is no terminal
     #[arg(long, short = 'y', visible_alias = "auto-approve")]

@@ -1,52 +1,23 @@
 //! The cluster of a command: its file, the operator's key, the API client and the desired state.
 
-use std::{collections::BTreeSet, fmt, net::Ipv4Addr, sync::Arc, time::Duration};
+use std::{net::Ipv4Addr, sync::OnceLock, time::Duration};
 
 use futures::{FutureExt, future::select_ok};
 pub(super) use mesostack::operations::allowed_networks_hint;
 use mesostack::{
-    cluster::{
-        self, Desired, Limits, MachineState, Observed, OperatorKey, Plan, RequestedChanges, SavedPlan,
-        inspect,
-    },
+    cluster::{Desired, MachineState, Observed, OperatorKey, RequestedChanges},
     config::{Access, Document, InvalidNodeName, Node, NodeName, Spec},
-    node::{self, FailingService, NodeEndpoint, Nodes, SimulatedNodes, SshNodes, Status},
+    node::{self, FailingService, NodeEndpoint, SshNodes, Status},
     operations::{self, Inventory},
-    timeline::Estimate,
     transfer::NodeSelection,
 };
 use remote::{Identity, Session};
-use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{
-    arguments,
-    cloud::connect,
-    journal, private_key,
-    report::{ErrorContext, UserError},
-    run::Run,
-};
-
-/// Time limit for the masters to return the address that this run connects from.
-const CALLER_ADDRESS_TIMEOUT: Duration = Duration::from_secs(10);
+use super::{arguments, cloud::connect, private_key, report::UserError, run::Run};
 
 /// Time that is left for an error message when a node does not answer.
 const ANSWER_TIME: Duration = Duration::from_secs(1);
-
-/// A plan and its expected duration.
-#[derive(Debug, Serialize)]
-pub(crate) struct EstimatedPlan<'a> {
-    #[serde(flatten)]
-    plan: &'a Plan,
-    pub(super) estimate: Option<Estimate>,
-}
-
-impl fmt::Display for EstimatedPlan<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.plan)?;
-        self.estimate.iter().try_for_each(|estimate| write!(f, "\ntakes {estimate}"))
-    }
-}
 
 /// The cluster of a file.
 #[derive(Clone, Debug)]
@@ -54,7 +25,7 @@ pub(crate) struct Cluster {
     pub(crate) document: Document,
     pub(crate) client: cloudstack::Client,
     /// Private key of the operator, if it exists already.
-    pub(super) identity: Option<Identity>,
+    pub(super) identity: OnceLock<Identity>,
     pub(crate) desired: Desired,
 }
 
@@ -66,103 +37,35 @@ impl Cluster {
         let identity = private_key::load(run, &spec.access.private_key).await?;
         let client = connect(run, &document).await?;
         let desired = Desired::of(spec, identity.as_ref().map(OperatorKey::of));
-        Ok(Self { client, identity, desired, document })
+        Ok(Self { client, identity: identity.map(OnceLock::from).unwrap_or_default(), desired, document })
     }
 
     /// Adds the removals of the command line to the desired state.
-    pub(crate) fn with_removals(mut self, removals: &arguments::RemovalOptions) -> miette::Result<Self> {
-        let remove =
-            removals.remove.iter().map(|name| self.parse_node_name(name)).collect::<miette::Result<_>>()?;
-        self.desired = self.desired.with_changes(RequestedChanges {
-            remove,
+    pub(crate) fn add_removals(&mut self, removals: &arguments::RemovalOptions) -> miette::Result<()> {
+        let remove = removals.remove.iter().map(|name| self.parse_node_name(name));
+        self.desired.changes = RequestedChanges {
+            remove: remove.collect::<miette::Result<_>>()?,
             prune: removals.prune,
             delete_data_disks: removals.delete_data_disks,
             replace_rules: removals.replace_rules,
             ..RequestedChanges::default()
-        });
-        Ok(self.with_moves(removals.moves))
-    }
-
-    /// Adds the options for the tasks of agents that leave.
-    pub(crate) fn with_moves(mut self, moves: arguments::Moves) -> Self {
-        self.desired = self.desired.with_moves(moves.into());
-        self
-    }
-
-    /// Adds the replacement of a node to the desired state.
-    pub(crate) fn with_replacement(self, node: &str) -> miette::Result<Self> {
-        let replace = [self.parse_node_name(node)?].into();
-        Ok(self.replacing(replace))
-    }
-
-    /// Makes the desired state the one in which these nodes get new virtual machines.
-    pub(crate) fn replacing(mut self, replace: BTreeSet<NodeName>) -> Self {
-        self.desired = self.desired.with_changes(RequestedChanges { replace, ..RequestedChanges::default() });
-        self
-    }
-
-    /// Uses another image than the file names.
-    pub(crate) fn with_image(mut self, image: String) -> Self {
-        let changes = RequestedChanges { image: Some(image), ..RequestedChanges::default() };
-        self.desired = self.desired.with_changes(changes);
-        self
+        };
+        self.desired.moves = removals.moves.into();
+        Ok(())
     }
 
     pub(crate) fn spec(&self) -> &Spec {
         &self.document.spec
     }
 
-    /// Reads the state of the cloud and makes a plan.
-    pub(crate) async fn plan(&self) -> miette::Result<(Observed, Plan)> {
-        let mut observed = Observed::read(&self.client, &self.desired).await?;
-        let plan = cluster::plan_keeping_marathon(&self.desired, &mut observed);
-        Ok((observed, plan))
-    }
-
-    /// Adds to a plan what only the nodes know, such as the persistent volumes that it destroys.
-    pub(crate) async fn inspect(&self, observed: &Observed, mut plan: Plan, destroy_volumes: bool) -> Plan {
-        let nodes = self.any_nodes(observed);
-        Box::pin(inspect(&mut plan, (&self.desired, observed), nodes.as_deref(), &[])).await;
-        plan.volume_loss.is_allowed = destroy_volumes;
-        plan
-    }
-
-    /// Returns the connections to the nodes, real or simulated. Returns `None` without the operator's key.
-    pub(crate) fn any_nodes(&self, observed: &Observed) -> Option<Arc<dyn Nodes>> {
-        match observed.is_simulated {
-            true => Some(Arc::new(SimulatedNodes)),
-            false => Some(Arc::new(self.nodes().ok()?)),
-        }
-    }
-
-    /// Returns an error with the lines of the file if the plan has obstacles.
-    pub(crate) fn check_obstacles(&self, plan: &Plan) -> miette::Result<()> {
-        operations::check_obstacles(&plan.obstacles, &self.document.source)
-    }
-
-    /// Adds the expected duration to a plan.
-    pub(crate) fn estimated<'a>(&self, plan: &'a Plan) -> EstimatedPlan<'a> {
-        let figures = || journal::step_durations(self.spec(), &self.client);
-        let estimate = (!plan.is_empty())
-            .then(|| figures().estimate(&plan.graph(), &Limits::from(self.spec()).group_limits()));
-        EstimatedPlan { plan, estimate }
-    }
-
-    /// Makes a saved plan, which includes the desired and the observed state.
-    pub(crate) fn saved_plan(&self, plan: &Plan, observed: &Observed) -> miette::Result<SavedPlan> {
-        let mut cloud = self.client.endpoint().clone();
-        // An address from the environment or a profile can contain secrets.
-        let _ = cloud.set_username("");
-        let _ = cloud.set_password(None);
-        cloud.set_query(None);
-        SavedPlan::of(plan, &self.desired, observed, cloud.as_str()).context("could not save the plan")
-    }
-
     /// Reads the existing resources of the cluster. Returns an error if the zone or the cluster does not exist.
     pub(crate) async fn observe_existing(&self) -> miette::Result<Observed> {
-        self.check_exists(
-            operations::observe_existing(&self.client, &self.desired, &self.document.source).await?,
-        )
+        self.check_exists(self.observe_any().await?)
+    }
+
+    /// Reads the existing resources of the cluster, which can be none.
+    pub(crate) async fn observe_any(&self) -> miette::Result<Observed> {
+        operations::observe_existing(&self.client, &self.desired, &self.document.source).await
     }
 
     /// Returns the resources, or an error if the cluster has none.
@@ -190,7 +93,7 @@ impl Cluster {
 
     /// Says that OpenSSH cannot read the operator's key, and what to do. Returns `None` if it can.
     pub(super) fn openssh_remark(&self) -> Option<String> {
-        private_key::openssh_remark(self.identity.as_ref()?, &self.spec().access.private_key)
+        private_key::openssh_remark(self.identity.get()?, &self.spec().access.private_key)
     }
 
     /// Returns the SSH client for the nodes.
@@ -201,23 +104,13 @@ impl Cluster {
     /// Returns the SSH client for the nodes, with the operator's key and the user of `access`.
     pub(super) fn nodes_with(&self, access: &Access) -> miette::Result<SshNodes> {
         let path = &access.private_key;
-        let identity = self.identity.clone().ok_or_else(|| {
+        let identity = self.identity.get().cloned().ok_or_else(|| {
             UserError::new(
                 format!("there is no private key at {}", path.display()),
                 "nodes accept only the key that the cluster was created with; set access.private_key to its path",
             )
         })?;
         Ok(SshNodes::new(&access.user, identity))
-    }
-
-    /// Reads the health of the cluster from the masters. Makes no API calls.
-    pub(crate) async fn status(
-        &self,
-        nodes: &SshNodes,
-        observed: &Observed,
-        deadline: Instant,
-    ) -> miette::Result<Status> {
-        self.inventory(observed).status(nodes, deadline).await
     }
 
     /// Returns the nodes of the cluster.
@@ -321,18 +214,6 @@ impl Cluster {
         }
         let asks = masters.iter().map(|endpoint| caller_address_seen_by(&nodes, endpoint, deadline).boxed());
         select_ok(asks).await.ok().map(|(address, _)| address)
-    }
-
-    /// Returns the address of this run if `plan` blocks its access to the cluster.
-    ///
-    /// The masters are asked only if the plan closes ports. Returns `None` if no master answers.
-    pub(crate) async fn locked_out_address(&self, observed: &Observed, plan: &Plan) -> Option<Ipv4Addr> {
-        if !plan.closes_ports() {
-            return None;
-        }
-        let address = self.caller_address(observed, Instant::now() + CALLER_ADDRESS_TIMEOUT).await?;
-        let allowed = self.spec().access.allow.iter().any(|range| range.contains(&address));
-        (!allowed).then_some(address)
     }
 
     /// Parses the name of a node: `master-1`, or `mesos-master-1` as in the cloud.

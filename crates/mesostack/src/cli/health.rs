@@ -77,13 +77,8 @@ impl<'a> HealthReader<'a> {
     pub(super) async fn read(&mut self, cluster: &Cluster) -> miette::Result<HealthReport> {
         let (run, deadline) = (self.run, self.run.deadline(TIMEOUT));
         // A cloud that does not answer leaves the last state. A destroyed cluster ends the command.
-        let reading = mesostack::operations::observe_existing(
-            &cluster.client,
-            &cluster.desired,
-            &cluster.document.source,
-        );
-        let observed =
-            cluster.check_exists(self.cloud.observe(run.run_cancellable(deadline, reading)).await?)?;
+        let reading = run.run_cancellable(deadline, cluster.observe_any());
+        let observed = cluster.check_exists(self.cloud.observe(reading).await?)?;
         let read = run.run_cancellable(deadline, self.ask_nodes(cluster, &observed, deadline)).await;
         let problems = read.as_ref().ok().map(|report| report.status.problems.as_slice());
         self.cloud.note_problems(problems);
@@ -109,7 +104,7 @@ impl<'a> HealthReader<'a> {
         observed: &Observed,
         deadline: Instant,
     ) -> miette::Result<HealthReport> {
-        let mut status = cluster.status(&self.nodes, observed, deadline).await?;
+        let mut status = cluster.inventory(observed).status(&self.nodes, deadline).await?;
         // The details get a second less, so that the status is printed before the deadline.
         let deadline = deadline - Duration::from_secs(1);
         if self.conditions.as_ref().is_none_or(|known| known.read_at.elapsed() >= CONDITION_INTERVAL) {

@@ -1,4 +1,4 @@
-//! Runs work with the lease of a cluster, so that only one run at a time changes it.
+//! Acquires the lease of a cluster, so that only one run at a time changes it.
 
 use std::{
     convert::Infallible,
@@ -7,43 +7,18 @@ use std::{
     time::Duration,
 };
 
-use mesostack::{
-    cluster::lease::{self, HeldLease, Holder, Lease, LeaseError, LeaseEvent, LeaseRequest},
-    operations::release_lease,
-};
+use mesostack::cluster::lease::{self, HeldLease, Holder, Lease, LeaseError, LeaseEvent, LeaseRequest};
 use tokio::time::{Instant, sleep_until};
 
 use super::{
     arguments::LeaseOptions,
-    cluster::Cluster,
-    exit::Exit,
     holder::holder,
     report::{DeadlinePassed, Interrupted},
-    run::{Run, TimeBudget},
+    run::Run,
 };
 
 /// Longest wait for another run if neither `--wait` nor `--deadline` limits it. The largest clusters take hours.
 const MAX_WAIT: Duration = Duration::from_secs(24 * 60 * 60);
-
-/// Acquires the lease, does `work` and releases the lease. A dry run does `work` without a lease.
-///
-/// If the lease is lost, the run that `work` gets is stopped, and its client cannot change anything any more.
-pub(super) async fn with_lease(
-    run: &Run,
-    mut cluster: Cluster,
-    (options, time_budget): (LeaseOptions, TimeBudget),
-    work: impl AsyncFnOnce(&Run, &Cluster, Option<&Lease>) -> miette::Result<Exit>,
-) -> miette::Result<Exit> {
-    if run.is_dry_run {
-        return Box::pin(work(run, &cluster, None)).await;
-    }
-    let lease =
-        acquire(run, &cluster.client, cluster.desired.cluster(), options, time_budget.run_deadline()).await?;
-    cluster.client = lease.client();
-    let leased_run = Run { stop: lease.stop().clone(), ..run.clone() };
-    let ended = lease.run_with_renewal(work(&leased_run, &cluster, Some(&lease))).await;
-    release_lease(lease, ended, |text| run.print_note(text)).await
-}
 
 /// Returns the longest wait for another run.
 fn wait_limit(options: LeaseOptions, left: Option<Duration>) -> Duration {

@@ -2,65 +2,80 @@
 
 use std::time::Duration;
 
-use mesostack::cluster::{self, lease};
+use mesostack::{
+    cluster::lease,
+    operations::{
+        Command as _, Planned,
+        apply::{self, Request},
+        check_obstacles,
+    },
+};
 
 use super::{
-    arguments::{GraphFormat, Part, Plan, RemovalOptions},
-    cluster::Cluster,
+    arguments::{Confirmation, GraphFormat, LeaseOptions, Part, Plan, RemovalOptions},
     exit::Exit,
     run::Run,
     saved_plan,
+    terminal::Terminal,
 };
 
 /// Time limit for the calls to the cloud.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) async fn plan(run: &Run, arguments: Plan) -> miette::Result<Exit> {
-    let (cluster, observed, whole) = run
-        .run_cancellable(run.deadline(TIMEOUT), async {
-            let cluster = Cluster::open(run).await?.with_removals(&arguments.removals)?;
-            let lease = lease::current(&cluster.client, &cluster.spec().cluster.name);
-            let (planned, other_run) = tokio::join!(cluster.plan(), lease);
-            let (observed, plan) = planned?;
-            // `apply FILE` compares the whole plan.
-            let plan = Part::select(arguments.only.filter(|_| arguments.out.is_none()), plan);
-            let mut plan = cluster.inspect(&observed, plan, arguments.removals.destroy_volumes).await;
-            // Without the permission to see it, the plan is right all the same.
-            plan.remarks.extend(other_run.ok().flatten().map(|held| {
-                let (name, process, since) = (held.holder.name, held.holder.process, lease::format_time(held.since));
-                format!("{name} (process {process}) has been working on this cluster since {since}; the plan can change")
-            }));
-            Ok((cluster, observed, plan))
-        })
-        .await?;
-    let plan = Part::select(arguments.only, whole.clone());
+    let request = Request {
+        destroy_volumes: arguments.removals.destroy_volumes,
+        // `apply FILE` compares the whole plan.
+        only_infrastructure: arguments.only.is_some() && arguments.out.is_none(),
+        ..Request::default()
+    };
+    let planning = async {
+        let mut terminal = Terminal::open(run, Confirmation::default(), LeaseOptions::default()).await?;
+        terminal.cluster.add_removals(&arguments.removals)?;
+        let operation = terminal.operation("plan");
+        let lease = lease::current(&operation.client, operation.desired.cluster());
+        let (planned, other_run) = tokio::join!(apply::preview(&operation, request), lease);
+        let mut planned = planned?;
+        // Without the permission to see it, the plan is right all the same.
+        planned.plan.remarks.extend(other_run.ok().flatten().map(|held| {
+            let (name, process, since) = (held.holder.name, held.holder.process, lease::format_time(held.since));
+            format!("{name} (process {process}) has been working on this cluster since {since}; the plan can change")
+        }));
+        Ok((terminal, planned))
+    };
+    let (terminal, whole) = run.run_cancellable(run.deadline(TIMEOUT), planning).await?;
+    let mut shown = whole.clone();
+    if arguments.only.is_some() {
+        shown.plan = shown.plan.infrastructure_only();
+    }
+    // Differences that an apply does not resolve count as changes too.
+    let exit = Exit::of_preview(!shown.plan.is_empty() || shown.plan.unresolved_drift().next().is_some());
     match arguments.graph {
         Some(format) => {
-            cluster.check_obstacles(&plan)?;
+            check_obstacles(&shown.plan.obstacles, &terminal.cluster.document.source)?;
             run.print_answer(&(), || match format {
-                GraphFormat::Dot => plan.dot(),
-                GraphFormat::Svg => plan.svg(),
+                GraphFormat::Dot => shown.plan.dot(),
+                GraphFormat::Svg => shown.plan.svg(),
             })?;
         }
-        None => print_plan(run, &cluster, &plan)?,
+        None => print_plan(&terminal, shown)?,
     }
     if let Some(file) = arguments.out {
-        saved_plan::write(&file, &cluster.saved_plan(&whole, &observed)?)?;
-        let destroy_volumes = !plan.volume_loss.is_empty();
+        saved_plan::write(&file, &apply::saved_plan(&terminal.operation("plan"), &whole)?)?;
+        let destroy_volumes = !whole.plan.volume_loss.is_empty();
         let options = RemovalOptions { destroy_volumes, ..arguments.removals }.to_arguments();
         let only = arguments.only.map_or("", |Part::Infrastructure| " --only infrastructure");
         run.print_note(&format!("saved: `mesostack apply {}{options}{only}` applies it", file.display()));
     }
-    // Differences that an apply does not resolve count as changes too.
-    Ok(Exit::of_preview(!plan.is_empty() || plan.unresolved_drift().next().is_some()))
+    Ok(exit)
 }
 
 /// Prints a plan as the answer of a command. Returns its obstacles as an error.
-pub(super) fn print_plan(run: &Run, cluster: &Cluster, plan: &cluster::Plan) -> miette::Result<()> {
+pub(super) fn print_plan(terminal: &Terminal<'_>, mut planned: Planned) -> miette::Result<()> {
     // JSON includes the obstacles. Without JSON, they are printed with their lines of the file.
-    if run.options.json || plan.obstacles.is_empty() {
-        let estimated = cluster.estimated(plan);
-        run.print_answer(&estimated, || estimated.to_string())?;
+    if terminal.run.options.json || planned.plan.obstacles.is_empty() {
+        planned.estimate = terminal.estimate(&planned.plan);
+        terminal.run.print_answer(&planned, || planned.to_string())?;
     }
-    cluster.check_obstacles(plan)
+    check_obstacles(&planned.plan.obstacles, &terminal.cluster.document.source)
 }

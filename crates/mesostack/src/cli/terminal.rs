@@ -1,20 +1,23 @@
 //! The command line's part of an operation: questions, output, the lease's options and the operator's key.
 
-use std::sync::Arc;
+use std::{net::Ipv4Addr, sync::Arc};
 
 use async_trait::async_trait;
 use mesostack::{
-    cluster::lease::Lease,
+    cluster::{Limits, Observed, OperatorKey, Plan, find_or_make_key, lease::Lease},
     config::Spec,
     operations::{Command, Journal, OBSERVE_TIMEOUT, Operation, Services},
+    timeline::Estimate,
 };
 use serde_json::Value;
+use tokio::time::Instant;
 
 use super::{
     arguments::{Confirmation, LeaseOptions},
     cluster::Cluster,
-    journal::start_journal,
+    journal::{start_journal, step_durations},
     lease::acquire,
+    report::ErrorContext,
     run::{Run, TimeBudget},
 };
 
@@ -39,6 +42,11 @@ impl<'a> Terminal<'a> {
         let cluster =
             run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), Cluster::open(run)).await?;
         Ok(Self { run, cluster, confirmation, lease_options, time_budget })
+    }
+
+    /// Awaits a reading of the cloud. Ctrl-C and the deadline drop it.
+    pub(super) async fn read<T>(&self, work: impl Future<Output = miette::Result<T>>) -> miette::Result<T> {
+        self.run.run_cancellable(self.time_budget.step_deadline(OBSERVE_TIMEOUT), work).await
     }
 
     /// Returns an operation on the cluster. `name` is its name in journals.
@@ -90,5 +98,27 @@ impl Command for Terminal<'_> {
 
     async fn confirm(&self, question: &str) -> miette::Result<bool> {
         self.confirmation.confirm(self.run, question).await
+    }
+
+    fn waits_for_answers(&self) -> bool {
+        !self.confirmation.yes
+    }
+
+    fn estimate(&self, plan: &Plan) -> Option<Estimate> {
+        let (spec, client) = (self.cluster.spec(), &self.cluster.client);
+        (!plan.is_empty())
+            .then(|| step_durations(spec, client).estimate(&plan.graph(), &Limits::from(spec).group_limits()))
+    }
+
+    async fn caller_address(&self, observed: &Observed, deadline: Instant) -> Option<Ipv4Addr> {
+        self.cluster.caller_address(observed, deadline).await
+    }
+
+    async fn create_key(&self) -> miette::Result<OperatorKey> {
+        let path = self.cluster.spec().access.private_key.clone();
+        let found = tokio::task::spawn_blocking(move || find_or_make_key(&path)).await;
+        let identity =
+            found.context("could not look for the private key")?.context("the private key cannot be used")?;
+        Ok(OperatorKey::of(self.cluster.identity.get_or_init(|| identity)))
     }
 }

@@ -7,16 +7,13 @@ use mesostack::{
 };
 
 use super::{
-    apply::OBSERVE_TIMEOUT,
     arguments::{self, UpgradedNodes},
-    cluster::Cluster,
     exit::Exit,
     run::Run,
     terminal::Terminal,
 };
 
 pub(super) async fn upgrade(run: &Run, arguments: arguments::Upgrade) -> miette::Result<Exit> {
-    let time_budget = run.time_budget();
     let options = Options {
         only: arguments.only.map(|only| match only {
             UpgradedNodes::Masters => Role::Master,
@@ -26,21 +23,14 @@ pub(super) async fn upgrade(run: &Run, arguments: arguments::Upgrade) -> miette:
         max_unavailable: arguments.max_unavailable,
         soak: arguments.soak,
     };
-    let cluster = run
-        .run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), async {
-            let cluster = Cluster::open(run).await?.with_moves(arguments.moves);
-            Ok(match (&arguments.image, arguments.back) {
-                (Some(image), _) => cluster.with_image(image.clone()),
-                (None, true) => {
-                    let image = previous_image(&cluster.client, cluster.spec()).await?;
-                    cluster.with_image(image.to_string())
-                }
-                (None, false) => cluster,
-            })
-        })
-        .await?;
-    let (confirmation, lease_options) = (arguments.confirmation, arguments.lease_options);
-    let terminal = Terminal { run, cluster, confirmation, lease_options, time_budget };
+    let mut terminal = Terminal::open(run, arguments.confirmation, arguments.lease_options).await?;
+    let previous = async || Ok(previous_image(&terminal.cluster.client, terminal.cluster.spec()).await?);
+    let image = match arguments.image {
+        None if arguments.back => Some(terminal.read(previous()).await?.to_string()),
+        image => image,
+    };
+    terminal.cluster.desired.changes.image = image;
+    terminal.cluster.desired.moves = arguments.moves.into();
     let operation = terminal.operation("upgrade");
     let request = Request { options, destroy_volumes: arguments.destroy_volumes };
     if run.is_dry_run {

@@ -1,96 +1,159 @@
-//! Changes of a cluster, each with a journal.
+//! The commands that show one plan and apply it: `apply`, `replace`, `destroy` and `adopt`.
 
-use std::sync::Arc;
+use std::time::Duration;
 
-use futures::FutureExt;
 use miette::Result;
+use tokio::time::Instant;
 
-use super::{Interrupted, Operation, check_machines_are_real};
+use super::{
+    ErrorContext, OBSERVE_TIMEOUT, Operation, Planned,
+    change::{Confirmed, Proposal},
+    check_obstacles,
+};
 use crate::{
-    cluster::{self, Applied, Context, Failure, Limits, Observed, Plan},
-    config::Access,
-    events::{Event, Listener, Outcome},
-    node::{Nodes, SimulatedNodes},
-    timeline::Estimate,
+    cluster::{Applied, SavedPlan, plan_destruction},
+    events::Event,
 };
 
-impl Operation<'_> {
-    /// Carries out a plan, and writes the journal of the run.
-    ///
-    /// # Errors
-    /// The nodes cannot be reached at all, or the run did not finish.
-    pub async fn apply(
-        &self,
-        observed: Observed,
-        plan: &Plan,
-        estimate: Option<Estimate>,
-    ) -> Result<Applied> {
-        if plan.has_steps_on_nodes() {
-            check_machines_are_real(&observed)?;
-        }
-        let nodes = match self.any_nodes(&observed) {
-            Err(no_key) if plan.needs_key() => return Err(no_key),
-            nodes => nodes.ok(),
-        };
-        let limits = Limits::from(&self.desired.spec);
-        let journal = self.command.start_journal(self);
-        let context = Context {
-            client: self.client.clone(),
-            desired: self.desired.clone(),
-            nodes,
-            observed,
-            listener: journal.listener(),
-            stop: self.stop.clone(),
-            deadline: self.time_budget.run_deadline(),
-            limits: match self.lease {
-                Some(lease) => limits.with_max_grace(lease.stop_timeout()),
-                None => limits,
-            },
-        };
-        if let Some(estimate) = estimate {
-            context.listener.on_event(Event::Estimated { takes: estimate.takes, runs: estimate.runs });
-        }
-        let applied = cluster::apply(plan, &context).boxed_local().await;
-        match &applied {
-            Err(unfinished) if unfinished.deadline_passed => journal.finish_with(Outcome::DeadlinePassed),
-            ended => journal.finish(ended, &self.stop),
-        }
-        if let Err(unfinished) = &applied {
-            self.show("unfinished", unfinished, "")?;
-            if unfinished.failures.iter().any(Failure::may_be_blocked)
-                && let Some(hint) = allowed_networks_hint(&self.desired.spec.access)
-            {
-                self.command.note(&format!("some nodes do not answer. {hint}"));
-            }
-        }
-        Ok(applied?)
-    }
+/// Time limit for the masters to return the address that this run connects from.
+const CALLER_ADDRESS_TIMEOUT: Duration = Duration::from_secs(10);
 
-    /// Does work on the nodes that is no plan, and writes its journal. The work does not start after an interruption.
-    pub(super) async fn with_journal<T>(
-        &self,
-        work: impl AsyncFnOnce(Arc<dyn Listener>) -> Result<T>,
-    ) -> Result<T> {
-        if self.stop.is_cancelled() {
-            return Err(Interrupted::default().into());
-        }
-        let journal = self.command.start_journal(self);
-        let ended = work(journal.listener()).boxed_local().await;
-        journal.finish(&ended, &self.stop);
-        ended
-    }
-
-    /// Returns the connections to the nodes, real or simulated.
-    pub(super) fn any_nodes(&self, observed: &Observed) -> Result<Arc<dyn Nodes>> {
-        if observed.is_simulated {
-            return Ok(Arc::new(SimulatedNodes));
-        }
-        Ok(self.nodes()?)
-    }
+/// The plan that a command asks for. The operation's changes name the nodes to remove or replace.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Request<'a> {
+    /// True to destroy the cluster, and false to make it match the file.
+    pub destroys: bool,
+    /// True if the persistent volumes that the plan names may be destroyed.
+    pub destroy_volumes: bool,
+    /// True to leave out the steps on nodes.
+    pub only_infrastructure: bool,
+    /// A saved plan that the whole plan has to equal.
+    pub saved: Option<&'a SavedPlan>,
 }
 
-/// Names the networks that can reach a cluster or a build machine, unless all can.
-pub fn allowed_networks_hint(access: &Access) -> Option<String> {
-    let names = access.only_networks()?;
-    Some(format!("`access.allow` lets in only {names}: is your address in it?"))
+/// The end of a command.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Outcome {
+    /// The plan that was shown. The plan of a dry run was not shown yet, and can have obstacles.
+    pub planned: Planned,
+    /// The finished run. It is `None` for a plan without steps, and in a dry run.
+    pub applied: Option<Applied>,
+}
+
+/// Returns the plan that [`apply`] would carry out. Changes nothing, and needs no lease.
+///
+/// # Errors
+/// The cloud cannot be read, or the saved plan is not current.
+pub async fn preview(operation: &Operation<'_>, request: Request<'_>) -> Result<Planned> {
+    let mut planned = if request.destroys {
+        // Resources of a cluster can be left without its network.
+        let observed = operation.observe_existing().await?;
+        operation.lease.inspect(|lease| lease.expect_leftover_groups());
+        let plan = plan_destruction(&operation.desired, &observed);
+        Planned::new(&operation.desired, observed, plan)
+    } else {
+        operation.plan(&operation.desired, None).await?
+    };
+    if let Some(saved) = request.saved {
+        operation.inspect(&mut planned, request.destroy_volumes).await?;
+        check_obstacles(&planned.plan.obstacles, &operation.source)?;
+        saved.check_current(&saved_plan(operation, &planned)?)?;
+    }
+    if request.only_infrastructure {
+        planned.plan = planned.plan.infrastructure_only();
+    }
+    if request.saved.is_none() {
+        operation.inspect(&mut planned, request.destroy_volumes).await?;
+    }
+    Ok(planned)
+}
+
+/// Makes a saved plan, which includes the desired and the observed state.
+///
+/// # Errors
+/// The plan cannot be written as JSON.
+pub fn saved_plan(operation: &Operation<'_>, planned: &Planned) -> Result<SavedPlan> {
+    let mut cloud = operation.client.endpoint().clone();
+    // An address from the environment or a profile can contain secrets.
+    let _ = cloud.set_username("");
+    let _ = cloud.set_password(None);
+    cloud.set_query(None);
+    let Planned { desired, observed, plan, .. } = planned;
+    SavedPlan::of(plan, desired, observed, cloud.as_str()).context("could not save the plan")
+}
+
+/// Shows the plan of [`preview`], asks the user, and carries the plan out. Returns `None` if the user does not want that.
+///
+/// # Errors
+/// The plan was refused, or did not finish. The next apply continues it.
+pub async fn apply(operation: &Operation<'_>, request: Request<'_>) -> Result<Option<Outcome>> {
+    let question = if request.destroys { "Destroy all of this?" } else { "Apply this plan?" };
+    apply_plan(operation, question, async |operation| preview(operation, request).await).await
+}
+
+/// Works like [`apply`], with the plan that `make_plan` returns while the operation has the lease.
+///
+/// # Errors
+/// The plan was refused, or did not finish.
+pub async fn apply_plan(
+    operation: &Operation<'_>,
+    question: &str,
+    make_plan: impl AsyncFnOnce(&Operation<'_>) -> Result<Planned>,
+) -> Result<Option<Outcome>> {
+    let applying = operation.run(async |operation| {
+        let mut planned = make_plan(operation).await?;
+        if operation.command.is_dry_run() {
+            let warning = lock_out_warning(operation, &planned).await?;
+            planned.plan.remarks.extend(warning);
+            return Ok(Proposal::Done(Outcome { planned, applied: None }));
+        }
+        planned.estimate = operation.command.estimate(&planned.plan);
+        // JSON includes the obstacles. People see them in the error, with their lines of the file.
+        let text = if planned.plan.obstacles.is_empty() { planned.to_string() } else { String::new() };
+        operation.show("plan", &planned, &text)?;
+        if planned.plan.is_empty() && planned.plan.obstacles.is_empty() {
+            return Ok(Proposal::Done(Outcome { planned, applied: None }));
+        }
+        let mut question = question.to_owned();
+        if let Some(message) = lock_out_warning(operation, &planned).await? {
+            operation.listener.on_event(Event::Warning { message });
+            question.push_str(" You will lose your own access.");
+        }
+        Ok(Proposal::ask(question, planned, carry_out))
+    });
+    applying.await
+}
+
+async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Outcome> {
+    let operation = confirmed.operation;
+    if operation.command.waits_for_answers() {
+        // The cluster has gone on while the question was open.
+        let mut now = planned.clone();
+        operation.inspect(&mut now, false).await?;
+        check_obstacles(&now.plan.obstacles, &operation.source)?;
+        planned.plan.volume_loss.check_covers(now.plan.volume_loss)?;
+    }
+    if planned.plan.needs_key() && planned.desired.key.is_none() {
+        planned.desired.key = Some(operation.command.create_key().await?);
+    }
+    let applied = confirmed.apply_with_extra_agents(planned.clone()).await?;
+    Ok(Outcome { planned, applied: Some(applied) })
+}
+
+/// Returns a warning if the plan blocks the access of this run to the cluster. The masters are asked only if the plan closes ports.
+async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Result<Option<String>> {
+    if !planned.plan.closes_ports() {
+        return Ok(None);
+    }
+    let deadline = Instant::now() + CALLER_ADDRESS_TIMEOUT;
+    let asking = async { Ok(operation.command.caller_address(&planned.observed, deadline).await) };
+    let address = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
+    let allowed = &planned.desired.spec.access.allow;
+    Ok(address.filter(|address| !allowed.iter().any(|range| range.contains(address))).map(|address| {
+        format!(
+            "after this, the cluster cannot be reached from here: access.allow does not include {address}, the address of this \
+             run"
+        )
+    }))
 }

@@ -30,8 +30,13 @@ impl Inventory<'_> {
     /// # Errors
     /// The cloud lacks one of them, or the node is simulated.
     pub fn endpoint(self, node: Node) -> Result<NodeEndpoint> {
+        check_machines_are_real(self.observed)?;
+        self.recorded_endpoint(node)
+    }
+
+    /// Returns the addresses and the host key that the cloud has for a node, whether the node is real or simulated.
+    pub(super) fn recorded_endpoint(self, node: Node) -> Result<NodeEndpoint> {
         let (spec, observed) = (&self.desired.spec, self.observed);
-        check_machines_are_real(observed)?;
         let missing = |what: &str| {
             let message = format!("cluster {} has no {what}", spec.cluster.name);
             UserError::new(message, "`mesostack apply` creates missing resources")
@@ -69,7 +74,10 @@ impl Inventory<'_> {
     }
 
     /// Returns the endpoints of the masters that have a virtual machine.
-    pub(super) fn masters(self) -> Result<Vec<NodeEndpoint>> {
+    ///
+    /// # Errors
+    /// No master has one, or an endpoint is not known.
+    pub fn masters(self) -> Result<Vec<NodeEndpoint>> {
         self.existing_endpoints(self.desired.spec.masters())
     }
 

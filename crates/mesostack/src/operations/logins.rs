@@ -7,11 +7,12 @@ use miette::Result;
 use serde_json::json;
 
 use super::{
-    ErrorContext, OBSERVE_TIMEOUT, Operation, Repairs, UserError,
-    protect::{Change, after_plan, change_state, observe},
+    ErrorContext, OBSERVE_TIMEOUT, Operation, Planned, Repairs, UserError,
+    change::{Confirmed, Proposal},
+    protect::{self, APPLY_FIRST, Change, after_plan, change_state, protection_of},
 };
 use crate::{
-    cluster::{Observed, Phase, Plan},
+    cluster::Observed,
     protection::{LoginKind, LoginName, Protection, Secrets},
 };
 
@@ -29,10 +30,8 @@ impl LoginChange {
             Self::Add(name, kind) => {
                 if let Some(other) = secrets.logins.get(name).filter(|login| login.kind != *kind) {
                     let message = format!("the login {name} exists, and is of the kind {}", other.kind);
-                    return Err(UserError::new(
-                        message,
-                        format!("`mesostack credentials remove {name}` removes it"),
-                    ));
+                    let help = format!("`mesostack credentials remove {name}` removes it");
+                    return Err(UserError::new(message, help));
                 }
                 secrets.logins.add(name, *kind);
             }
@@ -57,8 +56,9 @@ impl LoginChange {
 /// # Errors
 /// The change was refused, or did not finish. The same change continues it.
 pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> Result<Option<bool>> {
-    let changing = operation.with_lease(async |operation| {
-        let (observed, plan, current) = read(operation).await?;
+    let changing = operation.run(async |operation| {
+        let mut planned = plan(operation).await?;
+        let current = protection_of(&planned);
         if !current.required.password && matches!(change, LoginChange::Add(..)) {
             let help = "remove `password = false` from [security], and run `mesostack apply --secure`";
             return Err(UserError::new("the interfaces of this cluster ask for no login", help).into());
@@ -70,17 +70,14 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
                         frameworks apart";
             return Err(UserError::new(message, help).into());
         }
-        let help = "nothing was changed. Run `mesostack apply` first: its plan says what it needs";
-        let checked = operation.check(&observed, plan.clone()).await?;
-        let checked = checked.map_err(|refusal| operation.refused(refusal, help))?;
-        let secrets = read_secrets(operation, &observed).await?;
+        operation.check(&mut planned, APPLY_FIRST).await?;
+        let (secrets, plan) = (read_secrets(operation, &planned.observed).await?, &planned.plan);
         let is_unknown = matches!(change, LoginChange::Remove(name) if secrets.logins.get(name).is_none());
         let logins = change.apply_to(secrets)?.logins.changes();
-        if is_unknown && logins == current.logins && !may_continue_change(&plan, current) {
-            if !plan.is_empty() {
-                operation.command.note("nothing was changed. If a removal was interrupted, `mesostack apply` finishes it");
-            }
-            return Ok(Some(false));
+        // An interrupted change has saved the secrets without their tag, or has not configured all masters.
+        let is_configuring = current.logins.all > 0 && planned.observed.record().is_reconfiguring_masters();
+        if is_unknown && logins == current.logins && !is_configuring {
+            return Ok(Proposal::Done(false));
         }
         let restarts = [
             ("the gateways", logins != current.logins),
@@ -89,7 +86,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
         let restarts =
             restarts.into_iter().filter_map(|(what, restarts)| restarts.then_some(what)).collect::<Vec<_>>();
         let effects = after_plan(
-            &checked,
+            plan,
             &match restarts.is_empty() {
                 _ if is_unknown => "An interrupted change of the masters is finished.".to_owned(),
                 true => "The logins stay as they are.".to_owned(),
@@ -101,42 +98,44 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
             },
         );
         if operation.command.is_dry_run() {
-            let fields = json!({ "cluster": plan.cluster, "changes": !restarts.is_empty(), "plan": checked });
+            let fields = json!({ "cluster": plan.cluster, "changes": !restarts.is_empty(), "plan": plan });
             operation.show("logins", &fields, &effects)?;
         }
         if plan.is_empty() && restarts.is_empty() {
-            return Ok(Some(false));
+            return Ok(Proposal::Done(false));
         }
-        if !operation.confirm(&format!("{effects}\nContinue?")).await? {
-            return Ok(None);
-        }
-        let (mut state, mut repairs) = ((observed, plan, current), Repairs::default());
-        while repairs.needs(&state.1)? {
-            operation.apply(state.0, &state.1, None).await?;
-            state = read(operation).await?;
-        }
-        let (observed, _, current) = state;
-        // The repairs can have added passwords.
-        let secrets = change.apply_to(read_secrets(operation, &observed).await?)?;
-        let next = Protection { revision: current.revision + 1, logins: secrets.logins.changes(), ..current };
-        if next.logins != current.logins {
-            save_secrets(operation, &observed, &secrets).await?;
-            change_state(operation, observed, current, next).await?;
-        }
-        Ok(Some(!is_unknown))
+        Ok(Proposal::ask(format!("{effects}\nContinue?"), planned, async move |confirmed, planned| {
+            carry_out(confirmed, planned, change).await?;
+            if is_unknown {
+                confirmed.operation.command.note("the interrupted change is finished");
+            }
+            Ok(!is_unknown)
+        }))
     });
     changing.await
 }
 
-/// Returns true if the plan can be the rest of a change of the logins. A plan that begins a change writes tags first.
-fn may_continue_change(plan: &Plan, current: Protection) -> bool {
-    let only_configures = plan.steps.iter().all(|step| step.action.phase() == Phase::Nodes);
-    current.logins.all > 0 && !plan.is_empty() && only_configures
+async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned, change: &LoginChange) -> Result<()> {
+    let (operation, mut repairs) = (confirmed.operation, Repairs::default());
+    while repairs.needs(&planned.plan)? {
+        confirmed.apply(planned).await?;
+        planned = plan(operation).await?;
+    }
+    // The repairs can have added passwords.
+    let secrets = change.apply_to(read_secrets(operation, &planned.observed).await?)?;
+    let current = protection_of(&planned);
+    let next = Protection { revision: current.revision + 1, logins: secrets.logins.changes(), ..current };
+    if next.logins != current.logins {
+        save_secrets(operation, &planned.observed, &secrets).await?;
+        change_state(confirmed, planned, next).await?;
+    }
+    Ok(())
 }
 
-/// Reads the cluster. Logins need what new passwords need: passwords, and no interrupted change of the measures.
-async fn read(operation: &Operation<'_>) -> Result<(Observed, Plan, Protection)> {
-    observe(operation, Change::NewPasswords { all: false }).await
+/// Returns the plan that `apply` would make. Logins need what new passwords need: passwords, and no interrupted change of the
+/// measures.
+async fn plan(operation: &Operation<'_>) -> Result<Planned> {
+    protect::plan(operation, Change::NewPasswords { all: false }).await
 }
 
 /// Asks all masters, and returns the secrets with the newest logins.

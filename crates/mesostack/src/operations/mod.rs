@@ -1,11 +1,10 @@
-//! Operations on a running cluster that consist of several plans, or of work on the nodes.
+//! The commands that change a cluster. All of them run through one driver, in the module `change`.
 //!
-//! An [`Operation`] has what all of them share: the lease, the check before the first change, the journal and the time limits.
+//! An [`Operation`] has what all of them share: the client, the wanted cluster, the lease and the time limits.
 //! It reaches the user and the nodes only through a [`Command`], so tests run the same code as the program.
 
-mod apply;
+pub mod apply;
 mod change;
-mod check;
 mod error;
 pub mod heal;
 mod health;
@@ -17,25 +16,22 @@ pub mod recover;
 mod repairs;
 pub mod restore;
 mod services;
-mod surge;
 mod time;
 pub mod upgrade;
 
-use std::{fmt, sync::Arc, time::Duration};
+use std::{fmt, net::Ipv4Addr, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use cloudstack::Client;
-use futures::FutureExt;
 use miette::{IntoDiagnostic, Result};
 use serde::Serialize;
 use serde_json::Value;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::repairs::Repairs;
 pub use self::{
-    apply::allowed_networks_hint,
-    check::{Refusal, check_obstacles},
+    change::{Planned, Refusal, allowed_networks_hint, check_obstacles, release_lease},
     error::{
         DeadlinePassed, ErrorContext, Interrupted, SimulatedMachines, UserError, check_machines_are_real,
     },
@@ -46,12 +42,10 @@ pub use self::{
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},
 };
 use crate::{
-    cluster::{
-        self, Desired, Observed, Plan, RequestedChanges,
-        lease::{self, Lease, ReleaseOutcome},
-    },
+    cluster::{Desired, Observed, OperatorKey, Plan, lease::Lease},
     config::{Source, Spec},
     events::Listener,
+    timeline::Estimate,
 };
 
 /// The command that runs an operation. It connects to the nodes, and talks to the user.
@@ -91,6 +85,29 @@ pub trait Command: fmt::Debug {
     /// # Errors
     /// The user cannot be asked.
     async fn confirm(&self, question: &str) -> Result<bool>;
+
+    /// Returns false if [`Self::confirm`] answers at once, as with `--yes`. Otherwise a plan is inspected again after the answer.
+    fn waits_for_answers(&self) -> bool {
+        true
+    }
+
+    /// Returns the expected duration of a plan, if earlier runs are known.
+    fn estimate(&self, _plan: &Plan) -> Option<Estimate> {
+        None
+    }
+
+    /// Returns the address that the masters see this run connect from, if it is known by `deadline`.
+    async fn caller_address(&self, _observed: &Observed, _deadline: Instant) -> Option<Ipv4Addr> {
+        None
+    }
+
+    /// Creates the operator's key for the first apply. [`Self::nodes`] uses that key afterwards.
+    ///
+    /// # Errors
+    /// The key cannot be created.
+    async fn create_key(&self) -> Result<OperatorKey> {
+        Err(UserError::new("there is no private key", "pass the operator's key to `Desired::of`").into())
+    }
 }
 
 /// An operation on a cluster.
@@ -113,27 +130,6 @@ pub struct Operation<'a> {
 }
 
 impl Operation<'_> {
-    /// Acquires the lease, does `work` and releases the lease. A dry run does `work` without a lease.
-    async fn with_lease<T>(&self, work: impl AsyncFnOnce(&Operation<'_>) -> Result<T>) -> Result<T> {
-        if self.command.is_dry_run() {
-            return work(self).boxed_local().await;
-        }
-        let lease = self.command.acquire_lease(self).await?;
-        let leased = Operation {
-            client: lease.client(),
-            stop: lease.stop().clone(),
-            lease: Some(&lease),
-            ..self.clone()
-        };
-        let ended = lease.run_with_renewal(work(&leased).boxed_local()).await;
-        release_lease(lease, ended, |text| self.command.note(text)).await
-    }
-
-    /// Returns the same operation with other requested changes.
-    fn with_changes(&self, changes: RequestedChanges) -> Self {
-        Self { desired: self.desired.clone().with_changes(changes), ..self.clone() }
-    }
-
     fn nodes(&self) -> Result<Arc<dyn Services>> {
         self.command.nodes(&self.desired.spec)
     }
@@ -156,40 +152,13 @@ impl Operation<'_> {
         Ok(self.stop.run_until_cancelled(sleep(duration)).await.ok_or_else(Interrupted::default)?)
     }
 
-    /// Reads the state of the cloud, with all that a plan needs.
-    async fn observe(&self) -> Result<Observed> {
-        let reading = async { Ok(Observed::read(&self.client, &self.desired).await?) };
-        let observed = self.cancellable(OBSERVE_TIMEOUT, reading).await?;
-        self.lease.inspect(|lease| lease.expect_leftover_groups());
-        Ok(observed)
-    }
-
     /// Reads the existing resources of the cluster.
     async fn observe_existing(&self) -> Result<Observed> {
         self.cancellable(OBSERVE_TIMEOUT, observe_existing(&self.client, &self.desired, &self.source)).await
     }
 
-    fn plan(&self, observed: &Observed) -> Plan {
-        cluster::plan(&self.desired, observed)
-    }
-
     fn show(&self, event: &str, fields: &impl Serialize, text: &str) -> Result<()> {
         self.command.show(event, &serde_json::to_value(fields).into_diagnostic()?, text)
-    }
-
-    /// Asks whether to begin, and returns true for yes. A dry run does not ask, and does not begin.
-    ///
-    /// # Errors
-    /// The user cannot be asked, or does not answer in time.
-    pub async fn confirm(&self, question: &str) -> Result<bool> {
-        if self.command.is_dry_run() {
-            return Ok(false);
-        }
-        let is_confirmed = self.cancellable(CONFIRMATION_TIMEOUT, self.command.confirm(question)).await?;
-        if !is_confirmed {
-            self.command.note("nothing was changed");
-        }
-        Ok(is_confirmed)
     }
 }
 
@@ -201,16 +170,4 @@ pub async fn observe_existing(client: &Client, desired: &Desired, source: &Sourc
     let observed = Observed::read_existing(client, desired).await?;
     check_obstacles(&observed.catalogue.problems, source)?;
     Ok(observed)
-}
-
-/// Releases a lease after the work that needed it, and returns the result of that work.
-///
-/// # Errors
-/// The error of the work. If the lease was lost, that loss takes its place.
-pub async fn release_lease<T>(lease: Lease, ended: Result<T>, note: impl FnOnce(&str)) -> Result<T> {
-    let ended = ended.map_err(|error| lease.check().err().map_or(error, Into::into));
-    if let ReleaseOutcome::LeftToExpire(until) = lease.release().await {
-        note(&format!("the lease could not be released; it expires at {}", lease::format_time(until)));
-    }
-    ended
 }

@@ -8,11 +8,12 @@ use miette::{Result, miette};
 use serde_json::json;
 
 use super::{
-    DeadlinePassed, Interrupted, OBSERVE_TIMEOUT, Operation, Repairs, UserError, check_machines_are_real,
-    check_obstacles,
+    DeadlinePassed, Interrupted, OBSERVE_TIMEOUT, Operation, Planned, Repairs, UserError,
+    change::{Confirmed, Proposal},
+    check_machines_are_real, check_obstacles,
 };
 use crate::{
-    cluster::{Observed, Plan, RequestedChanges, plan_keeping_marathon},
+    cluster::{Observed, Plan, RequestedChanges},
     config::Spec,
     events::Steps,
     protection::{DataAccess, Goal, Protection, Transition},
@@ -20,6 +21,10 @@ use crate::{
 
 /// Time limit for a master to change the access rights of the data in ZooKeeper.
 const ACCESS_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The advice for a plan that would destroy persistent volumes.
+pub(super) const APPLY_FIRST: &str =
+    "nothing was changed. Run `mesostack apply` first: its plan says what it needs";
 
 /// Goal of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,75 +87,74 @@ pub enum Protected {
 /// # Errors
 /// The change was refused, or did not finish. The same change continues it.
 pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option<Protected>> {
-    let protecting = operation.with_lease(async |operation| {
-        let (observed, plan, current) = observe(operation, change).await?;
+    let protecting = operation.run(async |operation| {
+        let mut planned = plan(operation, change).await?;
+        let current = protection_of(&planned);
         let goal = change.goal(current, &operation.desired.spec);
-        let help = "nothing was changed. Run `mesostack apply` first: its plan says what it needs";
-        let checked = operation.check(&observed, plan.clone()).await?;
-        let checked = checked.map_err(|refusal| operation.refused(refusal, help))?;
+        operation.check(&mut planned, APPLY_FIRST).await?;
         if operation.command.is_dry_run() {
-            show_effects(operation, &checked, current, goal)?;
+            show_effects(operation, &planned.plan, current, goal)?;
         }
-        let Some(question) = question(&checked, current, goal) else { return Ok(Some(Protected::Unchanged)) };
-        if !operation.confirm(&question).await? {
-            return Ok(None);
-        }
-        let (mut state, mut repairs) = ((observed, plan, current), Repairs::default());
-        loop {
-            let (observed, plan, current) = state;
-            if repairs.needs(&plan)? {
-                if current.may_have_mixed_clients() && !current.used.authentication {
-                    // An earlier release stopped in this state: servers that were not configured yet refused Mesos and Marathon.
-                    change_data_access(operation, &observed, DataAccess::Everyone).await?.ok();
+        let Some(question) = question(&planned.plan, current, goal) else {
+            return Ok(Proposal::Done(Protected::Unchanged));
+        };
+        Ok(Proposal::ask(question, planned, async move |confirmed, mut planned| {
+            let mut repairs = Repairs::default();
+            loop {
+                let current = protection_of(&planned);
+                if repairs.needs(&planned.plan)? {
+                    if current.may_have_mixed_clients() && !current.used.authentication {
+                        // An earlier release stopped in this state: servers that were not configured yet refused Mesos and Marathon.
+                        change_data_access(confirmed, &planned.observed, DataAccess::Everyone).await?.ok();
+                    }
+                    confirmed.apply(planned).await?;
+                } else if let Some((transition, next)) = current.next(goal) {
+                    confirmed.operation.command.note(describe(transition));
+                    change_state(confirmed, planned, next).await?;
+                } else {
+                    return Ok(Protected::Changed(goal));
                 }
-                operation.apply(observed, &plan, None).await?;
-            } else if let Some((transition, next)) = current.next(goal) {
-                operation.command.note(describe(transition));
-                change_state(operation, observed, current, next).await?;
-            } else {
-                return Ok(Some(Protected::Changed(goal)));
+                planned = plan(confirmed.operation, change).await?;
             }
-            state = observe(operation, change).await?;
-        }
+        }))
     });
     protecting.await
 }
 
-/// Reads the cluster. Returns it with the plan that `apply` would make, and with its protection.
-pub(super) async fn observe(
-    operation: &Operation<'_>,
-    change: Change,
-) -> Result<(Observed, Plan, Protection)> {
-    let mut observed = operation.observe().await?;
-    let plan = plan_keeping_marathon(&operation.desired, &mut observed);
-    check_obstacles(&plan.obstacles, &operation.source)?;
-    check_machines_are_real(&observed)?;
-    if observed.machines.is_empty() {
+/// Returns the plan that `apply` would make, if the cluster can have this change.
+pub(super) async fn plan(operation: &Operation<'_>, change: Change) -> Result<Planned> {
+    let planned = operation.plan(&operation.desired, None).await?;
+    check_obstacles(&planned.plan.obstacles, &operation.source)?;
+    check_machines_are_real(&planned.observed)?;
+    if planned.observed.machines.is_empty() {
         let message = "the cluster has no nodes yet";
         return Err(UserError::new(message, "`mesostack apply` creates a protected cluster").into());
     }
-    let current = observed.protection().unwrap_or_else(Protection::none);
-    change.check(current, observed.is_marathon_stopped())?;
-    Ok((observed, plan, current))
+    change.check(protection_of(&planned), planned.observed.is_marathon_stopped())?;
+    Ok(planned)
 }
 
-/// Brings a cluster that matches the file into the next state.
+/// Returns the protection that the cluster had when the plan was made.
+pub(super) fn protection_of(planned: &Planned) -> Protection {
+    planned.observed.protection().unwrap_or_else(Protection::none)
+}
+
+/// Brings a cluster into the next state. `unchanged` is its plan, which has no steps.
 pub(super) async fn change_state(
-    operation: &Operation<'_>,
-    observed: Observed,
-    current: Protection,
+    confirmed: &Confirmed<'_>,
+    unchanged: Planned,
     next: Protection,
 ) -> Result<()> {
-    let target =
-        operation.with_changes(RequestedChanges { protection: Some(next), ..RequestedChanges::default() });
-    let plan = target.plan(&observed);
-    check_obstacles(&plan.obstacles, &operation.source)?;
-    if plan.is_empty() {
+    let (operation, current) = (confirmed.operation, protection_of(&unchanged));
+    let changes = RequestedChanges { protection: Some(next), ..RequestedChanges::default() };
+    let planned = Planned::with_image(&unchanged.desired.with_changes(changes), unchanged.observed, None);
+    check_obstacles(&planned.plan.obstacles, &operation.source)?;
+    if planned.plan.is_empty() {
         let message = "the change of the protection has no steps";
         return Err(UserError::new(message, "`mesostack plan` shows the state of the cluster").into());
     }
     if current.gives_data_to_owner_before(next)
-        && let Err(reason) = change_data_access(operation, &observed, DataAccess::Owner).await?
+        && let Err(reason) = change_data_access(confirmed, &planned.observed, DataAccess::Owner).await?
     {
         // Mesos and Marathon have access to it all the same.
         operation.command.note(&format!(
@@ -158,7 +162,7 @@ pub(super) async fn change_state(
              ZooKeeper; `mesostack rotate --all` tries again"
         ));
     }
-    target.apply(observed, &plan, None).await.map(drop)
+    confirmed.apply(planned).await.map(drop)
 }
 
 /// Shows the effects that the question names in other runs.
@@ -217,10 +221,11 @@ fn describe(transition: Transition) -> &'static str {
 
 /// Changes the access rights of the data in ZooKeeper, through the first master that answers. Returns the reason if none could.
 async fn change_data_access(
-    operation: &Operation<'_>,
+    confirmed: &Confirmed<'_>,
     observed: &Observed,
     access: DataAccess,
 ) -> Result<Result<()>> {
+    let operation = confirmed.operation;
     let (masters, nodes) = (operation.inventory(observed).masters()?, operation.nodes()?);
     let changing = async {
         let mut changed = Err(miette!("no master answers"));
@@ -234,7 +239,7 @@ async fn change_data_access(
         }
         changed
     };
-    let changed = operation.with_journal(async |listener| {
+    let changed = confirmed.with_journal(async |listener| {
         let steps = Steps { phase: "nodes", listener };
         steps.run("change ZooKeeper's access rights", changing.boxed_local(), |()| None).await
     });

@@ -7,18 +7,18 @@ use miette::Result;
 use serde::Serialize;
 
 use super::{
-    OBSERVE_TIMEOUT, Operation, UserError, check_machines_are_real, check_obstacles,
-    heal::{Repair, keep_running_image},
+    OBSERVE_TIMEOUT, Operation, Planned, UserError,
+    change::{Confirmed, Proposal, running_image},
+    check_machines_are_real,
     restore::{self, Prepared, Restored, end_recovery, read_backup},
 };
 use crate::{
     backup::{self, BackupSource},
     cluster::{
-        MachineState, Observed, RequestedChanges, after_masters_removal, has_lost_masters,
+        MachineState, Observed, RequestedChanges, Sign, after_masters_removal, has_lost_masters, node_of,
         plan_masters_removal,
     },
-    config::{NodeName, Role},
-    node::Status,
+    config::Role,
 };
 
 /// The request for a recovery.
@@ -48,6 +48,9 @@ struct Overview {
     continues: bool,
     #[serde(skip)]
     has_passwords: bool,
+    /// The lines of the resources that are removed besides the masters, since the file does not have them.
+    #[serde(skip)]
+    removed: Vec<String>,
 }
 
 impl Overview {
@@ -73,6 +76,7 @@ impl Overview {
             "  lost: quotas, weights and maintenance schedules of Mesos\n\
              \x20 goes on: tasks; agents register again\n",
         );
+        text.extend(self.removed.iter().map(|line| format!("  removed: {line}\n")));
         if self.has_passwords {
             text.push_str(
                 "  new: password and certificate of the user interfaces. `mesostack credentials` prints them, and \
@@ -88,69 +92,74 @@ impl Overview {
 /// # Errors
 /// The recovery was refused, or did not finish. Another recovery continues it.
 pub async fn recover(operation: &Operation<'_>, request: Request<'_>) -> Result<Option<Recovered>> {
-    let recovering =
-        operation.with_changes(RequestedChanges { recovers: true, ..RequestedChanges::default() });
-    recovering.with_lease(async |operation| recover_with_lease(operation, request).await).await
+    let changes = RequestedChanges { recovers: true, ..RequestedChanges::default() };
+    let operation =
+        Operation { desired: operation.desired.clone().with_changes(changes), ..operation.clone() };
+    let recovering = operation.run(async |operation| {
+        let (desired, observed) = (&operation.desired, operation.observe(&operation.desired).await?);
+        let is_lost = has_lost_masters(desired, &observed);
+        let planned = check(operation, &observed, is_lost, request).await?;
+        let remaining = masters_in(operation, &observed, MachineState::Running);
+        let interrupted = observed.interrupted_recovery();
+        let backup = match interrupted {
+            _ if request.without_data => None,
+            Some(file) => Some(saved_earlier(file, request.folder)?),
+            None if remaining.is_empty() => None,
+            None => Some(save(operation, &observed, request.folder).await?),
+        };
+        let has_passwords = is_lost && observed.protection().is_some_and(|now| !now.accepted.is_empty());
+        let removed = planned.plan.lines().into_iter().filter(|(sign, _)| *sign == Sign::Remove);
+        let removed = removed.map(|(_, line)| line).collect();
+        let overview =
+            Overview { remaining, backup, continues: interrupted.is_some(), has_passwords, removed };
+        operation.show("recover", &overview, &overview.text())?;
+        let question = if overview.continues { "Continue?" } else { "Create new masters?" };
+        let names = observed.machines.iter().map(|machine| &machine.reference.name);
+        let nodes = names.filter_map(|name| node_of(desired.cluster(), name));
+        let masters = nodes.filter(|node| node.role == Role::Master).collect();
+        Ok(Proposal::replacing(masters, Some(question), planned, async move |confirmed, expected| {
+            let (desired, backup) = (&expected.desired, overview.backup.as_deref());
+            if is_lost {
+                let removal = plan_masters_removal(desired, &observed, backup.map(noted_path).as_deref());
+                confirmed.apply(Planned::new(desired, observed, removal)).await?;
+            }
+            let planned = confirmed.operation.plan(desired, expected.observed.catalogue.template).await?;
+            create_masters(confirmed, planned, backup, request.folder).await
+        }))
+    });
+    recovering.await
 }
 
-async fn recover_with_lease(operation: &Operation<'_>, request: Request<'_>) -> Result<Option<Recovered>> {
-    let mut observed = operation.observe().await?;
-    // The remaining masters' image has the Marathon that wrote their data. The agents' image counts once they are gone.
-    for role in [Role::Agent, Role::Master] {
-        let creation = Repair::Create([NodeName { role, number: 1 }].into());
-        keep_running_image(&mut observed, &operation.desired, &creation, &Status::default());
-    }
-    let image = observed.catalogue.template.clone();
-    let is_lost = has_lost_masters(&operation.desired, &observed);
-    check(operation, &observed, is_lost, request).await?;
-    let remaining = masters_in(operation, &observed, MachineState::Running);
-    let interrupted = observed.interrupted_recovery();
-    let backup = match interrupted {
-        _ if request.without_data => None,
-        Some(file) => Some(saved_earlier(file, request.folder)?),
-        None if remaining.is_empty() => None,
-        None => Some(save(operation, &observed, request.folder).await?),
-    };
-    let has_passwords = is_lost && observed.protection().is_some_and(|now| !now.accepted.is_empty());
-    let overview = Overview { remaining, backup, continues: interrupted.is_some(), has_passwords };
-    operation.show("recover", &overview, &overview.text())?;
-    if !operation.confirm(if overview.continues { "Continue?" } else { "Create new masters?" }).await? {
-        return Ok(None);
-    }
-    if is_lost {
-        let noted = overview.backup.as_deref().map(noted_path);
-        let removal = plan_masters_removal(&operation.desired, &observed, noted.as_deref());
-        operation.apply(observed, &removal, None).await?;
-    }
-    let mut observed = operation.observe().await?;
-    observed.catalogue.template = image.or(observed.catalogue.template);
-    let plan = operation.plan(&observed);
-    check_obstacles(&plan.obstacles, &operation.source)?;
-    let created = operation.apply(observed.clone(), &plan, None).await;
-    let Some(file) = &overview.backup else {
+/// Applies the plan that creates the new masters, and gives them the data of `backup`.
+async fn create_masters(
+    confirmed: &Confirmed<'_>,
+    planned: Planned,
+    backup: Option<&Path>,
+    folder: &Path,
+) -> Result<Recovered> {
+    let (operation, observed) = (confirmed.operation, planned.observed.clone());
+    let created = confirmed.apply(planned).await;
+    let Some(file) = backup else {
         created?;
-        end_recovery(operation, observed).await?;
-        return Ok(Some(Recovered { restored: None }));
+        end_recovery(confirmed, observed).await?;
+        return Ok(Recovered { restored: None });
     };
-    created.inspect_err(|_| {
-        let file = file.display();
-        operation
-            .command
-            .note(&format!("`mesostack recover` continues, and then brings back the data in {file}"));
-    })?;
+    let advice =
+        format!("`mesostack recover` continues, and then brings back the data in {}", file.display());
+    created.inspect_err(|_| operation.command.note(&advice))?;
     let backup = operation.cancellable(restore::LONGEST, read_backup(file)).await?;
-    let request = restore::Request { file, backup: &backup, folder: request.folder, destroy_volumes: false };
-    let restored = Prepared::new(operation, request).await?.restore().await?;
-    Ok(Some(Recovered { restored: Some(restored) }))
+    let request = restore::Request { file, backup: &backup, folder, destroy_volumes: false };
+    let (planned, prepared) = Prepared::new(operation, request).await?;
+    Ok(Recovered { restored: Some(prepared.restore(confirmed, planned.observed).await?) })
 }
 
-/// Checks that the cluster needs a recovery, and that it can be finished.
+/// Checks that the cluster needs a recovery, and that it can be finished. Returns the plan that creates the new masters.
 async fn check(
     operation: &Operation<'_>,
     observed: &Observed,
     is_lost: bool,
     request: Request<'_>,
-) -> Result<()> {
+) -> Result<Planned> {
     let is_interrupted = observed.interrupted_recovery().is_some();
     if !is_lost && !is_interrupted {
         let message = "most masters of this cluster still have their data";
@@ -170,9 +179,13 @@ async fn check(
     let after = if is_lost { after_masters_removal(&operation.desired, observed) } else { observed.clone() };
     // The new masters need the key too.
     operation.nodes()?;
-    let checked = operation.check(&after, operation.plan(&after)).await?;
+    // The remaining masters' image has the Marathon that wrote their data. The agents' image counts once they are gone.
+    let image = |role| running_image(&operation.desired, observed, role, None);
+    let mut planned =
+        Planned::with_image(&operation.desired, after, image(Role::Master).or_else(|| image(Role::Agent)));
     let help = "nothing was changed. Give the agents their earlier number and flags in the file; `mesostack apply` changes them later";
-    checked.map(drop).map_err(|refusal| operation.refused(refusal, help))
+    operation.check(&mut planned, help).await?;
+    Ok(planned)
 }
 
 /// Returns the path that the cloud keeps until the data is back. A tag holds 255 characters.

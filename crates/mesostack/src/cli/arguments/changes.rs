@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
-use mesostack::cluster;
 
 use super::{Confirmation, LeaseOptions, Moves, names};
 
@@ -108,16 +107,6 @@ pub(crate) struct Apply {
 pub(crate) enum Part {
     /// Network, public address, rules and machines, without setting up the nodes
     Infrastructure,
-}
-
-impl Part {
-    /// Returns that part of a plan, or the whole plan without a part.
-    pub(crate) fn select(part: Option<Self>, plan: cluster::Plan) -> cluster::Plan {
-        match part {
-            Some(Self::Infrastructure) => plan.infrastructure_only(),
-            None => plan,
-        }
-    }
 }
 
 /// `mesostack timeline`

@@ -2,7 +2,7 @@
 
 mod check;
 
-use std::{fmt::Write, net::IpAddr, time::Duration};
+use std::{fmt::Write, net::IpAddr, sync::OnceLock, time::Duration};
 
 use cloudstack::{Client, Effect, Proxy};
 use futures::{StreamExt, stream};
@@ -63,6 +63,7 @@ async fn examine(run: &Run) -> Vec<Check> {
         Ok((client, found)) => {
             checks.extend(found);
             let desired = Desired::of(&document.spec, key);
+            let identity = identity.map(OnceLock::from).unwrap_or_default();
             let cluster = Cluster { document, client, identity, desired };
             let found = examine_cloud(&cluster).await;
             // Keys that were found can still be rejected.

@@ -10,7 +10,7 @@ use crate::{
 
 /// The removals that the user has confirmed.
 #[derive(Debug, Default)]
-pub(in crate::operations) struct Consent {
+pub(super) struct Consent {
     /// The removals of the confirmed plan. See [`removal`].
     removals: BTreeSet<String>,
     /// Host names of the nodes that may lose whichever machine they have.
@@ -18,12 +18,12 @@ pub(in crate::operations) struct Consent {
     /// The public SSH ports of the extra agents.
     extra_ports: Vec<u16>,
     /// The persistent volumes that may be destroyed. The steps check them.
-    pub(in crate::operations) volume_loss: VolumeLoss,
+    pub(super) volume_loss: VolumeLoss,
 }
 
 impl Consent {
     /// Returns the consent to a plan. It includes the machines that the command creates, such as those of extra agents.
-    pub(in crate::operations) fn to(plan: &Plan) -> Self {
+    pub(super) fn to(plan: &Plan) -> Self {
         let actions = || plan.steps.iter().map(|step| &step.action);
         let created = actions().filter(|action| matches!(action, Action::Deploy(_) | Action::Launch(_)));
         let extra_agents = plan.service.extra_agents.iter();
@@ -40,7 +40,7 @@ impl Consent {
     }
 
     /// Adds nodes whose machines later plans replace.
-    pub(in crate::operations) fn and_machines_of(
+    pub(super) fn and_machines_of(
         mut self,
         cluster: &str,
         nodes: impl IntoIterator<Item = NodeName>,
@@ -50,7 +50,7 @@ impl Consent {
     }
 
     /// Checks that a plan removes only what the user has confirmed.
-    pub(in crate::operations) fn check(&self, observed: &Observed, plan: &Plan) -> Result<(), UserError> {
+    pub(super) fn check(&self, observed: &Observed, plan: &Plan) -> Result<(), UserError> {
         let refused = plan.steps.iter().filter(|step| !self.allows(observed, &step.action));
         let lines = refused.filter_map(|step| step.line()).map(|(_, line)| format!("\n  - {line}"));
         let lines = lines.collect::<String>();

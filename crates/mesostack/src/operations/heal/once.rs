@@ -6,11 +6,16 @@ use miette::Result;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Ailment, Case, Healer, Next, Repair, events::HealEvent, repair::Failed, steps};
+use super::{
+    Ailment, Case, Healer, Next, Repair,
+    events::HealEvent,
+    repair::{Failed, limited_to},
+    steps,
+};
 use crate::{
     config::NodeName,
     node::{Cause, Problem},
-    operations::HEALTH_INTERVAL,
+    operations::{HEALTH_INTERVAL, Planned},
 };
 
 /// The repairs that are needed, as they are shown before they are made.
@@ -104,13 +109,14 @@ impl Healer<'_> {
 
     /// Finds out whether `apply` would change more than machines that do not run.
     async fn differs_from_file(&self, ailing: &BTreeMap<NodeName, Ailment>) -> Result<bool> {
-        let observed = self.operation.observe().await?;
+        let whole = self.operation.plan(&self.operation.desired, None).await?;
         let nodes =
             ailing.iter().filter(|(_, ailment)| matches!(ailment, Ailment::Missing | Ailment::Stopped));
         let nodes = nodes.map(|(name, _)| *name).collect();
-        let limited = self.operation.limited_to(&observed, nodes, None).plan(&observed);
+        let limited = limited_to(&whole.desired, &whole.observed, nodes, None);
+        let limited = Planned::with_image(&limited, whole.observed, None).plan;
         let names = limited.steps.iter().map(|step| step.action.name()).collect::<BTreeSet<_>>();
-        Ok(self.operation.plan(&observed).steps.iter().any(|step| !names.contains(&step.action.name())))
+        Ok(whole.plan.steps.iter().any(|step| !names.contains(&step.action.name())))
     }
 }
 

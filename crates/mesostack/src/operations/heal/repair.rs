@@ -11,11 +11,14 @@ use tokio::time::Instant;
 
 use super::{Healer, LOST_MASTERS, Repair, events::HealEvent, keep_running_image};
 use crate::{
-    cluster::{Observed, RequestedChanges},
+    cluster::{Desired, Observed, Plan, RequestedChanges},
     config::NodeName,
     events::Steps,
-    node::{Status, Unit},
-    operations::{ErrorContext, Operation, Refusal, UserError},
+    node::Unit,
+    operations::{
+        ErrorContext, Inventory, Operation, Planned, Refusal, UserError,
+        change::{Confirmed, Proposal},
+    },
 };
 
 /// Time limit for restarting the services of a node.
@@ -43,96 +46,97 @@ impl Healer<'_> {
     /// The repair failed, or another run has the lease.
     pub(super) async fn repair(&mut self, repair: &Repair) -> Result<(), Failed> {
         let (operation, mut is_counted) = (self.operation.clone(), false);
-        let repairing = operation.with_lease(async |leased| {
-            // Another run may have repaired the nodes while this one waited.
-            self.cloud.expect_changes();
-            let found = self.read(leased).await?;
-            if !repair.nodes().iter().any(|node| found.ailing.contains_key(node)) {
-                return Ok(Ended::Recovered);
-            }
-            if found.status.has_lost_masters() {
-                return Ok(Ended::Refused(LOST_MASTERS.to_owned()));
-            }
-            HealEvent::Repairing { repair }.show(leased)?;
-            self.carry_out(leased, repair, &found.status, &mut is_counted).await
+        let (healer, counts) = (&mut *self, &mut is_counted);
+        let repairing = operation.run(async move |operation| {
+            let planned = match healer.plan(operation, repair).await? {
+                Ok(planned) => planned,
+                Err(ended) => return Ok(Proposal::Done(ended)),
+            };
+            // The user has agreed to the repair of all broken nodes before the lease was taken.
+            let nodes = Vec::from_iter(repair.nodes());
+            Ok(Proposal::replacing(nodes, None, planned, async move |confirmed, planned| {
+                // A repair counts only after it has passed the check. A refused one is tried again later.
+                // A plan without steps counts too: it leaves the nodes as they are, and would be made again at once.
+                healer.history.note(repair, Instant::now());
+                *counts = true;
+                match repair {
+                    Repair::Restart(services) => healer.restart(confirmed, &planned, services).await?,
+                    _ if planned.plan.is_empty() => return Ok(Ended::Recovered),
+                    _ => drop(confirmed.apply(planned).await?),
+                }
+                Ok(Ended::Repaired)
+            }))
         });
         let ended = repairing.await;
         self.cloud.expect_changes();
         if is_counted {
             self.history.note_end(repair, Instant::now());
         }
-        let shown = ended.and_then(|ended| match ended {
-            Ended::Repaired => HealEvent::Repaired { repair }.show(&operation),
-            Ended::Recovered => HealEvent::Recovered { repair }.show(&operation),
-            Ended::Refused(reason) => {
-                self.history.refuse(repair, &reason, Instant::now());
-                HealEvent::Refused { repair, reason: &reason }.show(&operation)
+        let shown = ended.and_then(|ended| {
+            match ended.unwrap_or_else(|| Ended::Refused("this is a dry run".to_owned())) {
+                Ended::Repaired => HealEvent::Repaired { repair }.show(&operation),
+                Ended::Recovered => HealEvent::Recovered { repair }.show(&operation),
+                Ended::Refused(reason) => {
+                    self.history.refuse(repair, &reason, Instant::now());
+                    HealEvent::Refused { repair, reason: &reason }.show(&operation)
+                }
             }
         });
         shown.map_err(|error| Failed { error, is_counted })
     }
 
-    async fn carry_out(
-        &mut self,
-        operation: &Operation<'_>,
-        repair: &Repair,
-        status: &Status,
-        is_counted: &mut bool,
-    ) -> Result<Ended> {
-        // A repair counts only after it has passed the check. A refused one is tried again later.
-        let mut count = || {
-            self.history.note(repair, Instant::now());
-            *is_counted = true;
-        };
-        if let Repair::Restart(services) = repair {
+    /// Returns the inspected plan of a repair, or the end of a repair that is not needed or is refused. A restart has no steps.
+    async fn plan(&mut self, operation: &Operation<'_>, repair: &Repair) -> Result<Result<Planned, Ended>> {
+        // Another run may have repaired the nodes while this one waited.
+        self.cloud.expect_changes();
+        let found = self.read(operation).await?;
+        if !repair.nodes().iter().any(|node| found.ailing.contains_key(node)) {
+            return Ok(Err(Ended::Recovered));
+        }
+        if found.status.has_lost_masters() {
+            return Ok(Err(Ended::Refused(LOST_MASTERS.to_owned())));
+        }
+        HealEvent::Repairing { repair }.show(operation)?;
+        if let Repair::Restart(_) = repair {
             let observed = operation.observe_existing().await?;
-            let existing = operation.limited_to(&observed, repair.nodes(), None);
-            count();
-            self.restart(&existing, &observed, services).await?;
-            return Ok(Ended::Repaired);
+            return Ok(Ok(Planned::new(&operation.desired.existing(&observed), observed, Plan::default())));
         }
-        let mut observed = operation.observe().await?;
-        let replaced = match repair {
-            Repair::Replace(node) => Some(*node),
-            _ => None,
-        };
-        let target = operation.limited_to(&observed, repair.nodes(), replaced);
-        keep_running_image(&mut observed, &target.desired, repair, status);
-        let plan = match target.check(&observed, target.plan(&observed)).await? {
-            Ok(plan) => plan,
-            Err(Refusal::Volumes(at_risk)) => {
+        let mut observed = operation.observe(&operation.desired).await?;
+        let replaced = if let Repair::Replace(node) = repair { Some(*node) } else { None };
+        let desired = limited_to(&operation.desired, &observed, repair.nodes(), replaced);
+        keep_running_image(&mut observed, &desired, repair, &found.status);
+        let mut planned = Planned::with_image(&desired, observed, None);
+        Ok(match operation.refusal(&mut planned).await? {
+            None => Ok(planned),
+            Some(Refusal::Volumes(at_risk)) => {
                 let command = replaced.map_or_else(|| "apply".to_owned(), |node| format!("replace {node}"));
-                return Ok(Ended::Refused(format!(
+                Err(Ended::Refused(format!(
                     "{at_risk}. Next: save the data that you need, then run `mesostack {command} --destroy-volumes`"
-                )));
+                )))
             }
-            Err(refusal) => return Ok(Ended::Refused(refusal.to_string())),
-        };
-        // A plan without steps counts too: it leaves the nodes as they are, and would be made again at once.
-        count();
-        if plan.is_empty() {
-            return Ok(Ended::Recovered);
-        }
-        target.apply(observed, &plan, None).await?;
-        Ok(Ended::Repaired)
+            Some(refusal) => Err(Ended::Refused(refusal.to_string())),
+        })
     }
 
     /// Restarts services on all these nodes at once. An interruption does not drop restarts that have begun.
     async fn restart(
         &self,
-        operation: &Operation<'_>,
-        observed: &Observed,
+        confirmed: &Confirmed<'_>,
+        Planned { desired, observed, .. }: &Planned,
         services: &BTreeMap<NodeName, BTreeSet<Unit>>,
     ) -> Result<()> {
-        let deadline =
-            operation.time_budget.step_deadline(RESTART_TIMEOUT).min(Instant::now() + RESTART_TIMEOUT);
+        let deadline = confirmed
+            .operation
+            .time_budget
+            .step_deadline(RESTART_TIMEOUT)
+            .min(Instant::now() + RESTART_TIMEOUT);
         let restart = async |name: NodeName, units: &BTreeSet<Unit>| {
-            let node = operation.desired.node(name, observed);
+            let node = desired.node(name, observed);
             let node = node.ok_or("no address is left for it").context(format!("{name}: not restarted"))?;
-            let at = operation.inventory(observed).endpoint(node)?;
+            let at = Inventory { desired, observed }.endpoint(node)?;
             self.nodes.restart(&at, units, deadline).await.context(format!("{name}: not restarted"))
         };
-        let restarting = operation.with_journal(async |listener| {
+        let restarting = confirmed.with_journal(async |listener| {
             let steps = Steps { phase: "nodes", listener };
             let restarts = services.iter().map(async |(name, units)| {
                 let step = format!("restart services on {name}");
@@ -150,16 +154,17 @@ impl Healer<'_> {
     }
 }
 
-impl Operation<'_> {
-    /// Limits the changes to these nodes, in the cluster with the nodes that it had. `replace` gets a new virtual machine.
-    pub(super) fn limited_to(
-        &self,
-        observed: &Observed,
-        only: BTreeSet<NodeName>,
-        replace: Option<NodeName>,
-    ) -> Self {
-        let replace = replace.into_iter().collect();
-        let existing = Self { desired: self.desired.existing(observed), ..self.clone() };
-        existing.with_changes(RequestedChanges { only: Some(only), replace, ..RequestedChanges::default() })
-    }
+/// Limits the changes to these nodes, in the cluster with the nodes that it had. `replace` gets a new virtual machine.
+pub(super) fn limited_to(
+    desired: &Desired,
+    observed: &Observed,
+    only: BTreeSet<NodeName>,
+    replace: Option<NodeName>,
+) -> Desired {
+    let replace = replace.into_iter().collect();
+    desired.existing(observed).with_changes(RequestedChanges {
+        only: Some(only),
+        replace,
+        ..RequestedChanges::default()
+    })
 }

@@ -9,8 +9,9 @@ use tokio::time::Instant;
 use super::{LONGEST, MARATHON_TIMEOUT};
 use crate::{
     backup::{self, Backup, Change, Definitions, Merge, compare, merge},
+    cluster::Plan,
     events::Steps,
-    operations::{ErrorContext, Operation, UserError},
+    operations::{ErrorContext, Operation, Planned, UserError, change::Proposal},
 };
 
 /// The ids of the definitions that Marathon gets.
@@ -44,7 +45,7 @@ pub async fn restore_applications(
     backup: &Backup,
     replace: bool,
 ) -> Result<Option<Sent>> {
-    let restoring = operation.with_lease(async |operation| {
+    let restoring = operation.run(async |operation| {
         let observed = operation.observe_existing().await?;
         let masters = operation.inventory(&observed).masters()?;
         let nodes = operation.nodes()?;
@@ -58,9 +59,9 @@ pub async fn restore_applications(
             Ok((marathon, role, present.context("could not read Marathon's applications")?))
         };
         let (marathon, role, present) = operation.cancellable(LONGEST, asking).await?;
-        let accepted = role.map(|role| backup.definitions.accepted_by(&role, &present));
-        let wanted = accepted.as_ref().unwrap_or(&backup.definitions);
-        let Merge { changes, kept } = merge(&present, wanted, replace);
+        let saved = &backup.definitions;
+        let wanted = role.map_or_else(|| saved.clone(), |role| saved.accepted_by(&role, &present));
+        let Merge { changes, kept } = merge(&present, &wanted, replace);
         let ids = |replaces| {
             let changes = changes.iter().filter(|change| change.replaces == replaces);
             changes.map(|change| change.id.clone()).collect()
@@ -68,17 +69,17 @@ pub async fn restore_applications(
         let cluster = operation.desired.cluster().to_owned();
         let sent = Sent { cluster, created: ids(false), replaced: ids(true), kept };
         if changes.is_empty() {
-            return Ok(Some(sent));
+            return Ok(Proposal::Done(sent));
         }
         operation.show("restore", &sent, &sent.text())?;
-        if !operation.confirm("Send these applications to Marathon?").await? {
-            return Ok(None);
-        }
-        let sending = operation.with_journal(async |listener| {
-            let steps = Steps { phase: "restore", listener };
-            operation.cancellable(LONGEST, send(&steps, &marathon, &changes, wanted)).await
-        });
-        sending.await.map(|()| Some(sent))
+        let planned = Planned::new(&operation.desired, observed, Plan::default());
+        Ok(Proposal::ask("Send these applications to Marathon?", planned, async move |confirmed, _| {
+            let sending = confirmed.with_journal(async |listener| {
+                let steps = Steps { phase: "restore", listener };
+                confirmed.operation.cancellable(LONGEST, send(&steps, &marathon, &changes, &wanted)).await
+            });
+            sending.await.map(|()| sent)
+        }))
     });
     restoring.await
 }

@@ -18,7 +18,10 @@ use tokio::time::Instant;
 
 pub use self::applications::{Sent, restore_applications};
 use self::overview::Overview;
-use super::{ErrorContext, Operation, Services, UserError};
+use super::{
+    ErrorContext, Operation, Planned, Services, UserError,
+    change::{Confirmed, Proposal},
+};
 use crate::{
     backup::{
         self, Backup, BackupSource, Definitions, Readiness, RestoreTarget, Summary, Taken, check_masters,
@@ -77,21 +80,18 @@ pub async fn read_backup(file: &Path) -> Result<Backup> {
 /// # Errors
 /// The restore was refused, or did not finish. The same restore continues it.
 pub async fn restore(operation: &Operation<'_>, request: Request<'_>) -> Result<Option<Restored>> {
-    let restoring = operation.with_lease(async |operation| {
-        let prepared = Prepared::new(operation, request).await?;
-        match operation.confirm("Replace ZooKeeper's data?").await? {
-            true => prepared.restore().await.map(Some),
-            false => Ok(None),
-        }
+    let restoring = operation.run(async |operation| {
+        let (planned, prepared) = Prepared::new(operation, request).await?;
+        Ok(Proposal::ask("Replace ZooKeeper's data?", planned, async move |confirmed, planned| {
+            prepared.restore(confirmed, planned.observed).await
+        }))
     });
     restoring.await
 }
 
 /// A restore that has the lease, and was checked and shown.
 pub(super) struct Prepared<'a> {
-    operation: &'a Operation<'a>,
     request: Request<'a>,
-    observed: Observed,
     nodes: Arc<dyn Services>,
     masters: Vec<NodeEndpoint>,
     readiness: Vec<Readiness>,
@@ -100,13 +100,12 @@ pub(super) struct Prepared<'a> {
 }
 
 impl<'a> Prepared<'a> {
-    /// Checks a restore, and shows its effects. Changes nothing.
-    pub(super) async fn new(operation: &'a Operation<'a>, request: Request<'a>) -> Result<Self> {
+    /// Checks a restore, and shows its effects. Changes nothing. The plan ends a recovery that waits for the data.
+    pub(super) async fn new(operation: &Operation<'_>, request: Request<'a>) -> Result<(Planned, Self)> {
         let (desired, backup) = (&operation.desired, request.backup);
-        let observed = operation.observe_existing().await?;
-        let checked = operation.check(&observed, plan_recovery_end(desired, &observed)).await?;
-        checked.map_err(|refusal| operation.refused(refusal, "nothing was changed"))?;
-        let masters = all_masters(operation, &observed)?;
+        let mut planned = recovery_end(operation, operation.observe_existing().await?);
+        operation.check(&mut planned, "nothing was changed").await?;
+        let masters = all_masters(operation, &planned.observed)?;
         let nodes = operation.nodes()?;
         let asking = async {
             let restore =
@@ -116,7 +115,7 @@ impl<'a> Prepared<'a> {
             let role = nodes.stored_roles(&masters).await.ok().and_then(|stored| stored.role);
             let role = role.unwrap_or_else(|| marathon_role(&desired.spec).to_owned());
             let role_change = role_change(backup, &role)?;
-            let found = VolumeSearch::new(desired, &observed, Some(&*nodes)).on_all_agents().await;
+            let found = VolumeSearch::new(desired, &planned.observed, Some(&*nodes)).on_all_agents().await;
             let volumes =
                 found.loss.volumes.into_iter().filter(|volume| is_unknown_to(backup, volume)).collect();
             let is_allowed = request.destroy_volumes;
@@ -135,26 +134,30 @@ impl<'a> Prepared<'a> {
         let (overview, readiness, role) = operation.cancellable(LONGEST, asking).await?;
         operation.show("restore", &overview, &overview.text())?;
         overview.volume_loss.check()?;
-        Ok(Self { operation, request, observed, nodes, masters, readiness, role })
+        Ok((planned, Self { request, nodes, masters, readiness, role }))
     }
 
     /// Replaces the data, and ends the recovery that waits for it.
-    pub(super) async fn restore(self) -> Result<Restored> {
-        let operation = self.operation;
-        let restored = operation.with_journal(async |listener| self.replace_data(listener).await).await?;
-        end_recovery(operation, self.observed).await?;
+    pub(super) async fn restore(self, confirmed: &Confirmed<'_>, observed: Observed) -> Result<Restored> {
+        let replacing = async |listener| self.replace_data(confirmed.operation, &observed, listener).await;
+        let restored = confirmed.with_journal(replacing).await?;
+        end_recovery(confirmed, observed).await?;
         Ok(restored)
     }
 
-    async fn replace_data(&self, listener: Arc<dyn Listener>) -> Result<Restored> {
-        let (operation, nodes, masters) = (self.operation, &*self.nodes, &self.masters[..]);
+    async fn replace_data(
+        &self,
+        operation: &Operation<'_>,
+        observed: &Observed,
+        listener: Arc<dyn Listener>,
+    ) -> Result<Restored> {
+        let (nodes, masters) = (&*self.nodes, &self.masters[..]);
         let is_interrupted = self.readiness.iter().any(|master| master.is_interrupted);
         let has_new_masters = operation.desired.changes.recovers && !is_interrupted;
-        agents::await_registration(operation, &self.observed, nodes, has_new_masters, listener.clone())
-            .await?;
+        agents::await_registration(operation, observed, nodes, has_new_masters, listener.clone()).await?;
         let saved = match is_interrupted {
             true => None,
-            false => operation.cancellable(LONGEST, self.save(listener.clone())).await?,
+            false => operation.cancellable(LONGEST, self.save(operation, listener.clone())).await?,
         };
         let restore = RestoreTarget { nodes, masters, listener };
         let sending = async { Ok(restore.send(self.request.file, &self.readiness).await?) };
@@ -186,8 +189,8 @@ impl<'a> Prepared<'a> {
     }
 
     /// Saves the present state. Returns `None` if ZooKeeper has no quorum that could have one.
-    async fn save(&self, listener: Arc<dyn Listener>) -> Result<Option<PathBuf>> {
-        let (command, cluster) = (self.operation.command, self.operation.desired.cluster());
+    async fn save(&self, operation: &Operation<'_>, listener: Arc<dyn Listener>) -> Result<Option<PathBuf>> {
+        let (command, cluster) = (operation.command, operation.desired.cluster());
         let name = backup::default_name(&format!("{cluster}-before-restore"), Timestamp::now());
         let taking = BackupSource { cluster, nodes: &*self.nodes, masters: &self.masters, listener };
         match taking.take(&self.request.folder.join(name)).boxed_local().await {
@@ -211,12 +214,17 @@ impl<'a> Prepared<'a> {
 }
 
 /// Ends a recovery in the cloud, if there was one: other commands can change the cluster again.
-pub(super) async fn end_recovery(operation: &Operation<'_>, observed: Observed) -> Result<()> {
-    let end = plan_recovery_end(&operation.desired, &observed);
-    if !end.is_empty() {
-        operation.apply(observed, &end, None).await?;
+pub(super) async fn end_recovery(confirmed: &Confirmed<'_>, observed: Observed) -> Result<()> {
+    let end = recovery_end(confirmed.operation, observed);
+    if !end.plan.is_empty() {
+        confirmed.apply(end).await?;
     }
     Ok(())
+}
+
+fn recovery_end(operation: &Operation<'_>, observed: Observed) -> Planned {
+    let plan = plan_recovery_end(&operation.desired, &observed);
+    Planned::new(&operation.desired, observed, plan)
 }
 
 /// Returns the move of the backup's applications to Marathon's role. Fails if some cannot move.

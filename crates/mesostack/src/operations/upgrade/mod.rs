@@ -160,6 +160,11 @@ impl Upgrade {
         })
     }
 
+    /// Lists the nodes to replace. The masters are first.
+    fn nodes(&self) -> Vec<NodeName> {
+        [self.masters.as_slice(), &self.agents].concat()
+    }
+
     /// Returns true if every node has the image.
     pub fn is_done(&self) -> bool {
         self.masters.is_empty() && self.agents.is_empty()

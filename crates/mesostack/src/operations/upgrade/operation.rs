@@ -1,18 +1,24 @@
-//! An upgrade as an [`Operation`], with the lease, the check and the journals that all operations have.
+//! An upgrade as a change of the driver, which gives its rounds the lease, the confirmation and the journals.
 
 use std::{sync::Arc, time::Duration};
 
 use futures::FutureExt;
-use miette::{Report, Result};
+use miette::{Report, Result, miette};
 use tokio::time::Instant;
 
 use super::{Command, Options, Overview, Rounds, Upgrade, Upgraded};
 use crate::{
-    cluster::{Desired, Observed, Plan},
+    cluster::{self, Desired, Observed, Plan},
     config::NodeName,
-    node::Nodes,
-    operations::{OBSERVE_TIMEOUT, Operation, cancellable, check_machines_are_real, check_obstacles},
+    node::{Nodes, host_name_of},
+    operations::{
+        OBSERVE_TIMEOUT, Operation, Planned, cancellable,
+        change::{Confirmed, Proposal},
+        check_machines_are_real, check_obstacles,
+    },
 };
+
+const QUESTION: &str = "Upgrade the cluster?";
 
 /// The request for an upgrade. The operation's changes name the image, unless that is the one that new machines get.
 #[derive(Clone, Copy, Debug)]
@@ -27,9 +33,25 @@ pub struct Request {
 /// # Errors
 /// The upgrade was refused, a node could not be replaced, or the cluster did not stay healthy. Another upgrade continues.
 pub async fn upgrade(operation: &Operation<'_>, request: Request) -> Result<Option<Upgraded>> {
-    let upgrading = operation.with_lease(async |operation| {
+    let upgrading = operation.run(async |operation| {
         operation.lease.inspect(|lease| lease.expect_leftover_groups());
-        Upgrading { operation, request }.rounds().run(OBSERVE_TIMEOUT).await
+        let (reading, mut labels) = (Upgrading { operation, confirmed: None, request }, None);
+        let (observed, plan, upgrade) =
+            reading.rounds().observe_and_inspect(reading.deadline(OBSERVE_TIMEOUT), &mut labels).await?;
+        let overview = Overview { upgrade: &upgrade, plan: &plan };
+        // Without nodes to replace, the rounds only finish what an interrupted upgrade has left.
+        let question = (!overview.is_empty()).then_some(QUESTION);
+        if question.is_some() {
+            operation.show("upgrade", &overview, &overview.text(&request.options))?;
+        }
+        let planned = Planned::new(&operation.desired, observed, plan);
+        Ok(Proposal::replacing(upgrade.nodes(), question, planned, async move |confirmed, planned| {
+            let upgrading = Upgrading { operation: confirmed.operation, confirmed: Some(confirmed), request };
+            upgrading
+                .rounds()
+                .carry_out(OBSERVE_TIMEOUT, (planned.observed, planned.plan, upgrade), labels)
+                .await
+        }))
     });
     upgrading.await
 }
@@ -39,14 +61,16 @@ pub async fn upgrade(operation: &Operation<'_>, request: Request) -> Result<Opti
 /// # Errors
 /// The state could not be read, or the upgrade would be refused.
 pub async fn preview(operation: &Operation<'_>, request: Request) -> Result<(Plan, Upgrade)> {
-    let upgrading = Upgrading { operation, request };
+    let reading = Upgrading { operation, confirmed: None, request };
     let (_, plan, upgrade) =
-        upgrading.rounds().observe(upgrading.deadline(OBSERVE_TIMEOUT)).boxed_local().await?;
+        reading.rounds().observe(reading.deadline(OBSERVE_TIMEOUT)).boxed_local().await?;
     Ok((plan, upgrade))
 }
 
+/// The driver, as the [`Command`] that [`Rounds`] need.
 struct Upgrading<'a> {
     operation: &'a Operation<'a>,
+    confirmed: Option<&'a Confirmed<'a>>,
     request: Request,
 }
 
@@ -83,19 +107,18 @@ impl Command for Upgrading<'_> {
     async fn inspect(
         &self,
         plan: &mut Plan,
-        (_, observed): (&Desired, &Observed),
+        (desired, observed): (&Desired, &Observed),
         replaced: &[NodeName],
     ) -> Result<()> {
-        let replaced = replaced.iter().map(ToString::to_string).collect::<Vec<_>>();
-        self.operation.inspect(observed, plan, &replaced).await?;
+        let later = replaced.iter().map(|name| host_name_of(&desired.spec, *name)).collect::<Vec<_>>();
+        let nodes = self.operation.any_nodes(observed).ok();
+        cluster::inspect(plan, (desired, observed), nodes.as_deref(), &later).await;
         plan.volume_loss.is_allowed = self.request.destroy_volumes;
         Ok(())
     }
 
-    async fn confirm(&self, overview: &Overview<'_>) -> Result<bool> {
-        self.operation.show("upgrade", overview, &overview.text(&self.request.options))?;
-        overview.plan.volume_loss.check()?;
-        self.operation.confirm("Upgrade the cluster?").await
+    async fn confirm(&self, _: &Overview<'_>) -> Result<bool> {
+        self.operation.confirm(QUESTION).await
     }
 
     fn note(&self, text: &str) {
@@ -111,7 +134,7 @@ impl Command for Upgrading<'_> {
     }
 
     async fn apply(&self, desired: &Desired, observed: Observed, plan: &Plan) -> Result<()> {
-        let operation = Operation { desired: desired.clone(), ..self.operation.clone() };
-        operation.apply(observed, plan, None).await.map(drop)
+        let confirmed = self.confirmed.ok_or_else(|| miette!("the upgrade was not confirmed"))?;
+        confirmed.apply(Planned::new(desired, observed, plan.clone())).await.map(drop)
     }
 }

@@ -27,7 +27,7 @@ impl<C: Command> Rounds<'_, C> {
         if self.masters(observed).is_err() {
             return Ok(Vec::new());
         }
-        let mut broken = [upgrade.masters.as_slice(), &upgrade.agents].concat();
+        let mut broken = upgrade.nodes();
         broken.retain(|name| {
             let machine = observed.machine(&host_name_of(&self.desired.spec, *name));
             machine.is_some_and(|machine| {

@@ -4,7 +4,8 @@ use super::{Command, Rounds, Upgrade};
 use crate::{
     cluster::{Observed, Plan, ResourceRef, plan_marathon},
     config::{NodeName, Role},
-    node::{Status, host_name_of},
+    node::Status,
+    operations::change::running_image,
 };
 
 /// Number of times that Marathon is started or stopped on a master.
@@ -99,13 +100,7 @@ impl<C: Command> Rounds<'_, C> {
         if !change.new.is_empty() || observed.is_marathon_stopped() {
             return None;
         }
-        let mut machines =
-            change.old.iter().filter_map(|name| observed.machine(&host_name_of(&self.desired.spec, *name)));
-        let machine = machines.find(|machine| {
-            !observed.is_adopted(machine)
-                && observed.catalogue.template_sizes.contains_key(&machine.template.id)
-        });
-        Some(machine?.template.clone())
+        running_image(self.desired, observed, Role::Master, None)
     }
 
     /// Asks the masters whose host keys are known. A missing master may have none.

@@ -2,7 +2,6 @@
 //! agents. All agents after the masters are one round, in which each leaves as soon as another one is back.
 
 mod broken_nodes;
-mod extra_agents;
 mod marathon_instances;
 
 use std::{collections::BTreeMap, time::Duration};
@@ -22,8 +21,11 @@ use crate::{
     counted,
     image::{catalogue, manifest::Label},
     node::{self, NodeEndpoint, Status},
-    operations::{HEALTH_INTERVAL, HEALTH_TIMEOUT, Repairs},
+    operations::{HEALTH_INTERVAL, HEALTH_TIMEOUT, Inventory, Planned, Repairs, change::with_extra_agents},
 };
+
+/// The manifests of the images, once they were listed.
+type Labels = Option<BTreeMap<Id, Label>>;
 
 /// Number of failed checks in a row after which the first agents count as failed.
 const MAX_FAILED_CHECKS: u32 = 3;
@@ -41,7 +43,7 @@ impl Overview<'_> {
     /// Describes the upgrade for people.
     pub fn text(&self, options: &Options) -> String {
         let mut upgrade = self.upgrade.describe(options);
-        for node in self.upgrade.masters.iter().chain(&self.upgrade.agents) {
+        for node in self.upgrade.nodes() {
             let name = self.plan.names_in_cloud.get(&format!("{}-{node}", self.plan.cluster));
             upgrade.extend(name.map(|name| format!("\n  {node} is the virtual machine {name}")));
         }
@@ -103,42 +105,38 @@ impl<C: Command> Rounds<'_, C> {
     /// # Errors
     /// The state could not be read, or there is nothing to upgrade or no image.
     pub async fn observe(&self, deadline: Instant) -> Result<(Observed, Plan, Upgrade), C::Error> {
-        let (observed, mut plan, upgrade) = self.observe_with(deadline, &mut None).await?;
-        self.inspect(&observed, &mut plan, &upgrade, deadline).await?;
-        Ok((observed, plan, upgrade))
+        self.observe_and_inspect(deadline, &mut None).await
     }
 
-    /// Adds the effects of the whole upgrade on volumes and applications to its first plan.
-    async fn inspect(
+    /// Reads the state of the cloud. Adds the effects of the whole upgrade on volumes and applications to its first plan.
+    pub(super) async fn observe_and_inspect(
         &self,
-        observed: &Observed,
-        plan: &mut Plan,
-        upgrade: &Upgrade,
         deadline: Instant,
-    ) -> Result<(), C::Error> {
+        labels: &mut Labels,
+    ) -> Result<(Observed, Plan, Upgrade), C::Error> {
+        let (observed, mut plan, upgrade) = self.observe_with(deadline, labels).await?;
         if !upgrade.masters.is_empty() && self.desired.spec.cluster.masters < 3 {
             return Err(Error::TooFewMasters.into());
         }
         // The overview has the remarks only with a plan that has steps.
-        if let Some(remark) = upgrade_target_remark(self.desired, observed).filter(|_| plan.is_empty()) {
+        if let Some(remark) = upgrade_target_remark(self.desired, &observed).filter(|_| plan.is_empty()) {
             self.command.note(&remark);
         }
-        let replaced = [upgrade.masters.as_slice(), &upgrade.agents].concat();
-        let later = replaced.iter().map(|name| node::host_name_of(&self.desired.spec, *name));
-        plan.obstacles.extend(cluster::root_disk_obstacles(
-            self.desired,
-            observed,
-            &later.collect::<Vec<_>>(),
-        ));
-        self.command.read(deadline, self.command.inspect(plan, (self.desired, observed), &replaced)).await?;
-        self.command.check(observed, plan)
+        let replaced = upgrade.nodes();
+        let later =
+            replaced.iter().map(|name| node::host_name_of(&self.desired.spec, *name)).collect::<Vec<_>>();
+        plan.obstacles.extend(cluster::root_disk_obstacles(self.desired, &observed, &later));
+        let inspecting = self.command.inspect(&mut plan, (self.desired, &observed), &replaced);
+        self.command.read(deadline, inspecting).await?;
+        self.command.check(&observed, &plan)?;
+        Ok((observed, plan, upgrade))
     }
 
     /// Reads the state of the cloud, without asking the nodes. Lists the images' manifests once, when masters are left.
     async fn observe_with(
         &self,
         deadline: Instant,
-        labels: &mut Option<BTreeMap<Id, Label>>,
+        labels: &mut Labels,
     ) -> Result<(Observed, Plan, Upgrade), C::Error> {
         let work = async {
             let observed = Observed::read(self.client, self.desired).await?;
@@ -168,38 +166,53 @@ impl<C: Command> Rounds<'_, C> {
     /// # Errors
     /// A node could not be replaced, or the cluster did not stay healthy. Another upgrade continues from there.
     pub async fn run(&self, observe_timeout: Duration) -> Result<Option<Upgraded>, C::Error> {
-        self.run_rounds(observe_timeout, None).await
+        let mut labels = None;
+        let (observed, plan, upgrade) =
+            self.observe_and_inspect(self.command.deadline(observe_timeout), &mut labels).await?;
+        let overview = Overview { upgrade: &upgrade, plan: &plan };
+        if !overview.is_empty() && !self.command.confirm(&overview).await? {
+            return Ok(None);
+        }
+        plan.volume_loss.check().map_err(Error::from)?;
+        self.carry_out(observe_timeout, (observed, plan, upgrade), labels).await.map(Some)
     }
 
-    /// Runs the rounds. `confirmed` has the volumes that the user has given up, if the user was asked already.
+    /// Carries out the upgrade that the user has confirmed, with the extra agents that its first plan names.
+    pub(super) async fn carry_out(
+        &self,
+        observe_timeout: Duration,
+        first: (Observed, Plan, Upgrade),
+        labels: Labels,
+    ) -> Result<Upgraded, C::Error> {
+        let Plan { volume_loss, service, .. } = first.1.clone();
+        if service.extra_agents.is_empty() {
+            return self.run_rounds(observe_timeout, &volume_loss, Some(first), labels).await;
+        }
+        // The first repair of the rounds creates or removes the extra agents.
+        let reach = async |desired: &Desired| {
+            Rounds { desired, ..*self }.run_rounds(observe_timeout, &volume_loss, None, None).await
+        };
+        with_extra_agents(self.desired, &service.extra_agents, |text| self.command.note(text), reach).await
+    }
+
+    /// Runs the rounds. `volume_loss` has the volumes that the user has given up, and `first` a reading that is still current.
     async fn run_rounds(
         &self,
         observe_timeout: Duration,
-        mut confirmed: Option<VolumeLoss>,
-    ) -> Result<Option<Upgraded>, C::Error> {
+        volume_loss: &VolumeLoss,
+        mut first: Option<(Observed, Plan, Upgrade)>,
+        mut labels: Labels,
+    ) -> Result<Upgraded, C::Error> {
         let (mut replaced, mut repairs) = (Vec::new(), Repairs::default());
-        let (mut labels, mut switched, mut broken) = (None, Switches::default(), None);
+        let (mut switched, mut broken) = (Switches::default(), None);
         let (mut is_recorded, mut is_soaked) = (false, false);
         loop {
-            let deadline = self.command.deadline(observe_timeout);
-            let (observed, mut plan, mut upgrade) = self.observe_with(deadline, &mut labels).await?;
+            let (observed, mut plan, mut upgrade) = match first.take() {
+                Some(first) => first,
+                None => self.observe_with(self.command.deadline(observe_timeout), &mut labels).await?,
+            };
             // Lists can still have a tag that was just removed.
             upgrade.unfinished_soak.take_if(|_| is_soaked);
-            let volume_loss: &VolumeLoss = match &mut confirmed {
-                Some(volume_loss) => volume_loss,
-                None => {
-                    self.inspect(&observed, &mut plan, &upgrade, deadline).await?;
-                    let overview = Overview { upgrade: &upgrade, plan: &plan };
-                    if !overview.is_empty() && !self.command.confirm(&overview).await? {
-                        return Ok(None);
-                    }
-                    plan.volume_loss.check().map_err(Error::from)?;
-                    if !plan.service.extra_agents.is_empty() {
-                        return self.run_with_extra_agents(observe_timeout, &plan).await;
-                    }
-                    confirmed.insert(plan.volume_loss.clone())
-                }
-            };
             plan.volume_loss = volume_loss.clone();
             if !std::mem::replace(&mut is_recorded, true) {
                 let plan = plan_upgrade_tags(self.desired, &observed, upgrade.soak_left(&self.options));
@@ -241,7 +254,7 @@ impl<C: Command> Rounds<'_, C> {
             };
             let Some(batch) = batch else {
                 let cluster = self.desired.cluster().to_owned();
-                return Ok(Some(Upgraded { cluster, image: upgrade.image, replaced }));
+                return Ok(Upgraded { cluster, image: upgrade.image, replaced });
             };
             self.replace(observed, &upgrade, &batch, volume_loss).await?;
             replaced.extend(batch.nodes.iter().copied());
@@ -261,8 +274,8 @@ impl<C: Command> Rounds<'_, C> {
                     "missing nodes get the image {} ({}) first, since the masters run its version of Marathon",
                     image.name, image.id
                 ));
-                observed.catalogue.template = Some(image);
-                plan = Plan { volume_loss: plan.volume_loss, ..cluster::plan(self.desired, &observed) };
+                let again = Planned::with_image(self.desired, observed, Some(image));
+                (observed, plan) = (again.observed, Plan { volume_loss: plan.volume_loss, ..again.plan });
                 self.command.check(&observed, &plan)?;
             } else {
                 self.leave_one_old_marathon(&observed, upgrade, &[]).await?;
@@ -318,12 +331,8 @@ impl<C: Command> Rounds<'_, C> {
     }
 
     fn endpoint(&self, observed: &Observed, node: Node) -> Result<NodeEndpoint, Error> {
-        let unknown = || Error::UnknownHostKey(node.name());
-        let host_name = node::host_name(&self.desired.spec, &node);
-        let host_key = observed.record().host_key(&host_name).ok_or_else(unknown)?;
-        let host_key = host_key.parse().map_err(|_| unknown())?;
-        let public_address = observed.public_address().ok_or_else(unknown)?.address;
-        Ok(NodeEndpoint { node, public_address, host_key, masters: Vec::new().into() })
+        let unknown = Error::UnknownHostKey(node.name());
+        Inventory { desired: self.desired, observed }.recorded_endpoint(node).map_err(|_| unknown)
     }
 
     async fn status(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Status, C::Error> {

@@ -1,0 +1,98 @@
+//! The inspection and the checks of a plan, before it is applied.
+
+use std::{fmt, sync::Arc};
+
+use miette::Result;
+
+use super::Planned;
+use crate::{
+    cluster::{Observed, Obstacle, VolumesAtRisk, inspect, obstacles_error},
+    config::Source,
+    node::{Nodes, SimulatedNodes},
+    operations::{OBSERVE_TIMEOUT, Operation, UserError, check_machines_are_real},
+};
+
+/// The reason why an operation does not begin.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Refusal {
+    Obstacles(Vec<Obstacle>),
+    /// The plan destroys persistent volumes.
+    Volumes(VolumesAtRisk),
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Volumes(at_risk) => at_risk.fmt(f),
+            Self::Obstacles(obstacles) => {
+                let reasons = obstacles.iter().map(|obstacle| match &obstacle.help {
+                    Some(help) => format!("{}. Next: {help}", obstacle.message),
+                    None => obstacle.message.clone(),
+                });
+                f.write_str(&reasons.collect::<Vec<_>>().join("\n  "))
+            }
+        }
+    }
+}
+
+impl Operation<'_> {
+    /// Adds to a plan what only the nodes know, such as the persistent volumes that it destroys.
+    pub(in crate::operations) async fn inspect(
+        &self,
+        planned: &mut Planned,
+        destroy_volumes: bool,
+    ) -> Result<()> {
+        let Planned { desired, observed, plan, .. } = planned;
+        let nodes = self.any_nodes(observed).ok();
+        let asking = async {
+            inspect(plan, (desired, observed), nodes.as_deref(), &[]).await;
+            plan.volume_loss.is_allowed = destroy_volumes;
+            Ok(())
+        };
+        self.cancellable(OBSERVE_TIMEOUT, asking).await
+    }
+
+    /// Inspects the plan of a command that works on the nodes, and may destroy no persistent volume.
+    pub(in crate::operations) async fn refusal(&self, planned: &mut Planned) -> Result<Option<Refusal>> {
+        check_machines_are_real(&planned.observed)?;
+        self.inspect(planned, false).await?;
+        Ok(match planned.plan.obstacles.as_slice() {
+            [] => planned.plan.volume_loss.check().err().map(Refusal::Volumes),
+            obstacles => Some(Refusal::Obstacles(obstacles.to_vec())),
+        })
+    }
+
+    /// Fails with the [refusal](Self::refusal) of a plan. `volumes_help` says what to do about volumes, without `--destroy-volumes`.
+    pub(in crate::operations) async fn check(&self, planned: &mut Planned, volumes_help: &str) -> Result<()> {
+        match self.refusal(planned).await? {
+            None => Ok(()),
+            Some(Refusal::Volumes(at_risk)) => Err(UserError::new(at_risk.to_string(), volumes_help).into()),
+            Some(Refusal::Obstacles(obstacles)) => check_obstacles(&obstacles, &self.source),
+        }
+    }
+
+    /// Checks that a plan has no obstacles, and that its steps on nodes have real machines.
+    pub(super) fn check_can_run(&self, planned: &Planned) -> Result<()> {
+        check_obstacles(&planned.plan.obstacles, &self.source)?;
+        if planned.plan.has_steps_on_nodes() {
+            check_machines_are_real(&planned.observed)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the connections to the nodes, real or simulated.
+    pub(in crate::operations) fn any_nodes(&self, observed: &Observed) -> Result<Arc<dyn Nodes>> {
+        if observed.is_simulated {
+            return Ok(Arc::new(SimulatedNodes));
+        }
+        Ok(self.nodes()?)
+    }
+}
+
+/// Checks that there are no obstacles.
+///
+/// # Errors
+/// The obstacles, with their lines in the file.
+pub fn check_obstacles(obstacles: &[Obstacle], source: &Source) -> Result<()> {
+    obstacles_error(obstacles, source).map_or(Ok(()), |refused| Err(refused.into()))
+}

@@ -1,0 +1,121 @@
+//! The changes that follow the user's confirmation, each with a journal.
+
+use std::sync::Arc;
+
+use futures::FutureExt;
+use miette::Result;
+
+use super::{Consent, Planned};
+use crate::{
+    cluster::{self, Applied, Context, Failure, Limits, Observed, Plan},
+    config::Access,
+    events::{Event, Listener, Outcome},
+    operations::{Interrupted, Operation},
+    timeline::Estimate,
+};
+
+/// An operation that the user has confirmed. Nothing else applies plans.
+pub(in crate::operations) struct Confirmed<'a> {
+    pub(in crate::operations) operation: &'a Operation<'a>,
+    pub(super) consent: Consent,
+}
+
+impl Confirmed<'_> {
+    /// Carries out a plan, and writes the journal of the run. Refuses a plan that removes more than the user has confirmed.
+    pub(in crate::operations) async fn apply(&self, planned: Planned) -> Result<Applied> {
+        let operation = self.operation;
+        operation.check_can_run(&planned)?;
+        let Planned { desired, observed, mut plan, estimate } = planned;
+        self.consent.check(&observed, &plan)?;
+        plan.volume_loss = self.consent.volume_loss.clone();
+        let nodes = match operation.any_nodes(&observed) {
+            Err(no_key) if plan.needs_key() => return Err(no_key),
+            nodes => nodes.ok(),
+        };
+        let limits = Limits::from(&desired.spec);
+        let journal = operation.command.start_journal(operation);
+        let context = Context {
+            client: operation.client.clone(),
+            desired,
+            nodes,
+            observed,
+            listener: journal.listener(),
+            stop: operation.stop.clone(),
+            deadline: operation.time_budget.run_deadline(),
+            limits: match operation.lease {
+                Some(lease) => limits.with_max_grace(lease.stop_timeout()),
+                None => limits,
+            },
+        };
+        if let Some(estimate) = estimate {
+            context.listener.on_event(Event::Estimated { takes: estimate.takes, runs: estimate.runs });
+        }
+        let applied = cluster::apply(&plan, &context).boxed_local().await;
+        match &applied {
+            Err(unfinished) if unfinished.deadline_passed => journal.finish_with(Outcome::DeadlinePassed),
+            ended => journal.finish(ended, &operation.stop),
+        }
+        if let Err(unfinished) = &applied {
+            operation.show("unfinished", unfinished, "")?;
+            if unfinished.failures.iter().any(Failure::may_be_blocked)
+                && let Some(hint) = allowed_networks_hint(&context.desired.spec.access)
+            {
+                operation.command.note(&format!("some nodes do not answer. {hint}"));
+            }
+        }
+        Ok(applied?)
+    }
+
+    /// Does work on the nodes that is no plan, and writes its journal. The work does not start after an interruption.
+    pub(in crate::operations) async fn with_journal<T>(
+        &self,
+        work: impl AsyncFnOnce(Arc<dyn Listener>) -> Result<T>,
+    ) -> Result<T> {
+        let operation = self.operation;
+        if operation.stop.is_cancelled() {
+            return Err(Interrupted::default().into());
+        }
+        let journal = operation.command.start_journal(operation);
+        let ended = work(journal.listener()).boxed_local().await;
+        journal.finish(&ended, &operation.stop);
+        ended
+    }
+}
+
+impl Operation<'_> {
+    /// Carries out a plan that the user has confirmed, and writes the journal of the run.
+    ///
+    /// # Errors
+    /// The nodes cannot be reached at all, or the run did not finish.
+    #[deprecated = "use `operations::apply::apply_plan`, which takes the lease and asks the user"]
+    pub async fn apply(
+        &self,
+        observed: Observed,
+        plan: &Plan,
+        estimate: Option<Estimate>,
+    ) -> Result<Applied> {
+        let planned = Planned { estimate, ..Planned::new(&self.desired, observed, plan.clone()) };
+        Confirmed { operation: self, consent: Consent::to(plan) }.apply(planned).await
+    }
+
+    /// Carries out a plan that the user has confirmed, with the extra agents that it names.
+    ///
+    /// # Errors
+    /// The nodes cannot be reached at all, or a run did not finish.
+    #[deprecated = "use `operations::apply::apply`, which takes the lease and asks the user"]
+    pub async fn apply_with_extra_agents(
+        &self,
+        observed: Observed,
+        plan: &Plan,
+        estimate: Option<Estimate>,
+    ) -> Result<Applied> {
+        let planned = Planned { estimate, ..Planned::new(&self.desired, observed, plan.clone()) };
+        Confirmed { operation: self, consent: Consent::to(plan) }.apply_with_extra_agents(planned).await
+    }
+}
+
+/// Names the networks that can reach a cluster or a build machine, unless all can.
+pub fn allowed_networks_hint(access: &Access) -> Option<String> {
+    let names = access.only_networks()?;
+    Some(format!("`access.allow` lets in only {names}: is your address in it?"))
+}

@@ -1,0 +1,46 @@
+//! Changes with extra agents: these are created first, take tasks while others leave, and are removed at the end.
+
+use miette::Result;
+
+use super::{Confirmed, Planned};
+use crate::{
+    cluster::{Applied, Desired, RequestedChanges},
+    config::{Node, NodeName},
+};
+
+/// Calls `reach` for the cluster with the extra agents, and then for the cluster without them. Returns the first result.
+///
+/// The next apply removes the extra agents that an error leaves.
+pub(in crate::operations) async fn with_extra_agents<T, E>(
+    desired: &Desired,
+    extra_agents: &[Node],
+    note: impl FnOnce(&str),
+    reach: impl AsyncFn(&Desired) -> Result<T, E>,
+) -> Result<T, E> {
+    let reached = Box::pin(reach(&desired.with_extra_agents(extra_agents))).await?;
+    note("removing the extra agents");
+    let RequestedChanges { delete_data_disks, image, .. } = desired.changes.clone();
+    let last = RequestedChanges { delete_data_disks, image, ..RequestedChanges::default() };
+    Box::pin(reach(&desired.clone().with_changes(last))).await?;
+    Ok(reached)
+}
+
+impl Confirmed<'_> {
+    /// Carries out a plan, with the extra agents that it names. Returns the result of the plan's own steps.
+    pub(in crate::operations) async fn apply_with_extra_agents(&self, planned: Planned) -> Result<Applied> {
+        let Planned { desired, observed, plan, .. } = &planned;
+        let extra_agents = &plan.service.extra_agents;
+        if extra_agents.is_empty() {
+            return self.apply(planned).await;
+        }
+        // All new machines get the image that the user has seen in the plan.
+        let image = &observed.catalogue.template;
+        let reach =
+            async |desired: &Desired| self.apply(self.operation.plan(desired, image.clone()).await?).await;
+        let only = extra_agents.iter().map(|agent| NodeName { role: agent.role, number: agent.number });
+        let remove = desired.changes.remove.clone();
+        let first = RequestedChanges { only: Some(only.collect()), remove, ..RequestedChanges::default() };
+        reach(&desired.with_extra_agents(extra_agents).with_changes(first)).await?;
+        with_extra_agents(desired, extra_agents, |text| self.operation.command.note(text), reach).await
+    }
+}

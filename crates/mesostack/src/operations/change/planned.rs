@@ -1,0 +1,107 @@
+//! A plan with the states that it was made from, and the image that its new machines get.
+
+use std::{collections::BTreeMap, fmt};
+
+use miette::Result;
+use serde::Serialize;
+
+use crate::{
+    cluster::{Desired, Observed, Plan, ResourceRef, plan_keeping_marathon},
+    config::Role,
+    operations::{OBSERVE_TIMEOUT, Operation},
+    timeline::Estimate,
+};
+
+/// A plan with the states that it was made from. Its text and its JSON are those of `mesostack plan`.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Planned {
+    #[serde(skip)]
+    pub desired: Desired,
+    #[serde(skip)]
+    pub observed: Observed,
+    #[serde(flatten)]
+    pub plan: Plan,
+    /// The expected duration, if the user is told one.
+    pub estimate: Option<Estimate>,
+}
+
+impl Planned {
+    /// Keeps a plan with the states that it was made from.
+    pub fn new(desired: &Desired, observed: Observed, plan: Plan) -> Self {
+        Self { desired: desired.clone(), observed, plan, estimate: None }
+    }
+
+    /// Plans the steps from `observed` to `desired`. New machines get `image`, or else the image that `desired` names.
+    ///
+    /// In both cases, a new master gets no other version of Marathon than the other masters run.
+    pub(in crate::operations) fn with_image(
+        desired: &Desired,
+        mut observed: Observed,
+        image: Option<ResourceRef>,
+    ) -> Self {
+        use_image(&mut observed, image);
+        let plan = plan_keeping_marathon(desired, &mut observed);
+        Self::new(desired, observed, plan)
+    }
+}
+
+impl fmt::Display for Planned {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.plan)?;
+        self.estimate.iter().try_for_each(|estimate| write!(f, "\ntakes {estimate}"))
+    }
+}
+
+impl Operation<'_> {
+    /// Reads the state of the cloud, with all that a plan for `desired` needs.
+    pub(in crate::operations) async fn observe(&self, desired: &Desired) -> Result<Observed> {
+        let reading = async { Ok(Observed::read(&self.client, desired).await?) };
+        let observed = self.cancellable(OBSERVE_TIMEOUT, reading).await?;
+        if observed.network.is_some() {
+            self.lease.inspect(|lease| lease.expect_leftover_groups());
+        }
+        Ok(observed)
+    }
+
+    /// Reads the state of the cloud, and plans the steps to `desired`. See [`Planned::with_image`].
+    pub(in crate::operations) async fn plan(
+        &self,
+        desired: &Desired,
+        image: Option<ResourceRef>,
+    ) -> Result<Planned> {
+        Ok(Planned::with_image(desired, self.observe(desired).await?, image))
+    }
+}
+
+/// Makes `image` the image of new machines, if there is one.
+pub(in crate::operations) fn use_image(observed: &mut Observed, image: Option<ResourceRef>) {
+    observed.catalogue.template = image.or(observed.catalogue.template.take());
+}
+
+/// Returns the image that the nodes of a role run: the image of the node `preferred`, or else the most frequent one.
+///
+/// Only images that the cloud still has count.
+pub(in crate::operations) fn running_image(
+    desired: &Desired,
+    observed: &Observed,
+    role: Role,
+    preferred: Option<&str>,
+) -> Option<ResourceRef> {
+    let mut uses = BTreeMap::new();
+    for wanted in
+        desired.with_existing_agents(observed).machines.iter().filter(|wanted| wanted.node.role == role)
+    {
+        let machine = observed.machine(&wanted.host_name).filter(|machine| {
+            !observed.is_adopted(machine)
+                && observed.catalogue.template_sizes.contains_key(&machine.template.id)
+        });
+        let Some(image) = machine.map(|machine| &machine.template) else { continue };
+        let (is_preferred, count, _) = uses.entry(&image.id).or_insert((false, 0, image));
+        *is_preferred |= preferred == Some(wanted.node.name().as_str());
+        *count += 1;
+    }
+    uses.into_values()
+        .max_by_key(|(is_preferred, count, _)| (*is_preferred, *count))
+        .map(|(.., image)| image.clone())
+}
