@@ -12,7 +12,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::steps::Steps;
+pub use self::steps::Steps;
 
 /// Version of the JSON form.
 pub const SCHEMA: u32 = 1;

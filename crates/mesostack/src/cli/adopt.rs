@@ -20,9 +20,8 @@ use super::{
     cluster::Cluster,
     confirmation::ask_yes_or_no,
     exit::Exit,
-    report::{ErrorContext, UserError},
+    report::{ErrorContext, UserError, check_machines_are_real},
     run::{Run, TimeBudget},
-    simulated::check_machines_are_real,
     terminal::Terminal,
 };
 

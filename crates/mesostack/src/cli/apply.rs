@@ -6,11 +6,7 @@ use mesostack::{
     cluster::{Applied, Observed, interface_url},
     config::{MARATHON_PORT, MESOS_PORT},
     counted,
-    operations::{
-        Planned,
-        apply::{self, Outcome, Request},
-        protect::Change,
-    },
+    operations::{Planned, apply, protect::Change},
 };
 use serde_json::json;
 use tokio::time::Instant;
@@ -55,11 +51,11 @@ pub(super) async fn apply(run: &Run, arguments: Apply) -> miette::Result<Exit> {
     if arguments.secure {
         return protection::change(&terminal, Change::ToFile).await;
     }
-    let request = Request {
+    let request = apply::Request {
         destroy_volumes: arguments.removals.destroy_volumes,
         only_infrastructure: arguments.only.is_some(),
         saved: saved.as_ref(),
-        ..Request::default()
+        ..Default::default()
     };
     let scope = if request.only_infrastructure { Scope::Infrastructure } else { Scope::Cluster };
     print_outcome(&terminal, apply::apply(&terminal.operation("apply"), request).await?, scope).await
@@ -69,7 +65,7 @@ pub(super) async fn replace(run: &Run, arguments: Replace) -> miette::Result<Exi
     let mut terminal = open(run, arguments.confirmation, arguments.lease_options).await?;
     terminal.cluster.desired.changes.replace = [terminal.cluster.parse_node_name(&arguments.node)?].into();
     terminal.cluster.desired.moves = arguments.moves.into();
-    let request = Request { destroy_volumes: arguments.destroy_volumes, ..Request::default() };
+    let request = apply::Request { destroy_volumes: arguments.destroy_volumes, ..Default::default() };
     print_outcome(&terminal, apply::apply(&terminal.operation("replace"), request).await?, Scope::Steps).await
 }
 
@@ -77,7 +73,7 @@ pub(super) async fn destroy(run: &Run, arguments: Destroy) -> miette::Result<Exi
     let mut terminal = open(run, arguments.confirmation, arguments.lease_options).await?;
     terminal.cluster.desired.changes.delete_data_disks = arguments.delete_data_disks;
     let request =
-        Request { destroys: true, destroy_volumes: arguments.destroy_volumes, ..Request::default() };
+        apply::Request { destroys: true, destroy_volumes: arguments.destroy_volumes, ..Default::default() };
     print_outcome(&terminal, apply::apply(&terminal.operation("destroy"), request).await?, Scope::Steps).await
 }
 
@@ -96,10 +92,10 @@ async fn open(
 /// Prints the end of a command that has applied a plan, or the plan of a dry run.
 pub(super) async fn print_outcome(
     terminal: &Terminal<'_>,
-    outcome: Option<Outcome>,
+    outcome: Option<apply::Outcome>,
     scope: Scope,
 ) -> miette::Result<Exit> {
-    let Some(Outcome { planned, applied, .. }) = outcome else { return Ok(Exit::Failed) };
+    let Some(apply::Outcome { planned, applied, .. }) = outcome else { return Ok(Exit::Failed) };
     let (run, plan) = (terminal.run, &planned.plan);
     let remains = plan.unresolved_drift().collect::<Vec<_>>();
     let differs = scope != Scope::Steps && !remains.is_empty();

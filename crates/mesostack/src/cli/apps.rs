@@ -3,7 +3,7 @@
 use std::{fmt::Write, net::Ipv4Addr, time::Duration};
 
 use mesos::{DefinitionKind, RunSpec};
-use mesostack::{node::ApplicationRoutes, transfer::NodeSelection};
+use mesostack::node::ApplicationRoutes;
 use serde::Serialize;
 
 use super::{
@@ -11,7 +11,7 @@ use super::{
     exit::Exit,
     report::{ErrorContext, UserError},
     run::Run,
-    table::table,
+    table::{first_few, table},
 };
 
 /// Time limit for the cloud and the masters together.
@@ -61,9 +61,8 @@ pub(super) async fn apps(run: &Run) -> miette::Result<Exit> {
 async fn read(run: &Run) -> miette::Result<Vec<Application>> {
     let deadline = run.deadline(TIMEOUT);
     let read = async {
-        let cluster = Cluster::open(run).await?;
-        let masters =
-            cluster.select_endpoints(&cluster.observe_existing().await?, &NodeSelection::Masters)?;
+        let (cluster, observed) = Cluster::open_existing(run).await?;
+        let masters = cluster.inventory(&observed).masters()?;
         let nodes = cluster.nodes()?;
         let (Some(marathon), Some(first)) =
             (nodes.leading_marathon(&masters, deadline).await, masters.first())
@@ -99,10 +98,7 @@ fn text(applications: &[Application]) -> String {
     }
     let row = |one: &Application| {
         let all = if one.urls.is_empty() { &one.tasks } else { &one.urls };
-        let mut addresses = all[..all.len().min(MAX_ADDRESSES)].join(", ");
-        if all.len() > MAX_ADDRESSES {
-            let _ = write!(addresses, " and {} more", all.len() - MAX_ADDRESSES);
-        }
+        let addresses = first_few(all, MAX_ADDRESSES);
         let name = one.name.clone().unwrap_or_else(|| "-".to_owned());
         [one.id.clone(), format!("{} of {}", one.healthy, one.wanted), name, addresses]
     };

@@ -55,8 +55,7 @@ pub(super) async fn audit(run: &Run) -> miette::Result<Exit> {
 }
 
 async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
-    let cluster = Cluster::open(run).await?;
-    let observed = cluster.observe_existing().await?;
+    let (cluster, observed) = Cluster::open_existing(run).await?;
     let protection = observed.protection();
     let wanted = cluster.spec().security.measures;
     let mut endpoints = cluster.select_endpoints(&observed, &NodeSelection::Masters)?;

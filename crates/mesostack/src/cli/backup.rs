@@ -10,10 +10,8 @@ use std::{
 use jiff::Timestamp;
 use mesostack::{
     backup::{self, BackupSource, Summary},
-    events::Event,
     node::NodeEndpoint,
     operations::restore::read_backup,
-    transfer::NodeSelection,
 };
 use serde::Serialize;
 
@@ -47,10 +45,9 @@ pub(super) async fn backup(run: &Run, arguments: Backup) -> miette::Result<Exit>
     match arguments.backup {
         Some(file) if arguments.check => check(run, &file).await,
         file => {
-            run.run_cancellable(run.deadline(LONGEST), async {
-                let cluster = Cluster::open(run).await?;
-                let observed = cluster.observe_existing().await?;
-                let masters = cluster.select_endpoints(&observed, &NodeSelection::Masters)?;
+            run.within(LONGEST, async {
+                let (cluster, observed) = Cluster::open_existing(run).await?;
+                let masters = cluster.inventory(&observed).masters()?;
                 let file = target(file, &cluster.spec().cluster.name);
                 take(run, &cluster, &masters, &file).await
             })
@@ -77,7 +74,7 @@ async fn take(run: &Run, cluster: &Cluster, masters: &[NodeEndpoint], file: &Pat
     let has_marathon = taken.manifest.marathon.is_some();
     if !has_marathon {
         let message = "Marathon did not answer: the backup has its state, but no list of applications";
-        run.progress.listener().on_event(Event::Warning { message: message.to_owned() });
+        run.warn(message);
     }
     let text = format!("{}file       {} ({})", summary.text(), taken.file.display(), size(taken.bytes));
     run.print_result(&Answer { file: &taken.file, bytes: taken.bytes, summary }, || text)?;
@@ -85,7 +82,7 @@ async fn take(run: &Run, cluster: &Cluster, masters: &[NodeEndpoint], file: &Pat
 }
 
 async fn check(run: &Run, file: &Path) -> miette::Result<Exit> {
-    let backup = run.run_cancellable(run.deadline(LONGEST), read_backup(file)).await?;
+    let backup = run.within(LONGEST, read_backup(file)).await?;
     let summary = Summary::of(&backup.manifest);
     let mut text = summary.text();
     let applications =

@@ -4,7 +4,6 @@ use cloudstack::{BuildError, Client, SharedWriteDeadline, WriteDeadline};
 use mesostack::{
     cluster::{Obstacle, find_zone, in_project},
     config::{Cloud, Document},
-    events::Event,
 };
 use tokio::time::Instant;
 
@@ -26,7 +25,7 @@ pub(crate) async fn connect(run: &Run, document: &Document) -> miette::Result<Cl
     let connected = Connected { client: client.clone(), address: settings.endpoint.to_string() };
     if run.connected.set(connected).is_ok() {
         for message in settings.address_warning.clone().into_iter().chain(settings.warning()) {
-            run.progress.listener().on_event(Event::Warning { message });
+            run.warn(message);
         }
     }
     in_own_project(client, document).await

@@ -40,6 +40,13 @@ impl Cluster {
         Ok(Self { client, identity: identity.map(OnceLock::from).unwrap_or_default(), desired, document })
     }
 
+    /// Opens a cluster that exists, and reads its resources.
+    pub(crate) async fn open_existing(run: &Run) -> miette::Result<(Self, Observed)> {
+        let cluster = Self::open(run).await?;
+        let observed = cluster.observe_existing().await?;
+        Ok((cluster, observed))
+    }
+
     /// Adds the removals of the command line to the desired state.
     pub(crate) fn add_removals(&mut self, removals: &arguments::RemovalOptions) -> miette::Result<()> {
         let remove = removals.remove.iter().map(|name| self.parse_node_name(name));
@@ -79,6 +86,12 @@ impl Cluster {
         Err(UserError::new(message, help).into())
     }
 
+    /// Returns the error for a cluster without a public address.
+    pub(crate) fn no_address(&self) -> UserError {
+        let message = format!("cluster {} has no public address", self.desired.cluster());
+        UserError::new(message, "`mesostack apply` creates the cluster")
+    }
+
     /// Replaces the error about a missing private key by its cause: refused API keys, or a cluster that does not exist yet.
     pub(crate) async fn explain_missing_key<T>(
         &self,
@@ -86,7 +99,7 @@ impl Cluster {
         needs_key: miette::Result<T>,
     ) -> miette::Result<T> {
         if needs_key.is_err() {
-            run.run_cancellable(run.deadline(operations::OBSERVE_TIMEOUT), self.observe_existing()).await?;
+            run.within(operations::OBSERVE_TIMEOUT, self.observe_existing()).await?;
         }
         needs_key
     }
@@ -129,22 +142,17 @@ impl Cluster {
         let mut there = [self.spec().masters(), self.desired.agents(observed)].concat();
         let absent = self.inventory(observed).absent_nodes();
         there.retain(|node| !absent.contains_key(&node.name()));
-        let services: Vec<_> = status
-            .failing_services()
-            .into_iter()
-            .filter_map(|(name, unit)| {
-                let node = there.iter().find(|node| node.name() == name)?;
-                Some((self.endpoint(observed, node.clone()).ok()?, unit))
-            })
-            .collect();
-        node::read_failures(nodes, &services, deadline).await
+        let services = status.failing_services().into_iter().filter_map(|(name, unit)| {
+            let node = there.iter().find(|node| node.name() == name)?;
+            Some((self.endpoint(observed, node.clone()).ok()?, unit))
+        });
+        node::read_failures(nodes, &services.collect::<Vec<_>>(), deadline).await
     }
 
     /// Opens an SSH session on a node.
     pub(crate) async fn connect_to_node(&self, name: &str, deadline: Instant) -> miette::Result<Session> {
         let node = self.parse_node_name(name)?;
-        let observed = self.observe_existing().await?;
-        let endpoint = self.existing_endpoint(&observed, node)?;
+        let endpoint = self.existing_endpoint(&self.observe_existing().await?, node)?;
         self.reach(&self.nodes()?, &endpoint, deadline).await
     }
 
@@ -155,12 +163,16 @@ impl Cluster {
         endpoint: &NodeEndpoint,
         deadline: Instant,
     ) -> miette::Result<Session> {
-        nodes.reach(endpoint, deadline - ANSWER_TIME).await.map_err(|error| {
-            let hint = self.allowed_networks_hint().filter(|_| error.may_be_blocked());
-            let hint = hint.unwrap_or_else(|| "`mesostack status` shows the health of the nodes".to_owned());
-            let message = format!("could not reach {}", endpoint.node.name());
-            UserError::new(message, hint).caused_by(error).into()
-        })
+        let reached = nodes.reach(endpoint, deadline - ANSWER_TIME).await;
+        Ok(reached
+            .map_err(|error| self.unreachable(format!("could not reach {}", endpoint.node.name()), error))?)
+    }
+
+    /// Returns the error for a node that was not reached. Its advice names the networks that can reach the cluster, unless all can.
+    pub(crate) fn unreachable(&self, message: impl Into<String>, error: node::Error) -> UserError {
+        let hint = allowed_networks_hint(&self.spec().access).filter(|_| error.may_be_blocked());
+        let hint = hint.unwrap_or_else(|| "`mesostack status` shows the health of the nodes".to_owned());
+        UserError::new(message, hint).caused_by(error)
     }
 
     /// Returns the endpoints of the selected nodes. Fails if there are none.
@@ -197,11 +209,6 @@ impl Cluster {
             return Err(UserError::new(format!("{node} is stopped"), "`mesostack apply` starts it").into());
         }
         self.endpoint(observed, wanted)
-    }
-
-    /// Names the networks that can reach the cluster, unless all can.
-    pub(crate) fn allowed_networks_hint(&self) -> Option<String> {
-        allowed_networks_hint(&self.spec().access)
     }
 
     /// Returns the address that the masters see this run connect from. Behind NAT it is not an address of this machine.

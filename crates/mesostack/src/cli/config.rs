@@ -49,9 +49,7 @@ struct UnusedRow {
 
 pub(super) async fn config(run: &Run) -> miette::Result<Exit> {
     let document = run.read_file()?;
-    let connection = run
-        .run_cancellable(run.deadline(TIMEOUT), async { Ok(ConnectionSettings::find(&document).await) })
-        .await?;
+    let connection = run.within(TIMEOUT, async { Ok(ConnectionSettings::find(&document).await) }).await?;
     let mut settings = file_settings(&document);
     let (mut unused, mut problem) = (Vec::new(), None);
     match connection {

@@ -6,7 +6,7 @@ use secrecy::SecretString;
 
 use super::{
     arguments::Confirmation,
-    report::{ErrorContext, Interrupted, UserError},
+    report::{ErrorContext, UserError},
     run::Run,
 };
 
@@ -20,10 +20,7 @@ impl Confirmation {
             return Ok(!run.is_dry_run);
         }
         run.progress.finish();
-        tokio::select! {
-            () = run.stop.cancelled() => Err(Interrupted::default().into()),
-            answer = ask_yes_or_no(text) => answer,
-        }
+        run.until_interrupted(ask_yes_or_no(text)).await?
     }
 }
 

@@ -5,10 +5,10 @@ use std::{
     time::Duration,
 };
 
-use futures::{StreamExt, stream};
+use futures::{FutureExt, StreamExt, stream};
 use mesostack::{
     counted,
-    events::{Event, Work},
+    events::{Event, Steps, Work},
     node::{NodeEndpoint, SshNodes},
     transfer::{self, Count, Download, NodeSelection, Place, Upload},
 };
@@ -60,8 +60,7 @@ pub(super) async fn copy(run: &Run, arguments: CopyFiles) -> miette::Result<Exit
     let direction = direction(&arguments)?;
     let deadline = run.deadline(LONGEST);
     run.run_cancellable(deadline, async {
-        let cluster = Cluster::open(run).await?;
-        let observed = cluster.observe_existing().await?;
+        let (cluster, observed) = Cluster::open_existing(run).await?;
         let nodes = cluster.nodes()?;
         let mut items = Vec::new();
         match &direction {
@@ -182,15 +181,12 @@ async fn copy_one(
     endpoint: &NodeEndpoint,
     item: &Item<'_>,
 ) -> miette::Result<Copied> {
-    let (listener, started) = (run.progress.listener(), Instant::now());
     let node = endpoint.node.name();
     let (path, name) = match item {
         Item::Upload { upload, target } => (*target, format!("copy {} to {node}", upload.name())),
         Item::Download { path, .. } => (*path, format!("copy {path} from {node}")),
     };
-    let work = Work::new(name);
-    listener.on_event(Event::Started { phase: PHASE.to_owned(), work: work.clone() });
-    let count = Count::default();
+    let (work, count) = (Work::new(name.clone()), Count::default());
     let copying = async {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         let session = cluster.reach(nodes, endpoint, deadline).await?;
@@ -208,20 +204,10 @@ async fn copy_one(
                 report_progress(run, &work, &count, total, receiving).await?;
             }
         }
-        Ok::<_, Report>(())
+        Ok(Copied { node, path: path.to_owned(), bytes: count.bytes() })
     };
-    let outcome = copying.await;
-    let bytes = count.bytes();
-    match outcome {
-        Ok(()) => {
-            listener.on_event(Event::Done { work, detail: Some(size(bytes)), took: started.elapsed() });
-            Ok(Copied { node, path: path.to_owned(), bytes })
-        }
-        Err(error) => {
-            listener.on_event(Event::Failed { work, error: error.to_string() });
-            Err(error)
-        }
-    }
+    let steps = Steps { phase: PHASE, listener: run.progress.listener() };
+    steps.run(&name, copying.boxed_local(), |copied| Some(size(copied.bytes))).await
 }
 
 /// Awaits a copy, and reports how much of it is done.

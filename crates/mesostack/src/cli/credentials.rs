@@ -1,14 +1,12 @@
 //! `mesostack credentials`: the password of the user interfaces, and named logins.
 
-use std::{io::Write, path::Path, time::Duration};
+use std::{path::Path, time::Duration};
 
 use mesostack::{
     cluster::{self, Output},
     node::{GATEWAY_USER, Nodes as _},
     operations::logins::{LoginChange, change_logins},
-    parent_folder,
     protection::{LoginName, Protection, Secrets},
-    transfer::NodeSelection,
 };
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Value, json};
@@ -17,6 +15,7 @@ use super::{
     arguments::{Credentials, LoginFiles, Logins},
     cluster::Cluster,
     exit::Exit,
+    file::write_whole,
     report::{ErrorContext, UserError},
     run::Run,
     table::table,
@@ -113,7 +112,7 @@ fn hand_out(
         std::fs::write(path, certificate).context(format!("could not write {}", path.display()))?;
     }
     if let Some(path) = &files.password {
-        write_private(path, password).context(format!("could not write {}", path.display()))?;
+        write_whole(path, password, 0o600).context(format!("could not write {}", path.display()))?;
     }
     if let Some(path) = &files.curl {
         write_curl_config(path, &format!("{user}:{password}"), certificate)
@@ -146,32 +145,23 @@ fn write_curl_config(path: &Path, login: &str, certificate: &str) -> std::io::Re
     std::fs::write(&certificate_path, certificate)?;
     // curl reads backslashes and quotes in these texts as escapes.
     let quoted = certificate_path.to_string_lossy().replace('\\', "\\\\").replace('"', "\\\"");
-    write_private(&path, &format!("user = \"{login}\"\ncacert = \"{quoted}\"\n"))
-}
-
-/// Writes a file that only the user can read.
-fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
-    let mut file = tempfile::NamedTempFile::new_in(parent_folder(path))?;
-    file.write_all(text.as_bytes())?;
-    file.persist(path).map(drop).map_err(|error| error.error)
+    write_whole(&path, &format!("user = \"{login}\"\ncacert = \"{quoted}\"\n"), 0o600)
 }
 
 async fn read(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
-    run.run_cancellable(run.deadline(TIMEOUT), read_from_masters(run)).await
+    run.within(TIMEOUT, read_from_masters(run)).await
 }
 
 /// Reads the cluster's secrets from the first master that answers.
 async fn read_from_masters(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
-    let cluster = Cluster::open(run).await?;
-    let observed = cluster.observe_existing().await?;
+    let (cluster, observed) = Cluster::open_existing(run).await?;
     let Some(protection) = observed.protection() else {
         let message = format!("the interfaces of cluster {} have no password", cluster.spec().cluster.name);
         return Err(UserError::new(message, "`mesostack apply --secure` protects them").into());
     };
-    let output = cluster::output(&cluster.desired, &observed)
-        .ok_or_else(|| UserError::new("the cluster has no public address", "`mesostack apply` creates it"))?;
+    let output = cluster::output(&cluster.desired, &observed).ok_or_else(|| cluster.no_address())?;
     let nodes = cluster.nodes()?;
-    let masters = cluster.select_endpoints(&observed, &NodeSelection::Masters)?;
+    let masters = cluster.inventory(&observed).masters()?;
     let mut problem = None;
     for master in &masters {
         let deadline = tokio::time::Instant::now() + TIMEOUT / 4;

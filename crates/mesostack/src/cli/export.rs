@@ -5,7 +5,7 @@ use std::time::Duration;
 use mesostack::export::{Export, Format};
 use serde_json::json;
 
-use super::{arguments::ExportFormat, cluster::Cluster, exit::Exit, report::UserError, run::Run};
+use super::{arguments::ExportFormat, cluster::Cluster, exit::Exit, run::Run};
 
 /// The longest time for the cloud's answers.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -23,15 +23,11 @@ pub(super) async fn export(run: &Run, format: ExportFormat) -> miette::Result<Ex
         ExportFormat::Terraform => Format::Terraform,
     };
     let read = async {
-        let cluster = Cluster::open(run).await?;
-        let observed = cluster.observe_existing().await?;
-        let export = Export::of(&cluster.desired, &observed).ok_or_else(|| {
-            let message = format!("cluster {} has no public address", cluster.spec().cluster.name);
-            UserError::new(message, "`mesostack apply` creates the cluster")
-        })?;
+        let (cluster, observed) = Cluster::open_existing(run).await?;
+        let export = Export::of(&cluster.desired, &observed).ok_or_else(|| cluster.no_address())?;
         Ok((export.render(format), cluster.openssh_remark().filter(|_| format.names_private_key())))
     };
-    let (mut text, remark) = run.run_cancellable(run.deadline(TIMEOUT), read).await?;
+    let (mut text, remark) = run.within(TIMEOUT, read).await?;
     if let Some(remark) = &remark {
         text.insert_str(0, &format!("# {remark}\n"));
     }

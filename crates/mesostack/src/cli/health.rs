@@ -95,7 +95,7 @@ impl<'a> HealthReader<'a> {
         let observed = self.cloud.observed().ok_or_else(Interrupted::default)?;
         let leader = cluster.select_endpoints(observed, &NodeSelection::One(leader.to_owned()))?.remove(0);
         let read = node::application_problems(&self.nodes, &leader, self.run.deadline(APPLICATIONS_TIMEOUT));
-        Ok(self.run.stop.run_until_cancelled(read).await.ok_or_else(Interrupted::default)?)
+        self.run.until_interrupted(read).await
     }
 
     async fn ask_nodes(

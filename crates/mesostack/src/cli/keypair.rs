@@ -19,10 +19,10 @@ pub(super) async fn keypair(run: &Run, command: Keypair) -> miette::Result<Exit>
     let document = run.read_file()?;
     let client = connect(run, &document).await?;
     if !matches!(command, Keypair::List) {
-        run.run_cancellable(run.deadline(TIMEOUT), check_zone(&client, &document)).await?;
+        run.within(TIMEOUT, check_zone(&client, &document)).await?;
     }
     if let Keypair::Delete { name, confirmation } = &command {
-        let users = run.run_cancellable(run.deadline(TIMEOUT), async {
+        let users = run.within(TIMEOUT, async {
             key_pair::users(&client, name).await.context("its virtual machines could not be listed")
         });
         let warning = match users.await?.as_slice() {
@@ -40,7 +40,7 @@ pub(super) async fn keypair(run: &Run, command: Keypair) -> miette::Result<Exit>
         }
         if run.is_dry_run {
             let finding = async { key_pair::find(&client, name).await.context("nothing can be deleted") };
-            let pair = run.run_cancellable(run.deadline(TIMEOUT), finding).await?;
+            let pair = run.within(TIMEOUT, finding).await?;
             run.print_answer(&pair, || format!("  - {}", text(&pair)))?;
             return Ok(Exit::Changes);
         }
@@ -62,11 +62,9 @@ pub(super) async fn keypair(run: &Run, command: Keypair) -> miette::Result<Exit>
             run.print_answer(&pair, || text(&pair))?;
         }
         Keypair::List => {
-            let pairs = run
-                .run_cancellable(run.deadline(TIMEOUT), async {
-                    key_pair::list(&client).await.context("the key pairs could not be listed")
-                })
-                .await?;
+            let listing =
+                async { key_pair::list(&client).await.context("the key pairs could not be listed") };
+            let pairs = run.within(TIMEOUT, listing).await?;
             let rows: Vec<_> =
                 pairs.iter().map(|pair| [pair.name.clone(), pair.fingerprint.clone()]).collect();
             run.print_answer(&pairs, || table(["NAME", "FINGERPRINT (MD5)"], &rows))?;

@@ -28,7 +28,7 @@ pub(super) async fn list(run: &Run) -> miette::Result<Exit> {
         let images = catalogue::list(&client, &document.spec.cloud.zone).await;
         Ok((clusters, disks, images.context("could not list the images")?))
     };
-    let (clusters, disks, images) = run.run_cancellable(run.deadline(TIMEOUT), read).await?;
+    let (clusters, disks, images) = run.within(TIMEOUT, read).await?;
     run.print_answer(&clusters, || {
         let disks = (!disks.is_empty()).then(|| format!("kept data disks:\n{}", disk_table(&disks)));
         let images = (!images.is_empty()).then(|| format!("images:\n{}", image_table(&images)));

@@ -54,7 +54,6 @@ mod report;
 mod restore;
 mod run;
 mod saved_plan;
-mod simulated;
 mod ssh;
 mod status;
 mod table;

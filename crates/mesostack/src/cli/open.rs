@@ -38,7 +38,7 @@ pub(super) async fn open(run: &Run, arguments: Open) -> miette::Result<Exit> {
         UserError::new(message, "choose another --port, or leave it out").caused_by(error)
     })?;
     let port = listener.local_addr().context("the local port is unknown")?.port();
-    let tunnel = run.run_cancellable(run.deadline(TIMEOUT), connect(run, destination)).await?;
+    let tunnel = run.within(TIMEOUT, connect(run, destination)).await?;
     let url = format!("http://127.0.0.1:{port}/");
     run.print_answer(&json!({ "url": url, "port": port }), || url.clone())?;
     run.print_note("Ctrl-C closes it");
@@ -73,8 +73,7 @@ fn destination(what: &str) -> miette::Result<Destination> {
 
 /// Makes the tunnel, and checks that something answers at its other end.
 async fn connect(run: &Run, destination: Destination) -> miette::Result<Tunnel> {
-    let cluster = Cluster::open(run).await?;
-    let observed = cluster.observe_existing().await?;
+    let (cluster, observed) = Cluster::open_existing(run).await?;
     let nodes = cluster.nodes()?;
     let masters = || cluster.select_endpoints(&observed, &NodeSelection::Masters);
     let tunnel = match destination {
@@ -85,11 +84,10 @@ async fn connect(run: &Run, destination: Destination) -> miette::Result<Tunnel> 
             Tunnel::to_port(nodes, endpoints.remove(0), port)
         }
     };
-    tunnel.connect().await.map_err(|error| {
-        let hint = cluster.allowed_networks_hint().filter(|_| error.may_be_blocked());
-        let hint = hint.unwrap_or_else(|| "`mesostack status` shows the health of the nodes".to_owned());
-        UserError::new("there is no connection to the cluster", hint).caused_by(error)
-    })?;
+    tunnel
+        .connect()
+        .await
+        .map_err(|error| cluster.unreachable("there is no connection to the cluster", error))?;
     Ok(tunnel)
 }
 

@@ -4,17 +4,13 @@ use std::{fmt::Write, time::Duration};
 
 use mesostack::cluster::{self, Output};
 
-use super::{cluster::Cluster, exit::Exit, report::UserError, run::Run};
+use super::{cluster::Cluster, exit::Exit, run::Run};
 
 /// Time limit for the calls to the cloud.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) async fn output(run: &Run) -> miette::Result<Exit> {
-    let read = async {
-        let cluster = Cluster::open(run).await?;
-        Ok((read_output(&cluster).await?, cluster))
-    };
-    let (output, cluster) = run.run_cancellable(run.deadline(TIMEOUT), read).await?;
+    let (output, cluster) = run.within(TIMEOUT, read_output(run)).await?;
     run.print_answer(&output, || {
         let text = text(&output, &cluster.spec().access.private_key.display().to_string());
         text + &cluster.openssh_remark().map(|remark| format!("\n{remark}\n")).unwrap_or_default()
@@ -22,17 +18,10 @@ pub(super) async fn output(run: &Run) -> miette::Result<Exit> {
     Ok(Exit::Done)
 }
 
-/// Reads the addresses of the cluster from the cloud.
-pub(super) async fn cluster_output(run: &Run) -> miette::Result<Output> {
-    read_output(&Cluster::open(run).await?).await
-}
-
-async fn read_output(cluster: &Cluster) -> miette::Result<Output> {
-    let observed = cluster.observe_existing().await?;
-    cluster::output(&cluster.desired, &observed).ok_or_else(|| {
-        let message = format!("cluster {} has no public address", cluster.spec().cluster.name);
-        UserError::new(message, "`mesostack apply` creates the cluster").into()
-    })
+/// Reads the addresses of the file's cluster.
+pub(super) async fn read_output(run: &Run) -> miette::Result<(Output, Cluster)> {
+    let (cluster, observed) = Cluster::open_existing(run).await?;
+    Ok((cluster::output(&cluster.desired, &observed).ok_or_else(|| cluster.no_address())?, cluster))
 }
 
 /// The addresses, and a command for each node. ssh offers a key of another name than its own only with `-i`, and `-J` would

@@ -4,11 +4,7 @@ use std::time::Duration;
 
 use mesostack::{
     cluster::lease,
-    operations::{
-        Command as _, Planned,
-        apply::{self, Request},
-        check_obstacles,
-    },
+    operations::{Command as _, Planned, apply, check_obstacles},
 };
 
 use super::{
@@ -23,11 +19,11 @@ use super::{
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) async fn plan(run: &Run, arguments: Plan) -> miette::Result<Exit> {
-    let request = Request {
+    let request = apply::Request {
         destroy_volumes: arguments.removals.destroy_volumes,
         // `apply FILE` compares the whole plan.
         only_infrastructure: arguments.only.is_some() && arguments.out.is_none(),
-        ..Request::default()
+        ..apply::Request::default()
     };
     let planning = async {
         let mut terminal = Terminal::open(run, Confirmation::default(), LeaseOptions::default()).await?;
@@ -43,7 +39,7 @@ pub(super) async fn plan(run: &Run, arguments: Plan) -> miette::Result<Exit> {
         }));
         Ok((terminal, planned))
     };
-    let (terminal, whole) = run.run_cancellable(run.deadline(TIMEOUT), planning).await?;
+    let (terminal, whole) = run.within(TIMEOUT, planning).await?;
     let mut shown = whole.clone();
     if arguments.only.is_some() {
         shown.plan = shown.plan.infrastructure_only();

@@ -5,10 +5,7 @@ use std::path::Path;
 use mesostack::{cluster::find_key, export::shell_quote};
 use remote::{Identity, KeyError, OpenSshObstacle, ask_passphrase};
 
-use super::{
-    report::{ErrorContext, Interrupted},
-    run::Run,
-};
+use super::{report::ErrorContext, run::Run};
 
 /// Number of times that a passphrase is asked for.
 const ATTEMPTS: usize = 3;
@@ -24,11 +21,8 @@ pub(super) async fn load(run: &Run, path: &Path) -> miette::Result<Option<Identi
         for _ in 0..ATTEMPTS {
             run.progress.finish();
             let question = format!("Passphrase of {}:", path.display());
-            let answer = tokio::select! {
-                () = run.stop.cancelled() => return Err(Interrupted::default().into()),
-                answer = ask_passphrase(&question) => answer.context("could not ask for the passphrase")?,
-            };
-            let Some(passphrase) = answer else { break };
+            let answer = run.until_interrupted(ask_passphrase(&question)).await?;
+            let Some(passphrase) = answer.context("could not ask for the passphrase")? else { break };
             let file = path.to_owned();
             let loaded = tokio::task::spawn_blocking(move || Identity::load_encrypted(&file, &passphrase));
             result = loaded.await.context("could not decrypt the private key")?.map(Some);

@@ -6,7 +6,9 @@ use std::{
     io::{IsTerminal, Write},
 };
 
-pub(crate) use mesostack::operations::{DeadlinePassed, ErrorContext, Interrupted, UserError};
+pub(crate) use mesostack::operations::{
+    DeadlinePassed, ErrorContext, Interrupted, SimulatedMachines, UserError, check_machines_are_real,
+};
 use miette::{
     Diagnostic, GraphicalReportHandler, GraphicalTheme, JSONReportHandler, LabeledSpan, Report, Severity,
     SourceCode,

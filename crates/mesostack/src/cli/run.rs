@@ -8,7 +8,11 @@ use std::{
 };
 
 pub(crate) use mesostack::operations::TimeBudget;
-use mesostack::{config::Document, events::SCHEMA, operations::cancellable};
+use mesostack::{
+    config::Document,
+    events::{Event, SCHEMA},
+    operations::cancellable,
+};
 use miette::IntoDiagnostic;
 use serde::Serialize;
 use serde_json::Value;
@@ -82,12 +86,18 @@ impl Run {
         cancellable(&self.stop, deadline, work).await
     }
 
-    /// Waits. Ctrl-C ends that with an error.
-    pub(crate) async fn pause(&self, duration: Duration) -> miette::Result<()> {
-        tokio::select! {
-            () = self.stop.cancelled() => Err(Interrupted::default().into()),
-            () = tokio::time::sleep(duration) => Ok(()),
-        }
+    /// Awaits work that changes nothing. `usual` is its time limit without `--deadline`. Ctrl-C and the deadline drop it.
+    pub(crate) async fn within<T>(
+        &self,
+        usual: Duration,
+        work: impl Future<Output = miette::Result<T>>,
+    ) -> miette::Result<T> {
+        self.run_cancellable(self.deadline(usual), work).await
+    }
+
+    /// Awaits work that has its own time limit, or that waits for the user. Ctrl-C drops it.
+    pub(crate) async fn until_interrupted<T>(&self, work: impl Future<Output = T>) -> miette::Result<T> {
+        Ok(self.stop.run_until_cancelled(work).await.ok_or_else(Interrupted::default)?)
     }
 
     /// Awaits a few API calls that change something. Does not start them after Ctrl-C.
@@ -149,6 +159,11 @@ impl Run {
         }
         self.print_note(text().trim_end());
         Ok(())
+    }
+
+    /// Shows a warning with the progress.
+    pub(crate) fn warn(&self, message: impl Into<String>) {
+        self.progress.listener().on_event(Event::Warning { message: message.into() });
     }
 
     /// Prints a note for the user to standard error.

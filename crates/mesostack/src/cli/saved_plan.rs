@@ -1,17 +1,19 @@
 //! Reads and writes files of saved plans.
 
 use std::{
-    fs::{File, Permissions},
-    io::{ErrorKind, Read, Write},
-    os::unix::fs::PermissionsExt,
+    fs::File,
+    io::{ErrorKind, Read},
     path::Path,
 };
 
-use super::report::{ErrorContext, UserError};
 use mesostack::{
     cluster::{LARGEST_SAVED_PLAN, SavedPlan},
     config::decode_text,
-    parent_folder,
+};
+
+use super::{
+    file::write_whole,
+    report::{ErrorContext, UserError},
 };
 
 /// Writes a plan to a file, completely or not at all. It can replace only another saved plan.
@@ -29,16 +31,7 @@ pub(super) fn write(path: &Path, plan: &SavedPlan) -> miette::Result<()> {
         }
         Ok(_) => {}
     }
-    let text = plan.to_text().context(failure())?;
-    let folder = parent_folder(path);
-    let mut file = tempfile::Builder::new()
-        .permissions(Permissions::from_mode(0o666))
-        .tempfile_in(folder)
-        .context(failure())?;
-    file.write_all(text.as_bytes()).context(failure())?;
-    file.as_file().sync_all().context(failure())?;
-    file.persist(path).context(failure())?;
-    Ok(())
+    write_whole(path, &plan.to_text().context(failure())?, 0o666).context(failure())
 }
 
 /// Reads a saved plan.

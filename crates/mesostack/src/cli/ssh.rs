@@ -93,7 +93,7 @@ async fn run_for_json(run: &Run, node: String, command: &str) -> miette::Result<
     Ok(exit(status.unwrap_or(u32::MAX)))
 }
 
-fn exit(status: u32) -> Exit {
+pub(super) fn exit(status: u32) -> Exit {
     match status {
         0 => Exit::Done,
         status => Exit::Command(u8::try_from(status).unwrap_or(u8::MAX)),

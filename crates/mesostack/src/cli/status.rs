@@ -7,7 +7,7 @@ use mesostack::node::{ApplicationProblem, FailingService, ZooKeeperRole};
 use miette::IntoDiagnostic;
 use serde::Serialize;
 use serde_json::json;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::{
     advice::advice_text,
@@ -16,8 +16,8 @@ use super::{
     cluster::Cluster,
     exit::Exit,
     health::{HealthReader, HealthReport, INTERVAL, TIMEOUT},
+    report::SimulatedMachines,
     run::{Run, print},
-    simulated::SimulatedMachines,
 };
 
 /// Free space in MiB below which a disk counts as full.
@@ -51,7 +51,7 @@ impl Report {
 }
 
 pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::Result<Exit> {
-    let cluster = run.run_cancellable(run.deadline(TIMEOUT), Cluster::open(run)).await?;
+    let cluster = run.within(TIMEOUT, Cluster::open(run)).await?;
     let mut reader =
         cluster.explain_missing_key(run, HealthReader::new(run, &cluster, arguments.deep)).await?;
     if arguments.watch {
@@ -66,7 +66,7 @@ pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::R
             Err(error) => error.is::<SimulatedMachines>(),
         } || run.stop.is_cancelled();
         match until.filter(|until| !is_done && Instant::now() + INTERVAL < *until) {
-            Some(_) => run.pause(INTERVAL).await?,
+            Some(_) => run.until_interrupted(sleep(INTERVAL)).await?,
             None => break report?,
         }
     };
@@ -109,7 +109,7 @@ async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> mi
             }
             last = shown;
         }
-        run.pause(INTERVAL).await?;
+        run.until_interrupted(sleep(INTERVAL)).await?;
     }
 }
 

@@ -1,4 +1,4 @@
-//! Formats tables.
+//! Formats tables and lists.
 
 use console::{Alignment, measure_text_width, pad_str};
 
@@ -18,6 +18,14 @@ pub(crate) fn table<const N: usize>(heading: [&str; N], rows: &[[String; N]]) ->
     let mut lines = vec![line(heading)];
     lines.extend(rows.iter().map(|row| line(row.each_ref().map(String::as_str))));
     lines.join("\n")
+}
+
+/// Joins at most this many names, and says how many more there are.
+pub(crate) fn first_few(names: &[String], most: usize) -> String {
+    match names.len().saturating_sub(most) {
+        0 => names.join(", "),
+        more => format!("{} and {more} more", names[..most].join(", ")),
+    }
 }
 
 #[cfg(test)]

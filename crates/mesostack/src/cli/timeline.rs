@@ -18,6 +18,7 @@ use super::{
     exit::Exit,
     report::{ErrorContext, UserError},
     run::Run,
+    table::first_few,
 };
 use crate::progress::readable;
 
@@ -188,10 +189,7 @@ fn text(row: &Row, width: usize) -> String {
         let _ = writeln!(text, "\n✗ {work}: {error}");
     }
     if !summary.unknown.is_empty() {
-        let shown = summary.unknown.iter().take(8).cloned().collect::<Vec<_>>().join(", ");
-        let more = summary.unknown.len().saturating_sub(8);
-        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-        let _ = writeln!(text, "\nstarted, end unknown: {shown}{more}");
+        let _ = writeln!(text, "\nstarted, end unknown: {}", first_few(&summary.unknown, 8));
     }
     text
 }

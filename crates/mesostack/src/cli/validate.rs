@@ -3,10 +3,10 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use mesostack::{
-    cluster::{self, obstacles_error},
-    counted,
+    cluster, counted,
     image::{Error as ImageError, recipe::Additions},
     node::replaced_flags,
+    operations::check_obstacles,
 };
 use serde::Serialize;
 
@@ -37,21 +37,16 @@ pub(super) async fn validate(run: &Run, arguments: arguments::Validate) -> miett
     let document = if arguments.offline {
         run.read_file()?
     } else {
-        run.run_cancellable(run.deadline(TIMEOUT), async {
+        run.within(TIMEOUT, async {
             let cluster = Cluster::open(run).await?;
             let found = cluster::validate(&cluster.client, &cluster.desired).await?;
             remarks = found.remarks;
-            match obstacles_error(&found.problems, &cluster.document.source) {
-                Some(refused) => Err(refused.into()),
-                None => Ok(cluster.document),
-            }
+            check_obstacles(&found.problems, &cluster.document.source).map(|()| cluster.document)
         })
         .await?
     };
-    if let Err(ImageError::Obstacles { obstacles }) = Additions::load(&document.spec.image.additions)
-        && let Some(refused) = obstacles_error(&obstacles, &document.source)
-    {
-        return Err(refused.into());
+    if let Err(ImageError::Obstacles { obstacles }) = Additions::load(&document.spec.image.additions) {
+        check_obstacles(&obstacles, &document.source)?;
     }
     let spec = &document.spec;
     // The plan of the other check has them too.

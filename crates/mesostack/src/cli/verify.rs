@@ -4,7 +4,6 @@ use std::{fmt::Write, time::Duration};
 
 use mesostack::{
     config::{Node, Role},
-    transfer::NodeSelection,
     verify::{self, Check, Outcome, Report, Request},
 };
 use serde::Serialize;
@@ -31,10 +30,9 @@ struct TimedReport {
 
 pub(super) async fn verify(run: &Run, arguments: arguments::Verify) -> miette::Result<Exit> {
     let (began, deadline) = (Instant::now(), run.deadline(TIMEOUT));
-    let cluster = run.run_cancellable(deadline, Cluster::open(run)).await?;
-    let observed = run.run_cancellable(deadline, cluster.observe_existing()).await?;
+    let (cluster, observed) = run.run_cancellable(deadline, Cluster::open_existing(run)).await?;
     let agents = chosen_agents(&cluster, cluster.desired.agents(&observed), &arguments.agent)?;
-    let masters = cluster.select_endpoints(&observed, &NodeSelection::Masters)?;
+    let masters = cluster.inventory(&observed).masters()?;
     let nodes = cluster.nodes()?;
     let found = async {
         let help = "`mesostack status` shows the health of the cluster";

@@ -9,16 +9,19 @@ use super::{Event, Listener, Work};
 
 /// Reports steps to a listener.
 #[derive(Clone, Debug)]
-pub(crate) struct Steps {
-    pub(crate) phase: &'static str,
-    pub(crate) listener: Arc<dyn Listener>,
+pub struct Steps {
+    pub phase: &'static str,
+    pub listener: Arc<dyn Listener>,
 }
 
 impl Steps {
     /// Does `work`, and reports its start and its end. `detail` describes the result.
     ///
     /// The box keeps the futures small that contain this one: each would have room for several copies of it.
-    pub(crate) async fn run<T, E: Display>(
+    ///
+    /// # Errors
+    /// The error of the work.
+    pub async fn run<T, E: Display>(
         &self,
         name: &str,
         work: LocalBoxFuture<'_, Result<T, E>>,

@@ -10,19 +10,16 @@ impl RemovalOptions {
     /// Returns the options for a command line, each with a space before it.
     pub(crate) fn to_arguments(&self) -> String {
         let remove = self.remove.iter().map(|node| format!(" --remove {node}"));
-        let prune = self.prune.then(|| " --prune".to_owned());
-        let replace_rules = self.replace_rules.then(|| " --replace-rules".to_owned());
-        let destroy_volumes = self.destroy_volumes.then(|| " --destroy-volumes".to_owned());
-        let delete_data_disks = self.delete_data_disks.then(|| " --delete-data-disks".to_owned());
-        let moves = [(self.moves.surge, " --surge"), (self.moves.allow_outage, " --allow-outage")];
-        let moves = moves.into_iter().filter(|(is_given, _)| *is_given).map(|(_, option)| option.to_owned());
-        remove
-            .chain(moves)
-            .chain(prune)
-            .chain(replace_rules)
-            .chain(destroy_volumes)
-            .chain(delete_data_disks)
-            .collect()
+        let flags = [
+            (self.moves.surge, " --surge"),
+            (self.moves.allow_outage, " --allow-outage"),
+            (self.prune, " --prune"),
+            (self.replace_rules, " --replace-rules"),
+            (self.destroy_volumes, " --destroy-volumes"),
+            (self.delete_data_disks, " --delete-data-disks"),
+        ];
+        let given = flags.into_iter().filter(|(is_given, _)| *is_given);
+        remove.chain(given.map(|(_, flag)| flag.to_owned())).collect()
     }
 }
 

@@ -36,13 +36,17 @@ use super::{
 };
 use crate::progress::readable;
 
+/// The stages of the demo, with their durations.
+type Times = Vec<(String, Duration)>;
+
 pub(super) async fn demo(run: &Run, arguments: Demo) -> miette::Result<Exit> {
     let folder = DemoFolder::new(&arguments.folder).context("the path of the folder cannot be used")?;
     if arguments.down {
         return down(run, &arguments, &folder).await;
     }
     let started = Instant::now();
-    let (zone, mut times) = timed("zone", zone::start_zone(run, &zone_of(&arguments))).await?;
+    let mut times = Times::new();
+    let zone = timed(&mut times, "zone", zone::start_zone(run, &zone_of(&arguments))).await?;
     let packages = if zone.simulated {
         run.print_note(
             "machines need root on Linux: this zone is simulated, so nothing is \
@@ -64,9 +68,7 @@ pub(super) async fn demo(run: &Run, arguments: Demo) -> miette::Result<Exit> {
             let remark = |text: &str| run.print_note(text);
             let building =
                 packages::build_with_fallback(found, arguments.packages.is_some(), attempt, remark);
-            let (built, took) = timed("image", building.boxed_local()).await?;
-            times.extend(took);
-            used = Some(built);
+            used = Some(timed(&mut times, "image", building.boxed_local()).await?);
         }
     }
     let (run, packages) = (here, used.as_ref().map(|used| used.packages));
@@ -90,11 +92,10 @@ pub(super) async fn demo(run: &Run, arguments: Demo) -> miette::Result<Exit> {
         (RemovalOptions::default(), LeaseOptions::default(), Confirmation { yes: true, dry_run: false });
     let applying =
         apply::apply(&run, Apply { removals, plan: None, only, secure: false, lease_options, confirmation });
-    times.extend(timed("apply", applying.boxed_local()).await?.1);
+    timed(&mut times, "apply", applying.boxed_local()).await?;
     let (mut exit, mut web_url, mut web_problem) = (Exit::Done, None, None);
     if packages.is_some() {
-        let (web, took) = timed("web server", web_server::start(&run).boxed_local()).await?;
-        times.extend(took);
+        let web = timed(&mut times, "web server", web_server::start(&run).boxed_local()).await?;
         exit = status::status(&run, arguments::Status::default()).boxed_local().await?;
         match web {
             Ok(url) => web_url = Some(url),
@@ -109,7 +110,7 @@ pub(super) async fn demo(run: &Run, arguments: Demo) -> miette::Result<Exit> {
         instead_of_clusterd: used.and_then(|used| used.fallback_reason),
         web_url,
         web_problem,
-        output: output::cluster_output(&run).await?,
+        output: output::read_output(&run).await?.0,
         seconds: times.iter().map(|(stage, took)| (stage.clone(), took.as_secs_f64())).collect(),
     };
     run.print_result(&summary, || text(&summary, &times, &folder, &arguments.zone))?;
@@ -117,13 +118,11 @@ pub(super) async fn demo(run: &Run, arguments: Demo) -> miette::Result<Exit> {
 }
 
 /// Runs a stage and measures its duration.
-async fn timed<T>(
-    stage: &str,
-    work: impl Future<Output = miette::Result<T>>,
-) -> miette::Result<(T, Vec<(String, Duration)>)> {
+async fn timed<T>(times: &mut Times, stage: &str, work: impl Future<Output = T>) -> T {
     let started = Instant::now();
-    let done = work.await?;
-    Ok((done, vec![(stage.to_owned(), started.elapsed())]))
+    let done = work.await;
+    times.push((stage.to_owned(), started.elapsed()));
+    done
 }
 
 fn zone_of(arguments: &Demo) -> arguments::ZoneUp {
@@ -249,12 +248,7 @@ struct Summary {
 }
 
 /// Describes how to open, use and remove the demo cluster, and how long each stage took.
-fn text(
-    summary: &Summary,
-    times: &[(String, Duration)],
-    folder: &DemoFolder,
-    zone: &host::ZoneName,
-) -> String {
+fn text(summary: &Summary, times: &Times, folder: &DemoFolder, zone: &host::ZoneName) -> String {
     let Output { public_ip, mesos_url, marathon_url, masters, .. } = &summary.output;
     let file = shortest(&folder.file());
     let program = std::env::args().next().unwrap_or_else(|| "mesostack".to_owned());

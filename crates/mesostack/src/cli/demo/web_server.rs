@@ -3,7 +3,6 @@
 use std::{io, net::SocketAddr, time::Duration};
 
 use mesos::{DefinitionKind, Health, Marathon, RunSpec};
-use mesostack::transfer::NodeSelection;
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -35,9 +34,8 @@ fn definition() -> Value {
 pub(super) async fn start(run: &Run) -> miette::Result<Result<String, String>> {
     let deadline = run.deadline(TIMEOUT);
     let starting = async {
-        let cluster = Cluster::open(run).await?;
-        let masters =
-            cluster.select_endpoints(&cluster.observe_existing().await?, &NodeSelection::Masters)?;
+        let (cluster, observed) = Cluster::open_existing(run).await?;
+        let masters = cluster.inventory(&observed).masters()?;
         let nodes = cluster.nodes()?;
         loop {
             let healthy = match nodes.leading_marathon(&masters, Instant::now() + ANSWER_TIMEOUT).await {

@@ -10,6 +10,8 @@ use mesostack::{
 };
 use serde::Serialize;
 
+use crate::cli::table::first_few;
+
 /// Difference of the clocks that is worth a warning.
 const NOTABLE_DIFFERENCE: SignedDuration = SignedDuration::from_secs(30);
 /// Difference of the clocks that lets signatures expire early: they are valid for ten minutes.
@@ -195,10 +197,7 @@ fn topic(problem: &Obstacle) -> &'static str {
 
 /// Joins the first names.
 pub(super) fn listed(names: &[String]) -> String {
-    match names.len().saturating_sub(MAX_LISTED) {
-        0 => names.join(", "),
-        more => format!("{} and {more} more", names[..MAX_LISTED].join(", ")),
-    }
+    first_few(names, MAX_LISTED)
 }
 
 #[cfg(test)]

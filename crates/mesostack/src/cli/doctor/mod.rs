@@ -21,7 +21,7 @@ use tokio::{
 use self::check::{Check, Outcome, Seen, listed, own_address};
 use super::{
     cloud, cluster::Cluster, config::messages, connection::ConnectionSettings, connection_errors::explain,
-    exit::Exit, key_errors::cause, run::Run, simulated::check_machines_are_real,
+    exit::Exit, key_errors::cause, report::check_machines_are_real, run::Run,
 };
 
 /// Time limit for a program that prints the API keys.
@@ -40,7 +40,7 @@ const NEED_API: [&str; 4] = ["permissions", "names and limits", "nodes", "access
 
 pub(super) async fn doctor(run: &Run) -> miette::Result<Exit> {
     let longest = KEYS_TIMEOUT + SERVER_TIMEOUT + LIST_TIMEOUT + NODES_TIMEOUT;
-    let checks = run.run_cancellable(run.deadline(longest), async { Ok(examine(run).await) }).await?;
+    let checks = run.within(longest, async { Ok(examine(run).await) }).await?;
     run.print_answer(&checks, || text(&checks))?;
     let has_failed = checks.iter().any(|check| check.outcome == Outcome::Failed);
     Ok(if has_failed { Exit::Failed } else { Exit::Done })

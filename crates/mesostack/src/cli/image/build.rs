@@ -4,7 +4,6 @@ use std::{fmt::Write, sync::Arc};
 
 use async_trait::async_trait;
 use mesostack::{
-    cluster::obstacles_error,
     config::{BuildAccess, Source},
     image::{
         Builder, Built, Error,
@@ -12,6 +11,7 @@ use mesostack::{
         manifest,
         recipe::Recipe,
     },
+    operations::check_obstacles,
 };
 use serde_json::json;
 
@@ -111,13 +111,10 @@ pub(super) fn locate_obstacles<T>(
     outcome: Result<T, Error>,
     source: &Source,
 ) -> miette::Result<Result<T, Error>> {
-    match outcome {
-        Err(Error::Obstacles { obstacles }) => match obstacles_error(&obstacles, source) {
-            Some(refused) => Err(refused.into()),
-            None => Ok(Err(Error::Obstacles { obstacles })),
-        },
-        outcome => Ok(outcome),
+    if let Err(Error::Obstacles { obstacles }) = &outcome {
+        check_obstacles(obstacles, source)?;
     }
+    Ok(outcome)
 }
 
 fn text(built: &Built) -> String {

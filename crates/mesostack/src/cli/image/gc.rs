@@ -19,7 +19,7 @@ use crate::cli::{
     arguments::Confirmation,
     cloud::{check_zone, connect},
     exit::Exit,
-    report::{ErrorContext, Interrupted},
+    report::ErrorContext,
     run::Run,
 };
 
@@ -81,12 +81,8 @@ pub(super) async fn gc(
             });
         };
         // Each poll finds the remaining resources again, so the removal can be interrupted at any point.
-        let removed = tokio::select! {
-            () = run.stop.cancelled() => return Err(Interrupted::default().into()),
-            removed = leftover::remove(&client, &left.build, deadline, waits) => {
-                removed.context("could not remove everything")?
-            }
-        };
+        let removed = run.until_interrupted(leftover::remove(&client, &left.build, deadline, waits)).await?;
+        let removed = removed.context("could not remove everything")?;
         if let Err(error) = left.build.forget_key(&key_directory(&run.options)) {
             run.print_note(&format!("the key of build {} could not be removed: {error}", left.build));
         }

@@ -19,12 +19,8 @@ use crate::cli::{
 
 pub(super) async fn list(run: &Run) -> miette::Result<Exit> {
     let document = run.read_file()?;
-    let images = run
-        .run_cancellable(run.deadline(QUERY_TIMEOUT), async {
-            let client = connect(run, &document).await?;
-            images(&client, &document).await
-        })
-        .await?;
+    let listing = async { images(&connect(run, &document).await?, &document).await };
+    let images = run.within(QUERY_TIMEOUT, listing).await?;
     run.print_answer(&images, || image_table(&images))?;
     Ok(Exit::Done)
 }

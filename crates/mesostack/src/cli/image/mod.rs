@@ -6,10 +6,7 @@ mod list;
 
 use std::{path::PathBuf, time::Duration};
 
-use mesostack::{
-    events::Event,
-    image::{recipe::Recipe, validate},
-};
+use mesostack::image::{recipe::Recipe, validate};
 use serde_json::json;
 
 use super::{
@@ -48,11 +45,9 @@ fn key_directory(options: &GlobalOptions) -> PathBuf {
 async fn validate_image(run: &Run) -> miette::Result<Exit> {
     let document = run.read_file()?;
     let spec = &document.spec;
-    run.run_cancellable(run.deadline(QUERY_TIMEOUT), async {
+    run.within(QUERY_TIMEOUT, async {
         let recipe = Recipe::of_spec(spec, None).await.context("the build recipe cannot be created")?;
-        if let Some(message) = recipe.warning() {
-            run.progress.listener().on_event(Event::Warning { message });
-        }
+        recipe.warning().inspect(|message| run.warn(message));
         let client = connect(run, &document).await?;
         let checked = validate::against_zone(&client, spec, &recipe).await;
         let simulated =

@@ -88,7 +88,7 @@ async fn open(interview: &Interview<'_>, path: &Path) -> miette::Result<(Client,
     known.set("access.allow", vec!["192.0.2.1"]);
     let document = parse(&to_toml(&known), path)?;
     let run = interview.run;
-    run.run_cancellable(run.deadline(TIMEOUT), async {
+    run.within(TIMEOUT, async {
         let client = connect(run, &document).await?;
         let found = client.list(&ListZones::new()).await.context("could not list the zones")?;
         Ok((client, zones(&found)))
@@ -108,7 +108,7 @@ async fn choose_zone(interview: &mut Interview<'_>, found: &Question) -> miette:
 async fn choose_rest(interview: &mut Interview<'_>, client: &Client) -> miette::Result<()> {
     let zone = interview.proposal.text("cloud.zone").unwrap_or_default().to_owned();
     let run = interview.run;
-    let lists = run.run_cancellable(run.deadline(TIMEOUT), async {
+    let lists = run.within(TIMEOUT, async {
         let templates = ListTemplates::new(TemplateFilter::Executable);
         let (offerings, networks) = (ListServiceOfferings::new(), ListNetworkOfferings::new());
         let (pairs, existing) = (ListSshKeyPairs::new(), ListNetworks::new());

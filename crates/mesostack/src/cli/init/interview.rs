@@ -10,6 +10,7 @@ use crate::cli::{
     confirmation::{ask_line, ask_secret},
     report::{Interrupted, UserError},
     run::Run,
+    table::first_few,
 };
 
 /// The largest number of choices in a message.
@@ -113,23 +114,17 @@ impl<'a> Interview<'a> {
     /// Asks for a line. Ctrl-C ends the command.
     pub(super) async fn ask(&self, question: &str) -> miette::Result<String> {
         self.run.progress.finish();
-        tokio::select! {
-            () = self.run.stop.cancelled() => Err(Interrupted::default().into()),
-            answer = ask_line(question) => match answer?.as_str() {
-                // Ctrl-D. The same question again would never end.
-                "" => Err(Interrupted::default().into()),
-                line => Ok(line.trim().to_owned()),
-            },
+        match self.run.until_interrupted(ask_line(question)).await??.as_str() {
+            // Ctrl-D. The same question again would never end.
+            "" => Err(Interrupted::default().into()),
+            line => Ok(line.trim().to_owned()),
         }
     }
 
     /// Asks for a line that the terminal does not show.
     pub(super) async fn ask_secret(&self, question: &str) -> miette::Result<secrecy::SecretString> {
         self.run.progress.finish();
-        tokio::select! {
-            () = self.run.stop.cancelled() => Err(Interrupted::default().into()),
-            answer = ask_secret(question) => answer,
-        }
+        self.run.until_interrupted(ask_secret(question)).await?
     }
 
     /// Asks for a number of nodes.
@@ -163,13 +158,10 @@ fn parse_choice(answer: &str, question: &Question) -> Option<usize> {
 }
 
 fn list(question: &Question) -> String {
-    let names = question.choices.iter().take(MAX_LISTED).map(|choice| printable(&choice.name));
-    let names = names.collect::<Vec<_>>().join(", ");
-    let more = question.choices.len().saturating_sub(MAX_LISTED);
-    match (names.is_empty(), more) {
-        (true, _) => format!("the cloud shows no usable {}", question.kind),
-        (_, 0) => format!("the cloud has {names}"),
-        _ => format!("the cloud has {names} and {more} more"),
+    let names = question.choices.iter().map(|choice| printable(&choice.name)).collect::<Vec<_>>();
+    match names.is_empty() {
+        true => format!("the cloud shows no usable {}", question.kind),
+        false => format!("the cloud has {}", first_few(&names, MAX_LISTED)),
     }
 }
 

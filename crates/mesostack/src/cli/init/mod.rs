@@ -6,7 +6,7 @@ mod interview;
 mod own_address;
 mod profile;
 
-use std::{io::Write, os::unix::fs::PermissionsExt, path::Path};
+use std::path::Path;
 
 use mesostack::{
     config::Document,
@@ -109,12 +109,9 @@ fn parse(text: &str, path: &Path) -> miette::Result<Document> {
 
 /// Writes the file completely or not at all.
 fn write(path: &Path, text: &str, force: bool) -> std::io::Result<()> {
-    let folder = parent_folder(path);
-    std::fs::create_dir_all(folder)?;
+    std::fs::create_dir_all(parent_folder(path))?;
     // The file has no secrets. The user's umask applies.
-    let permissions = std::fs::Permissions::from_mode(0o666);
-    let mut file = tempfile::Builder::new().permissions(permissions).tempfile_in(folder)?;
-    file.write_all(text.as_bytes())?;
+    let file = super::file::write_beside(path, text, 0o666)?;
     let written = if force { file.persist(path) } else { file.persist_noclobber(path) };
     written.map(drop).map_err(|error| error.error)
 }

@@ -19,13 +19,9 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 /// Runs `mesostack zone faults`.
 pub(super) async fn faults(run: &Run, faults: &ZoneFaults) -> miette::Result<Exit> {
     let (places, name) = (host_folders()?, &faults.zone.name);
-    let deadline = run.deadline(TIMEOUT);
     if faults.what.show {
-        let text = run
-            .run_cancellable(deadline, async {
-                host::faults(&places, name).await.context("could not read the faults")
-            })
-            .await?;
+        let reading = async { host::faults(&places, name).await.context("could not read the faults") };
+        let text = run.within(TIMEOUT, reading).await?;
         let answer = json!({ "zone": name.as_str(), "faults": text });
         run.print_answer(&answer, || {
             if text.is_empty() { format!("zone {name} has no injected faults") } else { text.clone() }

@@ -6,7 +6,7 @@ use devcloud::host::{self, ZoneName};
 use serde_json::json;
 
 use super::host_folders;
-use crate::cli::{exit::Exit, report::ErrorContext, run::Run};
+use crate::cli::{exit::Exit, report::ErrorContext, run::Run, ssh};
 
 /// Time limit for an answer of the zone.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -24,22 +24,15 @@ pub(super) async fn exec(
     let Some(ended) = ended.context(format!("the command was not run in {machine}"))? else {
         return Ok(Exit::Interrupted);
     };
-    Ok(match ended.code() {
-        Some(0) => Exit::Done,
-        code => Exit::Command(code.and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX)),
-    })
+    Ok(ssh::exit(ended.code().map_or(u32::MAX, i32::cast_unsigned)))
 }
 
 /// Prints the last console output of a machine.
 pub(super) async fn console(run: &Run, zone: &ZoneName, machine: &str) -> miette::Result<Exit> {
     let places = host_folders()?;
-    let text = run
-        .run_cancellable(run.deadline(TIMEOUT), async {
-            host::console(&places, zone, machine)
-                .await
-                .context(format!("could not read the console of {machine}"))
-        })
-        .await?;
+    let failure = format!("could not read the console of {machine}");
+    let text =
+        run.within(TIMEOUT, async { host::console(&places, zone, machine).await.context(failure) }).await?;
     run.print_answer(&json!({ "machine": machine, "console": text }), || printable(&text))?;
     Ok(Exit::Done)
 }

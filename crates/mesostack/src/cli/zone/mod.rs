@@ -9,10 +9,11 @@ mod state;
 use std::time::{Duration, Instant};
 
 use devcloud::host::{self, Options, Status, ZoneDirectories};
+use futures::FutureExt;
 use ipnet::Ipv4Net;
 use mesostack::{
     counted,
-    events::{Event, Work},
+    events::{Event, Steps, Work},
 };
 use secrecy::ExposeSecret;
 use serde::Serialize;
@@ -132,41 +133,30 @@ async fn start(run: &Run, up: &ZoneUp, qemu: bool, stock: bool) -> miette::Resul
     }
     let (places, options) = (host_folders()?, options(up)?);
     let listener = run.progress.listener();
-    let work = Work::new(format!("raise {}", options.name));
-    let started = Instant::now();
+    let (step, started) = (format!("raise {}", options.name), Instant::now());
     listener.on_event(Event::PhaseStarted { phase: PHASE.to_owned(), steps: 1 });
-    listener.on_event(Event::Started { phase: PHASE.to_owned(), work: work.clone() });
     let progress = {
-        let (listener, work) = (listener.clone(), work.clone());
+        let (listener, work) = (listener.clone(), Work::new(step.clone()));
         move |step: &str| {
             listener.on_event(Event::Waiting { work: work.clone(), node: None, waits_for: step.to_owned() })
         }
     };
-    let raised = run
-        .run_cancellable(run.deadline(START_TIMEOUT), async {
-            let raised = host::up_as(&places, &options, up.cloudstack, progress.clone()).await;
-            let status = raised.context(format!("zone {} was not started", options.name))?;
-            if qemu {
-                let enabled = host::enable_qemu(&places, &options.name, progress).await;
-                enabled.context(format!("zone {} runs, but without QEMU", options.name))?;
-            }
-            if stock {
-                let changed = host::use_stock_settings(&places, &options.name).await;
-                changed.context(format!("zone {} runs, but without stock settings", options.name))?;
-            }
-            Ok(status)
-        })
-        .await;
-    let zone = match raised {
-        Ok(status) => Zone::of(status),
-        Err(error) => {
-            listener.on_event(Event::Failed { work, error: error.to_string() });
-            return Err(error);
+    let raising = run.within(START_TIMEOUT, async {
+        let raised = host::up_as(&places, &options, up.cloudstack, progress.clone()).await;
+        let status = raised.context(format!("zone {} was not started", options.name))?;
+        if qemu {
+            let enabled = host::enable_qemu(&places, &options.name, progress).await;
+            enabled.context(format!("zone {} runs, but without QEMU", options.name))?;
         }
-    };
-    let took = started.elapsed();
-    listener.on_event(Event::Done { work, detail: Some(zone.api_url.clone()), took });
-    listener.on_event(Event::PhaseDone { phase: PHASE.to_owned(), took });
+        if stock {
+            let changed = host::use_stock_settings(&places, &options.name).await;
+            changed.context(format!("zone {} runs, but without stock settings", options.name))?;
+        }
+        Ok(Zone::of(status))
+    });
+    let steps = Steps { phase: PHASE, listener };
+    let zone = steps.run(&step, raising.boxed_local(), |zone| Some(zone.api_url.clone())).await?;
+    steps.listener.on_event(Event::PhaseDone { phase: PHASE.to_owned(), took: started.elapsed() });
     Ok(zone)
 }
 
@@ -175,24 +165,15 @@ pub(super) async fn down(run: &Run, zone: &ZoneName) -> miette::Result<Exit> {
     let name = &zone.name;
     let started = Instant::now();
     let places = host_folders()?;
-    let (listener, work) = (run.progress.listener(), Work::new(format!("remove {name}")));
-    listener.on_event(Event::Started { phase: "zone".to_owned(), work: work.clone() });
-    // Images and machines have tens of thousands of files, which a busy disk deletes in minutes.
-    let waits_for = "its files to be deleted".to_owned();
-    listener.on_event(Event::Waiting { work: work.clone(), node: None, waits_for });
-    let there = run
-        .run_cancellable(run.deadline(REMOVAL_TIMEOUT), async {
-            host::down(&places, name).await.context(format!("zone {name} was not removed completely"))
-        })
-        .await;
-    let there = match there {
-        Ok(there) => there,
-        Err(error) => {
-            listener.on_event(Event::Failed { work, error: error.to_string() });
-            return Err(error);
-        }
-    };
-    listener.on_event(Event::Done { work, detail: None, took: started.elapsed() });
+    let (steps, step) =
+        (Steps { phase: "zone", listener: run.progress.listener() }, format!("remove {name}"));
+    let removing = run.within(REMOVAL_TIMEOUT, async {
+        // Images and machines have tens of thousands of files, which a busy disk deletes in minutes.
+        let waits_for = "its files to be deleted".to_owned();
+        steps.listener.on_event(Event::Waiting { work: Work::new(step.clone()), node: None, waits_for });
+        host::down(&places, name).await.context(format!("zone {name} was not removed completely"))
+    });
+    let there = steps.run(&step, removing.boxed_local(), |_| None).await?;
     run.print_result(&json!({ "zone": name.as_str(), "removed": there }), || {
         if there {
             format!("removed zone {name} with everything in it ({})", readable(started.elapsed()))

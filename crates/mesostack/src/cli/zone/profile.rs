@@ -1,14 +1,13 @@
 //! Writes the keys of a zone as a profile to cloudmonkey's configuration, which other tools read too.
 
-use std::{
-    io::{ErrorKind, Write},
-    os::unix::fs::PermissionsExt,
-    path::Path,
-};
+use std::{io::ErrorKind, path::Path};
 
 use secrecy::{ExposeSecret, SecretString};
 
-use crate::cli::report::{ErrorContext, UserError};
+use crate::cli::{
+    file::write_whole,
+    report::{ErrorContext, UserError},
+};
 
 /// Settings that cloudmonkey writes into a new configuration.
 const CLOUDMONKEY_SETTINGS: &str = "asyncblock   = true\ntimeout      = 1800\noutput       = json\nverifycert   = true\n\
@@ -38,11 +37,7 @@ impl Profile<'_> {
         };
         let folder = config.parent().unwrap_or(Path::new("."));
         std::fs::create_dir_all(folder).context(failure())?;
-        let mut file = tempfile::NamedTempFile::new_in(folder).context(failure())?;
-        file.write_all(self.merged(&before).expose_secret().as_bytes()).context(failure())?;
-        file.as_file().set_permissions(PermissionsExt::from_mode(0o600)).context(failure())?;
-        file.persist(config).context(failure())?;
-        Ok(())
+        write_whole(config, self.merged(&before).expose_secret(), 0o600).context(failure())
     }
 
     /// Returns the configuration with the profile's section at the end. An older section of the profile is removed.
@@ -77,6 +72,8 @@ impl Profile<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
     use super::*;
 
     fn save(config: &Path, name: &str, key: &str) -> miette::Result<()> {
