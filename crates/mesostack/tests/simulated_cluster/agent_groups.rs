@@ -6,7 +6,7 @@ use mesostack::cluster::output;
 
 use crate::{
     crashes::{RESTART, Scenario, kill_after_polls, kill_at_every_poll},
-    test_cluster::{Request, TestCluster, file},
+    test_cluster::{Request, TestCluster, file, stock_settings},
 };
 
 fn with_groups(agents: u16, groups: &[(&str, u16)]) -> String {
@@ -35,7 +35,7 @@ fn expected(groups: &[(&str, &[&str])]) -> BTreeMap<String, Vec<String>> {
 
 #[tokio::test(start_paused = true)]
 async fn groups_grow_and_shrink_with_a_kill_in_between() {
-    let cluster = TestCluster::new().await;
+    let cluster = TestCluster::for_operations(stock_settings()).await;
     let before = with_groups(1, &[("gpu", 1), ("ssd", 2)]);
     cluster.apply(&before).await;
     cluster.assert_complete(&before).await;

@@ -4,6 +4,7 @@ use std::{
     cell::RefCell,
     path::Path,
     sync::{Arc, Mutex},
+    time::Duration,
 };
 
 use async_trait::async_trait;
@@ -16,6 +17,7 @@ use mesostack::{
 };
 use miette::Result;
 use serde_json::Value;
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use crate::{nodes::FakeNodes, test_cluster::TestCluster};
@@ -24,22 +26,43 @@ use crate::{nodes::FakeNodes, test_cluster::TestCluster};
 #[derive(Debug)]
 pub(crate) struct TestCommand {
     nodes: Arc<FakeNodes>,
-    lease_request: LeaseRequest,
+    pub(crate) lease_request: LeaseRequest,
     journals: Arc<Journals>,
     pub(crate) is_dry_run: bool,
+    /// The time for which each question stays open.
+    answers_after: Duration,
     /// The events with their fields, in their order.
     pub(crate) events: RefCell<Vec<(String, Value)>>,
+    /// The texts of the events.
+    pub(crate) shown: RefCell<String>,
     pub(crate) questions: RefCell<Vec<String>>,
     pub(crate) notes: RefCell<String>,
 }
 
 /// The events of all journals.
 #[derive(Debug, Default)]
-struct Journals(Mutex<Vec<Event>>);
+struct Journals {
+    events: Mutex<Vec<Event>>,
+    /// The nodes, if the command destroys them.
+    destroyed: Option<Arc<FakeNodes>>,
+}
+
+impl Journals {
+    /// Lets the masters of a destroyed cluster lose their majority, and their data when the destruction `has_ended`.
+    fn note_destruction(&self, has_ended: bool) {
+        let Some(nodes) = &self.destroyed else { return };
+        let mut voters = nodes.voters.lock().expect("no panic");
+        voters.give_up();
+        if has_ended {
+            voters.forget();
+        }
+    }
+}
 
 impl Listener for Journals {
     fn on_event(&self, event: Event) {
-        self.0.lock().expect("no panic").push(event);
+        self.note_destruction(matches!(event, Event::RunEnded { outcome: Outcome::Done, .. }));
+        self.events.lock().expect("no panic").push(event);
     }
 }
 
@@ -54,10 +77,34 @@ impl TestCommand {
             lease_request: cluster.lease_request(),
             journals: Arc::default(),
             is_dry_run: false,
+            answers_after: Duration::ZERO,
             events: RefCell::default(),
+            shown: RefCell::default(),
             questions: RefCell::default(),
             notes: RefCell::default(),
         }
+    }
+
+    /// Returns a command that destroys the cluster.
+    pub(crate) fn destroying(cluster: &TestCluster) -> Self {
+        let journals = Journals { destroyed: Some(cluster.nodes.clone()), ..Journals::default() };
+        Self { journals: Arc::new(journals), ..Self::of(cluster) }
+    }
+
+    /// Returns a command whose user needs half an hour for each answer. See [`Self::question_is_open`].
+    pub(crate) fn with_slow_user(cluster: &TestCluster) -> Self {
+        Self { answers_after: Duration::from_secs(30 * 60), ..Self::of(cluster) }
+    }
+
+    /// Waits until the user is asked.
+    pub(crate) async fn question_is_open(&self) {
+        for _ in 0..600 {
+            if !self.questions.borrow().is_empty() {
+                return;
+            }
+            sleep(Duration::from_secs(1)).await;
+        }
+        panic!("the user was not asked");
     }
 
     /// Returns an operation on the cluster of a file.
@@ -78,7 +125,7 @@ impl TestCommand {
     /// Lists the finished steps of each journal of a run that succeeded.
     pub(crate) fn journals(&self) -> Vec<Vec<String>> {
         let (mut journals, mut steps) = (Vec::new(), Vec::new());
-        for event in self.journals.0.lock().expect("no panic").iter() {
+        for event in self.journals.events.lock().expect("no panic").iter() {
             match event {
                 Event::RunStarted { .. } => steps.clear(),
                 Event::Done { work, .. } => steps.push(work.0.to_string()),
@@ -107,7 +154,10 @@ impl Command for TestCommand {
         Journal::start(self.journals.clone(), operation.name, &operation.desired.spec, &operation.client)
     }
 
-    fn show(&self, event: &str, fields: &Value, _: &str) -> Result<()> {
+    fn show(&self, event: &str, fields: &Value, text: &str) -> Result<()> {
+        // A plan without steps has no journal.
+        self.journals.note_destruction(fields["steps"].as_array().is_some_and(Vec::is_empty));
+        self.shown.borrow_mut().push_str(text);
         self.events.borrow_mut().push((event.to_owned(), fields.clone()));
         Ok(())
     }
@@ -122,6 +172,9 @@ impl Command for TestCommand {
 
     async fn confirm(&self, question: &str) -> Result<bool> {
         self.questions.borrow_mut().push(question.to_owned());
+        if !self.answers_after.is_zero() {
+            sleep(self.answers_after).await;
+        }
         Ok(true)
     }
 }

@@ -20,7 +20,7 @@ async fn change(cluster: &TestCluster, change: &LoginChange) -> miette::Result<O
 }
 
 /// Lists the names and passwords that all masters have.
-fn logins(cluster: &TestCluster) -> Vec<String> {
+pub(crate) fn logins(cluster: &TestCluster) -> Vec<String> {
     let mut all = cluster.secrets();
     assert_eq!(all.len(), 1, "the masters have different secrets");
     let secrets = Secrets::parse(&all.pop_first().expect("secrets").into()).expect("readable secrets");

@@ -9,6 +9,7 @@ mod bastion;
 mod call_limits;
 mod census;
 mod command;
+mod confirmed_removals;
 mod counts;
 mod crashes;
 mod custom_sizes;

@@ -7,7 +7,7 @@ use mesostack::{
     cluster::{MoveOptions, Plan, inspect},
     operations::upgrade::{self, MaxUnavailable, Options},
 };
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
     command::TestCommand,
@@ -146,17 +146,14 @@ async fn a_full_cluster_is_refused_unless_an_extra_agent_gives_room() {
     cluster.assert_nothing_is_pending().await;
 
     let command = TestCommand::of(&cluster);
-    let mut operation = command.operation(&cluster, cluster.client(), &file(3, 3));
-    operation.desired = cluster.desired(Request::replacing(file(3, 3), "agent-2")).with_moves(surge());
-    let (mut plan, _, observed) =
-        cluster.plan(&cluster.client(), Request::replacing(file(3, 3), "agent-2")).await;
-    inspect(&mut plan, (&operation.desired, &observed), Some(&*cluster.nodes), &[]).await;
+    let before = cluster.machine("mesos-agent-1").await;
+    let replacement = Request::replacing(file(3, 3), "agent-2");
+    let plan =
+        cluster.apply_with_surge(&command, cluster.client(), replacement).await.expect("a replacement");
     assert!(
         plan.to_string().contains("+ extra agent agent-4") && plan.service.instance_losses.is_empty(),
         "{plan}"
     );
-    let before = cluster.machine("mesos-agent-1").await;
-    Box::pin(operation.apply_with_extra_agents(observed, &plan, None)).await.expect("a replacement");
     cluster.assert_instances("/web", 12, 12);
     cluster.assert_nothing_is_pending().await;
     assert_eq!(cluster.machine("mesos-agent-1").await, before);
@@ -242,13 +239,21 @@ async fn the_next_run_lowers_a_raised_number_and_keeps_one_that_the_user_has_cho
 async fn a_killed_upgrade_with_an_extra_agent_is_continued_by_an_apply_or_an_upgrade() {
     let prepared = TestCluster::with_web_servers(10).await;
     prepared.start_application("/pod", Application::new(Pod, 1)).await;
-    for seconds in sample("extra agent", (1..700).step_by(11)) {
+    let copy = async || {
         let cluster = prepared.fork().await;
         cluster.scheduler(|scheduler| scheduler.failing_requests = 5);
-        let _ = timeout(Duration::from_secs(seconds), cluster.upgrade_with(surge(), OPTIONS)).await;
+        cluster
+    };
+    let (undisturbed, started) = (copy().await, Instant::now());
+    undisturbed.upgrade_with(surge(), OPTIONS).await.expect("an upgrade that is not killed");
+    let took = started.elapsed();
+    for (index, part) in sample("extra agent", 1..48).enumerate() {
+        let (cluster, seconds) = (copy().await, took.as_secs() * part / 50);
+        let ended = timeout(Duration::from_secs(seconds), cluster.upgrade_with(surge(), OPTIONS)).await;
+        assert!(ended.is_err(), "the upgrade ended before its kill after {seconds} s: {ended:?}");
         sleep(RESTART).await;
         assert_eq!(cluster.plan_with_effects(file(3, 3)).await.obstacles, [], "{seconds}");
-        match seconds % 2 {
+        match index % 2 {
             0 => cluster
                 .upgrade_with(surge(), OPTIONS)
                 .await

@@ -28,7 +28,7 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     counts::note,
     crashes::{kill_after_polls, seeds},
-    test_cluster::{Request, TestCluster, file, file_with_bastion},
+    test_cluster::{Request, TestCluster, file, file_with_bastion, stock_settings},
     transport::{CallObserver, NetworkFaults, TestTransport},
 };
 
@@ -320,7 +320,7 @@ impl CallObserver for RunObserver {
 /// Two or three operators work on a cluster, with wrong clocks, network faults and random kills. Then a last run
 /// completes the cluster.
 async fn interleave(seed: u64) -> (usize, usize, usize) {
-    let cluster = TestCluster::new().await;
+    let cluster = TestCluster::for_operations(stock_settings()).await;
     let referee = Arc::new(LeaseReferee::default());
     let mut random = StdRng::seed_from_u64(seed);
     let operators = random.random_range(2..=3);

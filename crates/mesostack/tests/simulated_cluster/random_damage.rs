@@ -19,7 +19,7 @@ use crate::{
     census::resources_by_id,
     counts::note,
     crashes::{RESTART, kill_after_polls, seeds},
-    test_cluster::{TestCluster, file, file_with_bastion},
+    test_cluster::{TestCluster, file, file_with_bastion, stock_settings},
 };
 
 /// A manual change to the zone.
@@ -288,7 +288,7 @@ async fn run_scenario(seed: u64) {
     let size = (random.random_range(1..=5), random.random_range(0..=8));
     let before = (random.random_range(1..=size.0), random.random_range(0..=size.1));
     let (had_bastion, bastion) = (random.random(), random.random());
-    let cluster = TestCluster::new().await;
+    let cluster = TestCluster::for_operations(stock_settings()).await;
     cluster.nodes.masters_may_restart_together.store(true, std::sync::atomic::Ordering::Relaxed);
     cluster.nodes.voters.lock().expect("no panic").unchecked = true;
     let masters = before.0;

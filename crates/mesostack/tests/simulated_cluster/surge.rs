@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use cloudstack::{
-    Id, JobLength,
+    Client, Id, JobLength,
     resource::{CreateFirewallRule, ListFirewallRules, Protocol},
 };
 use mesos::DefinitionKind::App;
 use mesostack::{
-    cluster::{MoveOptions, RequestedChanges, inspect, plan_keeping_marathon},
+    cluster::{MoveOptions, Plan},
     config::Role,
+    operations::{Operation, apply},
     upgrade::Options,
 };
 use tokio::time::Instant;
@@ -17,14 +18,14 @@ use tokio::time::Instant;
 use crate::{
     command::TestCommand,
     scheduler::Application,
-    test_cluster::{TestCluster, file},
+    test_cluster::{Request, TestCluster, file},
     upgrade::OPTIONS,
 };
 
 impl TestCluster {
     /// Creates a firewall rule that the file does not have.
-    async fn open_other_port(&self, port: u16) -> Id {
-        let (.., observed) = self.plan(&self.client(), file(3, 2)).await;
+    pub(crate) async fn open_other_port(&self, port: u16) -> Id {
+        let (.., observed) = self.plan(&self.client(), file(1, 1)).await;
         let rule = CreateFirewallRule::new(&observed.public_address().expect("an address").id, Protocol::Tcp)
             .start_port(port)
             .end_port(port)
@@ -33,29 +34,27 @@ impl TestCluster {
         self.client().run(&rule, JobLength::Short, soon).await.expect("a rule").id
     }
 
-    async fn has_firewall_rule(&self, id: &Id) -> bool {
+    pub(crate) async fn has_firewall_rule(&self, id: &Id) -> bool {
         self.client().list(&ListFirewallRules::new()).await.expect("a list").iter().any(|rule| rule.id == *id)
     }
 
-    /// Replaces agent-1 of a full cluster with `--surge`. `meanwhile` happens after the plan was shown.
-    async fn replace_with_surge(
+    /// Runs `apply` or `replace` with `--surge`, and returns the confirmed plan.
+    pub(crate) async fn apply_with_surge(
         &self,
-        prune: bool,
-        meanwhile: impl Future<Output = ()>,
-    ) -> miette::Result<()> {
-        let command = TestCommand::of(self);
-        let mut operation = command.operation(self, self.client(), &file(3, 2));
-        let replace = ["agent-1".parse().expect("a name")].into();
-        let changes = RequestedChanges { replace, prune, ..RequestedChanges::default() };
-        operation.desired = operation.desired.with_changes(changes).with_moves(MoveOptions::new(true, false));
-        let mut observed =
-            mesostack::cluster::Observed::read(&self.client(), &operation.desired).await.expect("lists");
-        let mut plan = plan_keeping_marathon(&operation.desired, &mut observed);
-        inspect(&mut plan, (&operation.desired, &observed), Some(&*self.nodes), &[]).await;
-        assert_eq!(plan.service.extra_agents.len(), 1, "{plan}");
-        meanwhile.await;
-        Box::pin(operation.apply_with_extra_agents(observed, &plan, None)).await.map(drop)
+        command: &TestCommand,
+        client: Client,
+        request: Request,
+    ) -> miette::Result<Plan> {
+        let desired = self.desired(&request).with_moves(MoveOptions::new(true, false));
+        let operation = Operation { desired, ..command.operation(self, client, &request.file) };
+        let outcome = Box::pin(apply::apply(&operation, apply::Request::default())).await?;
+        Ok(outcome.expect("a confirmation").planned.plan)
     }
+}
+
+/// Returns a file whose agents are in a rack. Another rack gives them new ids, so their tasks have to move.
+pub(crate) fn in_rack(rack: &str) -> String {
+    format!("{}[mesos.agent]\nattributes = \"rack:{rack}\"\n", file(1, 2))
 }
 
 #[tokio::test(start_paused = true)]
@@ -66,7 +65,9 @@ async fn surge_gives_a_missing_master_the_marathon_of_the_other_masters() {
     cluster.build_newer_image("mesos-agent-2", "1.11.30").await;
     cluster.start_application("/web", Application::new(App, 8)).await;
     cluster.destroy_machine("mesos-master-3").await;
-    cluster.replace_with_surge(false, async {}).await.expect("a replacement");
+    let (command, request) = (TestCommand::of(&cluster), Request::replacing(file(3, 2), "agent-1"));
+    let plan = cluster.apply_with_surge(&command, cluster.client(), request).await.expect("a replacement");
+    assert_eq!(plan.service.extra_agents.len(), 1, "{plan}");
     assert_eq!(
         [cluster.image_of("master-3").await, cluster.image_of("agent-1").await],
         [running.clone(), running]
@@ -76,17 +77,23 @@ async fn surge_gives_a_missing_master_the_marathon_of_the_other_masters() {
 
 #[tokio::test(start_paused = true)]
 async fn surge_prunes_only_what_the_confirmed_plan_has_shown() {
-    let cluster = TestCluster::with_upgrade_model(&file(3, 2)).await;
+    let cluster = TestCluster::running(&in_rack("a")).await;
     cluster.start_application("/web", Application::new(App, 8)).await;
-    let (shown, mut unshown) = (cluster.open_other_port(9001).await, None);
-    let meanwhile = async { unshown = Some(cluster.open_other_port(9002).await) };
-    let refused = cluster.replace_with_surge(true, meanwhile).await.expect_err("a refusal").to_string();
+    let shown = cluster.open_other_port(9001).await;
+    let prune = async |command| {
+        cluster.apply_with_surge(command, cluster.client(), Request::pruned(in_rack("b"))).await
+    };
+    let (slow, quick) = (TestCommand::with_slow_user(&cluster), TestCommand::of(&cluster));
+    let (refused, unshown) = tokio::join!(prune(&slow), async {
+        slow.question_is_open().await;
+        cluster.open_other_port(9002).await
+    });
+    let refused = refused.expect_err("a refusal").to_string();
     assert!(refused.contains("9002") && !refused.contains("9001"), "{refused}");
-    let unshown = unshown.expect("a rule");
     assert!(cluster.has_firewall_rule(&unshown).await);
 
-    cluster.replace_with_surge(true, async {}).await.expect("a plan that shows both rules");
+    prune(&quick).await.expect("a plan that shows both rules");
     assert!(!cluster.has_firewall_rule(&shown).await && !cluster.has_firewall_rule(&unshown).await);
-    cluster.assert_complete(file(3, 2)).await;
+    cluster.assert_complete(in_rack("b")).await;
     cluster.assert_instances("/web", 8, 8);
 }

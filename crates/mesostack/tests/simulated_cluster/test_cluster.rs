@@ -23,18 +23,21 @@ use mesostack::{
         Applied, Context, Desired, Limits, Observed, OperatorKey, Plan, RequestedChanges, Unfinished, apply,
         host_key_tag,
         lease::{self, Holder, Lease, LeaseError, LeaseRequest},
-        plan, plan_destruction, plan_keeping_marathon,
+        plan_destruction, plan_keeping_marathon,
     },
     config::{Document, NodeName},
     events::NullListener,
+    operations::{self, Operation},
 };
 use remote::Identity;
 use secrecy::ExposeSecret;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
+    command::TestCommand,
     nodes::FakeNodes,
     transport::{NetworkFaults, TestTransport},
+    upgrade::Stopped,
 };
 
 /// The operator's key, which all tests share: otherwise two zones could not be compared.
@@ -333,7 +336,7 @@ impl TestCluster {
         Context { stop: lease.stop().clone(), ..self.context(lease.client(), desired, observed) }
     }
 
-    /// Plans and applies a request.
+    /// Plans and applies a request without the driver. No inspection refuses the plan, so that tests reach the steps' own checks.
     pub(crate) async fn apply_over(
         &self,
         client: Client,
@@ -399,7 +402,9 @@ impl TestCluster {
             .unwrap_or_else(|error| panic!("{error}: {:#?}", error.failures))
     }
 
-    /// Applies a request, or destroys the cluster without one. Returns the error as text.
+    /// Runs `apply` with a request, or `destroy` without one, through the driver of the program. Returns the error as text.
+    ///
+    /// The driver sets up no simulated machines, so `apply` needs a zone of [`Self::for_operations`].
     pub(crate) async fn try_run(
         &self,
         client: Client,
@@ -416,40 +421,15 @@ impl TestCluster {
         then: Option<&Request>,
         file: &Request,
     ) -> Result<(), String> {
-        let run = async |lease: &Lease| self.try_run_under_lease(lease, then, file).await;
-        let ended = self.with_lease(&client, lease_request, run).await;
-        ended.map_err(|error| error.to_string())?
-    }
-
-    async fn try_run_under_lease(
-        &self,
-        lease: &Lease,
-        then: Option<&Request>,
-        file: &Request,
-    ) -> Result<(), String> {
-        let client = lease.client();
-        let desired = self.desired(then.unwrap_or(file));
-        let (plan, observed) = match then {
-            Some(_) => {
-                let observed = Observed::read(&client, &desired).await.map_err(|error| error.to_string())?;
-                (plan(&desired, &observed), observed)
-            }
-            None => {
-                lease.expect_leftover_groups();
-                self.nodes.voters.lock().expect("no panic").give_up();
-                let observed = Observed::read_existing(&client, &desired).await;
-                let observed = observed.map_err(|error| error.to_string())?;
-                (plan_destruction(&desired, &observed), observed)
-            }
-        };
-        if !plan.obstacles.is_empty() {
-            return Err(plan.to_string());
-        }
-        let ended = apply(&plan, &self.context_of(lease, desired, observed)).await;
-        if then.is_none() && ended.is_ok() {
-            self.nodes.voters.lock().expect("no panic").forget();
-        }
-        ended.map(|_| ()).map_err(|unfinished| format!("{unfinished}: {:?}", unfinished.failures))
+        let mut command = if then.is_some() { TestCommand::of(self) } else { TestCommand::destroying(self) };
+        command.lease_request = lease_request.clone();
+        let wanted = then.unwrap_or(file);
+        let operation =
+            Operation { desired: self.desired(wanted), ..command.operation(self, client, &wanted.file) };
+        let request = operations::apply::Request { destroys: then.is_none(), ..Default::default() };
+        let ended = Box::pin(operations::apply::apply(&operation, request)).await;
+        ended.map_err(|error| Stopped::from(error).to_string())?.expect("a confirmation");
+        Ok(())
     }
 
     /// The number of the account's resources, by kind.

@@ -27,7 +27,7 @@ use crate::{
 pub(crate) const OPTIONS: Options =
     Options { only: None, canary: 1, max_unavailable: MaxUnavailable::Agents(2), soak: None };
 
-/// The reason why an upgrade has stopped, with the failed steps.
+/// The reason why a command has stopped, with the failed steps.
 #[derive(Debug)]
 pub(crate) struct Stopped(String);
 

@@ -4,8 +4,10 @@ mod at_every_poll;
 mod at_random;
 mod data_disks;
 mod kill;
+mod logins;
 mod operations;
 mod scenario;
+mod surge;
 
 pub(crate) use self::{
     at_every_poll::kill_at_every_poll,

@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use cloudstack::{JobLength, resource::StopVirtualMachine};
+use devcloud::ZoneConfig;
 use tokio::time::{Instant, sleep};
 
 use crate::{
     census::{Census, census, difference},
-    test_cluster::{Request, TestCluster, file},
+    test_cluster::{Request, TestCluster, file, stock_settings},
     transport::NetworkFaults,
 };
 
@@ -93,8 +94,8 @@ impl Scenario {
 
     /// Creates the cluster before the run that is killed.
     pub(super) async fn prepare(&self) -> TestCluster {
-        let cluster =
-            if self.may_expunge { TestCluster::with_expunge().await } else { TestCluster::new().await };
+        let settings = ZoneConfig { users_may_expunge: self.may_expunge, ..stock_settings() };
+        let cluster = TestCluster::for_operations(settings).await;
         cluster.nodes.voters.lock().expect("no panic").highest_leads_zookeeper = self.highest_leads;
         for before in &self.before {
             cluster.apply(before).await;
