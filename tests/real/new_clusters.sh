@@ -16,7 +16,7 @@ part_first_applies() {
 # This program finds nothing to change in a cluster that the program RELEASED has made.
 part_released() {
     : "${RELEASED:?set it to the path of an earlier mesostack program}"
-    write_file 3 3 'agent_data_disk = "2GB"' '[[cluster.group]]' 'name = "other"' 'agents = 1' \
+    write_file 3 1 'agent_data_disk = "2GB"' '[[cluster.group]]' 'name = "other"' 'agents = 1' \
         '[mesos.agent]' 'resources = { mem = "1GB" }' '[tasks]' 'limits = false' 'docker = false' \
         '[ingress]' "allow = [\"198.18.$number.1\"]"
     need "image build by the released program" build_image "$RELEASED"
