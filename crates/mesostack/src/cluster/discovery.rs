@@ -22,19 +22,19 @@ mod data_disks;
 mod given_address;
 mod key_pairs;
 mod names;
+mod network;
 mod project;
 mod removed;
 mod root_disks;
 pub(crate) mod suitable;
 
 use cloudstack::{
-    Client, Id, ListCommand, is_same_name,
+    Client, Id, ListCommand,
     resource::{self, *},
 };
-use futures::{future, try_join};
+use futures::{TryFutureExt, future, try_join};
 
 pub(super) use self::catalogue::read_for_validation;
-use self::key_pairs::KeyPairs;
 pub use self::{adoption::NetworkChoice, catalogue::find_zone, project::in_project};
 pub(crate) use self::{
     build_disk::BuildDisk,
@@ -45,11 +45,8 @@ use super::{
     convert,
     desired::Desired,
     error::Error,
-    record::{is_left_network, templates::is_simulator},
-    state::{
-        AffinityGroup, Catalogue, LoadBalancerRule, Network, Observed, ResourceRef, RulesBeingRemoved,
-        identity,
-    },
+    record::templates::is_simulator,
+    state::{AffinityGroup, Catalogue, LoadBalancerRule, Observed, RulesBeingRemoved, identity},
 };
 use crate::config::AntiAffinity;
 
@@ -72,74 +69,47 @@ impl Observed {
     /// # Errors
     /// The API keys are rejected, or a list call fails.
     pub async fn read_existing(client: &Client, desired: &Desired) -> Result<Self, Error> {
-        let (networks, key_pairs) =
-            try_join!(list_all(client, ListNetworks::new()), KeyPairs::read(client, desired))?;
-        let FoundNetworks {
-            network,
-            duplicate_networks,
-            networks_of_same_name,
-            owner_of_same_name,
-            zone_with_same_cluster_name,
-            zone,
-            left_networks,
-        } = find_network(desired, networks)?;
-        let mut observed = match network {
-            Some(network) => Self::read_machines(client, desired, network).await?,
-            None => Self::read_without_network(client, desired, zone).await?,
-        };
-        observed.removed.networks = left_networks;
-        Ok(Self {
-            data_disks: data_disks::read(client, desired, &observed).await?,
-            given_address: given_address::read(client, desired, &observed).await?,
-            key_pair: key_pairs.fingerprint,
-            key_registered_as: key_pairs.other_name,
-            duplicate_networks,
-            networks_of_same_name,
-            owner_of_same_name,
-            zone_with_same_cluster_name,
-            ..observed
-        })
-    }
-
-    /// Reads what can remain of a cluster without a network. `zone` is the configured zone, if one of the
-    /// account's networks is in it.
-    async fn read_without_network(
-        client: &Client,
-        desired: &Desired,
-        zone: Option<ResourceRef>,
-    ) -> Result<Self, Error> {
-        let zones = async {
-            match zone {
-                Some(_) => Ok(Vec::new()),
-                None => list_all(client, ListZones::new()).await,
+        let mut observed = Self::read_network_and_key_pair(client, desired).await?;
+        if let Some(id) = observed.network.as_ref().map(|network| &network.reference.id) {
+            let (machines, addresses) = try_join!(
+                list_all(client, ListVirtualMachines::new().network_id(id)),
+                list_all(client, ListPublicIpAddresses::new().associated_network_id(id)),
+            )?;
+            observed.affinity_group = find_affinity_group(client, desired, &machines).await?;
+            observed.add_machines_and_addresses(machines, &mut Vec::new(), addresses);
+        } else {
+            // Another network of the account may have named the zone.
+            let zones = list_zones_unless(client, observed.catalogue.zone.is_some());
+            let (affinity_group, zones) = try_join!(list_affinity_group(client, desired), zones)?;
+            observed.affinity_group = affinity_group;
+            if observed.catalogue.zone.is_none() {
+                observed.catalogue.look_up_zone(&desired.spec.cloud.zone, &zones);
             }
-        };
-        let (affinity_group, zones) = try_join!(list_affinity_group(client, desired), zones)?;
-        let mut catalogue = Catalogue::default();
-        match zone {
-            Some(zone) => catalogue.zone = Some(zone),
-            None => catalogue.look_up_zone(&desired.spec.cloud.zone, &zones),
         }
-        Ok(Self { affinity_group, catalogue, ..Self::default() })
+        observed.data_disks = data_disks::read(client, desired, &observed).await?;
+        observed.given_address = given_address::read(client, desired, &observed).await?;
+        Ok(observed)
     }
 
-    /// Reads the network's machines and addresses, without its rules.
-    async fn read_machines(client: &Client, desired: &Desired, network: Network) -> Result<Self, Error> {
-        let id = &network.reference.id;
-        let (mut machines, addresses) = try_join!(
-            list_all(client, ListVirtualMachines::new().network_id(id)),
-            list_all(client, ListPublicIpAddresses::new().associated_network_id(id)),
-        )?;
-        let affinity_group = find_affinity_group(client, desired, &machines).await?;
-        Ok(Self {
-            removed: removed::take(&mut machines, &mut Vec::new(), &network),
-            is_simulated: machines.iter().any(|machine| is_simulator(&machine.hypervisor)),
-            machines: convert::virtual_machines(machines, &network),
-            public_addresses: addresses.into_iter().filter_map(convert::address).collect(),
-            affinity_group,
-            network: Some(network),
-            ..Self::default()
-        })
+    /// Finds the cluster's network and the file's key pair, in 2 calls.
+    async fn read_network_and_key_pair(client: &Client, desired: &Desired) -> Result<Self, Error> {
+        let (networks, key_pairs) =
+            try_join!(list_all(client, ListNetworks::new()), list_all(client, ListSshKeyPairs::new()))?;
+        Ok(network::find(desired, networks)?.with_key_pairs(desired, key_pairs))
+    }
+
+    /// Adds the machines and the addresses of the network. Takes the rules of retired machines out of `forwards`.
+    fn add_machines_and_addresses(
+        &mut self,
+        mut machines: Vec<VirtualMachine>,
+        forwards: &mut Vec<PortForwardingRule>,
+        addresses: Vec<PublicIpAddress>,
+    ) {
+        let Some(network) = &self.network else { return };
+        removed::take(&mut machines, forwards, network, &mut self.removed);
+        self.is_simulated = machines.iter().any(|machine| is_simulator(&machine.hypervisor));
+        self.machines = convert::virtual_machines(machines, network);
+        self.public_addresses = addresses.into_iter().filter_map(convert::address).collect();
     }
 
     /// Reads everything that the first round did not.
@@ -150,37 +120,22 @@ impl Observed {
         made_from: &TemplatesAndOfferings,
     ) -> Result<Self, Error> {
         let spec = &desired.spec;
-        let ClusterResources {
-            network,
-            duplicate_networks,
-            networks_of_same_name,
-            owner_of_same_name,
-            zone_with_same_cluster_name,
-            balancers,
-            key_pairs,
-        } = existing;
+        let ClusterResources { mut observed, balancers } = existing;
         let mut catalogue = Catalogue::default();
-        let mut observed = match network {
-            Some(network) => {
-                let zone = network.zone.clone();
-                let mut observed = Self::read_network(client, desired, network, balancers).await?;
+        match observed.network.as_ref().map(|network| (network.reference.id.clone(), network.zone.clone())) {
+            Some((id, zone)) => {
+                observed.read_network(client, desired, &id, balancers).await?;
                 observed.read_root_disks(client, desired).await?;
                 if adds_resources(&desired.with_existing_agents(&observed), &observed) {
                     let needs_address = observed.public_address().is_none();
                     observed.allowance = account::allowance(client, Some(&zone.id), needs_address).await?;
                 }
                 catalogue.zone = Some(zone);
-                observed
             }
             None => {
                 // Templates name their zone, so zones need not be listed.
                 let zone = zone_in_templates(&spec.cloud.zone, &made_from.templates);
-                let zones = async {
-                    match zone {
-                        Some(_) => Ok(Vec::new()),
-                        None => list_all(client, ListZones::new()).await,
-                    }
-                };
+                let zones = list_zones_unless(client, zone.is_some());
                 let zone_id = zone.as_ref().map(|zone| &zone.id);
                 let mut for_zone = ListNetworkOfferings::new();
                 for_zone.zone_id = zone_id.cloned();
@@ -206,9 +161,9 @@ impl Observed {
                 } else {
                     catalogue.look_up_network_offering(&spec.network, &network_offerings);
                 }
-                Self { allowance, ..Self::default() }
+                observed.allowance = allowance;
             }
-        };
+        }
         let TemplatesAndOfferings { templates, offerings } = made_from;
         catalogue.look_up_offering("cluster.master_offering", &spec.cluster.master_offering, offerings);
         for (path, offering) in spec.cluster.agent_offerings() {
@@ -225,29 +180,23 @@ impl Observed {
         observed.catalogue = catalogue;
         observed.data_disks = data_disks::read_with_offerings(client, desired, &observed).await?;
         observed.given_address = given_address::read(client, desired, &observed).await?;
-        observed.key_pair = key_pairs.fingerprint;
-        observed.key_registered_as = key_pairs.other_name;
-        observed.networks_of_same_name = networks_of_same_name;
-        observed.owner_of_same_name = owner_of_same_name;
-        observed.zone_with_same_cluster_name = zone_with_same_cluster_name;
-        observed.duplicate_networks = duplicate_networks;
         Ok(observed)
     }
 
     /// Reads the network's contents in one round. `balancers` are the account's load balancer rules.
     async fn read_network(
+        &mut self,
         client: &Client,
         desired: &Desired,
-        network: Network,
+        id: &Id,
         balancers: Vec<resource::LoadBalancerRule>,
-    ) -> Result<Self, Error> {
-        let id = &network.reference.id;
+    ) -> Result<(), Error> {
         let balancers = balancers.into_iter().filter(|rule| rule.network_id == *id);
         let balancers = future::try_join_all(balancers.map(|rule| load_balancer_rule(client, desired, rule)));
         let forwards = desired.machines.iter().filter(|machine| machine.node.ssh_port.is_some()).count();
         let (on_network, forwarded) =
             (ListVirtualMachines::new().network_id(id), ListPortForwardingRules::new().network_id(id));
-        let (mut machines, addresses, firewall, egress, mut forwards, balancers) = try_join!(
+        let (machines, addresses, firewall, egress, mut forwards, balancers) = try_join!(
             client.list_with_size_hint(&on_network, desired.machines.len()),
             list_all(client, ListPublicIpAddresses::new().associated_network_id(id)),
             list_all(client, ListFirewallRules::new().network_id(id)),
@@ -255,77 +204,43 @@ impl Observed {
             client.list_with_size_hint(&forwarded, forwards),
             balancers,
         )?;
-        let group = find_affinity_group(client, desired, &machines).await?;
-        let removed = removed::take(&mut machines, &mut forwards, &network);
-        let observed = Self {
-            replaces_adopted_rules: network.record().adopted_address().is_some()
-                && desired.changes.replace_rules,
-            removed,
-            is_simulated: machines.iter().any(|machine| is_simulator(&machine.hypervisor)),
-            machines: convert::virtual_machines(machines, &network),
-            public_addresses: addresses.into_iter().filter_map(convert::address).collect(),
-            affinity_group: group,
-            network: Some(network),
-            ..Self::default()
-        };
-        let ours = observed.public_address().map(|address| address.id.clone());
+        self.affinity_group = find_affinity_group(client, desired, &machines).await?;
+        self.add_machines_and_addresses(machines, &mut forwards, addresses);
+        self.replaces_adopted_rules =
+            self.record().adopted_address().is_some() && desired.changes.replace_rules;
+        let ours = self.public_address().map(|address| address.id.clone());
         let range = desired.range();
         let (going, firewall): (Vec<_>, Vec<_>) =
             firewall.into_iter().partition(|rule| convert::is_being_removed(&rule.state));
         let (going_forwards, forwards): (Vec<_>, Vec<_>) =
             forwards.into_iter().partition(|rule| convert::is_being_removed(&rule.state));
         let firewall_rule = |rule| convert::firewall_rule(rule, ours.as_ref());
-        let going = RulesBeingRemoved {
+        self.rules_being_removed = RulesBeingRemoved {
             firewall_rules: going.into_iter().map(firewall_rule).collect(),
             port_forwarding_rules: going_forwards.into_iter().map(convert::port_forwarding_rule).collect(),
         };
-        Ok(Self {
-            rules_being_removed: going,
-            firewall_rules: firewall.into_iter().map(firewall_rule).collect(),
-            egress_rules: egress.into_iter().filter_map(|rule| convert::egress_rule(rule, range)).collect(),
-            port_forwarding_rules: forwards.into_iter().map(convert::port_forwarding_rule).collect(),
-            load_balancer_rules: balancers.into_iter().flatten().collect(),
-            ..observed
-        })
+        self.firewall_rules = firewall.into_iter().map(firewall_rule).collect();
+        self.egress_rules = egress.into_iter().filter_map(|rule| convert::egress_rule(rule, range)).collect();
+        self.port_forwarding_rules = forwards.into_iter().map(convert::port_forwarding_rule).collect();
+        self.load_balancer_rules = balancers.into_iter().flatten().collect();
+        Ok(())
     }
 }
 
 /// First round: the resources that show whether the cluster exists. 3 calls.
 struct ClusterResources {
-    network: Option<Network>,
-    duplicate_networks: Vec<Id>,
-    networks_of_same_name: Vec<Id>,
-    owner_of_same_name: Option<String>,
-    zone_with_same_cluster_name: Option<ResourceRef>,
+    /// The cluster with its network and its key pair, and nothing else yet.
+    observed: Observed,
     /// Load balancer rules in all networks of the account.
     balancers: Vec<resource::LoadBalancerRule>,
-    key_pairs: KeyPairs,
 }
 
 impl ClusterResources {
     async fn read(client: &Client, desired: &Desired) -> Result<Self, Error> {
-        let (networks, balancers, key_pairs) = try_join!(
-            list_all(client, ListNetworks::new()),
-            list_all(client, ListLoadBalancerRules::new()),
-            KeyPairs::read(client, desired),
-        )?;
-        let FoundNetworks {
-            network,
-            duplicate_networks,
-            networks_of_same_name,
-            owner_of_same_name,
-            zone_with_same_cluster_name,
-            ..
-        } = find_network(desired, networks)?;
-        Ok(Self {
-            network,
-            duplicate_networks,
-            networks_of_same_name,
-            owner_of_same_name,
-            zone_with_same_cluster_name,
-            balancers,
-            key_pairs,
-        })
+        let balancers = list_all(client, ListLoadBalancerRules::new()).err_into();
+        let (observed, balancers) =
+            try_join!(Observed::read_network_and_key_pair(client, desired), balancers)?;
+        Ok(Self { observed, balancers })
     }
 }
 
@@ -360,75 +275,9 @@ async fn list_all<C: ListCommand>(client: &Client, command: C) -> Result<Vec<C::
     client.list(&command).await
 }
 
-#[derive(Debug, Default)]
-struct FoundNetworks {
-    network: Option<Network>,
-    duplicate_networks: Vec<Id>,
-    networks_of_same_name: Vec<Id>,
-    owner_of_same_name: Option<String>,
-    /// Another zone with a network of a cluster of this name.
-    zone_with_same_cluster_name: Option<ResourceRef>,
-    /// The configured zone, as one of the networks in it names it.
-    zone: Option<ResourceRef>,
-    /// Networks that destroyed clusters of this name have left in the zone.
-    left_networks: Vec<ResourceRef>,
-}
-
-/// Finds the cluster's network among those of the account.
-///
-/// The network has the cluster's tag. A run that was interrupted before it wrote the tag leaves a network
-/// with the cluster's name and display text. Further networks of that kind are duplicates: something between
-/// client and server repeated the call.
-fn find_network(desired: &Desired, networks: Vec<resource::Network>) -> Result<FoundNetworks, Error> {
-    let spec = &desired.spec;
-    let mut found = FoundNetworks::default();
-    let mut described = Vec::new();
-    for network in networks {
-        let is_left = is_left_network(&network, desired.cluster());
-        let (network, display_text) = (convert::network(&network), network.display_text);
-        if is_left {
-            found.left_networks.extend(network.zone.matches(&spec.cloud.zone).then_some(network.reference));
-            continue;
-        }
-        if !network.zone.matches(&spec.cloud.zone) {
-            let ours = match network.record().cluster() {
-                Some(cluster) => cluster == desired.cluster(),
-                None => display_text == identity::description(desired.cluster()),
-            };
-            if ours {
-                found.zone_with_same_cluster_name = Some(network.zone);
-            }
-            continue;
-        }
-        found.zone.get_or_insert_with(|| network.zone.clone());
-        let same_name = is_same_name(&network.reference.name, &spec.network.name);
-        match (network.record().cluster(), &found.network) {
-            (Some(cluster), Some(other)) if cluster == desired.cluster() => {
-                return Err(Error::DuplicateNetworks {
-                    cluster: desired.cluster().to_owned(),
-                    first: other.reference.id.clone(),
-                    second: network.reference.id,
-                });
-            }
-            (Some(cluster), None) if cluster == desired.cluster() => found.network = Some(network),
-            (None, _) if same_name && display_text == identity::description(desired.cluster()) => {
-                described.push(network);
-            }
-            (owner, _) if same_name => {
-                if found.networks_of_same_name.is_empty() {
-                    found.owner_of_same_name = owner.map(str::to_owned);
-                }
-                found.networks_of_same_name.push(network.reference.id);
-            }
-            _ => {}
-        }
-    }
-    // All runs choose the same network.
-    described.sort_by(|one, other| one.reference.id.as_str().cmp(other.reference.id.as_str()));
-    let mut described = described.into_iter();
-    found.network = found.network.or_else(|| described.next());
-    found.duplicate_networks = described.map(|network| network.reference.id).collect();
-    Ok(found)
+/// Lists the zones, unless the cluster's zone is known already.
+async fn list_zones_unless(client: &Client, is_known: bool) -> Result<Vec<Zone>, cloudstack::Error> {
+    if is_known { Ok(Vec::new()) } else { list_all(client, ListZones::new()).await }
 }
 
 /// Returns the masters' affinity group. Its members name it, so it is looked up only if there are none.

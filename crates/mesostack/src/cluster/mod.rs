@@ -33,6 +33,8 @@ mod state;
 mod steps;
 #[cfg(test)]
 mod test_model;
+#[cfg(test)]
+mod tests;
 mod validation;
 mod volumes;
 
@@ -42,9 +44,9 @@ pub(crate) use self::discovery::{
     unsuitable, zone_in_templates,
 };
 pub(crate) use self::planner::{plan_upgrade_tags, root_disk_obstacles, upgrade_target_remark};
-pub(crate) use self::record::{Record, Soak, data_disks, host_name_of, tags_of, templates};
+pub(crate) use self::record::{Record, Soak, builds, data_disks, host_name_of, tags_of, templates};
 pub(crate) use self::service::resources_of_other_frameworks;
-pub(crate) use self::state::{build_id, identity::node_of};
+pub(crate) use self::state::identity::node_of;
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use cloudstack::{Client, Id, resource::*};
 use futures::try_join;
 
-use super::{ClusterResources, TemplatesAndOfferings, key_pairs::KeyPairs, list_all};
+use super::{ClusterResources, TemplatesAndOfferings, list_all};
 use crate::cluster::{
     convert,
     desired::Desired,
@@ -42,7 +42,7 @@ impl Observed {
         let existing = async {
             let (networks, balancers) =
                 (list_all(client, ListNetworks::new()), list_all(client, ListLoadBalancerRules::new()));
-            Ok(try_join!(networks, balancers, KeyPairs::read(client, desired))?)
+            Ok(try_join!(networks, balancers, list_all(client, ListSshKeyPairs::new()))?)
         };
         let ((networks, balancers, key_pairs), made_from) =
             try_join!(existing, TemplatesAndOfferings::read(client))?;
@@ -68,15 +68,8 @@ impl Observed {
         };
         let unchanged = network.clone();
         network.change_record(&[Entry::AdoptedAddress(&address).tag()], &[]);
-        let existing = ClusterResources {
-            network: Some(network),
-            duplicate_networks: Vec::new(),
-            networks_of_same_name: Vec::new(),
-            owner_of_same_name: None,
-            zone_with_same_cluster_name: None,
-            balancers,
-            key_pairs,
-        };
+        let observed = Self { network: Some(network), ..Self::default() }.with_key_pairs(desired, key_pairs);
+        let existing = ClusterResources { observed, balancers };
         let mut observed = Self::read_details(client, desired, existing, &made_from).await?;
         observed.set_root_disks(&volumes);
         let disks = volumes.iter().filter(|volume| volume.type_ == "DATADISK").map(DataDisk::of);

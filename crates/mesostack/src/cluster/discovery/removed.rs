@@ -11,14 +11,15 @@ use crate::cluster::{
 };
 
 /// Takes the retired and the destroyed machines out of a network's machines, and the rules of retired ones out of `forwards`.
+/// Adds them to `found`.
 ///
 /// Users do not see a destroyed machine. A rule that still leads to it shows the address that it keeps.
 pub(super) fn take(
     machines: &mut Vec<VirtualMachine>,
     forwards: &mut Vec<PortForwardingRule>,
     network: &Network,
-) -> Removed {
-    let mut found = Removed::default();
+    found: &mut Removed,
+) {
     let is_destroyed = |machine: &VirtualMachine| machine.state == VirtualMachineState::Destroyed;
     let (gone, others): (Vec<_>, Vec<_>) = std::mem::take(machines)
         .into_iter()
@@ -36,5 +37,4 @@ pub(super) fn take(
     let listed = machines.iter().map(|machine| &machine.id).collect::<BTreeSet<_>>();
     let stale = forwards.iter().filter(|rule| !listed.contains(&rule.virtual_machine_id));
     found.kept_addresses.extend(stale.filter_map(|rule| rule.vm_guest_ip));
-    found
 }

@@ -5,7 +5,10 @@ use std::collections::BTreeSet;
 
 use cloudstack::Id;
 
-use crate::cluster::state::{FirewallRule, Observed, PortForwardingRule, build_id::BuildId};
+use crate::cluster::{
+    record::builds::BuildId,
+    state::{FirewallRule, Observed, PortForwardingRule},
+};
 
 /// Machines and ports of image builds in the network.
 #[derive(Clone, Debug, Default)]

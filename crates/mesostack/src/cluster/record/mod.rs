@@ -9,6 +9,7 @@
 //!
 //! [`Observed::roster`]: super::Observed::roster
 
+pub(crate) mod builds;
 pub(crate) mod data_disks;
 mod display_names;
 mod entry;

@@ -1,7 +1,6 @@
 //! Plain data about a cluster and its cloud. These modules import nothing else of `cluster`.
 
 mod allowance;
-pub(crate) mod build_id;
 mod data_disks;
 mod first_few;
 mod given_address;

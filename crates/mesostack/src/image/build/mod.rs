@@ -39,9 +39,8 @@ use tokio_util::sync::CancellationToken;
 pub use access::{Failure, MachineAccess, OnLine, ScriptOutcome, Shell, Ssh};
 pub(crate) use graph::typical_duration;
 pub use options::{AskOperator, OnError, Options};
-pub use temporary::Purpose;
 
-pub use crate::cluster::build_id::{BuildId, InvalidBuildId};
+pub use crate::cluster::builds::{BuildId, InvalidBuildId, Purpose};
 pub(super) use unattended::check_user_data;
 
 use self::{

@@ -1,20 +1,11 @@
-//! Names and descriptions of a build's temporary resources.
-//!
-//! The leftovers of a killed build have to be found without a local file. Tags are no solution: they need a
-//! second call, and a build killed before it would leave an unknown resource. The name and the description
-//! are part of the create call. They record the operator, the longest duration and the ports that were opened
-//! on a shared address. The server records the creation time.
+//! The local key and the public ports of a build, which follow from the build's id.
 
 use std::{
-    fmt, fs, io,
-    net::Ipv4Addr,
+    fs, io,
     path::{Path, PathBuf},
-    time::Duration,
 };
 
-use serde::Serialize;
-
-pub(super) use crate::cluster::build_id::BuildId;
+pub(super) use crate::cluster::builds::{BuildId, Purpose};
 
 impl BuildId {
     /// Path of the SSH key of a kept build machine.
@@ -43,44 +34,6 @@ impl BuildId {
     }
 }
 
-/// Content of a temporary resource's description.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Purpose {
-    /// Person and host that run the build: `user@host`.
-    pub holder: String,
-    /// Time limit of the build, counted from the creation of the resource.
-    pub lifetime: Duration,
-    /// First of the two ports that were opened for the build on a shared address.
-    pub opened: Option<(Ipv4Addr, u16)>,
-}
-
-impl Purpose {
-    /// Parses a description. Returns `None` for other text.
-    pub fn parse(text: &str) -> Option<Self> {
-        let rest = text.strip_prefix("temporary, for an image build by ")?;
-        let (holder, rest) = rest.split_once(" of at most ")?;
-        let (seconds, rest) = rest.split_once(" s")?;
-        let opened = rest.strip_prefix(" with ports of ").and_then(|rest| {
-            let (address, port) = rest.split_once(" from ")?;
-            Some((address.parse().ok()?, port.parse().ok()?))
-        });
-        Some(Self { holder: holder.to_owned(), lifetime: Duration::from_secs(seconds.parse().ok()?), opened })
-    }
-}
-
-impl fmt::Display for Purpose {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // The operator's name is the only free text. It must not be confused with the rest.
-        let holder: String =
-            self.holder.chars().map(|c| if c.is_ascii_graphic() { c } else { '_' }).take(64).collect();
-        write!(f, "temporary, for an image build by {holder} of at most {} s", self.lifetime.as_secs())?;
-        if let Some((address, port)) = self.opened {
-            write!(f, " with ports of {address} from {port}")?;
-        }
-        Ok(())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -88,18 +41,6 @@ mod tests {
     use super::*;
 
     proptest! {
-        #[test]
-        fn a_purpose_is_parsed_from_its_description(holder in "[!-~]{1,40}", seconds in 0u64..1_000_000, opened in prop::option::of((any::<u32>(), any::<u16>()))) {
-            let purpose = Purpose {
-                holder,
-                lifetime: Duration::from_secs(seconds),
-                opened: opened.map(|(address, port)| (Ipv4Addr::from(address), port)),
-            };
-            let text = purpose.to_string();
-            prop_assert!(text.len() <= 255);
-            prop_assert_eq!(Purpose::parse(&text), Some(purpose));
-        }
-
         #[test]
         fn ports_lie_in_the_range_for_the_purpose(number in any::<u128>()) {
             let id: BuildId = format!("{number:032x}")[..12].parse().unwrap();

@@ -1,0 +1,71 @@
+//! Finds the cluster's network, and the networks that could be mistaken for it.
+
+use cloudstack::{is_same_name, resource};
+
+use crate::cluster::{
+    convert,
+    desired::Desired,
+    error::Error,
+    record::is_left_network,
+    state::{Observed, identity},
+};
+
+/// Finds the cluster's network among those of the account. The result also has the zone, if a network names it.
+///
+/// The network has the cluster's tag. A run that was interrupted before it wrote the tag leaves a network
+/// with the cluster's name and display text. Further networks of that kind are duplicates: something between
+/// client and server repeated the call.
+pub(super) fn find(desired: &Desired, networks: Vec<resource::Network>) -> Result<Observed, Error> {
+    let spec = &desired.spec;
+    let mut found = Observed::default();
+    let mut described = Vec::new();
+    for network in networks {
+        let is_left = is_left_network(&network, desired.cluster());
+        let (network, display_text) = (convert::network(&network), network.display_text);
+        if is_left {
+            found
+                .removed
+                .networks
+                .extend(network.zone.matches(&spec.cloud.zone).then_some(network.reference));
+            continue;
+        }
+        if !network.zone.matches(&spec.cloud.zone) {
+            let ours = match network.record().cluster() {
+                Some(cluster) => cluster == desired.cluster(),
+                None => display_text == identity::description(desired.cluster()),
+            };
+            if ours {
+                found.zone_with_same_cluster_name = Some(network.zone);
+            }
+            continue;
+        }
+        found.catalogue.zone.get_or_insert_with(|| network.zone.clone());
+        let same_name = is_same_name(&network.reference.name, &spec.network.name);
+        match (network.record().cluster(), &found.network) {
+            (Some(cluster), Some(other)) if cluster == desired.cluster() => {
+                return Err(Error::DuplicateNetworks {
+                    cluster: desired.cluster().to_owned(),
+                    first: other.reference.id.clone(),
+                    second: network.reference.id,
+                });
+            }
+            (Some(cluster), None) if cluster == desired.cluster() => found.network = Some(network),
+            (None, _) if same_name && display_text == identity::description(desired.cluster()) => {
+                described.push(network);
+            }
+            (owner, _) if same_name => {
+                if found.networks_of_same_name.is_empty() {
+                    found.owner_of_same_name = owner.map(str::to_owned);
+                }
+                found.networks_of_same_name.push(network.reference.id);
+            }
+            _ => {}
+        }
+    }
+    // All runs choose the same network.
+    described.sort_by(|one, other| one.reference.id.as_str().cmp(other.reference.id.as_str()));
+    let mut described = described.into_iter();
+    found.network = found.network.or_else(|| described.next());
+    found.duplicate_networks = described.map(|network| network.reference.id).collect();
+    Ok(found)
+}

@@ -1,0 +1,63 @@
+//! The rules of ARCHITECTURE.md that the compiler does not check.
+
+use std::{fs, path::Path};
+
+use regex_lite::Regex;
+
+/// The modules of `cluster`. Each may import only earlier ones.
+const ORDER: &str = "state error engine record convert desired operator_key volumes moves discovery steps plan planner service \
+                     inspection validation graph apply document saved_plan output lease";
+
+/// Lists the product's source files below `folder`: each with its path, and its text without comments and tests.
+fn sources(folder: &Path) -> Vec<(String, String)> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(folder).expect("a folder") {
+        let path = entry.expect("an entry").path();
+        if path.file_stem().is_some_and(|name| name.to_string_lossy().starts_with("test")) {
+            continue;
+        }
+        if path.is_dir() {
+            found.extend(sources(&path));
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            let text = fs::read_to_string(&path).expect("a source file");
+            let lines = text.lines().take_while(|line| !line.ends_with("mod tests {"));
+            let code = lines.filter(|line| !line.trim_start().starts_with("//")).collect::<Vec<_>>();
+            found.push((path.to_string_lossy().into_owned(), code.join("\n")));
+        }
+    }
+    found
+}
+
+#[test]
+fn only_the_record_reads_and_spells_tags() {
+    let raw = Regex::new(concat!(
+        r#"(network|volume|template|machine)\w*(\(\))?\s*\.tags\b|observed\s*\.tag\(|\.display_name\b[^(,]"#,
+        r#"|(Create|Delete|List)Tags::new|"mesostack\.(\{|[a-z]+\.)"#
+    ))
+    .expect("a pattern");
+    let (inside, outside): (Vec<_>, Vec<_>) =
+        sources(Path::new("src")).into_iter().partition(|(path, _)| path.starts_with("src/cluster/record/"));
+    assert!(inside.iter().any(|(_, code)| raw.is_match(code)), "the pattern finds nothing");
+    let uses =
+        outside.iter().filter_map(|(path, code)| Some(format!("{path}: {}", raw.find(code)?.as_str())));
+    assert_eq!(uses.collect::<Vec<_>>(), [] as [String; 0]);
+}
+
+#[test]
+fn the_modules_of_the_cluster_import_each_other_in_one_direction() {
+    let order = ORDER.split(' ').collect::<Vec<_>>();
+    let first_segment = Regex::new(r"(?:cluster::|super::|[{,]\s*)(\w+)::").expect("a pattern");
+    let mut wrong = Vec::new();
+    for (path, code) in
+        sources(Path::new("src/cluster")).into_iter().filter(|(path, _)| path != "src/cluster/mod.rs")
+    {
+        let module = path.split(['/', '.']).nth(2).expect("a module");
+        let position = order.iter().position(|other| *other == module).expect(module);
+        // A module can have a part with the name of a later module.
+        let is_part = |name: &str| Path::new(&format!("src/cluster/{module}/{name}.rs")).exists();
+        let named = first_segment.captures_iter(&code).map(|found| found[1].to_owned());
+        let later = named.filter(|name| order[position + 1..].contains(&name.as_str()) && !is_part(name));
+        wrong.extend(later.map(|name| format!("{path} imports {name}")));
+    }
+    assert_eq!(wrong, [] as [String; 0]);
+}
