@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, net::Ipv4Addr, sync::MutexGuard, time::Duration};
 
 use cloudstack::{JobLength, resource::StopVirtualMachine};
-use mesos::{Address, AgentVolumes, LocalVolume, RegisteredAgent};
+use mesos::{Address, AgentVolumes, DefinitionKind, LocalVolume, RegisteredAgent};
 use mesostack::{
     cluster::{
         Desired, Observed, Plan, SavedPlan, StepError, Unfinished, apply, inspect, lease::Lease,
@@ -11,9 +11,10 @@ use mesostack::{
     },
     node::FrameworkVolumes,
 };
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
+    scheduler::Application,
     test_cluster::{Request, TestCluster, file},
     upgrade::OPTIONS,
 };
@@ -119,6 +120,21 @@ impl TestCluster {
         self.with_lease(&self.client(), &self.lease_request(), run).await.expect("the lease").map(drop)
     }
 
+    /// Gives agent-2 a volume when its tasks begin to move, and asserts that the run ends without draining it.
+    async fn carry_out_with_a_volume_during_the_move(&self, planned: Planned) {
+        let create_volume = async {
+            while !self.scheduler(|scheduler| scheduler.deactivated_agents().contains(&"agent-2")) {
+                sleep(Duration::from_millis(100)).await;
+            }
+            self.create_volume(DATABASE);
+        };
+        let (ended, created) =
+            tokio::join!(self.carry_out(planned), timeout(Duration::from_secs(600), create_volume));
+        created.expect("the tasks of agent-2 move");
+        assert!(!self.drained_agents().contains(&"agent-2".to_owned()), "agent-2 was drained");
+        assert_refused(ended);
+    }
+
     fn drained_agents(&self) -> Vec<String> {
         self.nodes.drained.lock().expect("no panic").clone()
     }
@@ -171,6 +187,40 @@ async fn a_volume_that_appears_after_the_plan_keeps_its_agent_in_service() {
         assert!(!cluster.drained_agents().contains(&"agent-2".to_owned()));
         assert_eq!(cluster.inspected(&file).await.0.volume_loss.check(), Ok(()), "no removal was begun");
     }
+}
+
+/// Gives agent-2 a volume while its tasks move, and asserts that the agent stays in service as it was.
+async fn assert_a_volume_during_the_move_keeps_its_agent(way: usize) {
+    let (cluster, file) = TestCluster::of_two_agents(ATTRIBUTE).await;
+    cluster.start_application("/web", Application::new(DefinitionKind::App, 2)).await;
+    let planned = cluster.inspected(&ways_to_lose_volumes(&file)[way]).await;
+    cluster.carry_out_with_a_volume_during_the_move(planned).await;
+    cluster.assert_instances("/web", 2, 2);
+    assert_eq!(cluster.inspected(&file).await.0.volume_loss.check(), Ok(()), "no removal is pending");
+    cluster.apply(&file).await;
+    assert!(!cluster.drained_agents().contains(&"agent-2".to_owned()), "the next run drained agent-2");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_volume_that_appears_while_tasks_move_stops_a_replacement_and_a_removal_before_the_drain() {
+    assert_a_volume_during_the_move_keeps_its_agent(0).await;
+    assert_a_volume_during_the_move_keeps_its_agent(1).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_volume_that_appears_while_tasks_move_stops_a_change_of_id_before_the_drain() {
+    assert_a_volume_during_the_move_keeps_its_agent(2).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_agent_with_a_new_volume_loses_its_mark_while_another_one_leaves() {
+    let cluster = TestCluster::new().await;
+    cluster.apply(file(1, 3)).await;
+    cluster.start_application("/web", Application::new(DefinitionKind::App, 3)).await;
+    cluster.carry_out_with_a_volume_during_the_move(cluster.inspected(file(1, 1)).await).await;
+    cluster.assert_instances("/web", 3, 3);
+    assert_eq!(cluster.drained_agents(), ["agent-3"]);
+    assert_eq!(cluster.inspected(file(1, 2)).await.0.volume_loss.check(), Ok(()), "no removal is pending");
 }
 
 #[tokio::test(start_paused = true)]

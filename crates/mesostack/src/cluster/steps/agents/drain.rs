@@ -72,8 +72,8 @@ impl StepKind for Drain {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.check_volumes(vec![&self.host_name]).await?;
         let drained = async {
+            run.check_volumes_or_keep(work, &self.node).await?;
             run.move_tasks(work, &self.node, marked_departure(&run.desired, &self.host_name)).await?;
             match run.drain(work, &self.node).await? {
                 failed @ (DrainOutcome::NoLeader | DrainOutcome::Refused(_))
@@ -85,7 +85,10 @@ impl StepKind for Drain {
             }
         };
         let drained = drained.await;
-        if matches!(drained, Err(StepError::MoveFailed { .. } | StepError::NoRoomForApplication { .. })) {
+        if let Err(
+            StepError::MoveFailed { .. } | StepError::NoRoomForApplication { .. } | StepError::Volumes(_),
+        ) = drained
+        {
             run.cancel_removal(work, &self.host_name, &self.node).await?;
         }
         drained
@@ -99,8 +102,9 @@ impl StepKind for Drain {
 }
 
 impl RunContext<'_> {
-    /// Drains an agent, and returns how that ended.
+    /// Drains an agent, and returns how that ended. Fails if the agent has got a persistent volume while it waited.
     pub(super) async fn drain(&self, work: &Work, node: &Node) -> Result<DrainOutcome, StepError> {
+        self.check_volumes_or_keep(work, node).await?;
         let masters = self.reachable_masters();
         let report = |what: &str| self.engine.emit_waiting_for_node(work, node, what);
         let host_name = node::host_name(&self.desired.spec, node);

@@ -60,7 +60,7 @@ impl StepKind for RestoreInstances {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         run.moves.mover().resume(Instant::now());
-        run.take_back_moves(work).await?;
+        run.take_back_moves(work, None).await?;
         let mover = run.moves.mover();
         match mover.can_rest() {
             true => Ok(None),
@@ -180,7 +180,7 @@ impl RunContext<'_> {
     /// Returns an agent that was not drained to service.
     pub(super) async fn keep_agent(&self, work: &Work, agent: &Node) -> Result<(), StepError> {
         self.moves.mover().keep(agent.address);
-        self.take_back_moves(work).await
+        self.take_back_moves(work, Some(agent.address)).await
     }
 
     /// Removes the tag of an agent that was to leave, if Mesos has it in service.
@@ -221,10 +221,14 @@ impl RunContext<'_> {
     }
 
     /// Lowers raised numbers and reactivates agents. An application first has its time to become ready, and then that to shrink.
-    async fn take_back_moves(&self, work: &Work) -> Result<(), StepError> {
+    /// The steps of other agents may go on with that, but not with the reactivation of the agent that is `kept`.
+    async fn take_back_moves(&self, work: &Work, kept: Option<Ipv4Addr>) -> Result<(), StepError> {
         let phases = if self.moves.mover().failure().is_some() { 1 } else { 2 };
         let until = Instant::now() + phases * self.engine.limits.health;
-        self.follow_moves(work, None, |mover| mover.can_rest() || Instant::now() >= until).await?;
+        let record = kept.map(MoveRecord::Deactivated);
+        let is_done =
+            |mover: &Mover| mover.can_rest() && record.iter().all(|own| !mover.records().contains(own));
+        self.follow_moves(work, None, |mover| is_done(mover) || Instant::now() >= until).await?;
         let _turn = self.moves.asked_at.lock().await;
         self.write_move_tags(work, true).await.map(drop)
     }

@@ -119,6 +119,8 @@ impl RunContext<'_> {
             &format!("its tasks to move, since it needs a new id: {why}"),
         );
         self.move_tasks(work, node, Departure { returns: true, is_marked: false }).await?;
+        // Each later run continues from the note on the node, so an agent that has to stay must not get one.
+        self.check_volumes_or_keep(work, node).await?;
         nodes.note_new_id(at, deadline()).await?;
         let drained = self.drain(work, node).await?;
         if matches!(drained, DrainOutcome::NoLeader | DrainOutcome::Refused(_)) {

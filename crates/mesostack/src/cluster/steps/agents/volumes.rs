@@ -1,7 +1,7 @@
 //! The check for persistent volumes right before an agent is drained or destroyed. A volume can appear after the plan.
 
 use super::RunContext;
-use crate::cluster::engine::StepError;
+use crate::{cluster::engine::StepError, config::Node, events::Work, node};
 
 impl RunContext<'_> {
     /// Checks that these machines have no persistent volumes but those that the user has given up.
@@ -9,5 +9,14 @@ impl RunContext<'_> {
         host_names.retain(|name| !self.keeps_volumes(name));
         let found = self.volume_search.on(host_names).await;
         self.volume_loss.check_covers(found.loss).map_err(StepError::Volumes)
+    }
+
+    /// Checks the volumes of an agent that is not drained yet. If the check fails, the agent takes tasks again.
+    pub(super) async fn check_volumes_or_keep(&self, work: &Work, agent: &Node) -> Result<(), StepError> {
+        let checked = self.check_volumes(vec![&node::host_name(&self.desired.spec, agent)]).await;
+        if checked.is_err() {
+            self.keep_agent(work, agent).await?;
+        }
+        checked
     }
 }
