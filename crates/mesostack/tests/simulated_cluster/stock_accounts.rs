@@ -84,6 +84,28 @@ async fn a_machine_that_the_cloud_does_not_restore_is_removed_and_created_again(
     assert_ne!(cluster.machine("mesos-agent-1").await, before);
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_master_that_cannot_give_up_its_address_is_not_destroyed() {
+    let smaller = file(3, 1) + "master_offering = \"t1.small\"\n";
+    // The next run either has the old offering again, or finds a spare address.
+    for (next, keeps_machine) in [(file(3, 1), true), (smaller.clone(), false)] {
+        let cluster = TestCluster::new().await;
+        cluster.apply(&file(3, 1)).await;
+        let before = cluster.machine("mesos-master-2").await;
+        let fault = JobFault::fail(431, "Allocating ip to guest nic failed, please choose another ip");
+        cluster.zone.set_faults(&Faults::seeded(1).job("updateVmNicIp", When::Always, fault));
+        let (client, replacing) = (cluster.client(), Request::replacing(smaller.clone(), "master-2"));
+        let failed = cluster.apply_over(client.clone(), replacing).await.expect_err("no spare address");
+        let left = client.list(&ListVirtualMachines::new()).await.expect("a list");
+        assert!(left.iter().any(|machine| machine.id == before), "the machine was destroyed");
+        assert!(failed.failures[0].to_string().contains("spare address"), "{:?}", failed.failures);
+        cluster.zone.set_faults(&Faults::seeded(1));
+        cluster.apply(&next).await;
+        assert!(cluster.plan(&client, &next).await.0.is_empty());
+        assert_eq!(cluster.machine("mesos-master-2").await == before, keeps_machine);
+    }
+}
+
 /// The mark of the replacement is still there, and names the machine's id.
 #[tokio::test(start_paused = true)]
 async fn a_reinstalled_agent_whose_set_up_failed_is_not_reinstalled_again() {

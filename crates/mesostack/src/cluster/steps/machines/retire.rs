@@ -7,7 +7,7 @@ use crate::{
     cluster::{
         engine::{OnDuplicate, StepError},
         record::{self},
-        state::MachineState,
+        state::{MachineState, removed},
     },
     events::Work,
 };
@@ -54,13 +54,24 @@ impl RunContext<'_> {
     }
 
     /// Destroys a machine after it has given up its rules, and its address and name. In the state `Error` it keeps the last two.
+    ///
+    /// Fails before the destruction if the machine cannot give up a master's address, since a master gets no other one.
     pub(super) async fn free_and_destroy(&self, work: &Work, id: &Id) -> Result<(), StepError> {
         self.remove_rules_of(work, id).await?;
         let Some(machine) = self.find_machine(work, id).await? else { return Ok(()) };
         if MachineState::of(machine.state.as_str()).is_usable() {
             let network = self.network_id()?;
-            if let Some(nic) = machine.nic.iter().find(|nic| nic.network_id == network) {
-                self.move_to_spare_address(work, &nic.id).await?;
+            if let Some(nic) = machine.nic.iter().find(|nic| nic.network_id == network)
+                && !self.move_to_spare_address(work, &nic.id).await?
+                && self.desired.masters().any(|master| Some(master.node.address) == nic.ip_address)
+            {
+                let problem = format!(
+                    "it is not destroyed, since the cloud refuses each spare address for it, and it would keep a master's address \
+                     {}. Ask the cloud's administrator to expunge destroyed machines, or take back the change of the file \
+                     that needs another machine; then apply again",
+                    removed::KEPT_UNTIL
+                );
+                return Err(StepError::Conflict { what: format!("the machine {}", machine.name), problem });
             }
             self.update_machine(work, &UpdateVirtualMachine::new(id).name(format!("removed-{id}"))).await?;
         }
@@ -86,8 +97,8 @@ impl RunContext<'_> {
         Ok(())
     }
 
-    /// Gives an interface an address that no node needs. Leaves its address if the cloud refuses each candidate.
-    async fn move_to_spare_address(&self, work: &Work, nic: &Id) -> Result<(), StepError> {
+    /// Gives an interface an address that no node needs. Returns false if the cloud refuses each candidate.
+    async fn move_to_spare_address(&self, work: &Work, nic: &Id) -> Result<bool, StepError> {
         let engine = &self.engine;
         for address in self.desired.spare_addresses(nic.as_str()) {
             let command = UpdateVmNicIp::new(nic).ip_address(address);
@@ -96,9 +107,9 @@ impl RunContext<'_> {
             match engine.create_once(work, async || Ok(None), change).await {
                 // Another machine has the address.
                 Err(StepError::Cloud(error)) if error.code() == Some(431) => {}
-                other => return other.map(drop),
+                other => return other.map(|_| true),
             }
         }
-        Ok(())
+        Ok(false)
     }
 }
