@@ -10,6 +10,7 @@ mod context;
 mod network_tags;
 #[cfg(test)]
 mod tests;
+mod wait;
 
 /// Steps that take agents out of service, and move their tasks.
 mod agents {
@@ -21,7 +22,7 @@ mod agents {
     pub(super) mod replace_agent;
     mod volumes;
 
-    use super::{Action, Phase, RunContext, Sign, StepKind, StepResult};
+    use super::{Action, Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult, wait::Wait};
 }
 
 /// Steps for the network, its public addresses, the key pair and the affinity group.
@@ -34,7 +35,7 @@ mod cloud {
     pub(super) mod public_address;
     pub(super) mod records_written;
 
-    use super::{Phase, RunContext, Sign, StepKind, StepResult};
+    use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult};
 }
 
 /// Steps for virtual machines and their disks.
@@ -47,7 +48,7 @@ mod machines {
     pub(super) mod start_machine;
     mod user_data;
 
-    use super::{Deploy, Phase, RunContext, SSH, Sign, StepKind, StepResult, context};
+    use super::{Check, Deploy, Phase, RunContext, SSH, Sign, StepKind, StepResult, context};
 }
 
 /// Steps for the masters: their quorum, their leaders, and Marathon.
@@ -61,7 +62,7 @@ mod masters {
     pub(super) mod registry;
     pub(super) mod remove_master;
 
-    use super::{Phase, RunContext, Sign, StepKind, StepResult};
+    use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult};
 }
 
 /// Steps for all nodes: their configuration and their health.
@@ -71,7 +72,7 @@ mod nodes {
     mod secrets;
     pub(super) mod set_up;
 
-    use super::{Phase, RunContext, Sign, StepKind, StepResult, context};
+    use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult, context};
 }
 
 /// Steps for the rules of the firewall, of port forwarding and of the load balancer.
@@ -89,6 +90,7 @@ use std::time::Duration;
 
 use serde::{Serialize, Serializer};
 
+use self::wait::{Check, Deadline};
 pub(super) use self::{context::RunContext, rules::port_forwarding::SSH};
 pub use self::{masters::configure_masters::Stage, rules::unmanaged_rule::RuleKind};
 use super::engine::{ConcurrencyGroup, StepError};

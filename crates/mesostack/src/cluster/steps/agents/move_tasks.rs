@@ -8,12 +8,9 @@ use std::{
 };
 
 use serde::Serialize;
-use tokio::{
-    sync::Mutex as AsyncMutex,
-    time::{Instant, sleep},
-};
+use tokio::{sync::Mutex as AsyncMutex, time::Instant};
 
-use super::{Action, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Action, Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult, Wait};
 #[cfg(test)]
 use crate::cluster::test_model::TestCloud;
 use crate::{
@@ -240,28 +237,22 @@ impl RunContext<'_> {
         agent: Option<&Node>,
         has_ended: impl Fn(&Mover) -> bool,
     ) -> Result<(), StepError> {
-        let mut reported = String::new();
-        while !has_ended(&self.moves.mover()) {
-            if self.engine.stop_token.is_cancelled() {
-                return Err(StepError::NothingToDo { why: "the run was stopped while tasks moved" });
+        let wait = Wait { when_stopped: "the run was stopped while tasks moved", ..self.wait(work, agent) };
+        let check = async || {
+            if has_ended(&self.moves.mover()) {
+                return Ok(Check::Done(()));
             }
+            wait.check_not_stopped()?;
             let was_due = self.decide_if_due(work).await.inspect_err(|error| {
                 self.moves.mover().fail(MoveFailure::Other(error.to_string()), Instant::now());
             })?;
-            if has_ended(&self.moves.mover()) {
-                break;
-            }
-            let waits_for = self.moves.mover().waits_for().to_owned();
-            if waits_for != reported && !waits_for.is_empty() {
-                match agent {
-                    Some(agent) => self.engine.emit_waiting_for_node(work, agent, &waits_for),
-                    None => self.engine.emit_waiting(work, waits_for.clone()),
-                }
-                reported = waits_for;
-            }
-            sleep(if was_due { POLL_INTERVAL } else { POLL_INTERVAL / 4 }).await;
-        }
-        Ok(())
+            let pause = if was_due { POLL_INTERVAL } else { POLL_INTERVAL / 4 };
+            Ok(match self.moves.mover() {
+                mover if has_ended(&mover) => Check::Done(()),
+                mover => Check::Again(pause, mover.waits_for().to_owned(), Deadline::OfOthers),
+            })
+        };
+        wait.until(check).await
     }
 
     /// Asks Mesos and Marathon, and sends the requests that follow. Returns false if another step has just done that.

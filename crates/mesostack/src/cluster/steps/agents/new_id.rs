@@ -16,7 +16,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::RunContext;
+use super::{Check, Deadline, RunContext};
 use crate::{
     cluster::{engine::StepError, moves::Departure},
     config::{Node, Role},
@@ -105,7 +105,7 @@ impl RunContext<'_> {
             RestartEffect::Continues => return Ok(None),
             RestartEffect::NeedsNewId(why) => why,
             RestartEffect::MayNeedNewId(why) => {
-                if self.registered_resources(node).await.is_some_and(|own| keeps_id(&own, &after)) {
+                if self.registered_resources(work, node).await?.is_some_and(|own| keeps_id(&own, &after)) {
                     return Ok(None);
                 }
                 why
@@ -133,16 +133,21 @@ impl RunContext<'_> {
 
     /// Reads an agent's resources from the leading master. After a change of leader the agent first has to register
     /// again, which this waits for.
-    async fn registered_resources(&self, node: &Node) -> Option<AgentResources> {
+    async fn registered_resources(
+        &self,
+        work: &Work,
+        node: &Node,
+    ) -> Result<Option<AgentResources>, StepError> {
         let until = Instant::now() + REGISTRATION_TIMEOUT;
-        loop {
-            let agents = self.nodes().ok()?.agent_resources(&self.reachable_masters()).await;
-            let own = agents.into_iter().flatten().find(|agent| agent_address(agent) == Some(node.address));
-            if own.is_some() || Instant::now() >= until || self.engine.stop_token.is_cancelled() {
-                return own;
-            }
-            sleep(CAPACITY_CHECK_INTERVAL).await;
-        }
+        let check = async || {
+            let agents = self.nodes()?.agent_resources(&self.reachable_masters()).await;
+            let waits_for = "its registration with the leading master".to_owned();
+            Ok(match agents.into_iter().flatten().find(|agent| agent_address(agent) == Some(node.address)) {
+                None => Check::Again(CAPACITY_CHECK_INTERVAL, waits_for, Deadline::At(until, Ok(None))),
+                own => Check::Done(own),
+            })
+        };
+        self.wait(work, Some(node)).until(check).await
     }
 
     /// Waits until the other agents have capacity for the agent's tasks.
@@ -185,8 +190,7 @@ impl RunContext<'_> {
         at: &NodeEndpoint,
         guard: ChangingIdGuard<'_>,
     ) -> Result<(), StepError> {
-        let report = |lacks: &str| self.engine.emit_waiting_for_node(work, &at.node, lacks);
-        self.wait_until_healthy(at, Instant::now() + self.engine.limits.health, &report).await?;
+        self.wait_until_healthy(work, at).await?;
         self.moves.mover().keep(at.node.address);
         drop(guard);
         self.await_applications(work).await

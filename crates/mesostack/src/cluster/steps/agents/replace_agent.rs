@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use serde::Serialize;
-use tokio::time::Instant;
 
 use super::{Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
@@ -130,8 +129,7 @@ impl StepKind for Return {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let at = run.endpoint(&self.host_name, &self.node)?;
-        let report = |lacks: &str| run.engine.emit_waiting_for_node(work, &self.node, lacks);
-        run.wait_until_healthy(&at, Instant::now() + run.engine.limits.health, &report).await?;
+        run.wait_until_healthy(work, &at).await?;
         run.agents_away.come_back(self.old_node.address);
         run.moves.mover().keep(self.old_node.address);
         run.engine.departures.give_back();

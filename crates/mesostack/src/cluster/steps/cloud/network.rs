@@ -8,9 +8,9 @@ use cloudstack::{
 };
 use ipnet::Ipv4Net;
 use serde::Serialize;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::cluster::{
     state::{Network, Observed},
@@ -138,14 +138,14 @@ impl StepKind for DeleteNetwork {
         let client = &run.engine.client;
         let limit = run.engine.limits.network;
         let deadline = Instant::now() + limit;
-        let mut pause = Duration::from_secs(1);
+        let mut next_pause = Duration::from_secs(1);
         // CloudStack refuses, without a reason, while a machine in the network is not expunged. Machines of this cluster that
         // appeared late are destroyed here; the others only need time.
-        loop {
+        let check = async || {
             let command = resource::DeleteNetwork::new(&self.network);
             let error = match client.run(&command, JobLength::Long, run.engine.long_job_deadline()).await {
-                Ok(_) => return Ok(None),
-                Err(error) if error.is_not_found() => return Ok(None),
+                Ok(_) => return Ok(Check::Done(None)),
+                Err(error) if error.is_not_found() => return Ok(Check::Done(None)),
                 Err(error) => error,
             };
             if retry_policy::verdict(&error, 1) == Verdict::StopRun {
@@ -153,7 +153,7 @@ impl StepKind for DeleteNetwork {
             }
             let networks = client.list(&ListNetworks::new().id(&self.network)).await;
             if networks.is_ok_and(|networks| networks.is_empty()) {
-                return Ok(None);
+                return Ok(Check::Done(None));
             }
             let machines = client.list(&ListVirtualMachines::new().network_id(&self.network)).await?;
             let mut is_empty = true;
@@ -172,16 +172,16 @@ impl StepKind for DeleteNetwork {
             }
             let is_refused = matches!(error, cloudstack::Error::Job { .. });
             if is_empty && is_refused && (self.is_left(run) || !run.may_expunge().await?) {
-                return self.leave(run, work).await;
+                return self.leave(run, work).await.map(Check::Done);
             }
-            if Instant::now() + pause >= deadline {
-                let what = format!("the network was not removed ({error})");
-                return Err(StepError::Timeout { what, seconds: limit.as_secs() });
-            }
-            run.engine.emit_waiting(work, "the network's machines to be expunged");
-            sleep(pause).await;
-            pause = (pause * 2).min(Duration::from_secs(15));
-        }
+            let pause = next_pause;
+            next_pause = (pause * 2).min(Duration::from_secs(15));
+            let what = format!("the network was not removed ({error})");
+            let deadline =
+                Deadline::At(deadline - pause, Err(StepError::Timeout { what, seconds: limit.as_secs() }));
+            Ok(Check::Again(pause, "the network's machines to be expunged".to_owned(), deadline))
+        };
+        run.wait(work, None).until(check).await
     }
 
     #[cfg(test)]
@@ -233,24 +233,19 @@ impl RunContext<'_> {
     pub(crate) async fn await_network(&self, work: &Work) -> Result<(), StepError> {
         let id = self.network_id()?;
         let client = &self.engine.client;
-        let limit = self.engine.limits.network;
-        let deadline = Instant::now() + limit;
-        loop {
+        let began = Instant::now();
+        let check = async || {
             let networks = client.list(&ListNetworks::new().id(&id)).await?;
             let machines = client.list(&ListVirtualMachines::new().network_id(&id)).await?;
             let state = networks.first().map(|network| network.state.as_str()).unwrap_or_default();
             let is_changing = |machine: &resource::VirtualMachine| {
                 MachineState::of(machine.state.as_str()) == MachineState::Changing
             };
-            if !NetworkState::of(state).is_changing(|| machines.iter().any(is_changing)) {
-                return Ok(());
-            }
-            self.engine.emit_waiting(work, format!("the network to leave the state {state}"));
-            if Instant::now() >= deadline {
-                let what = format!("the network did not leave the state {state}");
-                return Err(StepError::Timeout { what, seconds: limit.as_secs() });
-            }
-            sleep(Duration::from_secs(2)).await;
-        }
+            Ok(match NetworkState::of(state).is_changing(|| machines.iter().any(is_changing)) {
+                true => Check::in_state("the network", state, began, self.engine.limits.network),
+                false => Check::Done(()),
+            })
+        };
+        self.wait(work, None).until(check).await
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cloudstack::{Id, JobLength, resource::*};
 use serde::Serialize;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::{RunContext, Sign, StepKind, StepResult, context::KnownMachine};
 #[cfg(test)]
@@ -291,7 +291,7 @@ impl RunContext<'_> {
                     };
                 }
                 self.engine.emit_waiting(work, "an earlier machine to release the name");
-                sleep(NAME_RETRY_DELAY).await;
+                self.wait(work, None).pause(NAME_RETRY_DELAY).await?;
                 return Ok(None);
             }
             DeployRecord::FailedAndRemoved => {

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use cloudstack::{Id, JobLength, resource::*};
 use serde::Serialize;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
-use super::{Deploy, RunContext, SSH, Sign, StepKind, StepResult};
+use super::{Check, Deploy, RunContext, SSH, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::cluster::{state::NetworkState, test_model::TestCloud};
 use crate::{
@@ -194,24 +194,18 @@ impl RunContext<'_> {
         work: &Work,
         id: &Id,
     ) -> Result<MachineState, StepError> {
-        let limit = self.engine.limits.long_job;
-        let deadline = Instant::now() + limit;
-        loop {
+        let (began, limit) = (Instant::now(), self.engine.limits.long_job);
+        let check = async || {
             let machine = self.find_machine(work, id).await?;
-            let Some(machine) = machine else { return Ok(MachineState::BeingDestroyed) };
-            let state = machine.state.as_str();
-            match MachineState::of(state) {
-                MachineState::Changing if Instant::now() < deadline => {
-                    self.engine.emit_waiting(work, format!("the machine to leave the state {state}"));
-                    sleep(Duration::from_secs(2)).await;
-                }
+            let Some(machine) = machine else { return Ok(Check::Done(MachineState::BeingDestroyed)) };
+            Ok(match MachineState::of(machine.state.as_str()) {
                 MachineState::Changing => {
-                    let what = format!("the machine did not leave the state {state}");
-                    return Err(StepError::Timeout { what, seconds: limit.as_secs() });
+                    Check::in_state("the machine", machine.state.as_str(), began, limit)
                 }
-                stable => return Ok(stable),
-            }
-        }
+                stable => Check::Done(stable),
+            })
+        };
+        self.wait(work, None).until(check).await
     }
 
     /// Creates a removed machine again, together with its rules.

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use serde::Serialize;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::cluster::{state::MachineState, test_model::TestCloud};
 use crate::{
@@ -115,6 +115,13 @@ impl Stage {
     }
 }
 
+/// Returns the result of a check that has found that the quorum needs a master.
+pub(super) fn quorum_at_risk<T>(node: String, why: String, deadline: Instant) -> Check<T> {
+    let waits_for = format!("the quorum to survive without {node}: {why}");
+    let error = StepError::QuorumAtRisk { node, why };
+    Check::Again(STATUS_INTERVAL, waits_for, Deadline::At(deadline, Err(error)))
+}
+
 impl RunContext<'_> {
     /// Configures the masters of each stage, one at a time.
     async fn roll_out(&self, work: &Work, stages: &[Stage]) -> Result<(), StepError> {
@@ -200,7 +207,7 @@ impl RunContext<'_> {
     ) -> Result<Node, StepError> {
         let started_at = Instant::now();
         let deadline = started_at + self.engine.limits.health;
-        loop {
+        let check = async || {
             // The status is read again each time, since the leaders change with every restart.
             let status = self.masters_status(serving).await?;
             let order =
@@ -217,17 +224,14 @@ impl RunContext<'_> {
                     false => self.can_restart(&status, &left[at], serving),
                 };
                 match can_restart {
-                    Ok(()) => return Ok(left.remove(at)),
+                    Ok(()) => return Ok(Check::Done(left.remove(at))),
                     Err(why) => first_problem.get_or_insert((left[at].name(), why)),
                 };
             }
             let (node, why) = first_problem.ok_or_else(|| StepError::unknown("the next master"))?;
-            if Instant::now() >= deadline {
-                return Err(StepError::QuorumAtRisk { node, why });
-            }
-            self.engine.emit_waiting(work, format!("the quorum to survive without {node}: {why}"));
-            sleep(STATUS_INTERVAL).await;
-        }
+            Ok(quorum_at_risk(node, why, deadline))
+        };
+        self.wait(work, None).until(check).await
     }
 
     /// Checks that the quorum survives the restart of a master.
@@ -247,7 +251,7 @@ impl RunContext<'_> {
     async fn configure_master(&self, work: &Work, stage: &Stage, node: &Node) -> Result<(), StepError> {
         let host_name = node::host_name(&self.desired.spec, node);
         let at = self.endpoint(&host_name, node)?;
-        let configuration = self.configuration(&host_name, node, stage.ensemble).await?;
+        let configuration = self.configuration(work, &host_name, node, stage.ensemble).await?;
         self.engine.emit_waiting_for_node(work, node, "its configuration");
         self.nodes()?.set_up(&at, &configuration, Instant::now() + self.engine.limits.set_up).await?;
         Ok(())
@@ -256,20 +260,8 @@ impl RunContext<'_> {
     /// Waits until a master votes in ZooKeeper and in the registry. The step [`AwaitHealth`](crate::cluster::steps::AwaitHealth) waits for its
     /// other services.
     async fn wait_until_serving(&self, work: &Work, node: &Node, masters: u16) -> Result<(), StepError> {
-        let started_at = Instant::now();
-        let mut reported = String::new();
-        while let Some(lacks) = self.masters_status(masters).await?.missing_for_vote(&node.name()) {
-            if lacks != reported {
-                self.engine.emit_waiting_for_node(work, node, &lacks);
-                reported = lacks;
-            }
-            if started_at.elapsed() + STATUS_INTERVAL >= self.engine.limits.health {
-                let (node, waited) = (node.name(), started_at.elapsed());
-                return Err(node::Error::Unhealthy { node, waited, lacks: reported }.into());
-            }
-            sleep(STATUS_INTERVAL).await;
-        }
-        Ok(())
+        let lacks = async || Ok(self.masters_status(masters).await?.missing_for_vote(&node.name()));
+        self.wait_for_node(work, node, STATUS_INTERVAL, lacks).await
     }
 
     /// Records that a master serves with the configuration of the last stage.

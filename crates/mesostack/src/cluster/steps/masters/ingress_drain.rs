@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use mesos::{DefinitionKind, RunSpec};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
-use super::{RunContext, configure_masters::STATUS_INTERVAL};
+use super::{Check, Deadline, RunContext, configure_masters::STATUS_INTERVAL};
 use crate::{
     cluster::engine::StepError,
     config::Role,
@@ -38,16 +38,15 @@ impl RunContext<'_> {
         let (nodes, mut others) = (self.nodes()?, self.reachable_masters());
         others.retain(|other| other.node != at.node);
         let deadline = Instant::now() + self.engine.limits.health;
-        while !join_all(others.iter().map(|other| nodes.serves_routes(other))).await.contains(&true)
-            && nodes.serves_routes(at).await
-        {
-            if Instant::now() >= deadline {
-                return Err(StepError::LastIngress { node: at.node.name() });
+        let check = async || {
+            let serving = join_all(others.iter().map(|other| nodes.serves_routes(other))).await;
+            if serving.contains(&true) || !nodes.serves_routes(at).await {
+                return Ok(Check::Done(()));
             }
-            self.engine.emit_waiting_for_node(work, &at.node, "another master to serve the routes");
-            sleep(5 * STATUS_INTERVAL).await;
-        }
-        Ok(())
+            let deadline = Deadline::At(deadline, Err(StepError::LastIngress { node: at.node.name() }));
+            Ok(Check::Again(5 * STATUS_INTERVAL, "another master to serve the routes".to_owned(), deadline))
+        };
+        self.wait(work, Some(&at.node)).until(check).await
     }
 
     /// Lets the requests end to the tasks that these changes kill. Returns false if that was done before, or without `[ingress]`.

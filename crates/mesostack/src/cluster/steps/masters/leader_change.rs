@@ -8,9 +8,9 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
-use super::{RunContext, configure_masters::STATUS_INTERVAL};
+use super::{Check, Deadline, RunContext, configure_masters::STATUS_INTERVAL};
 use crate::{
     cluster::engine::StepError,
     config::Node,
@@ -47,7 +47,7 @@ impl RunContext<'_> {
             }
             self.engine.emit_waiting_for_node(work, node, "another master to lead");
             let is_restarted = self.try_restart(node, &leaders).await?;
-            status = self.wait_for_return(&status).await?;
+            status = self.wait_for_return(work, &status).await?;
             if !is_restarted {
                 break;
             }
@@ -79,7 +79,7 @@ impl RunContext<'_> {
         }
         self.engine.emit_waiting_for_node(work, node, "a restart, so that other masters lead before it");
         self.try_restart(node, &waiting).await?;
-        self.wait_for_return(&status).await
+        self.wait_for_return(work, &status).await
     }
 
     /// Restarts services, and returns whether that worked. A failure is only a warning: a broken master has to be removable.
@@ -94,15 +94,13 @@ impl RunContext<'_> {
     }
 
     /// Waits a limited time until all that served `before` serves again. Returns the last status.
-    pub(super) async fn wait_for_return(&self, before: &Status) -> Result<Status, StepError> {
+    async fn wait_for_return(&self, work: &Work, before: &Status) -> Result<Status, StepError> {
         let (masters, deadline) =
             (u16::try_from(before.masters.len()).unwrap_or(u16::MAX), Instant::now() + TIMEOUT);
-        loop {
-            let status = self.masters_status(masters).await?;
-            if status.serves_like(before) || Instant::now() >= deadline {
-                return Ok(status);
-            }
-            sleep(STATUS_INTERVAL).await;
-        }
+        let check = async || match self.masters_status(masters).await? {
+            status if status.serves_like(before) => Ok(Check::Done(status)),
+            status => Ok(Check::Again(STATUS_INTERVAL, String::new(), Deadline::At(deadline, Ok(status)))),
+        };
+        self.wait(work, None).until(check).await
     }
 }

@@ -3,20 +3,17 @@
 use std::time::Duration;
 
 use serde::Serialize;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Phase, RunContext, Sign, StepKind, StepResult, configure_masters::STATUS_INTERVAL};
 #[cfg(test)]
 use crate::cluster::test_model::TestCloud;
 use crate::{
-    cluster::{engine::StepError, state::join_first_few},
+    cluster::state::join_first_few,
     config::Node,
     events::Work,
     node,
 };
-
-/// The pause before the masters are asked again whether Marathon answers.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts Marathon on a master and waits until it answers, or stops it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -56,8 +53,11 @@ impl StepKind for SwitchMarathon {
         let at = run.endpoint(&self.host_name, &self.node)?;
         run.nodes()?.switch_marathon(&at, self.runs, Instant::now() + run.engine.limits.set_up).await?;
         if self.runs {
-            run.engine.emit_waiting_for_node(work, &self.node, "Marathon to answer");
-            run.wait_for_marathon(&self.node).await?;
+            let lacks = async || {
+                let status = run.masters_status(run.desired.spec.cluster.masters).await?;
+                Ok((!status.marathon_answers(&self.node.name())).then(|| "Marathon to answer".to_owned()))
+            };
+            run.wait_for_node(work, &self.node, STATUS_INTERVAL, lacks).await?;
         }
         Ok(None)
     }
@@ -78,20 +78,5 @@ impl RunContext<'_> {
             (node::marathon_role(&self.desired.spec), Instant::now() + self.engine.limits.health);
         let moved = node::move_applications(self.nodes()?, &self.reachable_masters(), role, deadline).await?;
         Ok((!moved.is_empty()).then(|| format!("restarting with the role {role}: {}", join_first_few(moved))))
-    }
-
-    async fn wait_for_marathon(&self, node: &Node) -> Result<(), StepError> {
-        let (name, started_at) = (node.name(), Instant::now());
-        loop {
-            let status = self.masters_status(self.desired.spec.cluster.masters).await?;
-            if status.marathon.iter().any(|instance| instance.node == name && instance.answers) {
-                return Ok(());
-            }
-            if started_at.elapsed() + CHECK_INTERVAL >= self.engine.limits.health {
-                let (waited, lacks) = (started_at.elapsed(), "Marathon to answer".to_owned());
-                return Err(node::Error::Unhealthy { node: name, waited, lacks }.into());
-            }
-            sleep(CHECK_INTERVAL).await;
-        }
     }
 }

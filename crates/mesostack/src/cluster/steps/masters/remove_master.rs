@@ -1,14 +1,14 @@
-//! Masters that leave the ensemble. [`ensemble`](crate::cluster::planner) explains the order.
+//! Masters that leave the ensemble. `planner/ensemble.rs` explains the order.
 
 use std::time::Duration;
 
 use futures::future::try_join_all;
 use serde::Serialize;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::{
-    RunContext, Sign, StepKind, StepResult,
-    configure_masters::{MARATHON_TIMEOUT, STATUS_INTERVAL},
+    Check, RunContext, Sign, StepKind, StepResult,
+    configure_masters::{MARATHON_TIMEOUT, STATUS_INTERVAL, quorum_at_risk},
 };
 #[cfg(test)]
 use crate::cluster::{record::TagKind, state::MachineState, test_model::TestCloud};
@@ -210,11 +210,12 @@ impl Removal<'_, '_> {
     /// Waits until all other masters serve, and one of them can lead.
     async fn wait_for_others(&self) -> Result<Status, StepError> {
         let started_at = Instant::now();
-        loop {
+        let check = async || {
             let status = self.status().await?;
-            let Some(why) = self.first_problem(&status, started_at) else { return Ok(status) };
-            self.wait(started_at, self.leaving, why).await?;
-        }
+            let Some(why) = self.first_problem(&status, started_at) else { return Ok(Check::Done(status)) };
+            Ok(self.again(started_at, self.leaving, why))
+        };
+        self.run.wait(self.work, None).until(check).await
     }
 
     fn first_problem(&self, status: &Status, started_at: Instant) -> Option<String> {
@@ -231,16 +232,9 @@ impl Removal<'_, '_> {
         (alone && started_at.elapsed() < MARATHON_TIMEOUT).then(|| "no other Marathon answers yet".to_owned())
     }
 
-    /// Waits a moment, or fails if the masters had enough time.
-    async fn wait(&self, started_at: Instant, node: &Node, why: String) -> Result<(), StepError> {
-        if started_at.elapsed() + STATUS_INTERVAL >= self.run.engine.limits.health {
-            return Err(StepError::QuorumAtRisk { node: node.name(), why });
-        }
-        self.run
-            .engine
-            .emit_waiting(self.work, format!("the quorum to survive without {}: {why}", node.name()));
-        sleep(STATUS_INTERVAL).await;
-        Ok(())
+    /// Returns the result of a check that has found that the quorum needs `node`. The wait has the time limit for health.
+    fn again<T>(&self, started_at: Instant, node: &Node, why: String) -> Check<T> {
+        quorum_at_risk(node.name(), why, started_at + self.run.engine.limits.health - STATUS_INTERVAL)
     }
 
     /// Stops Mesos and Marathon of the leaving master for good, and its ZooKeeper server unless it `votes`. The gateway
@@ -265,7 +259,7 @@ impl Removal<'_, '_> {
     }
 
     async fn deliver(&self, at: &NodeEndpoint, configuration: &Configuration) -> Result<(), StepError> {
-        let configuration = self.run.with_secrets(configuration.clone()).await?;
+        let configuration = self.run.with_secrets(self.work, configuration.clone()).await?;
         let deadline = Instant::now() + self.run.engine.limits.set_up;
         self.run.nodes()?.set_up(at, &configuration, deadline).await?;
         Ok(())
@@ -281,21 +275,22 @@ impl Removal<'_, '_> {
         }
         self.stop_services(false).await?;
         let started_at = Instant::now();
-        loop {
+        let check = async || {
             let status = self.status().await?;
             if self.others.iter().any(|other| leads(&status, other)) {
-                break;
+                return Ok(Check::Done(()));
             }
-            self.wait(started_at, self.leaving, "no other ZooKeeper server leads yet".to_owned()).await?;
-        }
+            Ok(self.again(started_at, self.leaving, "no other ZooKeeper server leads yet".to_owned()))
+        };
+        self.run.wait(self.work, None).until(check).await?;
         self.stop_services(true).await?;
         self.status().await
     }
 
     /// Removes the next master to configure from `left`, and returns whether it leads Mesos. All others have to serve.
     async fn next_to_configure(&mut self, left: &mut Vec<Node>) -> Result<(Node, bool), StepError> {
-        let started_at = Instant::now();
-        loop {
+        let (wait, started_at) = (self.run.wait(self.work, None), Instant::now());
+        let check = async || {
             let status = self.status_with_other_leader().await?;
             let order = |node: &Node| status.removal_order(&node.name());
             let serves = |other: &Node| status.missing_for_vote(&other.name()).is_none();
@@ -304,14 +299,15 @@ impl Removal<'_, '_> {
             let absent =
                 self.others.iter().filter(|other| !serves(other)).map(Node::name).collect::<Vec<_>>();
             let Some(at) = able.min_by_key(|at| order(&left[*at])) else {
-                self.wait(started_at, &left[0], format!("{} do not serve", absent.join(", "))).await?;
-                continue;
+                return Ok(self.again(started_at, &left[0], format!("{} do not serve", absent.join(", "))));
             };
             let lacks_vote = self.votes && !status.zookeeper_serves(&self.leaving.name());
             if lacks_vote && absent.is_empty() && started_at.elapsed() < VOTE_TIMEOUT {
-                self.wait(started_at, &left[at], format!("{} does not vote yet", self.leaving.name()))
-                    .await?;
-                continue;
+                return Ok(self.again(
+                    started_at,
+                    &left[at],
+                    format!("{} does not vote yet", self.leaving.name()),
+                ));
             }
             // All instances restart when ZooKeeper's leader changes. Before that, Marathon's successor has to be ready.
             let (zookeeper, marathon, mesos) = order(&left[at]);
@@ -320,12 +316,12 @@ impl Removal<'_, '_> {
             let needs_marathon =
                 status.lacks_marathon() || !zookeeper && (marathon || mesos) && lacks_successor;
             if needs_marathon && absent.is_empty() && started_at.elapsed() < MARATHON_TIMEOUT {
-                self.wait(started_at, &left[at], "no other Marathon answers yet".to_owned()).await?;
-                continue;
+                return Ok(self.again(started_at, &left[at], "no other Marathon answers yet".to_owned()));
             }
             let leads = status.leading_master.as_ref() == Some(&left[at].name());
-            return Ok((left.remove(at), leads));
-        }
+            Ok(Check::Done((left.remove(at), leads)))
+        };
+        wait.until(check).await
     }
 
     /// Configures a master for the smaller ensemble. If it `restarts`, its Mesos master does so whatever has changed.
@@ -344,16 +340,9 @@ impl Removal<'_, '_> {
     }
 
     async fn wait_until_serving(&mut self, node: &Node) -> Result<(), StepError> {
-        let started_at = Instant::now();
-        while let Some(lacks) = self.status_with_other_leader().await?.missing_for_vote(&node.name()) {
-            self.run.engine.emit_waiting_for_node(self.work, node, &lacks);
-            if started_at.elapsed() + STATUS_INTERVAL >= self.run.engine.limits.health {
-                let waited = started_at.elapsed();
-                return Err(node::Error::Unhealthy { node: node.name(), waited, lacks }.into());
-            }
-            sleep(STATUS_INTERVAL).await;
-        }
-        Ok(())
+        let (run, work) = (self.run, self.work);
+        let lacks = async || Ok(self.status_with_other_leader().await?.missing_for_vote(&node.name()));
+        run.wait_for_node(work, node, STATUS_INTERVAL, lacks).await
     }
 
     /// Writes the tags that say how many masters there are now.

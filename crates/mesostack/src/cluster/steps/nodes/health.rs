@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use futures::{StreamExt, stream::FuturesUnordered};
 use serde::Serialize;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::{Phase, RunContext, StepKind, StepResult, context::KnownResources};
 #[cfg(test)]
@@ -16,7 +16,7 @@ use crate::{
         record::{Entry, Tag, TagKind},
     },
     events::{Event, Work},
-    node::{self, Ensemble, Health, NodeEndpoint},
+    node::{Ensemble, Health, NodeEndpoint},
 };
 
 /// The time that one health check may take. A master answers several requests, each within 5 s.
@@ -55,15 +55,13 @@ impl StepKind for AwaitHealth {
         run.initialize_registry_without_absent(work, &ready).await?;
         // Marathon's health checks need the names of new substitutes. A failure does not keep nodes from being awaited.
         let hosts = run.write_hosts(work).await;
-        let deadline = Instant::now() + run.engine.limits.health;
         let of = ready.len();
         let waits = ready.into_iter().map(async |machine| {
             let node = machine.node.name();
-            let report = |lacks: &str| run.engine.emit_waiting_for_node(work, &machine.node, lacks);
-            report("its services to start");
+            run.engine.emit_waiting_for_node(work, &machine.node, "its services to start");
             let healthy = async {
                 let at = run.endpoint(&machine.host_name, &machine.node)?;
-                run.wait_until_healthy(&at, deadline, &report).await?;
+                run.wait_until_healthy(work, &at).await?;
                 run.protect_election_if_new(machine, &at).await
             };
             if let Err(error) = healthy.await {
@@ -77,6 +75,7 @@ impl StepKind for AwaitHealth {
         let mut lacking = all.filter_map(std::future::ready).collect::<Vec<_>>().await;
         lacking.sort();
         if !lacking.is_empty() {
+            run.wait(work, None).check_not_stopped()?;
             return Err(StepError::Unhealthy { lacking, of });
         }
         run.moves.mover().keep_drained();
@@ -163,38 +162,20 @@ impl StepKind for MarkSetUp {
 }
 
 impl RunContext<'_> {
-    /// Checks a node until it is healthy, and calls `report` whenever the reason why it is not changes.
+    /// Checks a node until it is healthy.
     ///
     /// A node has a slot only during a check. So all nodes are checked in turn, each at least once, however long others are
     /// unhealthy.
-    pub(crate) async fn wait_until_healthy(
-        &self,
-        at: &NodeEndpoint,
-        deadline: Instant,
-        report: &impl Fn(&str),
-    ) -> Result<(), StepError> {
-        let nodes = self.nodes()?;
-        let started_at = Instant::now();
-        let mut reported = String::new();
-        loop {
-            let lacks = {
-                // The semaphore is never closed.
-                let _slot = self.health_check_slots.acquire().await.ok();
-                match nodes.check(at, Instant::now() + HEALTH_CHECK_TIMEOUT).await? {
-                    Health::Healthy => return Ok(()),
-                    Health::WaitingFor(lacks) => lacks,
-                }
-            };
-            if lacks != reported {
-                report(&lacks);
-                reported = lacks;
+    pub(crate) async fn wait_until_healthy(&self, work: &Work, at: &NodeEndpoint) -> Result<(), StepError> {
+        let lacks = async || {
+            // The semaphore is never closed.
+            let _slot = self.health_check_slots.acquire().await.ok();
+            match self.nodes()?.check(at, Instant::now() + HEALTH_CHECK_TIMEOUT).await? {
+                Health::Healthy => Ok(None),
+                Health::WaitingFor(lacks) => Ok(Some(lacks)),
             }
-            if Instant::now() + HEALTH_CHECK_INTERVAL >= deadline {
-                let (node, waited) = (at.node.name(), started_at.elapsed());
-                return Err(node::Error::Unhealthy { node, waited, lacks: reported }.into());
-            }
-            sleep(HEALTH_CHECK_INTERVAL).await;
-        }
+        };
+        self.wait_for_node(work, &at.node, HEALTH_CHECK_INTERVAL, lacks).await
     }
 
     /// Protects the masters' election when a master begins to serve. An interrupted run leaves no mark, so it is repeated.

@@ -5,12 +5,13 @@ use std::time::Duration;
 use futures::{FutureExt, StreamExt, future::select_ok, stream::FuturesUnordered};
 use jiff::Zoned;
 use secrecy::SecretString;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
-use super::RunContext;
+use super::{Check, Deadline, RunContext};
 use crate::{
     cluster::{desired::WantedMachine, engine::StepError, state::MachineState},
     config::Node,
+    events::Work,
     node::{self, Configuration, Ensemble},
     protection::{Protection, Secrets},
 };
@@ -26,6 +27,7 @@ impl RunContext<'_> {
     /// Returns a node's whole configuration, with its secrets.
     pub(crate) async fn configuration(
         &self,
+        work: &Work,
         host_name: &str,
         node: &Node,
         ensemble: Ensemble,
@@ -33,17 +35,19 @@ impl RunContext<'_> {
         let (facts, node) = (self.facts(host_name)?, &self.at_its_address(host_name, node));
         let mut configuration = node::render_with_ensemble(&self.desired.spec, ensemble, node, &facts);
         configuration.initializes_registry = self.initializes_registry(host_name);
-        self.with_secrets(configuration).await
+        self.with_secrets(work, configuration).await
     }
 
     /// Adds the cluster's secrets and the substitutes' addresses to the files of a configuration. Its digest covers neither.
     pub(crate) async fn with_secrets(
         &self,
+        work: &Work,
         mut configuration: Configuration,
     ) -> Result<Configuration, StepError> {
         configuration.add_substitutes(&self.substitute_lines());
         if let Some(protection) = self.protection.filter(|_| configuration.needs_secrets()) {
-            let secrets = self.secrets.get_or_try_init(|| self.find_or_make_secrets(protection)).await?;
+            let secrets =
+                self.secrets.get_or_try_init(|| self.find_or_make_secrets(work, protection)).await?;
             configuration = configuration
                 .with_secrets(secrets, Zoned::now().date())
                 .map_err(|error| StepError::Secrets(error.to_string()))?;
@@ -52,7 +56,7 @@ impl RunContext<'_> {
     }
 
     /// Reads the secrets from the masters that existed before this run. If none has any, makes them.
-    async fn find_or_make_secrets(&self, protection: Protection) -> Result<Secrets, StepError> {
+    async fn find_or_make_secrets(&self, work: &Work, protection: Protection) -> Result<Secrets, StepError> {
         let generations = protection.generations();
         let found = self.read_secrets().await?.into_iter();
         // An interrupted run may have given a new generation to a few masters only.
@@ -69,14 +73,14 @@ impl RunContext<'_> {
         let is_complete = generations.iter().all(|one| secrets.passwords(*one).is_some());
         let secrets = secrets.for_protection(protection);
         if !is_complete {
-            self.save_secrets(&secrets.to_text()).await?;
+            self.save_secrets(work, &secrets.to_text()).await?;
         }
         Ok(secrets)
     }
 
     /// Saves new secrets on a master before any node gets them. Otherwise an interrupted run could leave agents with
     /// passwords that no master has, and the next run would make others.
-    async fn save_secrets(&self, secrets: &SecretString) -> Result<(), StepError> {
+    async fn save_secrets(&self, work: &Work, secrets: &SecretString) -> Result<(), StepError> {
         let nodes = self.nodes()?;
         let deadline = Instant::now() + self.engine.limits.set_up;
         if self.desired.masters().next().is_none() {
@@ -85,7 +89,7 @@ impl RunContext<'_> {
         let will_not_come = |master: &WantedMachine| {
             self.state_before(&master.host_name).is_none() && self.known().failed.contains(&master.host_name)
         };
-        loop {
+        let check = async || {
             if self.desired.masters().all(will_not_come) {
                 let why = "no master was created that could keep the cluster's passwords";
                 return Err(StepError::Secrets(why.to_owned()));
@@ -94,16 +98,17 @@ impl RunContext<'_> {
             let until = deadline.min(Instant::now() + SAVING_INTERVAL);
             let saving = masters.iter().map(|master| nodes.save_secrets(master, secrets, until).boxed());
             let saving = saving.collect::<Vec<_>>();
-            let result = if saving.is_empty() { None } else { Some(select_ok(saving).await) };
-            match result {
-                Some(Ok(_)) => return Ok(()),
-                Some(Err(error)) if Instant::now() >= deadline => return Err(error.into()),
-                None if Instant::now() >= deadline => {
-                    return Err(StepError::unknown("a master for the cluster's passwords"));
-                }
-                _ => sleep(RETRY_INTERVAL).await,
-            }
-        }
+            let error = match saving.is_empty() {
+                true => StepError::unknown("a master for the cluster's passwords"),
+                false => match select_ok(saving).await {
+                    Ok(_) => return Ok(Check::Done(())),
+                    Err(error) => error.into(),
+                },
+            };
+            let waits_for = "a master to keep the cluster's passwords".to_owned();
+            Ok(Check::Again(RETRY_INTERVAL, waits_for, Deadline::At(deadline, Err(error))))
+        };
+        self.wait(work, None).until(check).await
     }
 
     /// Returns the secrets of each master that has some, with the master's number.

@@ -1,9 +1,9 @@
 //! Nodes that get their configuration.
 
-use std::{convert::Infallible, time::Duration};
+use std::{pin::pin, time::Duration};
 
 use serde::Serialize;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, timeout};
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
@@ -75,13 +75,13 @@ impl RunContext<'_> {
     pub(crate) async fn set_up(&self, work: &Work, host_name: &str, node: &Node) -> StepResult {
         let at = self.endpoint(host_name, node)?;
         let ensemble = Ensemble::of(self.desired.spec.cluster.masters);
-        let configuration = self.configuration(host_name, node, ensemble).await?;
+        let configuration = self.configuration(work, host_name, node, ensemble).await?;
         let waits_for = match node.ssh_port {
             Some(port) => format!("{host_name} to answer on port {port}"),
             None => format!("{host_name} to answer through a master"),
         };
         self.engine.emit_waiting(work, waits_for);
-        let set_up = async {
+        let mut set_up = pin!(async {
             // An agent on a new machine has no id yet.
             let new_id = match self.state_before(host_name).is_some() {
                 true => self.drain_if_id_changes(work, &at, &configuration).await?,
@@ -90,10 +90,15 @@ impl RunContext<'_> {
             let deadline = Instant::now() + self.engine.limits.set_up;
             let done = self.nodes()?.set_up(&at, &configuration, deadline).await?;
             Ok::<_, StepError>((done, new_id))
-        };
-        let (done, new_id) = tokio::select! {
-            done = set_up => done?,
-            never = self.release_slot_when_slow() => match never {},
+        });
+        let (done, new_id) = match timeout(SLOW_SET_UP, &mut set_up).await {
+            Ok(done) => done?,
+            Err(_) => {
+                // A node that does not answer must block no other.
+                let _released = self.engine.node_concurrency.release_slot();
+                self.engine.slots_added.notify_one();
+                set_up.await?
+            }
         };
         self.known().set_up.insert(host_name.to_owned());
         if let Some(guard) = new_id {
@@ -104,13 +109,5 @@ impl RunContext<'_> {
             node::SetUp::Unchanged => "nothing to change".to_owned(),
             node::SetUp::Changed { restarted } => format!("started {}", restarted.join(", ")),
         }))
-    }
-
-    /// Releases the step's slot once the set-up is slow, so that a node that does not answer blocks no other. Never returns.
-    async fn release_slot_when_slow(&self) -> Infallible {
-        sleep(SLOW_SET_UP).await;
-        let _released = self.engine.node_concurrency.release_slot();
-        self.engine.slots_added.notify_one();
-        std::future::pending().await
     }
 }

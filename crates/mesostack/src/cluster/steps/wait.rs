@@ -1,0 +1,128 @@
+//! The one way in which steps wait: they repeat a check and show what they wait for, until a deadline or until the run is stopped.
+
+use std::time::Duration;
+
+use tokio::{
+    sync::Notify,
+    time::{Instant, sleep},
+};
+
+use super::RunContext;
+use crate::{
+    cluster::engine::{Engine, StepError},
+    config::Node,
+    events::{Event, Work},
+    node,
+};
+
+/// The pause before a resource that changes its state is listed again.
+const STATE_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The result of one check.
+pub(super) enum Check<T> {
+    /// The wait ends with this value.
+    Done(T),
+    /// The check is repeated after this pause. The text says what the step waits for; an empty one leaves the last text.
+    Again(Duration, String, Deadline<T>),
+}
+
+impl<T> Check<T> {
+    /// Returns the result of a check that has found a resource of the cloud in a state that it has to leave within `limit`.
+    pub(super) fn in_state(resource: &str, state: &str, began: Instant, limit: Duration) -> Self {
+        let what = format!("{resource} did not leave the state {state}");
+        let deadline =
+            Deadline::At(began + limit, Err(StepError::Timeout { what, seconds: limit.as_secs() }));
+        Self::Again(STATE_INTERVAL, format!("{resource} to leave the state {state}"), deadline)
+    }
+}
+
+/// The end of a wait whose checks do not succeed.
+pub(super) enum Deadline<T> {
+    /// No check is repeated from this time on, and the wait has this result.
+    At(Instant, Result<T, StepError>),
+    /// The step waits for other steps or for moves of tasks. Those have deadlines of their own.
+    OfOthers,
+}
+
+/// A wait of a step.
+pub(super) struct Wait<'a> {
+    pub(super) engine: &'a Engine,
+    pub(super) work: &'a Work,
+    /// The node that the step waits on.
+    pub(super) node: Option<&'a Node>,
+    /// Ends a pause early.
+    pub(super) wake: Option<&'a Notify>,
+    /// The reason why the step is skipped if the run is stopped.
+    pub(super) when_stopped: &'static str,
+}
+
+impl Wait<'_> {
+    /// Repeats `check` until it is done or fails, until its deadline, or until the run is stopped. Reports each new reason.
+    pub(super) async fn until<T>(
+        &self,
+        mut check: impl AsyncFnMut() -> Result<Check<T>, StepError>,
+    ) -> Result<T, StepError> {
+        let mut reported = String::new();
+        loop {
+            let (pause, waits_for, deadline) = match check().await? {
+                Check::Done(value) => return Ok(value),
+                Check::Again(pause, waits_for, deadline) => (pause, waits_for, deadline),
+            };
+            if waits_for != reported && !waits_for.is_empty() {
+                reported.clone_from(&waits_for);
+                let (work, node) = (self.work.clone(), self.node.map(Node::name));
+                self.engine.emit(Event::Waiting { work, node, waits_for });
+            }
+            match deadline {
+                Deadline::At(deadline, result) if Instant::now() >= deadline => return result,
+                _ => self.pause(pause).await?,
+            }
+        }
+    }
+
+    /// Pauses before the next check or attempt. Fails if the run is stopped.
+    pub(super) async fn pause(&self, pause: Duration) -> Result<(), StepError> {
+        let never = Notify::new();
+        tokio::select! {
+            () = sleep(pause) => {}
+            () = self.wake.unwrap_or(&never).notified() => {}
+            () = self.engine.stop_token.cancelled() => {}
+        }
+        self.check_not_stopped()
+    }
+
+    /// Fails if the run is stopped.
+    pub(super) fn check_not_stopped(&self) -> Result<(), StepError> {
+        match self.engine.stop_token.is_cancelled() {
+            true => Err(StepError::NothingToDo { why: self.when_stopped }),
+            false => Ok(()),
+        }
+    }
+}
+
+impl RunContext<'_> {
+    /// Returns a wait of a step.
+    pub(super) fn wait<'a>(&'a self, work: &'a Work, node: Option<&'a Node>) -> Wait<'a> {
+        let when_stopped = "the run was stopped while the step waited";
+        Wait { engine: &self.engine, work, node, wake: None, when_stopped }
+    }
+
+    /// Asks after each `interval` what a node lacks, until it lacks nothing. Fails after the time limit for health.
+    pub(super) async fn wait_for_node(
+        &self,
+        work: &Work,
+        node: &Node,
+        interval: Duration,
+        mut lacks: impl AsyncFnMut() -> Result<Option<String>, StepError>,
+    ) -> Result<(), StepError> {
+        let started_at = Instant::now();
+        let deadline = started_at + self.engine.limits.health - interval;
+        let check = async || {
+            let Some(lacks) = lacks().await? else { return Ok(Check::Done(())) };
+            let (node, waited) = (node.name(), started_at.elapsed());
+            let error = node::Error::Unhealthy { node, waited, lacks: lacks.clone() };
+            Ok(Check::Again(interval, lacks, Deadline::At(deadline, Err(error.into()))))
+        };
+        self.wait(work, Some(node)).until(check).await
+    }
+}
