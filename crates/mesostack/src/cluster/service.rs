@@ -2,11 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use mesos::AgentResources;
-
 use super::{
     desired::Desired,
-    moves::{address_of, empty_copy, forecast, take_back, without_marathon},
+    moves::{address_of, empty_copy, forecast, take_back},
     plan::Plan,
     planner::new_id_reason,
     state::{Observed, Obstacle, join_first_few},
@@ -14,7 +12,7 @@ use super::{
 };
 use crate::{
     config::{Node, Role},
-    node::{NodeEndpoint, Nodes, Workloads},
+    node::{Nodes, Workloads},
 };
 
 /// Adds the effects on applications to a plan. `later` has the machines that the command replaces after the plan.
@@ -107,17 +105,4 @@ fn running_agent(desired: &Desired, observed: &Observed, host_name: &str) -> Opt
     let agent = observed.node(desired.cluster(), host_name).filter(|node| node.name.role == Role::Agent)?;
     let node = desired.spec.node(Role::Agent, agent.name.number)?.in_group(agent.group);
     Some(Node { address: agent.machine?.address?, ..node })
-}
-
-/// Returns the agents' resources as if Marathon's tasks and what they use did not exist. Moves find room for those.
-pub(crate) async fn resources_of_other_frameworks(
-    nodes: &dyn Nodes,
-    masters: &[NodeEndpoint],
-) -> Option<Vec<AgentResources>> {
-    let mut agents = nodes.agent_resources(masters).await?;
-    if agents.iter().flat_map(|agent| agent.used.values()).any(|amount| amount != "0") {
-        let run_specs = nodes.workloads(masters).await.and_then(|workloads| workloads.run_specs);
-        without_marathon(&mut agents, &run_specs.unwrap_or_default());
-    }
-    Some(agents)
 }

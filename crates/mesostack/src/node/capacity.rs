@@ -30,31 +30,6 @@ fn groups_keep_agents(known: &[AgentResources], away: &BTreeSet<Ipv4Addr>) -> bo
     gone.into_iter().all(|(group, agents)| agents == 1 || stay.contains(group))
 }
 
-/// Returns whether the remaining agents have as much left as the agents that are `away` use, and each group keeps an agent.
-pub(crate) fn others_have_capacity(known: &[AgentResources], away: &BTreeSet<Ipv4Addr>) -> bool {
-    let goes = |one: &AgentResources| agent_address(one).is_some_and(|address| away.contains(&address));
-    let stay = known.iter().filter(|one| one.agent.takes_tasks() && !goes(one));
-    let stay = stay.collect::<Vec<_>>();
-    if !groups_keep_agents(known, away) {
-        return false;
-    }
-    RESOURCES.iter().all(|name| {
-        let used: f64 = known.iter().filter(|one| goes(one)).map(|one| amount(&one.used, name)).sum();
-        let left: f64 = stay.iter().map(|one| amount(&one.total, name) - amount(&one.used, name)).sum();
-        used <= left.max(0.0)
-    })
-}
-
-/// Returns how many of the agents, from the first on, can be away at the same time.
-pub(crate) fn max_agents_away(known: &[AgentResources], agents: impl Iterator<Item = Ipv4Addr>) -> usize {
-    let mut away = BTreeSet::new();
-    let fits = |agent| {
-        away.insert(agent);
-        others_have_capacity(known, &away)
-    };
-    agents.map(fits).take_while(|fits| *fits).count()
-}
-
 /// Amounts of each resource that tasks use.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct TaskUse([f64; RESOURCES.len()]);
@@ -147,7 +122,6 @@ mod tests {
         }
         for (away, fits) in [(&[1][..], true), (&[1, 3], true), (&[1, 2], false), (&[3, 4], true)] {
             let away = away.iter().map(|number| address(*number)).collect::<BTreeSet<_>>();
-            assert_eq!(others_have_capacity(&idle, &away), fits, "{away:?}");
             assert_eq!(TaskUse::of(&idle).fits_without(&idle, &away), fits, "{away:?}");
         }
     }

@@ -59,7 +59,7 @@ mod zookeeper_data;
 
 pub(crate) use agent_info::{AgentInfo, RestartEffect, keeps_id, restart_effect};
 pub use audit::{AuditFacts, AuditProblem, audit_script, judge};
-pub(crate) use capacity::{TaskUse, agent_address, max_agents_away, others_have_capacity};
+pub(crate) use capacity::{TaskUse, agent_address};
 pub use configuration::{Configuration, File};
 pub(crate) use data_disk::DataDiskMount;
 pub(crate) use drain::MAX_CONCURRENT_DRAINS;

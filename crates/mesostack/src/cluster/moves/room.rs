@@ -150,7 +150,7 @@ pub(super) fn largest_first(run_specs: &[RunSpec]) -> Vec<&RunSpec> {
 }
 
 /// Takes the resources of Marathon's instances out of the agents' total and used amounts. Other frameworks' tasks remain.
-pub(in crate::cluster) fn without_marathon(agents: &mut [AgentResources], run_specs: &[RunSpec]) {
+pub(super) fn without_marathon(agents: &mut [AgentResources], run_specs: &[RunSpec]) {
     let mut by_agent = HashMap::<&str, Amounts>::new();
     for spec in run_specs {
         for instance in spec.instances.iter().filter(|instance| instance.is_active) {

@@ -12,7 +12,7 @@ use tokio::sync::{OnceCell, Semaphore};
 
 use super::{
     Action,
-    agents::{agents_away::AgentsAway, move_tasks::Moves, new_id::AgentsChangingId},
+    agents::{departure::AgentsAway, move_tasks::Moves},
 };
 use crate::{
     cluster::{
@@ -38,9 +38,7 @@ pub(in crate::cluster) struct RunContext<'a> {
     known: Mutex<KnownResources>,
     /// Slots for health checks.
     pub(super) health_check_slots: Semaphore,
-    /// Agents whose tasks move to others while they get a new id.
-    pub(super) agents_changing_id: AgentsChangingId,
-    /// Agents that are being replaced by an upgrade.
+    /// Agents that an upgrade replaces, or that get a new id.
     pub(super) agents_away: AgentsAway,
     /// The moves of Marathon's tasks from agents that leave.
     pub(super) moves: Moves,
@@ -77,7 +75,6 @@ impl<'a> RunContext<'a> {
             nodes,
             known: Mutex::new(KnownResources::of(observed)),
             health_check_slots: Semaphore::new(engine.limits.nodes.max(1)),
-            agents_changing_id: AgentsChangingId::default(),
             protection: desired.protection(observed),
             secrets: OnceCell::new(),
             agents_away: AgentsAway::default(),
@@ -114,6 +111,11 @@ impl<'a> RunContext<'a> {
         id.ok_or_else(|| StepError::unknown(format!("the machine {host_name}")))
     }
 
+    /// Returns the name of a node's machine.
+    pub(super) fn host_name(&self, node: &Node) -> String {
+        node::host_name(&self.desired.spec, node)
+    }
+
     /// Returns what only the cloud knows about a node.
     pub(super) fn facts(&self, host_name: &str) -> Result<node::Facts, StepError> {
         let known = self.known();
@@ -147,6 +149,7 @@ impl<'a> RunContext<'a> {
     /// Notes that a step for this machine has failed, so that others do not wait for it.
     pub(in crate::cluster) fn note_failure(&self, host_name: &str) {
         self.known().failed.insert(host_name.to_owned());
+        self.agents_away.remove(host_name);
     }
 
     /// Returns the node with the address of its machine, if this run has created that. A substitute's is not in the plan.

@@ -14,11 +14,11 @@ mod wait;
 
 /// Steps that take agents out of service, and move their tasks.
 mod agents {
-    pub(super) mod agents_away;
+    pub(super) mod departure;
     pub(super) mod drain;
     pub(super) mod lost_agent;
     pub(super) mod move_tasks;
-    pub(super) mod new_id;
+    mod new_id;
     pub(super) mod replace_agent;
     mod volumes;
 

@@ -27,9 +27,9 @@ pub use self::{
     rounds::{Overview, Rounds, Upgraded, previous_image},
 };
 use crate::{
-    cluster::{Desired, Observed, ResourceRef, Soak},
+    cluster::{Capacity, Desired, Observed, ResourceRef, Soak, Verdict, Way},
     config::{NodeName, Role},
-    node::{self, Status},
+    node::Status,
 };
 
 /// Limit of agents that are away at the same time: a number, or a share of all agents.
@@ -215,8 +215,10 @@ impl Upgrade {
         }
         let Some(first) = self.agents.first() else { return Ok(None) };
         // Whether there is room for more than one is checked whenever one leaves.
-        let known = resources.ok_or(NoCapacity::Unknown)?;
-        if node::max_agents_away(known, self.addresses.iter().copied().take(1)) == 0 {
+        let capacity = Capacity::of(resources.ok_or(NoCapacity::Unknown)?.to_vec());
+        let verdict =
+            self.addresses.first().map(|agent| capacity.may_leave(*agent, Way::Upgrade, &[].into()));
+        if verdict != Some(Verdict::Leaves) {
             return Err(NoCapacity::Full(*first));
         }
         let count = if canary > 0 { canary } else { self.agents.len() };

@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::{RunContext, Sign, StepKind, StepResult, move_tasks::marked_departure};
+use super::{RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::cluster::test_model::TestCloud;
 use crate::{
-    cluster::engine::{ConcurrencyGroup, StepError},
+    cluster::{
+        engine::{ConcurrencyGroup, StepError},
+        moves::Way,
+    },
     config::Node,
     events::Work,
     node::{self, DrainOutcome, DrainedAgent},
@@ -73,8 +76,7 @@ impl StepKind for Drain {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let drained = async {
-            run.check_volumes_or_keep(work, &self.node).await?;
-            run.move_tasks(work, &self.node, marked_departure(&run.desired, &self.host_name)).await?;
+            run.let_leave(work, &self.node, Way::Marked).await?;
             match run.drain(work, &self.node).await? {
                 failed @ (DrainOutcome::NoLeader | DrainOutcome::Refused(_))
                     if run.protects_applications() =>

@@ -9,7 +9,7 @@ use super::{Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
 use crate::cluster::test_model::TestCloud;
 use crate::{
-    cluster::{engine::ConcurrencyGroup, moves::Departure, record::TagKind},
+    cluster::{engine::ConcurrencyGroup, moves::Way, record::TagKind},
     config::Node,
     events::{Event, Work},
     node::Ensemble,
@@ -46,9 +46,7 @@ impl StepKind for Leave {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        run.wait_for_departure(work, &self.node).await?;
-        run.check_volumes(vec![&self.host_name]).await?;
-        run.move_tasks(work, &self.node, Departure { returns: true, is_marked: false }).await?;
+        run.let_leave(work, &self.node, Way::Upgrade).await?;
         run.update_tags(work, std::slice::from_ref(&self.tag), &[]).await?;
         run.engine.departures.keep();
         Ok(None)
@@ -129,9 +127,7 @@ impl StepKind for Return {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let at = run.endpoint(&self.host_name, &self.node)?;
-        run.wait_until_healthy(work, &at).await?;
-        run.agents_away.come_back(self.old_node.address);
-        run.moves.mover().keep(self.old_node.address);
+        run.await_return(work, &at, &self.old_node).await?;
         run.engine.departures.give_back();
         run.engine.slots_added.notify_one();
         run.engine.emit(Event::NodeReady { work: work.clone(), node: self.node.name() });

@@ -1,7 +1,7 @@
 //! The check for persistent volumes right before an agent is drained or destroyed. A volume can appear after the plan.
 
 use super::RunContext;
-use crate::{cluster::engine::StepError, config::Node, events::Work, node};
+use crate::{cluster::engine::StepError, config::Node, events::Work};
 
 impl RunContext<'_> {
     /// Checks that these machines have no persistent volumes but those that the user has given up.
@@ -13,7 +13,7 @@ impl RunContext<'_> {
 
     /// Checks the volumes of an agent that is not drained yet. If the check fails, the agent takes tasks again.
     pub(super) async fn check_volumes_or_keep(&self, work: &Work, agent: &Node) -> Result<(), StepError> {
-        let checked = self.check_volumes(vec![&node::host_name(&self.desired.spec, agent)]).await;
+        let checked = self.check_volumes(vec![&self.host_name(agent)]).await;
         if checked.is_err() {
             self.keep_agent(work, agent).await?;
         }

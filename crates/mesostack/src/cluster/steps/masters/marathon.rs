@@ -8,12 +8,7 @@ use tokio::time::Instant;
 use super::{Phase, RunContext, Sign, StepKind, StepResult, configure_masters::STATUS_INTERVAL};
 #[cfg(test)]
 use crate::cluster::test_model::TestCloud;
-use crate::{
-    cluster::state::join_first_few,
-    config::Node,
-    events::Work,
-    node,
-};
+use crate::{cluster::state::join_first_few, config::Node, events::Work, node};
 
 /// Starts Marathon on a master and waits until it answers, or stops it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -83,10 +83,8 @@ impl RunContext<'_> {
         self.engine.emit_waiting(work, waits_for);
         let mut set_up = pin!(async {
             // An agent on a new machine has no id yet.
-            let new_id = match self.state_before(host_name).is_some() {
-                true => self.drain_if_id_changes(work, &at, &configuration).await?,
-                false => None,
-            };
+            let new_id = self.state_before(host_name).is_some()
+                && self.drain_if_id_changes(work, &at, &configuration).await?;
             let deadline = Instant::now() + self.engine.limits.set_up;
             let done = self.nodes()?.set_up(&at, &configuration, deadline).await?;
             Ok::<_, StepError>((done, new_id))
@@ -101,8 +99,9 @@ impl RunContext<'_> {
             }
         };
         self.known().set_up.insert(host_name.to_owned());
-        if let Some(guard) = new_id {
-            self.await_new_id(work, &at, guard).await?;
+        if new_id {
+            self.await_return(work, &at, node).await?;
+            self.await_applications(work).await?;
             return Ok(Some("started under a new id".to_owned()));
         }
         Ok(Some(match done {
