@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     cluster::{
-        desired::{Desired, WantedMachine},
+        desired::Desired,
         engine::{Engine, StepError},
         record::{Recorder, SetUpMark},
         state::{MachineState, Observed, VolumeLoss},
@@ -132,7 +132,8 @@ impl<'a> RunContext<'a> {
     }
 
     /// Returns how a node is reached.
-    pub(super) fn endpoint(&self, host_name: &str, node: &Node) -> Result<NodeEndpoint, StepError> {
+    pub(super) fn endpoint(&self, node: &Node) -> Result<NodeEndpoint, StepError> {
+        let host_name = &self.host_name(node);
         let public_address = self.facts(host_name)?.public_address;
         let generated = self.known().host_keys.get(host_name).map(|pair| pair.public.clone());
         let host_key =
@@ -159,8 +160,7 @@ impl<'a> RunContext<'a> {
 
     /// Returns the endpoints of the masters that exist.
     pub(super) fn reachable_masters(&self) -> Vec<NodeEndpoint> {
-        let endpoint = |master: &WantedMachine| self.endpoint(&master.host_name, &master.node).ok();
-        self.desired.masters().filter_map(endpoint).collect()
+        self.desired.masters().filter_map(|master| self.endpoint(&master.node).ok()).collect()
     }
 
     /// Returns the state that a machine had before this run. Returns `None` if the run has created, reinstalled or destroyed it.

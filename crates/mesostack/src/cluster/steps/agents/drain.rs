@@ -14,7 +14,7 @@ use crate::{
     },
     config::Node,
     events::Work,
-    node::{self, DrainOutcome, DrainedAgent},
+    node::{DrainOutcome, DrainedAgent},
 };
 
 /// Writes tags that say which agents are about to be removed. A drained agent cannot return to service, so the next run has
@@ -109,15 +109,12 @@ impl RunContext<'_> {
         self.check_volumes_or_keep(work, node).await?;
         let masters = self.reachable_masters();
         let report = |what: &str| self.engine.emit_waiting_for_node(work, node, what);
-        let host_name = node::host_name(&self.desired.spec, node);
-        let (endpoint, keeps_volumes) =
-            (self.endpoint(&host_name, node).ok(), self.keeps_volumes(&host_name));
+        let (endpoint, keeps_volumes) = (self.endpoint(node).ok(), self.keeps_volumes(&self.host_name(node)));
         let agent = DrainedAgent { node: node.clone(), endpoint, keeps_volumes };
         match self.nodes()?.drain(&masters, &agent, self.engine.limits.drain, &report).await {
             DrainOutcome::InMaintenance(why) => {
                 self.keep_agent(work, node).await?;
-                let address = self.known().address.as_ref().map(|(_, address)| address.to_string());
-                let address = address.unwrap_or_default();
+                let address = self.public_address().map(|address| address.to_string()).unwrap_or_default();
                 Err(StepError::InMaintenanceSchedule { node: node.name(), why, address })
             }
             failed @ (DrainOutcome::NoLeader | DrainOutcome::Refused(_)) => {

@@ -126,7 +126,7 @@ impl StepKind for Return {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let at = run.endpoint(&self.host_name, &self.node)?;
+        let at = run.endpoint(&self.node)?;
         run.await_return(work, &at, &self.old_node).await?;
         run.engine.departures.give_back();
         run.engine.slots_added.notify_one();

@@ -53,7 +53,14 @@ impl StepKind for Deploy {
     }
 
     fn line(&self) -> Option<(Sign, String)> {
-        Some(line(&self.host_name, &self.node, (&self.offering, self.size), &self.template))
+        let Self { host_name, node, size, .. } = self;
+        let (address, offering, template) = (node.address, &self.offering.name, &self.template.name);
+        let group = node.group.as_ref().map(|group| format!("group {group}, ")).unwrap_or_default();
+        let size = if size.is_empty() { String::new() } else { format!(" with {size}") };
+        Some((
+            Sign::Add,
+            format!("virtual machine {host_name} {address} ({group}{offering}{size}, {template})"),
+        ))
     }
 
     fn concurrency_group(&self) -> ConcurrencyGroup {
@@ -69,18 +76,7 @@ impl StepKind for Deploy {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let made_from = (&self.offering.id, self.size, &self.template.id);
-        if run.reinstall(work, &self.host_name, &self.node, made_from).await? {
-            return Ok(Some(run.address_text(&self.host_name, &self.node) + ", reinstalled"));
-        }
-        let command = |node: &Node| {
-            Ok(run.deploy_command(&self.host_name, node, made_from, self.apart)?.start_vm(false))
-        };
-        let is_created = |state| !matches!(state, MachineState::Failed | MachineState::BeingDestroyed);
-        let command = (&command, &self.template.id);
-        run.create_machine(work, &self.host_name, &self.node, command, (JobLength::Short, is_created))
-            .await?;
-        Ok(Some(run.address_text(&self.host_name, &self.node)))
+        run.provide_machine(work, self, false).await.map(|(_, detail)| Some(detail))
     }
 
     #[cfg(test)]
@@ -113,7 +109,7 @@ impl StepKind for Launch {
     }
 
     fn line(&self) -> Option<(Sign, String)> {
-        Some(line(&self.host_name, &self.node, (&self.offering, self.size), &self.template))
+        self.deployment().line()
     }
 
     fn concurrency_group(&self) -> ConcurrencyGroup {
@@ -129,20 +125,12 @@ impl StepKind for Launch {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let made_from = (&self.offering.id, self.size, &self.template.id);
-        if run.reinstall(work, &self.host_name, &self.node, made_from).await? {
-            run.start_machine(work, &self.host_name).await?;
-            return Ok(Some(run.address_text(&self.host_name, &self.node) + ", reinstalled"));
-        }
-        let command = |node: &Node| run.deploy_command(&self.host_name, node, made_from, false);
-        let is_running = |state| state == MachineState::Running;
-        let (command, job) = ((&command, &self.template.id), (JobLength::Long, is_running));
-        let state = run.create_machine(work, &self.host_name, &self.node, command, job).await?;
-        // If the end of the job was not seen, the machine may be in any state.
+        let (state, detail) = run.provide_machine(work, &self.deployment(), true).await?;
+        // A reinstalled machine is stopped. If the end of the job was not seen, a new one may be in any state.
         if state != MachineState::Running {
             run.start_machine(work, &self.host_name).await?;
         }
-        Ok(Some(run.address_text(&self.host_name, &self.node)))
+        Ok(Some(detail))
     }
 
     #[cfg(test)]
@@ -153,16 +141,12 @@ impl StepKind for Launch {
     }
 }
 
-fn line(
-    host_name: &str,
-    node: &Node,
-    (offering, size): (&ResourceRef, CustomSize),
-    template: &ResourceRef,
-) -> (Sign, String) {
-    let (address, offering, template) = (node.address, &offering.name, &template.name);
-    let group = node.group.as_ref().map(|group| format!("group {group}, ")).unwrap_or_default();
-    let size = if size.is_empty() { String::new() } else { format!(" with {size}") };
-    (Sign::Add, format!("virtual machine {host_name} {address} ({group}{offering}{size}, {template})"))
+impl Launch {
+    /// Returns the step that deploys the same machine without starting it.
+    fn deployment(&self) -> Deploy {
+        let Self { host_name, node, offering, size, template } = self.clone();
+        Deploy { host_name, node, offering, size, template, apart: false }
+    }
 }
 
 /// The progress of a machine's deployment.
@@ -200,19 +184,40 @@ enum DeployRecord {
 }
 
 impl RunContext<'_> {
-    /// Creates a machine once, and returns its state.
+    /// Reinstalls the node's retired machine, or creates one. Returns the machine's state, and the detail of the step.
+    async fn provide_machine(
+        &self,
+        work: &Work,
+        step: &Deploy,
+        starts: bool,
+    ) -> Result<(MachineState, String), StepError> {
+        let (state, how) = match self.reinstall(work, step).await? {
+            true => (MachineState::Stopped, ", reinstalled"),
+            false => (self.create_machine(work, step, starts).await?, ""),
+        };
+        let address = match self.at_its_address(&step.host_name, &step.node).address {
+            address if address == step.node.address => address.to_string(),
+            address => format!("{address}, since another machine still has {}", step.node.address),
+        };
+        Ok((state, address + how))
+    }
+
+    /// Creates a machine once, and returns its state. With `starts`, the same job starts it.
     ///
     /// A machine that a failed attempt leaves in the state `Error` keeps the name: it is removed before the next attempt.
     async fn create_machine(
         &self,
         work: &Work,
-        host_name: &str,
-        node: &Node,
-        (command, template): (&impl Fn(&Node) -> Result<DeployVirtualMachine, StepError>, &Id),
-        (length, is_done): (JobLength, impl Fn(MachineState) -> bool),
+        step: &Deploy,
+        starts: bool,
     ) -> Result<MachineState, StepError> {
-        let network = self.network_id()?;
-        let (name, node, began) = (host_name.to_owned(), node.clone(), Instant::now());
+        let (network, host_name) = (self.network_id()?, step.host_name.as_str());
+        let length = if starts { JobLength::Long } else { JobLength::Short };
+        let is_done = |state| match starts {
+            true => state == MachineState::Running,
+            false => !matches!(state, MachineState::Failed | MachineState::BeingDestroyed),
+        };
+        let (name, node, began) = (host_name.to_owned(), step.node.clone(), Instant::now());
         let in_file = self.desired.spec.node(node.role, node.number).map(|node| node.address);
         let mut progress =
             DeployProgress { attempt: 1, may_be_created: false, began, name, node, substitute: 0 };
@@ -222,7 +227,8 @@ impl RunContext<'_> {
         }
         let mut wrong_addresses = 1;
         let machine = loop {
-            let command = command(&progress.node)?.name(&progress.name);
+            let command = self.deploy_command(step, &progress.node)?.name(&progress.name);
+            let command = if starts { command } else { command.start_vm(false) };
             let machine = match self.engine.run_machine_job(&command, length, &is_done, None).await {
                 Ok(machine) => machine,
                 Err(error) => {
@@ -238,7 +244,7 @@ impl RunContext<'_> {
             self.remove_with_wrong_address(work, host_name, &machine.id, error, wrong_addresses).await?;
             wrong_addresses += 1;
         };
-        let known = KnownMachine { id: machine.id, template: template.clone() };
+        let known = KnownMachine { id: machine.id, template: step.template.id.clone() };
         self.known().add_created(host_name, known, progress.node.address, progress.substitute > 0);
         Ok(MachineState::of(machine.state.as_str()))
     }
@@ -332,14 +338,6 @@ impl RunContext<'_> {
         Ok(())
     }
 
-    /// Returns the address of a node's new machine, as the detail of a step.
-    fn address_text(&self, host_name: &str, node: &Node) -> String {
-        match self.at_its_address(host_name, node).address {
-            address if address == node.address => address.to_string(),
-            address => format!("{address}, since another machine still has {}", node.address),
-        }
-    }
-
     /// Fails if a machine in another network has the name: then CloudStack accepts a host name only once in several networks.
     async fn check_name_in_other_networks(&self, network: &Id, host_name: &str) -> Result<(), StepError> {
         let machines = self.engine.client.list(&ListVirtualMachines::new().name(host_name)).await?;
@@ -354,28 +352,22 @@ impl RunContext<'_> {
         Err(StepError::Conflict { what: format!("the host name {host_name}"), problem })
     }
 
-    fn deploy_command(
-        &self,
-        host_name: &str,
-        node: &Node,
-        (offering, size, template): (&Id, CustomSize, &Id),
-        apart: bool,
-    ) -> Result<DeployVirtualMachine, StepError> {
-        let spec = &self.desired.spec;
+    /// Returns the command that deploys the step's machine at the address of `node`. It still lacks the machine's name.
+    fn deploy_command(&self, step: &Deploy, node: &Node) -> Result<DeployVirtualMachine, StepError> {
+        let (spec, host_name, template) = (&self.desired.spec, &step.host_name, &step.template.id);
         let (zone, network) = (self.zone_id()?, self.network_id()?);
         let user_data = self.user_data(host_name, node, template)?;
         let known = self.known();
-        let mut command = DeployVirtualMachine::new(zone, offering)
+        let mut command = DeployVirtualMachine::new(zone, &step.offering.id)
             .template_id(template)
-            .name(host_name)
             .display_name(host_name)
             .ip_address(node.address)
             .key_pair(&spec.access.key_pair)
             .user_data(user_data)
-            .details(size.details())
+            .details(step.size.details())
             .network_ids([&network]);
         command.root_disk_size = spec.cluster.root_disk_of(node).1.map(|size| size.gib());
-        if !apart {
+        if !step.apart {
             return Ok(command);
         }
         let group =

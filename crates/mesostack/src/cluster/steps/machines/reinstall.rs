@@ -2,7 +2,7 @@
 
 use cloudstack::{Id, JobLength, resource::*};
 
-use super::{RunContext, context::KnownMachine};
+use super::{Deploy, RunContext, context::KnownMachine};
 use crate::{
     cluster::{
         convert,
@@ -10,7 +10,7 @@ use crate::{
         record::{self},
         state::{self, MachineState},
     },
-    config::{CustomSize, DiskSize, Node, Role},
+    config::{DiskSize, Node, Role},
     events::Work,
 };
 
@@ -33,13 +33,8 @@ impl RunContext<'_> {
     /// Gives the node's retired machine a new root disk and new user-data, and leaves it stopped.
     ///
     /// Returns false if the node has none. One that cannot be reinstalled is destroyed first.
-    pub(super) async fn reinstall(
-        &self,
-        work: &Work,
-        host_name: &str,
-        node: &Node,
-        (offering, custom_size, template): (&Id, CustomSize, &Id),
-    ) -> Result<bool, StepError> {
+    pub(super) async fn reinstall(&self, work: &Work, step: &Deploy) -> Result<bool, StepError> {
+        let (host_name, node, template) = (step.host_name.as_str(), &step.node, &step.template.id);
         let Some(id) = self.known().retired.remove(host_name) else { return Ok(false) };
         let Some(listed) = self.find_machine(work, &id).await? else { return Ok(false) };
         let is_substitute = record::is_substitute(&listed, host_name);
@@ -56,8 +51,8 @@ impl RunContext<'_> {
         };
         let (_, size) = self.desired.spec.cluster.root_disk_of(&node);
         if !(has_name
-            && machine.size.differing_from(custom_size).is_none()
-            && self.can_become(&machine, &node, offering)
+            && machine.size.differing_from(step.size).is_none()
+            && self.can_become(&machine, &node, &step.offering.id)
             && self.restore(work, &id, template, size).await?
             && self.has_root_disk(work, &id, template, size).await?)
         {

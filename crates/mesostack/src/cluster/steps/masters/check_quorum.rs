@@ -12,7 +12,7 @@ use crate::{
     cluster::engine::StepError,
     config::{Node, Role},
     events::Work,
-    node::{self, Status},
+    node::Status,
 };
 
 /// The time in which all masters have to answer.
@@ -62,7 +62,7 @@ impl RunContext<'_> {
         let (mut existing, mut missing) = (Vec::new(), Vec::new());
         // Masters that leave are not among the wanted ones.
         for node in (1..=count).filter_map(|number| self.desired.spec.node(Role::Master, number)) {
-            match self.endpoint(&node::host_name(&self.desired.spec, &node), &node) {
+            match self.endpoint(&node) {
                 Ok(at) => existing.push(at),
                 Err(_) => missing.push(node.name()),
             }

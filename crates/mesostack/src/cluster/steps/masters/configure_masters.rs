@@ -179,7 +179,7 @@ impl RunContext<'_> {
     ) -> Result<(), StepError> {
         let deadline = Instant::now() + self.engine.limits.set_up;
         for node in stages.iter().filter_map(Stage::new_master) {
-            let at = self.endpoint(&node::host_name(&self.desired.spec, node), node)?;
+            let at = self.endpoint(node)?;
             let waits_for = "SSH to answer, before the other masters are reconfigured";
             self.engine.emit_waiting_for_node(work, node, waits_for);
             self.nodes()?.wait_until_reachable(&at, deadline).await.map_err(|source| {
@@ -193,7 +193,7 @@ impl RunContext<'_> {
     async fn mark_master_added(&self, work: &Work, stage: &Stage) -> Result<(), StepError> {
         let newest = self.desired.spec.node(Role::Master, stage.ensemble.masters);
         let newest = newest.ok_or_else(|| StepError::unknown("the newest master"))?;
-        let host_name = node::host_name(&self.desired.spec, &newest);
+        let host_name = self.host_name(&newest);
         self.mark_configured(work, &host_name, &newest, stage.ensemble).await?;
         self.write_master_count(work, stage.ensemble.masters).await
     }
@@ -240,7 +240,7 @@ impl RunContext<'_> {
         let is_needed = node.number <= serving && serving > 2;
         // Without a quorum there is none to lose, and the new configuration may bring it back. A master without data would
         // not.
-        let has_data = self.still_serves(&node::host_name(&self.desired.spec, node));
+        let has_data = self.still_serves(&self.host_name(node));
         if !is_needed || has_data && status.lacks_quorum() {
             return Ok(());
         }
@@ -249,8 +249,8 @@ impl RunContext<'_> {
 
     /// Delivers the configuration of a stage to a master.
     async fn configure_master(&self, work: &Work, stage: &Stage, node: &Node) -> Result<(), StepError> {
-        let host_name = node::host_name(&self.desired.spec, node);
-        let at = self.endpoint(&host_name, node)?;
+        let host_name = self.host_name(node);
+        let at = self.endpoint(node)?;
         let configuration = self.configuration(work, &host_name, node, stage.ensemble).await?;
         self.engine.emit_waiting_for_node(work, node, "its configuration");
         self.nodes()?.set_up(&at, &configuration, Instant::now() + self.engine.limits.set_up).await?;
@@ -275,7 +275,7 @@ impl RunContext<'_> {
         if stage.ensemble != Ensemble::of(self.desired.spec.cluster.masters) {
             return Ok(());
         }
-        let host_name = node::host_name(&self.desired.spec, node);
+        let host_name = self.host_name(node);
         self.known().set_up.insert(host_name.clone());
         if grows {
             // The masters are marked together, when all of them are configured.

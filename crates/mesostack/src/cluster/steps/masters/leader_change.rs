@@ -15,7 +15,7 @@ use crate::{
     cluster::engine::StepError,
     config::Node,
     events::{Event, Work},
-    node::{self, Status, Unit},
+    node::{Status, Unit},
 };
 
 /// Time limit for a restart, and for the election after it.
@@ -84,7 +84,7 @@ impl RunContext<'_> {
 
     /// Restarts services, and returns whether that worked. A failure is only a warning: a broken master has to be removable.
     pub(super) async fn try_restart(&self, node: &Node, units: &BTreeSet<Unit>) -> Result<bool, StepError> {
-        let at = self.endpoint(&node::host_name(&self.desired.spec, node), node)?;
+        let at = self.endpoint(node)?;
         let Err(error) = self.nodes()?.restart(&at, units, Instant::now() + TIMEOUT).await else {
             return Ok(true);
         };

@@ -45,7 +45,7 @@ impl StepKind for SwitchMarathon {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let at = run.endpoint(&self.host_name, &self.node)?;
+        let at = run.endpoint(&self.node)?;
         run.nodes()?.switch_marathon(&at, self.runs, Instant::now() + run.engine.limits.set_up).await?;
         if self.runs {
             let lacks = async || {

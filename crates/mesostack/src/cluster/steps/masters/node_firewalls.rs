@@ -38,7 +38,7 @@ impl RunContext<'_> {
 
     async fn open_firewall(&self, wanted: &WantedMachine) -> Result<(), StepError> {
         let change = async {
-            let at = self.endpoint(&wanted.host_name, &wanted.node)?;
+            let at = self.endpoint(&wanted.node)?;
             let configuration =
                 node::render(&self.desired.spec, &wanted.node, &self.facts(&wanted.host_name)?);
             Ok(self.nodes()?.set_firewall(&at, &configuration, Instant::now() + FIREWALL_TIMEOUT).await?)

@@ -54,7 +54,7 @@ impl StepKind for InitializeRegistry {
         run.engine.emit_waiting(work, "the masters to answer");
         let answers = self.host_names.iter().map(async |host_name| {
             let node = &run.desired.machine(host_name)?.node;
-            let at = run.endpoint(host_name, node).ok()?;
+            let at = run.endpoint(node).ok()?;
             if let Err(error) = run.nodes().ok()?.wait_until_reachable(&at, limit).await {
                 return Some(Err(error));
             }

@@ -66,7 +66,7 @@ impl StepKind for RemoveMaster {
             leaving: &self.node,
             host_name: &self.host_name,
             others: others.collect(),
-            at: run.endpoint(&self.host_name, &self.node).ok(),
+            at: run.endpoint(&self.node).ok(),
             votes: false,
         };
         removal.run().await.map(|()| None)
@@ -326,9 +326,7 @@ impl Removal<'_, '_> {
 
     /// Configures a master for the smaller ensemble. If it `restarts`, its Mesos master does so whatever has changed.
     async fn configure(&self, node: &Node, ensemble: Ensemble, restarts: bool) -> Result<(), StepError> {
-        let host_name = node::host_name(&self.run.desired.spec, node);
-        let at = self.run.endpoint(&host_name, node)?;
-        let facts = self.run.facts(&host_name)?;
+        let (at, facts) = (self.run.endpoint(node)?, self.run.facts(&self.run.host_name(node))?);
         let render = |ensemble| node::render_with_ensemble(&self.run.desired.spec, ensemble, node, &facts);
         // The leaving master's ZooKeeper server and gateway still connect to this one.
         let configuration = render(ensemble).with_firewall_of(render(Ensemble::of(self.leaving.number)));
@@ -348,7 +346,7 @@ impl Removal<'_, '_> {
     /// Writes the tags that say how many masters there are now.
     async fn record(&self, ensemble: Ensemble) -> Result<(), StepError> {
         let run = self.run;
-        let host_name = |node: &Node| node::host_name(&run.desired.spec, node);
+        let host_name = |node: &Node| run.host_name(node);
         let marks = self.others.iter().map(|node| run.set_up_tag(&host_name(node), node, ensemble));
         run.update_tags(self.work, &marks.collect::<Result<Vec<_>, _>>()?, &[]).await?;
         run.write_master_count(self.work, ensemble.masters).await?;

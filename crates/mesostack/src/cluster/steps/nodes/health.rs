@@ -60,7 +60,7 @@ impl StepKind for AwaitHealth {
             let node = machine.node.name();
             run.engine.emit_waiting_for_node(work, &machine.node, "its services to start");
             let healthy = async {
-                let at = run.endpoint(&machine.host_name, &machine.node)?;
+                let at = run.endpoint(&machine.node)?;
                 run.wait_until_healthy(work, &at).await?;
                 run.protect_election_if_new(machine, &at).await
             };

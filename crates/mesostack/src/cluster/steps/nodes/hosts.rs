@@ -99,7 +99,7 @@ impl RunContext<'_> {
     }
 
     async fn write_hosts_of(&self, wanted: &WantedMachine, lines: &str) -> Result<(), StepError> {
-        let at = self.endpoint(&wanted.host_name, &wanted.node)?;
+        let at = self.endpoint(&wanted.node)?;
         Ok(self.nodes()?.set_substitutes(&at, lines, Instant::now() + HOSTS_TIMEOUT).await?)
     }
 }

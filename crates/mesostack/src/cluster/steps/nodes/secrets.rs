@@ -135,9 +135,8 @@ impl RunContext<'_> {
     async fn read_secrets_of(&self, masters: &[&WantedMachine]) -> Result<Vec<(u16, Secrets)>, StepError> {
         let mut deadline = Instant::now() + self.engine.limits.set_up;
         let nodes = self.nodes()?;
-        let reachable = masters
-            .iter()
-            .filter_map(|master| Some((*master, self.endpoint(&master.host_name, &master.node).ok()?)));
+        let reachable =
+            masters.iter().filter_map(|master| Some((*master, self.endpoint(&master.node).ok()?)));
         let (mut awaited, endpoints): (Vec<_>, Vec<_>) = reachable.unzip();
         awaited.retain(|master| self.must_have_secrets(master));
         let mut answers = endpoints

@@ -73,7 +73,7 @@ impl StepKind for SetUp {
 impl RunContext<'_> {
     /// Waits until a node is reachable, and delivers its configuration.
     pub(crate) async fn set_up(&self, work: &Work, host_name: &str, node: &Node) -> StepResult {
-        let at = self.endpoint(host_name, node)?;
+        let at = self.endpoint(node)?;
         let ensemble = Ensemble::of(self.desired.spec.cluster.masters);
         let configuration = self.configuration(work, host_name, node, ensemble).await?;
         let waits_for = match node.ssh_port {
