@@ -108,6 +108,14 @@ pub(super) trait StepKind: Serialize {
     /// The duration, or that of one of its parts, in estimates for a cloud without journals. The default is an API call
     /// and a short job.
     const TYPICAL_DURATION: Duration = Duration::from_millis(300);
+    /// The phase that steps of this kind belong to.
+    const PHASE: Phase = Phase::Infrastructure;
+    /// The steps that this one shares a limit with.
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Unlimited;
+    /// True if the step needs the operator's private key.
+    const NEEDS_KEY: bool = false;
+    /// True if the step creates a machine.
+    const CREATES_MACHINE: bool = false;
 
     /// The step's name in events, unique within a plan.
     fn name(&self) -> String;
@@ -123,14 +131,9 @@ pub(super) trait StepKind: Serialize {
         None
     }
 
-    /// The phase that the step belongs to.
+    /// The phase that the step belongs to. Only a kind whose steps differ in their phase implements this.
     fn phase(&self) -> Phase {
-        Phase::Infrastructure
-    }
-
-    /// The steps that this one shares a limit with.
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::Unlimited
+        Self::PHASE
     }
 
     /// The machine that the step is about, if it is exactly one.
@@ -141,16 +144,6 @@ pub(super) trait StepKind: Serialize {
     /// The number of equal parts that the step does one after another, for estimates.
     fn parts(&self) -> Option<u32> {
         None
-    }
-
-    /// Returns whether the step needs the operator's private key.
-    fn needs_key(&self) -> bool {
-        false
-    }
-
-    /// Returns whether the step creates a machine.
-    fn creates_machine(&self) -> bool {
-        false
     }
 
     /// Carries the step out.
@@ -201,6 +194,21 @@ macro_rules! steps {
             /// The name of the kind in plans, events and journals.
             pub fn kind(&self) -> &'static str {
                 match self { $(Self::$step(_) => $step::KIND,)* }
+            }
+
+            /// The steps that this one shares a limit with.
+            pub(super) fn concurrency_group(&self) -> ConcurrencyGroup {
+                match self { $(Self::$step(_) => $step::CONCURRENCY_GROUP,)* }
+            }
+
+            /// Returns whether the step needs the operator's private key.
+            pub(super) fn needs_key(&self) -> bool {
+                match self { $(Self::$step(_) => $step::NEEDS_KEY,)* }
+            }
+
+            /// Returns whether the step creates a machine.
+            pub(super) fn creates_machine(&self) -> bool {
+                match self { $(Self::$step(_) => $step::CREATES_MACHINE,)* }
             }
         }
 
@@ -296,11 +304,6 @@ impl Action {
         with_step!(self, step => step.phase())
     }
 
-    /// The steps that this one shares a limit with.
-    pub(super) fn concurrency_group(&self) -> ConcurrencyGroup {
-        with_step!(self, step => step.concurrency_group())
-    }
-
     /// The machine that the step is about, if it is exactly one.
     pub fn host_name(&self) -> Option<&str> {
         with_step!(self, step => step.host_name())
@@ -309,16 +312,6 @@ impl Action {
     /// The number of equal parts that the step does one after another.
     pub(super) fn parts(&self) -> Option<u32> {
         with_step!(self, step => step.parts())
-    }
-
-    /// Returns whether the step needs the operator's private key.
-    pub(super) fn needs_key(&self) -> bool {
-        with_step!(self, step => step.needs_key())
-    }
-
-    /// Returns whether the step creates a machine.
-    pub(super) fn creates_machine(&self) -> bool {
-        with_step!(self, step => step.creates_machine())
     }
 
     /// Carries the step out, and returns the detail that events show.

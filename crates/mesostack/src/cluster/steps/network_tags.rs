@@ -107,13 +107,10 @@ pub struct RemoveMasterTags {
 
 impl StepKind for RemoveMasterTags {
     const KIND: &'static str = "disband";
+    const PHASE: Phase = Phase::Destruction;
 
     fn name(&self) -> String {
         "disband the masters".to_owned()
-    }
-
-    fn phase(&self) -> Phase {
-        Phase::Destruction
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

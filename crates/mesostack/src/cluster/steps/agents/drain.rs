@@ -53,6 +53,8 @@ pub struct Drain {
 impl StepKind for Drain {
     const KIND: &'static str = "drain";
     const TYPICAL_DURATION: Duration = Duration::from_secs(15);
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Drains;
+    const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         format!("drain {}", self.host_name)
@@ -62,16 +64,8 @@ impl StepKind for Drain {
         Some((Sign::Change, format!("agent {}: drain", self.host_name)))
     }
 
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::Drains
-    }
-
     fn host_name(&self) -> Option<&str> {
         Some(&self.host_name)
-    }
-
-    fn needs_key(&self) -> bool {
-        true
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

@@ -35,6 +35,8 @@ pub struct RestoreInstances {}
 impl StepKind for RestoreInstances {
     const KIND: &'static str = "restore_instances";
     const TYPICAL_DURATION: Duration = Duration::from_secs(5);
+    const PHASE: Phase = Phase::Nodes;
+    const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         "restore the numbers of instances".to_owned()
@@ -45,14 +47,6 @@ impl StepKind for RestoreInstances {
             Sign::Change,
             "applications and agents: take back what an interrupted run has changed to move tasks".to_owned(),
         ))
-    }
-
-    fn phase(&self) -> Phase {
-        Phase::Nodes
-    }
-
-    fn needs_key(&self) -> bool {
-        true
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

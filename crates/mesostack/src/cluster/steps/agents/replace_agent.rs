@@ -28,21 +28,15 @@ pub struct Leave {
 impl StepKind for Leave {
     const KIND: &'static str = "leave";
     const TYPICAL_DURATION: Duration = Duration::from_secs(1);
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Departures;
+    const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         format!("let {} leave", self.host_name)
     }
 
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::Departures
-    }
-
     fn host_name(&self) -> Option<&str> {
         Some(&self.host_name)
-    }
-
-    fn needs_key(&self) -> bool {
-        true
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -108,21 +102,15 @@ pub struct Return {
 impl StepKind for Return {
     const KIND: &'static str = "return";
     const TYPICAL_DURATION: Duration = Duration::from_secs(5);
+    const PHASE: Phase = Phase::Nodes;
+    const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         format!("await {}", self.host_name)
     }
 
-    fn phase(&self) -> Phase {
-        Phase::Nodes
-    }
-
     fn host_name(&self) -> Option<&str> {
         Some(&self.host_name)
-    }
-
-    fn needs_key(&self) -> bool {
-        true
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

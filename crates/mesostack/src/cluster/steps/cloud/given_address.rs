@@ -44,6 +44,7 @@ impl AcquireGivenAddress {
 
 impl StepKind for AcquireGivenAddress {
     const KIND: &'static str = "acquire_given_address";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
         format!("acquire public address {}", self.address)
@@ -51,10 +52,6 @@ impl StepKind for AcquireGivenAddress {
 
     fn line(&self) -> Option<(Sign, String)> {
         Some((Sign::Add, format!("public address {}", self.address)))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::NetworkQueue
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -114,6 +111,7 @@ pub struct ReserveAddress {
 
 impl StepKind for ReserveAddress {
     const KIND: &'static str = "reserve_address";
+    const PHASE: Phase = Phase::Destruction;
 
     fn name(&self) -> String {
         format!("reserve public address {}", self.address)
@@ -121,10 +119,6 @@ impl StepKind for ReserveAddress {
 
     fn line(&self) -> Option<(Sign, String)> {
         Some((Sign::Change, format!("public address {}: stays in the account", self.address)))
-    }
-
-    fn phase(&self) -> Phase {
-        Phase::Destruction
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

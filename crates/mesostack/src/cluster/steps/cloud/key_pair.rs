@@ -19,6 +19,7 @@ pub struct RegisterKeyPair {
 
 impl StepKind for RegisterKeyPair {
     const KIND: &'static str = "register_key_pair";
+    const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         format!("register key pair {}", self.name)
@@ -26,10 +27,6 @@ impl StepKind for RegisterKeyPair {
 
     fn line(&self) -> Option<(Sign, String)> {
         Some((Sign::Add, format!("key pair {}", self.name)))
-    }
-
-    fn needs_key(&self) -> bool {
-        true
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

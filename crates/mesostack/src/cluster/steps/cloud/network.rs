@@ -121,6 +121,7 @@ pub struct DeleteNetwork {
 impl StepKind for DeleteNetwork {
     const KIND: &'static str = "delete_network";
     const TYPICAL_DURATION: Duration = Duration::from_secs(15);
+    const PHASE: Phase = Phase::Destruction;
 
     fn name(&self) -> String {
         format!("delete network {}", self.name)
@@ -128,10 +129,6 @@ impl StepKind for DeleteNetwork {
 
     fn line(&self) -> Option<(Sign, String)> {
         Some((Sign::Remove, format!("network {}, with its rules and public address", self.name)))
-    }
-
-    fn phase(&self) -> Phase {
-        Phase::Destruction
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

@@ -26,6 +26,7 @@ pub struct AcquireAddress;
 
 impl StepKind for AcquireAddress {
     const KIND: &'static str = "acquire_address";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
         "acquire public address".to_owned()
@@ -33,10 +34,6 @@ impl StepKind for AcquireAddress {
 
     fn line(&self) -> Option<(Sign, String)> {
         Some((Sign::Add, "public address of the network".to_owned()))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::NetworkQueue
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -79,6 +76,7 @@ pub struct ReleaseAddress {
 
 impl StepKind for ReleaseAddress {
     const KIND: &'static str = "release_address";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
         format!("release {}", self.text)
@@ -86,10 +84,6 @@ impl StepKind for ReleaseAddress {
 
     fn line(&self) -> Option<(Sign, String)> {
         Some((Sign::Remove, format!("{} (not in the file; it stops answering)", self.text)))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::NetworkQueue
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

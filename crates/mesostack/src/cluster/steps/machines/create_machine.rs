@@ -47,6 +47,8 @@ pub struct Deploy {
 impl StepKind for Deploy {
     const KIND: &'static str = "deploy";
     const TYPICAL_DURATION: Duration = Duration::from_secs(1);
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
+    const CREATES_MACHINE: bool = true;
 
     fn name(&self) -> String {
         format!("deploy {}", self.host_name)
@@ -61,14 +63,6 @@ impl StepKind for Deploy {
             Sign::Add,
             format!("virtual machine {host_name} {address} ({group}{offering}{size}, {template})"),
         ))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::Machines
-    }
-
-    fn creates_machine(&self) -> bool {
-        true
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -103,6 +97,8 @@ pub struct Launch {
 impl StepKind for Launch {
     const KIND: &'static str = "launch";
     const TYPICAL_DURATION: Duration = Duration::from_secs(30);
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
+    const CREATES_MACHINE: bool = true;
 
     fn name(&self) -> String {
         format!("launch {}", self.host_name)
@@ -110,14 +106,6 @@ impl StepKind for Launch {
 
     fn line(&self) -> Option<(Sign, String)> {
         self.deployment().line()
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::Machines
-    }
-
-    fn creates_machine(&self) -> bool {
-        true
     }
 
     fn host_name(&self) -> Option<&str> {

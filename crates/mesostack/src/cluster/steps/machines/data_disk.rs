@@ -30,6 +30,7 @@ pub struct CreateDataDisk {
 impl StepKind for CreateDataDisk {
     const KIND: &'static str = "create_data_disk";
     const TYPICAL_DURATION: Duration = Duration::from_secs(1);
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 
     fn name(&self) -> String {
         format!("create the data disk of {}", self.host_name)
@@ -39,10 +40,6 @@ impl StepKind for CreateDataDisk {
         let offering = self.offering.as_ref().map(|offering| format!(", {}", offering.name));
         let name = data_disks::name_of(&self.host_name);
         Some((Sign::Add, format!("data disk {name} ({}GB{})", self.size_gib, offering.unwrap_or_default())))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::Machines
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -95,6 +92,7 @@ pub struct AttachDataDisk {
 impl StepKind for AttachDataDisk {
     const KIND: &'static str = "attach_data_disk";
     const TYPICAL_DURATION: Duration = Duration::from_secs(2);
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 
     fn name(&self) -> String {
         format!("attach the data disk of {}", self.host_name)
@@ -103,10 +101,6 @@ impl StepKind for AttachDataDisk {
     fn line(&self) -> Option<(Sign, String)> {
         let name = &self.disk.as_ref()?.name;
         Some((Sign::Change, format!("data disk {name}: attach to {}, with its data", self.host_name)))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::Machines
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -132,6 +126,7 @@ pub struct DeleteDataDisk {
 impl StepKind for DeleteDataDisk {
     const KIND: &'static str = "delete_data_disk";
     const TYPICAL_DURATION: Duration = Duration::from_secs(1);
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 
     fn name(&self) -> String {
         format!("delete the data disk {}", self.disk.id)
@@ -144,10 +139,6 @@ impl StepKind for DeleteDataDisk {
 
     fn phase(&self) -> Phase {
         if self.with_cluster { Phase::Destruction } else { Phase::Infrastructure }
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::Machines
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

@@ -28,6 +28,7 @@ pub struct Discard {
 impl StepKind for Discard {
     const KIND: &'static str = "discard";
     const TYPICAL_DURATION: Duration = Duration::from_secs(10);
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 
     fn name(&self) -> String {
         format!("discard {}", self.host_name)
@@ -39,10 +40,6 @@ impl StepKind for Discard {
 
     fn reason(&self) -> Option<&str> {
         Some(&self.why)
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::Machines
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -75,6 +72,8 @@ pub struct Destroy {
 impl StepKind for Destroy {
     const KIND: &'static str = "destroy";
     const TYPICAL_DURATION: Duration = Duration::from_secs(10);
+    const PHASE: Phase = Phase::Destruction;
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 
     fn name(&self) -> String {
         format!("destroy {}", self.host_name)
@@ -82,14 +81,6 @@ impl StepKind for Destroy {
 
     fn line(&self) -> Option<(Sign, String)> {
         Some((Sign::Remove, format!("virtual machine {}, with its disk", self.host_name)))
-    }
-
-    fn phase(&self) -> Phase {
-        Phase::Destruction
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::Machines
     }
 
     fn host_name(&self) -> Option<&str> {

@@ -37,6 +37,7 @@ pub struct Start {
 impl StepKind for Start {
     const KIND: &'static str = "start";
     const TYPICAL_DURATION: Duration = Duration::from_secs(30);
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 
     fn name(&self) -> String {
         format!("start {}", self.host_name)
@@ -44,10 +45,6 @@ impl StepKind for Start {
 
     fn line(&self) -> Option<(Sign, String)> {
         (!self.fresh).then(|| (Sign::Change, format!("virtual machine {}: start", self.host_name)))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::Machines
     }
 
     fn host_name(&self) -> Option<&str> {

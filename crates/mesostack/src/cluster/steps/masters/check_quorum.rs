@@ -28,6 +28,7 @@ pub struct CheckQuorum {
 impl StepKind for CheckQuorum {
     const KIND: &'static str = "check_quorum";
     const TYPICAL_DURATION: Duration = Duration::from_secs(2);
+    const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         format!("check the quorum without {}", self.host_name)
@@ -39,10 +40,6 @@ impl StepKind for CheckQuorum {
 
     fn host_name(&self) -> Option<&str> {
         Some(&self.host_name)
-    }
-
-    fn needs_key(&self) -> bool {
-        true
     }
 
     async fn run(&self, run: &RunContext<'_>, _: &Work) -> StepResult {

@@ -42,6 +42,8 @@ pub struct Stage {
 impl StepKind for RollOut {
     const KIND: &'static str = "roll_out";
     const TYPICAL_DURATION: Duration = Duration::from_secs(12);
+    const PHASE: Phase = Phase::Nodes;
+    const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         match self.host_names.as_slice() {
@@ -58,10 +60,6 @@ impl StepKind for RollOut {
         Some((Sign::Change, line))
     }
 
-    fn phase(&self) -> Phase {
-        Phase::Nodes
-    }
-
     fn host_name(&self) -> Option<&str> {
         match self.host_names.as_slice() {
             [one] => Some(one),
@@ -71,10 +69,6 @@ impl StepKind for RollOut {
 
     fn parts(&self) -> Option<u32> {
         u32::try_from(self.stages.iter().map(|stage| stage.nodes.len()).sum::<usize>()).ok()
-    }
-
-    fn needs_key(&self) -> bool {
-        true
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

@@ -22,6 +22,8 @@ pub struct SwitchMarathon {
 impl StepKind for SwitchMarathon {
     const KIND: &'static str = "switch_marathon";
     const TYPICAL_DURATION: Duration = Duration::from_secs(2);
+    const PHASE: Phase = Phase::Nodes;
+    const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         let verb = if self.runs { "start" } else { "stop" };
@@ -32,16 +34,8 @@ impl StepKind for SwitchMarathon {
         Some((Sign::Change, self.name()))
     }
 
-    fn phase(&self) -> Phase {
-        Phase::Nodes
-    }
-
     fn host_name(&self) -> Option<&str> {
         Some(&self.host_name)
-    }
-
-    fn needs_key(&self) -> bool {
-        true
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

@@ -35,17 +35,11 @@ pub struct InitializeRegistry {
 
 impl StepKind for InitializeRegistry {
     const KIND: &'static str = "begin_registry";
+    const PHASE: Phase = Phase::Nodes;
+    const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         "begin the registry".to_owned()
-    }
-
-    fn phase(&self) -> Phase {
-        Phase::Nodes
-    }
-
-    fn needs_key(&self) -> bool {
-        true
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

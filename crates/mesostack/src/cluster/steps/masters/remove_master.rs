@@ -33,6 +33,7 @@ pub struct RemoveMaster {
 impl StepKind for RemoveMaster {
     const KIND: &'static str = "remove_master";
     const TYPICAL_DURATION: Duration = Duration::from_secs(12);
+    const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         format!("take {} out of the quorum", self.host_name)
@@ -52,10 +53,6 @@ impl StepKind for RemoveMaster {
 
     fn parts(&self) -> Option<u32> {
         Some(self.node.number.into())
-    }
-
-    fn needs_key(&self) -> bool {
-        true
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

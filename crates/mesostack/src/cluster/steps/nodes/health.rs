@@ -33,17 +33,11 @@ pub struct AwaitHealth {
 impl StepKind for AwaitHealth {
     const KIND: &'static str = "await_health";
     const TYPICAL_DURATION: Duration = Duration::from_secs(15);
+    const PHASE: Phase = Phase::Nodes;
+    const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         "await health".to_owned()
-    }
-
-    fn phase(&self) -> Phase {
-        Phase::Nodes
-    }
-
-    fn needs_key(&self) -> bool {
-        true
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -93,13 +87,10 @@ pub struct MarkSetUp {
 
 impl StepKind for MarkSetUp {
     const KIND: &'static str = "mark_set_up";
+    const PHASE: Phase = Phase::Nodes;
 
     fn name(&self) -> String {
         "mark nodes as set up".to_owned()
-    }
-
-    fn phase(&self) -> Phase {
-        Phase::Nodes
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

@@ -27,6 +27,8 @@ pub struct WriteHosts {}
 
 impl StepKind for WriteHosts {
     const KIND: &'static str = "write_hosts";
+    const PHASE: Phase = Phase::Nodes;
+    const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         "write /etc/hosts".to_owned()
@@ -34,14 +36,6 @@ impl StepKind for WriteHosts {
 
     fn line(&self) -> Option<(Sign, String)> {
         Some((Sign::Change, "/etc/hosts of the nodes: addresses of substitutes".to_owned()))
-    }
-
-    fn phase(&self) -> Phase {
-        Phase::Nodes
-    }
-
-    fn needs_key(&self) -> bool {
-        true
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

@@ -30,6 +30,9 @@ pub struct SetUp {
 impl StepKind for SetUp {
     const KIND: &'static str = "set_up";
     const TYPICAL_DURATION: Duration = Duration::from_secs(20);
+    const PHASE: Phase = Phase::Nodes;
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Nodes;
+    const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         format!("set up {}", self.host_name)
@@ -39,20 +42,8 @@ impl StepKind for SetUp {
         (!self.fresh).then(|| (Sign::Change, format!("node {}: set up", self.host_name)))
     }
 
-    fn phase(&self) -> Phase {
-        Phase::Nodes
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::Nodes
-    }
-
     fn host_name(&self) -> Option<&str> {
         Some(&self.host_name)
-    }
-
-    fn needs_key(&self) -> bool {
-        true
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

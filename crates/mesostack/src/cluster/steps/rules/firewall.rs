@@ -23,6 +23,7 @@ pub struct OpenPorts {
 
 impl StepKind for OpenPorts {
     const KIND: &'static str = "open_ports";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
         format!("open {}", self.opening)
@@ -30,10 +31,6 @@ impl StepKind for OpenPorts {
 
     fn line(&self) -> Option<(Sign, String)> {
         Some((Sign::Add, format!("firewall rule {}", self.opening)))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::NetworkQueue
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -79,6 +76,7 @@ pub struct ClosePorts {
 
 impl StepKind for ClosePorts {
     const KIND: &'static str = "close_ports";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
         format!("close {} ({})", self.text, self.rule)
@@ -90,10 +88,6 @@ impl StepKind for ClosePorts {
 
     fn reason(&self) -> Option<&str> {
         Some(&self.why)
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::NetworkQueue
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -115,6 +109,7 @@ pub struct OpenEgress {
 
 impl StepKind for OpenEgress {
     const KIND: &'static str = "open_egress";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
         "open egress".to_owned()
@@ -122,10 +117,6 @@ impl StepKind for OpenEgress {
 
     fn line(&self) -> Option<(Sign, String)> {
         Some((Sign::Add, format!("egress rule: everything from {}", self.range)))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::NetworkQueue
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

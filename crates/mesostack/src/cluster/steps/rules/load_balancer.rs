@@ -30,6 +30,7 @@ pub struct CreateLoadBalancerRule {
 
 impl StepKind for CreateLoadBalancerRule {
     const KIND: &'static str = "create_balancer";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
         format!("create load balancer rule {}", self.name)
@@ -38,10 +39,6 @@ impl StepKind for CreateLoadBalancerRule {
     fn line(&self) -> Option<(Sign, String)> {
         let Self { name, public_port, private_port } = self;
         Some((Sign::Add, format!("load balancer rule {name} {public_port} → {private_port} on the masters")))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::NetworkQueue
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -100,6 +97,7 @@ pub struct AssignLoadBalancerRule {
 
 impl StepKind for AssignLoadBalancerRule {
     const KIND: &'static str = "assign_balancer";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
         format!("assign masters to port {}", self.public_port)
@@ -108,10 +106,6 @@ impl StepKind for AssignLoadBalancerRule {
     fn line(&self) -> Option<(Sign, String)> {
         let line = format!("load balancer rule {}: members {}", self.public_port, self.machines.join(", "));
         (!self.fresh).then_some((Sign::Change, line))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::NetworkQueue
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
@@ -161,6 +155,7 @@ pub struct RemoveMember {
 
 impl StepKind for RemoveMember {
     const KIND: &'static str = "remove_member";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
         format!("remove {} ({})", self.text, self.machine)
@@ -168,10 +163,6 @@ impl StepKind for RemoveMember {
 
     fn line(&self) -> Option<(Sign, String)> {
         Some((Sign::Remove, format!("{} (no master)", self.text)))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::NetworkQueue
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {

@@ -38,6 +38,7 @@ fn is_ssh(port: &u16) -> bool {
 
 impl StepKind for CreatePortForwardingRule {
     const KIND: &'static str = "forward";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
         format!("forward {}", self.public_port)
@@ -46,10 +47,6 @@ impl StepKind for CreatePortForwardingRule {
     fn line(&self) -> Option<(Sign, String)> {
         let Self { host_name, public_port, private_port } = self;
         Some((Sign::Add, format!("port forwarding rule {public_port} → {host_name}:{private_port}")))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::NetworkQueue
     }
 
     fn host_name(&self) -> Option<&str> {
@@ -95,6 +92,7 @@ pub struct DeletePortForwardingRule {
 
 impl StepKind for DeletePortForwardingRule {
     const KIND: &'static str = "remove_forward";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
         format!("remove forward {}", self.public_port)
@@ -107,10 +105,6 @@ impl StepKind for DeletePortForwardingRule {
 
     fn reason(&self) -> Option<&str> {
         Some(&self.why)
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::NetworkQueue
     }
 
     fn host_name(&self) -> Option<&str> {

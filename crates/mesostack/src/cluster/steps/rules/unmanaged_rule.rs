@@ -34,6 +34,7 @@ pub enum RuleKind {
 
 impl StepKind for RemoveRule {
     const KIND: &'static str = "remove_rule";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
         format!("remove {} ({})", self.text, self.id)
@@ -41,10 +42,6 @@ impl StepKind for RemoveRule {
 
     fn line(&self) -> Option<(Sign, String)> {
         Some((Sign::Remove, format!("{} (not in the file)", self.text)))
-    }
-
-    fn concurrency_group(&self) -> ConcurrencyGroup {
-        ConcurrencyGroup::NetworkQueue
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
