@@ -61,6 +61,7 @@ mod terraform;
 mod test_cluster;
 mod timeouts;
 mod transport;
+mod unreadable_tags;
 mod unsuitable_zones;
 mod upgrade;
 mod upgrade_marathon;

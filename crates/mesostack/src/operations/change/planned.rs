@@ -27,8 +27,11 @@ pub struct Planned {
 }
 
 impl Planned {
-    /// Keeps a plan with the states that it was made from.
-    pub fn new(desired: &Desired, observed: Observed, plan: Plan) -> Self {
+    /// Keeps a plan with the states that it was made from. Tags that this version cannot read are an obstacle also where a
+    /// command works on the nodes without steps.
+    pub fn new(desired: &Desired, observed: Observed, mut plan: Plan) -> Self {
+        plan.obstacles
+            .extend(observed.unreadable_tags().filter(|unreadable| !plan.obstacles.contains(unreadable)));
         Self { desired: desired.clone(), observed, plan, estimate: None }
     }
 

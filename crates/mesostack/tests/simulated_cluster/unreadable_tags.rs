@@ -1,0 +1,72 @@
+//! A tag that a later version has written stops every command that changes the cluster.
+
+use std::time::Duration;
+
+use cloudstack::{JobLength, TagList, resource::CreateTags};
+use mesostack::{
+    operations::{
+        apply::{self, apply},
+        heal::Healer,
+        logins::{LoginChange, change_logins},
+        protect::{Change, protect},
+        recover::{self, recover},
+        restore::{self, restore, restore_applications},
+    },
+    protection::LoginKind,
+};
+use tokio::time::Instant;
+
+use crate::{
+    command::TestCommand,
+    test_cluster::{TestCluster, file},
+    upgrade::OPTIONS,
+};
+
+/// The tag of a protection with a fifth measure.
+const LATER_TAG: &str = "mesostack.security.2.tpafem.tpafe.tpafe.1";
+
+#[track_caller]
+fn assert_refused<T>(ended: miette::Result<T>) {
+    let text = format!("{:?}", ended.err().expect("a refusal"));
+    assert!(text.contains(LATER_TAG) && text.contains("mesostack, since"), "{text}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_command_changes_a_cluster_with_an_unknown_measure_of_protection() {
+    let three = file(3, 2);
+    let cluster = TestCluster::with_upgrade_model(&three).await;
+    cluster.build_newer_image("mesos-agent-1", "1.11.24").await;
+    let ((path, backup), folder) = (cluster.backup(), cluster.nodes.disks.folder());
+    let network = cluster.network().await.expect("a network").id;
+    let write = CreateTags::new(vec![network], "Network", TagList::from_iter([(LATER_TAG, "told")]));
+    cluster
+        .client()
+        .run(&write, JobLength::Short, Instant::now() + Duration::from_secs(60))
+        .await
+        .expect("a tag");
+    let (command, changes) = (TestCommand::of(&cluster), cluster.nodes.change_counts());
+    let operation = command.operation(&cluster, cluster.client(), &three);
+
+    for destroys in [false, true] {
+        assert_refused(Box::pin(apply(&operation, apply::Request { destroys, ..Default::default() })).await);
+    }
+    for change in [Change::NewPasswords { all: true }, Change::ToFile] {
+        assert_refused(Box::pin(protect(&operation, change)).await);
+    }
+    let name = || "ann".parse().expect("a name");
+    for change in [LoginChange::Add(name(), LoginKind::Full), LoginChange::Remove(name())] {
+        assert_refused(Box::pin(change_logins(&operation, &change)).await);
+    }
+    let request = restore::Request { file: &path, backup: &backup, folder, destroy_volumes: false };
+    assert_refused(Box::pin(restore(&operation, request)).await);
+    assert_refused(Box::pin(restore_applications(&operation, &backup, true)).await);
+    let stopped = cluster.try_upgrade(cluster.client(), &three, &OPTIONS).await.expect_err("a refusal");
+    assert!(stopped.to_string().contains(LATER_TAG), "{stopped}");
+    cluster.break_agent("agent-1");
+    assert_refused(Box::pin(Healer::new(operation.clone()).expect("a key").repair_all()).await);
+    cluster.lose_masters().await;
+    assert_refused(Box::pin(recover(&operation, recover::Request { folder, without_data: true })).await);
+
+    assert!(command.questions.borrow().is_empty() && command.journals().is_empty());
+    assert_eq!(cluster.nodes.change_counts(), changes);
+}
