@@ -64,6 +64,8 @@ struct KnownConditions {
     all: Vec<Condition>,
     /// Nodes that did not answer.
     silent: Vec<String>,
+    /// Services that are no daemons, and do not run.
+    stopped: Vec<Problem>,
     read_at: Instant,
 }
 
@@ -136,7 +138,7 @@ impl<'a> HealthReader<'a> {
         let unexpected = status.unexpected_agents.iter();
         let unexpected =
             unexpected.map(|name| Problem { node: None, cause: Cause::UnexpectedAgent(name.clone()) });
-        let warnings = condition_problems(&conditions.all).into_iter();
+        let warnings = condition_problems(&conditions.all).into_iter().chain(conditions.stopped.clone());
         let warnings = warnings.chain(image_problem(name, observed)).chain(unexpected).collect();
         let mut notes = observed.masters_on_one_host(name);
         notes.extend(ingress);
@@ -173,8 +175,11 @@ async fn read_ingress(
 
 /// Reads the disks and clocks of nodes.
 async fn read_conditions(nodes: &SshNodes, endpoints: &[NodeEndpoint], deadline: Instant) -> KnownConditions {
-    let all = node::conditions(nodes, endpoints, deadline).await;
+    let (all, stopped) = tokio::join!(
+        node::conditions(nodes, endpoints, deadline),
+        node::stopped_services(nodes, endpoints, deadline)
+    );
     let is_silent = |at: &&NodeEndpoint| !all.iter().any(|one| one.node == at.node.name());
     let silent = endpoints.iter().filter(is_silent).map(|at| at.node.name()).collect();
-    KnownConditions { all, silent, read_at: Instant::now() }
+    KnownConditions { all, silent, stopped, read_at: Instant::now() }
 }

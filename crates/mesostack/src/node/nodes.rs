@@ -220,6 +220,22 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
         Err(Error::NotImplemented("restart"))
     }
 
+    /// Returns the stopped units of the node's services that are no daemons.
+    ///
+    /// # Errors
+    /// Fails if the node is not reached by the deadline.
+    async fn stopped_units(&self, _: &NodeEndpoint, _: Instant) -> Result<Vec<String>, Error> {
+        Err(Error::NotImplemented("stopped_units"))
+    }
+
+    /// Starts the units that [`Nodes::stopped_units`] returns.
+    ///
+    /// # Errors
+    /// Fails if the node is not reached by the deadline, or a unit does not start.
+    async fn start_stopped_units(&self, _: &NodeEndpoint, _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("start_stopped_units"))
+    }
+
     /// Returns true if the ingress of a master runs, and has routes from Marathon.
     async fn serves_routes(&self, _: &NodeEndpoint) -> bool {
         false

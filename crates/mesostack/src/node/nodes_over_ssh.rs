@@ -23,9 +23,11 @@ use super::{
     health::{self, ANSWER_TIMEOUT},
     hosts,
     ingress::requests::DRAIN_TIMEOUT,
-    new_id,
+    new_id, one_line,
     ports::{CONFIG_DIRECTORY, SECRETS_FILE},
-    script, volumes,
+    script,
+    service::for_stopped_units,
+    volumes,
 };
 use crate::config::Node;
 
@@ -188,6 +190,17 @@ impl Nodes for SshNodes {
         deadline: Instant,
     ) -> Result<(), Error> {
         self.restart_services(at, services, deadline).await
+    }
+
+    async fn stopped_units(&self, at: &NodeEndpoint, deadline: Instant) -> Result<Vec<String>, Error> {
+        let (session, command) = (self.reach(at, deadline).await?, Command::new(for_stopped_units("echo")));
+        let output = session.run_checked("checking services", &command, deadline, |_, _| ()).await;
+        self.release(at).await;
+        Ok(output.map_err(at.error())?.stdout_text().lines().map(one_line).collect())
+    }
+
+    async fn start_stopped_units(&self, at: &NodeEndpoint, deadline: Instant) -> Result<(), Error> {
+        self.run_as_root(at, "starting services", for_stopped_units("systemctl restart"), deadline).await
     }
 
     async fn serves_routes(&self, master: &NodeEndpoint) -> bool {

@@ -5,9 +5,11 @@
 
 mod daemons;
 mod logs;
+mod stopped;
 
-pub(super) use self::daemons::Daemon;
 pub(crate) use self::daemons::{Fault, MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES};
+pub use self::stopped::stopped_services;
+pub(super) use self::{daemons::Daemon, stopped::for_stopped_units};
 use super::{Ensemble, Facts, File, Script, containers, firewall, ingress, tasks};
 use crate::config::{Node, Role, Spec};
 
@@ -32,7 +34,7 @@ pub struct Service {
     pub name: &'static str,
     /// Explanation of the name, if it needs one.
     pub about: Option<&'static str>,
-    /// Names of the systemd units.
+    /// Names of the systemd units. A daemon is checked by its answers, and any other service by whether these units run.
     pub units: &'static [&'static str],
     /// Role of the nodes that have the service. `None` means all nodes.
     pub(super) role: Option<Role>,

@@ -56,6 +56,7 @@ mod scripted_http;
 mod services;
 mod speed;
 mod stock_accounts;
+mod stopped_services;
 mod surge;
 mod terraform;
 mod test_cluster;

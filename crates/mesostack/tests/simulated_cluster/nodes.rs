@@ -96,6 +96,8 @@ pub(crate) struct FakeNodes {
     pub(crate) ingress_drains: Mutex<Vec<String>>,
     /// The tasks whose connections were drained, each with whether it was killed afterwards.
     pub(crate) drained_tasks: Mutex<BTreeMap<String, bool>>,
+    /// Stopped units that are no daemons, by node and name, each with whether it can start.
+    pub(crate) stopped: Mutex<BTreeMap<(String, String), bool>>,
     /// Masters that are restarting.
     restarting: Mutex<BTreeSet<String>>,
 }
@@ -283,6 +285,19 @@ impl Nodes for FakeNodes {
     }
 
     async fn protect_election(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
+    async fn stopped_units(&self, at: &NodeEndpoint, _: Instant) -> Result<Vec<String>, node::Error> {
+        let stopped = self.stopped.lock().expect("no panic");
+        Ok(stopped.keys().filter(|(node, _)| *node == at.node.name()).map(|(_, unit)| unit.clone()).collect())
+    }
+
+    async fn start_stopped_units(&self, at: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
+        self.stopped
+            .lock()
+            .expect("no panic")
+            .retain(|(node, _), starts| *node != at.node.name() || !*starts);
         Ok(())
     }
 

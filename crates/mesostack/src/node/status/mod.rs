@@ -29,7 +29,7 @@ pub(crate) use self::{
     problem::LOST_MASTERS_HELP,
 };
 use super::NodeEndpoint;
-use crate::config::Node;
+use crate::config::{Node, NodeName};
 
 #[cfg(test)]
 pub(super) use self::{
@@ -144,6 +144,13 @@ impl Status {
             self.leading_master.is_some() && (problem.cause.is_missing_service() || is_cut_off)
         });
         silent.filter_map(|problem| problem.node.as_deref()).collect()
+    }
+
+    /// Lists the nodes with a stopped service that is no daemon.
+    pub(crate) fn with_stopped_services(&self) -> impl Iterator<Item = NodeName> {
+        let stopped =
+            self.problems.iter().filter(|problem| matches!(problem.cause, Cause::ServiceStopped(_)));
+        stopped.filter_map(|problem| problem.node.as_ref()?.parse().ok())
     }
 
     /// Returns true if most masters are lost with their data.

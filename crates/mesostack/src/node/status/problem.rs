@@ -63,6 +63,8 @@ pub enum Cause {
     GatewaySilent(String),
     /// The gateway does not find this leader.
     GatewayWithout(&'static str),
+    /// With the unit of a service that is no daemon. The cluster can be healthy without it.
+    ServiceStopped(String),
     DiskNearlyFull {
         free_mb: u64,
         size_mb: u64,
@@ -128,6 +130,7 @@ impl Cause {
                 "marathon"
             }
             GatewaySilent(_) | GatewayWithout(_) => "gateway",
+            ServiceStopped(_) => "service",
             DiskNearlyFull { .. } => "disk",
             ClockDiffers { .. } => "clock",
             CertificateExpires { .. } => "certificate",
@@ -216,6 +219,7 @@ impl Problem {
             Cause::SeveralLeadingMasters(_) | Cause::SeveralLeadingMarathons(_) => {
                 "this lasts some seconds after a change of leader: run `mesostack status` again".to_owned()
             }
+            Cause::ServiceStopped(_) => format!("`mesostack heal` starts it; `mesostack logs {node}` shows why"),
             Cause::DiskNearlyFull { .. } => {
                 format!("`mesostack ssh {node} -- sudo du -xhd3 /var` shows what takes the space")
             }
@@ -283,6 +287,7 @@ impl fmt::Display for Problem {
             }
             Cause::GatewaySilent(reason) => write!(f, "the gateway of {node} does not answer: {reason}"),
             Cause::GatewayWithout(leader) => write!(f, "the gateway of {node} does not find the {leader}"),
+            Cause::ServiceStopped(unit) => write!(f, "{unit} does not run on {node}"),
             Cause::DiskNearlyFull { free_mb, size_mb } => {
                 write!(f, "the disk of {node} is nearly full: {free_mb} of {size_mb} MB are free")
             }

@@ -45,3 +45,31 @@ fn status_reads_the_journal_of_every_daemon_that_does_not_answer() {
     assert_eq!(failing.collect::<BTreeSet<_>>(), Unit::ALL.into());
     assert!(status.faults().all(|(_, _, fault)| fault == Fault::Broken), "heal restarts each of them");
 }
+
+/// Returns the units that the check finds, if `systemctl show` prints `state` for each unit.
+fn stopped_with(state: &str) -> Vec<String> {
+    let script = format!("systemctl() {{ printf '%s\\n' {state}; }}\n{}", service::for_stopped_units("echo"));
+    let output = std::process::Command::new("bash").args(["-c", &script]).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect()
+}
+
+#[test]
+fn status_and_heal_check_every_unit_that_is_no_daemon() {
+    let units = Service::all().flat_map(|service| service.units).copied();
+    let others = units.filter(|unit| !Unit::ALL.map(Unit::name).contains(unit)).collect::<Vec<_>>();
+    for state in ["failed", "inactive", "activating"] {
+        assert_eq!(stopped_with(&format!("ActiveState={state} ConditionResult=yes TriggeredBy=")), others);
+    }
+}
+
+#[test]
+fn a_unit_that_runs_or_is_not_meant_to_run_is_not_stopped() {
+    for state in [
+        "ActiveState=active ConditionResult=yes TriggeredBy=",
+        "ActiveState=inactive ConditionResult=no TriggeredBy=",
+        "ActiveState=inactive ConditionResult=yes TriggeredBy=mesostack-images.timer",
+    ] {
+        assert_eq!(stopped_with(state), Vec::<String>::new(), "{state}");
+    }
+}

@@ -48,7 +48,10 @@ pub enum Next {
 pub fn next(case: &Case<'_>, history: &History, now: Instant) -> Next {
     let Case { ailing, status } = *case;
     if ailing.is_empty() {
-        return Next::Nothing;
+        // Services that are no daemons come last, get one attempt, and are no reason for a new machine.
+        let stopped = status.with_stopped_services().filter(|name| !history.attempts(*name).started_services);
+        let stopped = stopped.map(|name| (name, BTreeSet::new())).collect::<BTreeMap<_, _>>();
+        return if stopped.is_empty() { Next::Nothing } else { Next::Repair(Repair::Restart(stopped)) };
     }
     if status.has_unfinished_restore() {
         let reason =
@@ -123,11 +126,12 @@ pub fn next(case: &Case<'_>, history: &History, now: Instant) -> Next {
 pub fn steps(case: &Case<'_>) -> (Vec<Repair>, BTreeMap<NodeName, String>) {
     let (mut ailing, mut repairs) = (case.ailing.clone(), Vec::new());
     ailing.retain(|_, ailment| !matches!(ailment, Ailment::Changing | Ailment::Recovering(_)));
-    let (history, now) = (History::default(), Instant::now());
+    let (mut history, now) = (History::default(), Instant::now());
     loop {
         match next(&Case { ailing: &ailing, status: case.status }, &history, now) {
             Next::Repair(repair) => {
                 ailing.retain(|name, _| !repair.nodes().contains(name));
+                history.note(&repair, now);
                 repairs.push(repair);
             }
             Next::GivenUp(reasons) => return (repairs, reasons),

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::{Ailment, Case, History, Next, ailments, next};
 use crate::{
     config::NodeName,
-    node::Status,
+    node::{Status, stopped_services},
     operations::{HEALTH_TIMEOUT, Inventory, KnownCloud, Operation, Services, cancellable},
 };
 
@@ -68,6 +68,12 @@ impl<'a> Healer<'a> {
             let asked = async { Ok(self.nodes.conditions(&endpoints, deadline).await) };
             status.explain_unfinished_restore(&cancellable(stop, deadline, asked).await?);
         }
-        Ok(Finding { ailing: ailments(&existing, &observed, &status), status })
+        let ailing = ailments(&existing, &observed, &status);
+        if ailing.is_empty() {
+            let endpoints = inventory.condition_endpoints(&status, false);
+            let asked = stop.run_until_cancelled(stopped_services(&*self.nodes, &endpoints, deadline));
+            status.problems.extend(asked.await.into_iter().flatten());
+        }
+        Ok(Finding { ailing, status })
     }
 }

@@ -28,6 +28,8 @@ pub struct History {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Attempts {
     pub(super) restarts: u32,
+    /// True if its stopped services that are no daemons were started.
+    pub(super) started_services: bool,
     /// Starts and creations of its machine.
     pub(super) machines: u32,
     pub(super) replacements: u32,
@@ -67,6 +69,7 @@ impl History {
             node.last = Some(now);
             match repair {
                 Repair::Start(_) | Repair::Create(_) => node.machines += 1,
+                Repair::Restart(daemons) if daemons[&name].is_empty() => node.started_services = true,
                 Repair::Restart(_) => node.restarts += 1,
                 Repair::Replace(_) => node.replacements += 1,
             }

@@ -43,7 +43,7 @@ pub enum Repair {
     Start(BTreeSet<NodeName>),
     /// Creates missing machines again: one master, or agents.
     Create(BTreeSet<NodeName>),
-    /// Restarts services: on one master, or on agents.
+    /// Restarts services: on one master, or on agents. An empty set stands for the stopped services that are no daemons.
     Restart(BTreeMap<NodeName, BTreeSet<Unit>>),
     /// Replaces the machine of a node that stays broken.
     Replace(NodeName),
@@ -79,6 +79,7 @@ impl fmt::Display for Repair {
             Self::Restart(services) => {
                 let services = services.iter().map(|(node, units)| {
                     let units = units.iter().map(|unit| unit.name()).collect::<Vec<_>>();
+                    let units = if units.is_empty() { vec!["the stopped services"] } else { units };
                     format!("{} on {node}", units.join(", "))
                 });
                 write!(f, "restart {}", services.collect::<Vec<_>>().join("; "))

@@ -86,9 +86,7 @@ impl Healer<'_> {
                     HealEvent::GivenUp { nodes: &reasons }.show(&self.operation)?;
                     break (found.status, reasons);
                 }
-                Next::Nothing
-                    if found.status.problems.iter().all(|problem| is_on_purpose(&problem.cause)) =>
-                {
+                Next::Nothing if found.status.problems.iter().all(|problem| is_lasting(&problem.cause)) => {
                     break (found.status, BTreeMap::new());
                 }
                 Next::Nothing => "the services need a moment".to_owned(),
@@ -120,10 +118,14 @@ impl Healer<'_> {
     }
 }
 
-/// Returns true if an operator has caused the problem.
-fn is_on_purpose(cause: &Cause) -> bool {
+/// Returns true if waiting does not end the problem: an operator has caused it, or a service has not started again.
+fn is_lasting(cause: &Cause) -> bool {
     matches!(
         cause,
-        Cause::AgentDraining | Cause::AgentDrained(_) | Cause::AgentDeactivated(_) | Cause::MachineStopped
+        Cause::AgentDraining
+            | Cause::AgentDrained(_)
+            | Cause::AgentDeactivated(_)
+            | Cause::MachineStopped
+            | Cause::ServiceStopped(_)
     )
 }

@@ -90,7 +90,8 @@ impl Healer<'_> {
         // Another run may have repaired the nodes while this one waited.
         self.cloud.expect_changes();
         let found = self.read(operation).await?;
-        if !repair.nodes().iter().any(|node| found.ailing.contains_key(node)) {
+        let broken = found.status.with_stopped_services().chain(found.ailing.keys().copied());
+        if repair.nodes().is_disjoint(&broken.collect()) {
             return Ok(Err(Ended::Recovered));
         }
         if found.status.has_lost_masters() {
@@ -125,16 +126,17 @@ impl Healer<'_> {
         Planned { desired, observed, .. }: &Planned,
         services: &BTreeMap<NodeName, BTreeSet<Unit>>,
     ) -> Result<()> {
-        let deadline = confirmed
-            .operation
-            .time_budget
-            .step_deadline(RESTART_TIMEOUT)
-            .min(Instant::now() + RESTART_TIMEOUT);
+        let budget = confirmed.operation.time_budget;
+        let deadline = budget.step_deadline(RESTART_TIMEOUT).min(Instant::now() + RESTART_TIMEOUT);
         let restart = async |name: NodeName, units: &BTreeSet<Unit>| {
             let node = desired.node(name, observed);
             let node = node.ok_or("no address is left for it").context(format!("{name}: not restarted"))?;
             let at = Inventory { desired, observed }.endpoint(node)?;
-            self.nodes.restart(&at, units, deadline).await.context(format!("{name}: not restarted"))
+            let restarted = match units.is_empty() {
+                true => self.nodes.start_stopped_units(&at, deadline).await,
+                false => self.nodes.restart(&at, units, deadline).await,
+            };
+            restarted.context(format!("{name}: not restarted"))
         };
         let restarting = confirmed.with_journal(async |listener| {
             let steps = Steps { phase: "nodes", listener };
