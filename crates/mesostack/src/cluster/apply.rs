@@ -8,7 +8,6 @@ mod failure;
 use std::{
     collections::BTreeMap,
     convert::Infallible,
-    fmt,
     net::Ipv4Addr,
     sync::{
         Arc, Mutex, PoisonError,
@@ -134,12 +133,6 @@ struct Run<'a> {
 struct Progress {
     started_at: Instant,
     steps_left: usize,
-}
-
-impl fmt::Debug for Run<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Run").field("plan", &self.plan.cluster).finish_non_exhaustive()
-    }
 }
 
 impl<'a> Run<'a> {

@@ -112,11 +112,6 @@ fn port_range(first: Option<u16>, last: Option<u16>) -> (u16, u16) {
     }
 }
 
-/// Converts a firewall rule; none if it is being removed. `ours` is the id of the cluster's public address.
-pub(super) fn active_firewall_rule(rule: resource::FirewallRule, ours: Option<&Id>) -> Option<FirewallRule> {
-    (!is_being_removed(&rule.state)).then(|| firewall_rule(rule, ours))
-}
-
 /// Converts a firewall rule in any state.
 pub(super) fn firewall_rule(rule: resource::FirewallRule, ours: Option<&Id>) -> FirewallRule {
     let (first, last) = port_range(rule.start_port, rule.end_port);
@@ -155,11 +150,6 @@ pub(super) fn egress_rule(rule: resource::EgressFirewallRule, guests: Ipv4Net) -
     let text = format!("{protocol} from {}", rule.cidr_list.join(", "));
     let open_protocol = (everywhere && whole_protocol).then(|| protocol.as_str().to_ascii_lowercase());
     Some(EgressRule { id: rule.id, allows_all: everything, open_protocol, text })
-}
-
-/// Converts a port forwarding rule; none if it is being removed.
-pub(super) fn active_port_forwarding_rule(rule: resource::PortForwardingRule) -> Option<PortForwardingRule> {
-    (!is_being_removed(&rule.state)).then(|| port_forwarding_rule(rule))
 }
 
 /// Converts a port forwarding rule in any state.

@@ -165,10 +165,7 @@ impl Observed {
             }
         }
         let TemplatesAndOfferings { templates, offerings } = made_from;
-        catalogue.look_up_offering("cluster.master_offering", &spec.cluster.master_offering, offerings);
-        for (path, offering) in spec.cluster.agent_offerings() {
-            catalogue.look_up_offering(&path, offering, offerings);
-        }
+        catalogue.look_up_node_offerings(spec, offerings);
         catalogue.look_up_chosen_image(desired, &observed, templates);
         // Without machines, the image tells what they would be. Without an image too, any template does.
         if observed.machines.is_empty() {

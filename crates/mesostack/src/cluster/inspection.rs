@@ -7,7 +7,7 @@ use super::{
     plan::Plan,
     planner::new_id_reason,
     service::inspect_service,
-    state::{MachineState, Observed, Obstacle},
+    state::{Observed, Obstacle},
     steps::Action,
     volumes::VolumeSearch,
 };
@@ -61,8 +61,7 @@ fn configures_marathon(plan: &Plan, desired: &Desired, observed: &Observed, late
     });
     let is_master = |name: &String| desired.masters().any(|master| master.host_name == *name);
     let serves = |master: &WantedMachine| {
-        let runs = observed.machine(&master.host_name).is_some_and(|it| it.state == MachineState::Running);
-        runs && !observed.lacks_set_up(Role::Master, &master.host_name)
+        observed.runs(&master.host_name) && !observed.lacks_set_up(Role::Master, &master.host_name)
     };
     configured.flatten().chain(later).any(is_master) && desired.masters().any(serves)
 }

@@ -102,7 +102,6 @@ pub(super) async fn inspect_service(
 
 /// Returns an agent with the address and the group that its machine has.
 fn running_agent(desired: &Desired, observed: &Observed, host_name: &str) -> Option<Node> {
-    let agent = observed.node(desired.cluster(), host_name).filter(|node| node.name.role == Role::Agent)?;
-    let node = desired.spec.node(Role::Agent, agent.name.number)?.in_group(agent.group);
-    Some(Node { address: agent.machine?.address?, ..node })
+    let agent = desired.node_of(observed.machine(host_name)?).filter(|node| node.role == Role::Agent)?;
+    Some(agent.in_group(observed.record().group(host_name)))
 }

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::{ErrorContext, Services, UserError, check_machines_are_real};
 use crate::{
-    cluster::{Desired, MachineState, Observed, has_lost_masters},
+    cluster::{Desired, MachineState, Observed, VirtualMachine, has_lost_masters},
     config::{Node, Role},
     node::{self, Absence, Members, NodeEndpoint, Status},
 };
@@ -24,7 +24,11 @@ pub struct Inventory<'a> {
     pub observed: &'a Observed,
 }
 
-impl Inventory<'_> {
+impl<'a> Inventory<'a> {
+    fn machine(self, node: &Node) -> Option<&'a VirtualMachine> {
+        self.observed.machine(&node::host_name(&self.desired.spec, node))
+    }
+
     /// Returns the addresses and the host key of a node.
     ///
     /// # Errors
@@ -62,9 +66,8 @@ impl Inventory<'_> {
     /// # Errors
     /// None has one, or an endpoint is not known.
     pub fn existing_endpoints(self, nodes: Vec<Node>) -> Result<Vec<NodeEndpoint>> {
-        let exists =
-            |node: &Node| self.observed.machine(&node::host_name(&self.desired.spec, node)).is_some();
-        let endpoints = nodes.into_iter().filter(exists).map(|node| self.endpoint(node));
+        let endpoints =
+            nodes.into_iter().filter(|node| self.machine(node).is_some()).map(|node| self.endpoint(node));
         let endpoints = endpoints.collect::<Result<Vec<_>>>()?;
         if endpoints.is_empty() {
             let message = "the cluster has no such nodes yet";
@@ -85,8 +88,7 @@ impl Inventory<'_> {
     pub fn absent_nodes(self) -> BTreeMap<String, Absence> {
         let all = [self.desired.spec.masters(), self.desired.agents(self.observed)].concat();
         let absent = all.iter().filter_map(|node| {
-            let machine = self.observed.machine(&node::host_name(&self.desired.spec, node));
-            let absence = match machine.map(|machine| machine.state) {
+            let absence = match self.machine(node).map(|machine| machine.state) {
                 Some(MachineState::Running | MachineState::Changing) => return None,
                 Some(MachineState::Stopped) => Absence::Stopped,
                 _ => Absence::Missing,
@@ -108,15 +110,10 @@ impl Inventory<'_> {
     ///
     /// A run that was killed while it wrote the key of a master's next machine leaves such a master.
     pub(super) fn masters_without_key(self) -> Vec<Node> {
-        let (mut without, with): (Vec<_>, Vec<_>) = self
-            .desired
-            .spec
-            .masters()
-            .into_iter()
-            .partition(|master| self.endpoint(master.clone()).is_err());
-        let is_missing =
-            |node: &Node| self.observed.machine(&node::host_name(&self.desired.spec, node)).is_none();
-        without.retain(|master| !with.is_empty() && is_missing(master));
+        let masters = self.desired.spec.masters().into_iter();
+        let (mut without, with): (Vec<_>, Vec<_>) =
+            masters.partition(|master| self.endpoint(master.clone()).is_err());
+        without.retain(|master| !with.is_empty() && self.machine(master).is_none());
         without
     }
 
@@ -131,11 +128,8 @@ impl Inventory<'_> {
         let masters = spec.masters().into_iter().filter(|master| !missing.contains(master));
         let masters = masters.map(|node| self.endpoint(node)).collect::<Result<Vec<_>>>()?;
         let agents = self.desired.agents(observed);
-        let is_adopted = |master: &NodeEndpoint| {
-            let machine = observed.machine(&node::host_name(spec, &master.node));
-            machine.is_some_and(|machine| observed.is_adopted(machine))
-        };
-        let gateways = !masters.iter().any(is_adopted);
+        let mut machines = masters.iter().filter_map(|master| self.machine(&master.node));
+        let gateways = !machines.any(|machine| observed.is_adopted(machine));
         let absent = self.absent_nodes();
         let members = Members { masters: &masters, agents: &agents, absent: &absent, gateways };
         let status = nodes.status_of(members, deadline).await;

@@ -21,6 +21,13 @@ impl Desired {
         Some(identity::node_of(self.cluster(), &machine.reference.name)?.role)
     }
 
+    /// Returns a machine's node with the machine's address. The masters know that address, even if the file now says another one.
+    pub(in crate::cluster) fn node_of(&self, machine: &VirtualMachine) -> Option<Node> {
+        let name = identity::node_of(self.cluster(), &machine.reference.name)?;
+        let node = self.spec.node(name.role, name.number)?;
+        Some(Node { address: machine.address.unwrap_or(node.address), ..node })
+    }
+
     /// Returns the endpoint of a node whose machine runs, and whose host key is known.
     pub(in crate::cluster) fn endpoint(
         &self,
@@ -28,14 +35,10 @@ impl Desired {
         machine: &VirtualMachine,
         masters: &Arc<[NodeEndpoint]>,
     ) -> Option<NodeEndpoint> {
-        let host_name = &machine.reference.name;
-        let name = identity::node_of(self.cluster(), host_name)?;
-        let node =
-            self.spec.node(name.role, name.number).filter(|_| machine.state == MachineState::Running)?;
         Some(NodeEndpoint {
-            node: Node { address: machine.address.unwrap_or(node.address), ..node },
+            node: self.node_of(machine).filter(|_| machine.state == MachineState::Running)?,
             public_address: observed.public_address()?.address,
-            host_key: observed.record().host_key(host_name)?.parse().ok()?,
+            host_key: observed.record().host_key(&machine.reference.name)?.parse().ok()?,
             masters: Arc::clone(masters),
         })
     }

@@ -39,10 +39,7 @@ pub(in crate::cluster) async fn read_for_validation(
         catalogue.look_up_network_offering(&spec.network, &network_offerings);
     }
     let TemplatesAndOfferings { templates, offerings } = &made_from;
-    catalogue.look_up_offering("cluster.master_offering", &spec.cluster.master_offering, offerings);
-    for (path, offering) in spec.cluster.agent_offerings() {
-        catalogue.look_up_offering(&path, offering, offerings);
-    }
+    catalogue.look_up_node_offerings(spec, offerings);
     catalogue.look_up_offering("image.offering", &spec.image.offering, offerings);
     // The plan checks whether the template is a mesostack image: it knows which templates are in use.
     catalogue.look_up_image(&spec.image.name, templates, |_| true);
@@ -173,7 +170,14 @@ impl Catalogue {
         self.egress_allowed = found.egress_default_policy.unwrap_or(false);
     }
 
-    pub(super) fn look_up_offering(&mut self, path: &str, wanted: &str, offerings: &[ServiceOffering]) {
+    pub(super) fn look_up_node_offerings(&mut self, spec: &config::Spec, offerings: &[ServiceOffering]) {
+        self.look_up_offering("cluster.master_offering", &spec.cluster.master_offering, offerings);
+        for (path, offering) in spec.cluster.agent_offerings() {
+            self.look_up_offering(&path, offering, offerings);
+        }
+    }
+
+    fn look_up_offering(&mut self, path: &str, wanted: &str, offerings: &[ServiceOffering]) {
         let names =
             offerings.iter().map(|offering| resource_ref(&offering.id, &offering.name)).collect::<Vec<_>>();
         let Some(found) = self.look_up(path, "service offering", wanted, &names) else { return };

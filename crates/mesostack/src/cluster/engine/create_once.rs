@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use cloudstack::{AsyncCommand, Error, ListCommand};
+use tokio::time::sleep;
 
 use super::{
     Engine, StepError,
@@ -93,10 +94,7 @@ impl Engine {
         for delay in delays {
             if !delay.is_zero() {
                 self.emit_waiting(work, "the cloud to list the resource");
-                tokio::select! {
-                    () = tokio::time::sleep(*delay) => {}
-                    () = self.stop_token.cancelled() => break,
-                }
+                let Some(()) = self.stop_token.run_until_cancelled(sleep(*delay)).await else { break };
             }
             last = match find().await {
                 Err(StepError::Cloud(error)) if error.is_not_found() => Ok(None),
@@ -119,10 +117,7 @@ impl Engine {
     ) -> Result<(), StepError> {
         let error = error.into();
         self.emit_waiting(work, format!("another attempt: {error}"));
-        tokio::select! {
-            () = tokio::time::sleep(pause) => Ok(()),
-            () = self.stop_token.cancelled() => Err(error),
-        }
+        self.stop_token.run_until_cancelled(sleep(pause)).await.ok_or(error)
     }
 
     /// Waits before the next attempt of a machine's job, and lets another machine's step run meanwhile.

@@ -71,7 +71,7 @@ use crate::{
     cluster::{
         desired::Desired,
         record::TagKind,
-        state::{MachineState, Observed, Obstacle},
+        state::{Observed, Obstacle},
         steps::Stage,
     },
     config::{Node, NodeName, Role, Spec, majority},
@@ -174,6 +174,14 @@ impl EnsembleState {
         self.masters_with_data.contains(&number)
     }
 
+    /// Returns true if the master serves, as far as the record says. Its mark may be missing while masters are reconfigured. The
+    /// step asks the master itself before it changes the master.
+    fn serves(&self, desired: &Desired, observed: &Observed, number: u16) -> bool {
+        let name = node::host_name_of(&desired.spec, NodeName { role: Role::Master, number });
+        let may_lack_mark = observed.record().is_reconfiguring_masters() && self.has_data(number);
+        observed.runs(&name) && (observed.was_set_up(&name) || may_lack_mark)
+    }
+
     /// Returns true if the machine replaces that of an earlier master.
     pub(super) fn is_replacement(&self, number: u16) -> bool {
         self.was_healthy && number <= self.masters
@@ -259,14 +267,7 @@ pub(super) fn check(
         return;
     }
     let (from, to) = (ensemble_state.masters, desired.spec.cluster.masters);
-    let reconfiguring = observed.record().is_reconfiguring_masters();
-    let serves = |number: u16| {
-        let name = node::host_name_of(&desired.spec, NodeName { role: Role::Master, number });
-        let runs = observed.machine(&name).is_some_and(|machine| machine.state == MachineState::Running);
-        // The mark may be missing while masters are reconfigured. The step asks the master itself before it
-        // changes it.
-        observed.is_in_service(&name) || reconfiguring && runs && ensemble_state.has_data(number)
-    };
+    let serves = |number| ensemble_state.serves(desired, observed, number);
     let named = |number| format!("master-{number}");
     let is_blocked = |number| {
         blocked.contains(&node::host_name_of(&desired.spec, NodeName { role: Role::Master, number }))

@@ -11,7 +11,7 @@ use crate::{
         state::{MachineState, Observed, VirtualMachine, identity},
         steps::{Action, CheckQuorum, Discard, Drain, MarkPendingRemoval, RemoveNodeTags},
     },
-    config::{Node, Role},
+    config::Role,
     node,
 };
 
@@ -26,11 +26,10 @@ pub(super) fn discard_steps(
     before: &Prerequisites,
     plan: &mut Plan,
 ) -> BTreeMap<String, usize> {
-    let reason =
-        |machine: &VirtualMachine| match identity::node_of(desired.cluster(), &machine.reference.name) {
-            Some(node) if node.role == Role::Master => reasons::for_fewer_masters(desired),
-            _ => agent_groups::removal_reason(desired, observed.record().group(&machine.reference.name)),
-        };
+    let reason = |machine: &VirtualMachine| match desired.role_of(machine) {
+        Some(Role::Master) => reasons::for_fewer_masters(desired),
+        _ => agent_groups::removal_reason(desired, observed.record().group(&machine.reference.name)),
+    };
     let failed =
         machines.failed.values().map(|machine| (*machine, "its first start failed".to_owned(), false));
     let replaced = machines.replaced.values().map(|machine| (*machine, "to be replaced".to_owned(), true));
@@ -58,12 +57,8 @@ pub(super) fn discard_steps(
     let mut steps = BTreeMap::new();
     for (machine, why, _) in failed.chain(leaving) {
         let host_name = machine.reference.name.clone();
-        let node = identity::node_of(desired.cluster(), &host_name);
-        let node = node.and_then(|node| desired.spec.node(node.role, node.number));
-        // Masters know the agent by its current address, even if the file now says another one.
-        let node = node.map(|node| Node { address: machine.address.unwrap_or(node.address), ..node });
         let runs = machine.state == MachineState::Running;
-        let first = node.and_then(|node| match node.role {
+        let first = desired.node_of(machine).and_then(|node| match node.role {
             Role::Agent if runs && masters_to_ask => {
                 Some(Action::Drain(Drain { host_name: host_name.clone(), node }))
             }
@@ -73,15 +68,8 @@ pub(super) fn discard_steps(
             _ => None,
         });
         let after = before.network.iter().copied().chain(marked).collect::<Vec<_>>();
-        let after = match first {
-            Some(first) => vec![plan.add(first, after, [])],
-            None => after,
-        };
-        let discard = Action::Discard(Discard {
-            host_name: host_name.clone(),
-            machine: machine.reference.id.clone(),
-            why,
-        });
+        let after = first.map(|first| vec![plan.add(first, after.clone(), [])]).unwrap_or(after);
+        let discard = Discard { host_name: host_name.clone(), machine: machine.reference.id.clone(), why };
         steps.insert(host_name, plan.add(discard, after, []));
     }
     // A retired machine of a wanted node is reinstalled or removed by the step that creates the node's machine.

@@ -127,17 +127,11 @@ impl<'a> Record<'a> {
 
     /// Lists the keys of the tags that describe the masters' ensemble: its size, its set-up and its registry.
     pub(crate) fn keys_of_ensemble(self, cluster: &str) -> Vec<String> {
+        use TagKind::*;
+        let is_master = |name: &str| node_of(cluster, name).is_some_and(|node| node.role == Role::Master);
         let is_of_ensemble = |key: &String| match TagKind::of(key) {
-            Some((TagKind::SetUp, name)) => {
-                node_of(cluster, name).is_some_and(|node| node.role == Role::Master)
-            }
-            Some((kind, _)) => matches!(
-                kind,
-                TagKind::Masters
-                    | TagKind::ReconfiguringMasters
-                    | TagKind::MarathonStopped
-                    | TagKind::Initializer
-            ),
+            Some((SetUp, name)) => is_master(name),
+            Some((kind, _)) => [Masters, ReconfiguringMasters, MarathonStopped, Initializer].contains(&kind),
             None => false,
         };
         self.own_keys().filter(is_of_ensemble).collect()

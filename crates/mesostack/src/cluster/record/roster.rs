@@ -125,8 +125,7 @@ impl Observed {
 
     /// Returns true if the machine runs and its set-up was finished once, with whatever configuration. The node may be leaving.
     pub(crate) fn is_in_service(&self, host_name: &str) -> bool {
-        self.machine(host_name).is_some_and(|machine| machine.state == MachineState::Running)
-            && self.was_set_up(host_name)
+        self.runs(host_name) && self.was_set_up(host_name)
     }
 
     /// Returns true if a node's present machine was set up, whether or not it runs.
@@ -138,9 +137,8 @@ impl Observed {
     /// Returns true if a node's machine runs and its set-up was never finished. Masters that are reconfigured can have no mark
     /// either.
     pub fn lacks_set_up(&self, role: Role, host_name: &str) -> bool {
-        let runs = self.machine(host_name).is_some_and(|machine| machine.state == MachineState::Running);
         let may_be_reconfigured = role == Role::Master && self.record().is_reconfiguring_masters();
-        runs && !self.is_in_service(host_name) && !may_be_reconfigured
+        self.runs(host_name) && !self.was_set_up(host_name) && !may_be_reconfigured
     }
 
     /// Returns true if others set this machine up, and no machine of mesostack's has replaced it.

@@ -4,7 +4,7 @@
 //! of protection, for example, would make all nodes look unprotected.
 
 use super::{
-    MoveRecord, SetUpMark, Soak, TagKind,
+    MoveRecord, SetUpMark, TagKind,
     entry::{read_protection, read_removal},
     kind::PREFIX,
     upgrades::read_target,
@@ -34,28 +34,21 @@ pub(super) fn unreadable_obstacle(resource: &str, tags: Vec<String>) -> Obstacle
 }
 
 fn is_readable(cluster: &str, key: &str, value: &str) -> bool {
+    use TagKind::*;
     let Some((kind, subject)) = TagKind::of(key) else { return false };
     let node = node_of(cluster, subject);
     match kind {
-        TagKind::Cluster
-        | TagKind::AdoptedCluster
-        | TagKind::AdoptedAddress
-        | TagKind::KeyPair
-        | TagKind::FurtherKeyPair
-        | TagKind::ReconfiguringMasters
-        | TagKind::MarathonStopped
-        | TagKind::Recovering => true,
-        TagKind::Masters => subject.parse::<u16>().is_ok(),
-        TagKind::Protection => read_protection(subject, value).is_some(),
-        TagKind::Target => subject.parse::<u32>().is_ok() && read_target(value).is_some(),
-        TagKind::Soak => Soak::read(value).is_some(),
-        TagKind::Move => MoveRecord::read(subject, value).is_some(),
+        Cluster | AdoptedCluster | AdoptedAddress | KeyPair | FurtherKeyPair => true,
+        ReconfiguringMasters | MarathonStopped | Recovering => true,
+        Masters => subject.parse::<u16>().is_ok(),
+        Protection => read_protection(subject, value).is_some(),
+        Target => subject.parse::<u32>().is_ok() && read_target(value).is_some(),
+        Soak => super::Soak::read(value).is_some(),
+        Move => MoveRecord::read(subject, value).is_some(),
         // A host key that cannot be read keeps only its node from being reached, and `replace` corrects that.
-        TagKind::HostKey | TagKind::Group | TagKind::DataDisk | TagKind::Hosts | TagKind::Initializer => {
-            node.is_some()
-        }
-        TagKind::SetUp => node.is_some_and(|node| SetUpMark(value.to_owned()).is_readable(node.role)),
-        TagKind::Removal => node.is_some() && read_removal(value).is_some(),
+        HostKey | Group | DataDisk | Hosts | Initializer => node.is_some(),
+        SetUp => node.is_some_and(|node| SetUpMark(value.to_owned()).is_readable(node.role)),
+        Removal => node.is_some() && read_removal(value).is_some(),
     }
 }
 

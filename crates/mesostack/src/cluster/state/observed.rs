@@ -141,9 +141,7 @@ impl NetworkState {
             _ => Self::Implemented,
         }
     }
-}
 
-impl NetworkState {
     /// Returns true if the router is being started or stopped. In an allocated network that is so while a
     /// machine is being started, which `machine_is_changing` reports.
     pub(crate) fn is_changing(self, machine_is_changing: impl FnOnce() -> bool) -> bool {
@@ -331,6 +329,11 @@ impl Observed {
 
     pub fn machine(&self, host_name: &str) -> Option<&VirtualMachine> {
         self.machines.find_by_name(host_name)
+    }
+
+    /// Returns true if there is a machine with this name, and it runs.
+    pub(crate) fn runs(&self, host_name: &str) -> bool {
+        self.machine(host_name).is_some_and(|machine| machine.state == MachineState::Running)
     }
 
     /// Lists hosts that run several masters, as a remark for each host. CloudStack can place them so in spite

@@ -175,12 +175,8 @@ impl<'a> RunContext<'a> {
     }
 
     /// Returns the mark that says that a node's machine is set up for an ensemble of masters.
-    pub(super) fn set_up_mark(
-        &self,
-        host_name: &str,
-        node: &Node,
-        ensemble: Ensemble,
-    ) -> Result<SetUpMark, StepError> {
+    pub(super) fn set_up_mark(&self, node: &Node, ensemble: Ensemble) -> Result<SetUpMark, StepError> {
+        let host_name = &self.host_name(node);
         let (machine, facts) = (self.machine_id(host_name)?, self.facts(host_name)?);
         Ok(self.desired.set_up_mark(&self.at_its_address(host_name, node), ensemble, &machine, &facts))
     }

@@ -170,13 +170,8 @@ impl RunContext<'_> {
     }
 
     /// Returns the tag that says that a node's machine is set up for an ensemble of masters.
-    pub(super) fn set_up_tag(
-        &self,
-        host_name: &str,
-        node: &Node,
-        ensemble: Ensemble,
-    ) -> Result<Tag, StepError> {
-        Ok(Entry::SetUp(host_name, &self.set_up_mark(host_name, node, ensemble)?).tag())
+    pub(super) fn set_up_tag(&self, node: &Node, ensemble: Ensemble) -> Result<Tag, StepError> {
+        Ok(Entry::SetUp(&self.host_name(node), &self.set_up_mark(node, ensemble)?).tag())
     }
 
     /// Writes the tag that says how many masters the ensemble has, and removes earlier ones afterwards.

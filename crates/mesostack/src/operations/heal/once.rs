@@ -120,12 +120,9 @@ impl Healer<'_> {
 
 /// Returns true if waiting does not end the problem: an operator has caused it, or a service has not started again.
 fn is_lasting(cause: &Cause) -> bool {
+    use Cause::*;
     matches!(
         cause,
-        Cause::AgentDraining
-            | Cause::AgentDrained(_)
-            | Cause::AgentDeactivated(_)
-            | Cause::MachineStopped
-            | Cause::ServiceStopped(_)
+        AgentDraining | AgentDrained(_) | AgentDeactivated(_) | MachineStopped | ServiceStopped(_)
     )
 }

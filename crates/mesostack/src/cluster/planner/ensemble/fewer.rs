@@ -59,8 +59,7 @@ pub(in crate::cluster::planner) fn check_fewer(
     if !ensemble_state.shrinks(to) && (machines.leaving_masters.is_empty() || !reconfiguring) {
         return;
     }
-    let is_lost = ensemble_state.has_lost_majority();
-    if is_lost {
+    if ensemble_state.has_lost_majority() {
         return;
     }
     if desired.changes.replace.iter().any(|node| node.role == Role::Master) {
@@ -68,15 +67,10 @@ pub(in crate::cluster::planner) fn check_fewer(
         refuse(message, "run `mesostack apply` first".to_owned());
         return;
     }
-    let runs = |number: &u16| {
-        let machine = observed.machine(&host_name(*number));
-        let runs = machine.is_some_and(|machine| machine.state == MachineState::Running);
-        observed.is_in_service(&host_name(*number))
-            || reconfiguring && runs && ensemble_state.has_data(*number)
-    };
     // The others are restarted without it. Each time two servers of the old ensemble are missing.
     let is_expendable = |number: u16| number == from && number > to && from - 2 >= majority(from);
-    let absent = (1..=from).filter(|number| !runs(number) && !is_expendable(*number));
+    let absent = (1..=from)
+        .filter(|number| !ensemble_state.serves(desired, observed, *number) && !is_expendable(*number));
     let absent = absent.map(|number| master(number).to_string()).collect::<Vec<_>>();
     let repair = format!("run `mesostack apply` with `masters = {from}` first, which repairs it");
     if !absent.is_empty() {

@@ -6,6 +6,7 @@ use super::*;
 use crate::cluster::{
     plan,
     record::Entry,
+    state::MachineState,
     steps::{Action, Discard, RollOut, WriteTags},
     test_model::{complete_cluster, desired, empty_zone, simulate_step},
 };

@@ -119,8 +119,7 @@ impl StepKind for Return {
         run.engine.departures.give_back();
         run.engine.slots_added.notify_one();
         run.engine.emit(Event::NodeReady { work: work.clone(), node: self.node.name() });
-        let mark =
-            run.set_up_tag(&self.host_name, &self.node, Ensemble::of(run.desired.spec.cluster.masters))?;
+        let mark = run.set_up_tag(&self.node, Ensemble::of(run.desired.spec.cluster.masters))?;
         run.update_tags_later(work, &[mark], &[TagKind::Removal.key_for(&self.host_name)]).await?;
         run.await_applications(work).await.map(|()| None)
     }

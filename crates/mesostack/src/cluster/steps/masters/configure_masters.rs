@@ -187,8 +187,7 @@ impl RunContext<'_> {
     async fn mark_master_added(&self, work: &Work, stage: &Stage) -> Result<(), StepError> {
         let newest = self.desired.spec.node(Role::Master, stage.ensemble.masters);
         let newest = newest.ok_or_else(|| StepError::unknown("the newest master"))?;
-        let host_name = self.host_name(&newest);
-        self.mark_configured(work, &host_name, &newest, stage.ensemble).await?;
+        self.update_tags(work, &[self.set_up_tag(&newest, stage.ensemble)?], &[]).await?;
         self.write_master_count(work, stage.ensemble.masters).await
     }
 
@@ -276,17 +275,6 @@ impl RunContext<'_> {
             return Ok(());
         }
         // The mark is written at once: even if the run is interrupted, this master counts as one that has the data.
-        self.mark_configured(work, &host_name, node, stage.ensemble).await
-    }
-
-    /// Writes the tag that says that a master is configured for an ensemble.
-    async fn mark_configured(
-        &self,
-        work: &Work,
-        host_name: &str,
-        node: &Node,
-        ensemble: Ensemble,
-    ) -> Result<(), StepError> {
-        self.update_tags(work, &[self.set_up_tag(host_name, node, ensemble)?], &[]).await
+        self.update_tags(work, &[self.set_up_tag(node, stage.ensemble)?], &[]).await
     }
 }

@@ -344,7 +344,7 @@ impl Removal<'_, '_> {
     async fn record(&self, ensemble: Ensemble) -> Result<(), StepError> {
         let run = self.run;
         let host_name = |node: &Node| run.host_name(node);
-        let marks = self.others.iter().map(|node| run.set_up_tag(&host_name(node), node, ensemble));
+        let marks = self.others.iter().map(|node| run.set_up_tag(node, ensemble));
         run.update_tags(self.work, &marks.collect::<Result<Vec<_>, _>>()?, &[]).await?;
         run.write_master_count(self.work, ensemble.masters).await?;
         if ensemble.masters == run.desired.spec.cluster.masters {

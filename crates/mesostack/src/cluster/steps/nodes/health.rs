@@ -106,7 +106,7 @@ impl StepKind for MarkSetUp {
         let ensemble = Ensemble::of(run.desired.spec.cluster.masters);
         // The tags about replaced machines are needed until the new ones are set up.
         let replaced = healthy.iter().map(|machine| TagKind::Removal.key_for(&machine.host_name));
-        let marks = healthy.iter().map(|machine| run.set_up_tag(&machine.host_name, &machine.node, ensemble));
+        let marks = healthy.iter().map(|machine| run.set_up_tag(&machine.node, ensemble));
         run.update_tags(work, &marks.collect::<Result<Vec<_>, _>>()?, &replaced.collect::<Vec<_>>()).await?;
         // Until a master's mark says who has a vote, the tags of the registry's initializers do.
         if healthy.iter().any(|machine| machine.is_master()) {
@@ -227,7 +227,7 @@ impl RunContext<'_> {
         for master in self.desired.masters() {
             let name = &master.host_name;
             let mark = self.record.read(|record| record.set_up_mark(name))?;
-            let wanted = self.set_up_mark(name, &master.node, ensemble).ok()?;
+            let wanted = self.set_up_mark(&master.node, ensemble).ok()?;
             // The configuration of a master that others set up is never known.
             if marked.contains(&master) || mark == wanted && !may_differ || mark.is_adopted() {
                 continue;

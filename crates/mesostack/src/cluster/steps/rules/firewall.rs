@@ -43,12 +43,12 @@ impl StepKind for OpenPorts {
         let find = async || {
             let rules = run.engine.client.list(&ListFirewallRules::new().network_id(&network)).await?;
             let covers = |rule: FirewallRule| {
-                let rule = convert::active_firewall_rule(rule, Some(&address))?.open_ports?;
+                let rule = convert::firewall_rule(rule, Some(&address)).open_ports?;
                 let has_ports = rule.first <= opening.first && opening.last <= rule.last;
                 let allows = |source: &Ipv4Net| rule.sources.iter().any(|open| open.contains(source));
                 (has_ports && opening.sources.iter().all(allows)).then_some(())
             };
-            Ok(rules.into_iter().find_map(covers))
+            Ok(rules.into_iter().filter(|rule| !convert::is_being_removed(&rule.state)).find_map(covers))
         };
         let create = async || run.engine.run_network_job(&command).await.map(drop);
         run.engine.create_once(work, find, create).await.map(|()| None)

@@ -138,7 +138,8 @@ impl RunContext<'_> {
             new(&address, tcp, public_port, &machine, private_port).open_firewall(false).network_id(&network);
         let find = async || {
             let rules = self.engine.client.list(&ListPortForwardingRules::new().network_id(&network)).await?;
-            let rule = rules.into_iter().filter_map(convert::active_port_forwarding_rule).find(|rule| {
+            let rules = rules.into_iter().filter(|rule| !convert::is_being_removed(&rule.state));
+            let rule = rules.map(convert::port_forwarding_rule).find(|rule| {
                 rule.address == address
                     && rule.protocol == "tcp"
                     && (rule.public_ports.0..=rule.public_ports.1).contains(&public_port)
