@@ -59,7 +59,7 @@ pub(super) enum Start {
     AfterDaemons(fn(&[File]) -> Script),
 }
 
-/// Everything that the files of a node depend on.
+/// The values that the files of a node depend on.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Inputs<'a> {
     pub(super) spec: &'a Spec,
