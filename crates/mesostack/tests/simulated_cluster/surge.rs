@@ -97,3 +97,17 @@ async fn surge_prunes_only_what_the_confirmed_plan_has_shown() {
     cluster.assert_complete(in_rack("b")).await;
     cluster.assert_instances("/web", 8, 8);
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_port_of_an_extra_agent_is_open_before_its_set_up_and_closed_at_the_end() {
+    let cluster = TestCluster::with_upgrade_model(&file(3, 2)).await;
+    cluster.start_application("/web", Application::new(App, 8)).await;
+    let (command, request) = (TestCommand::of(&cluster), Request::replacing(file(3, 2), "agent-1"));
+    let rules = cluster.inventory().await["firewall rules"];
+    cluster.apply_with_surge(&command, cluster.client(), request).await.expect("a replacement");
+    let steps = command.journals().concat();
+    let position = |start: &str| steps.iter().position(|step| step.starts_with(start)).expect(start);
+    assert!(position("open tcp 2224") < position("set up mesos-agent-3"), "{steps:?}");
+    assert_eq!(cluster.inventory().await["firewall rules"], rules);
+    cluster.assert_complete(file(3, 2)).await;
+}

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Desired;
 use crate::{
-    cluster::state::Observed,
+    cluster::state::{Observed, OpenPortRange},
     config::{Node, NodeName, Role},
 };
 
@@ -47,6 +47,13 @@ impl Desired {
     pub(crate) fn with_extra_agents(&self, agents: &[Node]) -> Self {
         let extra_agents = agents.iter().map(|agent| (agent.number, agent.group.clone())).collect();
         self.clone().with_moves(MoveOptions { extra_agents, ..self.moves.clone() })
+    }
+
+    /// Lists the public SSH ports of the extra agents.
+    pub(in crate::cluster) fn ports_of_extra_agents(&self) -> Vec<OpenPortRange> {
+        let ports =
+            self.moves.extra_agents().filter_map(|(number, _)| self.spec.node(Role::Agent, number)?.ssh_port);
+        ports.map(|port| OpenPortRange::new(port, port, self.spec.access.allow.iter().copied())).collect()
     }
 
     /// Chooses an extra agent for each of the file's groups among these. Returns `None` if no address or port is left.

@@ -43,15 +43,9 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
     }
     let tags = observed.record().keys_of_ensemble(desired.cluster());
     let disbanded = (!tags.is_empty()).then(|| plan.add(RemoveMasterTags { tags }, [], []));
-    let gone = ours
-        .into_iter()
-        .chain(observed.removed.retired.values())
-        .filter(|machine| machine.state != MachineState::BeingDestroyed)
-        .map(|machine| {
-            let (host_name, id) = (machine.reference.name.clone(), machine.reference.id.clone());
-            plan.add(Destroy { host_name, machine: id }, [], disbanded)
-        })
-        .collect::<Vec<_>>();
+    let machines = ours.into_iter().chain(observed.removed.retired.values());
+    let machines = machines.filter(|machine| machine.state != MachineState::BeingDestroyed);
+    let gone = machines.map(|machine| plan.add(Destroy::of(machine), [], disbanded)).collect::<Vec<_>>();
     let mut before = gone.clone();
     if let Some(group) = observed.affinity_group.as_ref().filter(|group| group.managed) {
         let (name, group) = (group.name.clone(), group.id.clone());

@@ -36,15 +36,8 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
 pub fn plan_masters_removal(desired: &Desired, observed: &Observed, saved: Option<&str>) -> Plan {
     let mut plan = empty_plan(desired, observed);
     let written = saved.map(|file| plan.add(WriteTags::setting(vec![Entry::Recovering(file).tag()]), [], []));
-    let gone = observed
-        .machines
-        .iter()
-        .filter(|machine| is_removed(desired, machine))
-        .map(|machine| {
-            let (host_name, id) = (machine.reference.name.clone(), machine.reference.id.clone());
-            plan.add(Destroy { host_name, machine: id }, written, [])
-        })
-        .collect::<Vec<_>>();
+    let masters = observed.machines.iter().filter(|machine| is_removed(desired, machine));
+    let gone = masters.map(|machine| plan.add(Destroy::of(machine), written, [])).collect::<Vec<_>>();
     let tags = observed.record().keys_of_ensemble(desired.cluster());
     plan.add(RemoveMasterTags { tags }, gone.into_iter().chain(written), []);
     plan

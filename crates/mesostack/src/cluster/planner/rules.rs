@@ -139,15 +139,15 @@ pub(super) fn firewall_steps(
     (before, pruned): (&Prerequisites, &PruneSteps<'_>),
     plan: &mut Plan,
 ) -> FirewallSteps {
-    if desired.changes.only.is_some() {
-        return FirewallSteps::default();
-    }
-    let rules = observed
-        .firewall_rules
-        .iter()
-        .filter_map(|rule| Some((rule, rule.open_ports.clone()?)))
-        .collect::<Vec<_>>();
+    let rules = observed.firewall_rules.iter().filter_map(|rule| Some((rule, rule.open_ports.clone()?)));
+    let rules = rules.collect::<Vec<_>>();
     let present = rules.iter().map(|(_, opening)| opening.clone()).collect::<Vec<_>>();
+    if desired.changes.only.is_some() {
+        // A limited plan leaves the firewall as it is, but an extra agent is set up through a port that no node has had.
+        let missing = open_ports::missing(&desired.ports_of_extra_agents(), &present).into_iter();
+        let opened = missing.map(|opening| plan.add(OpenPorts { opening }, before.address.clone(), []));
+        return FirewallSteps { opened: opened.collect(), closed: Vec::new() };
+    }
     let excessive = match observed.keeps_adopted_rules() {
         true => BTreeSet::new(),
         false => open_ports::disallowed(&desired.open_ports, &present),

@@ -11,7 +11,7 @@ use crate::cluster::test_model::TestCloud;
 use crate::{
     cluster::{
         engine::{ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found},
-        state::MachineState,
+        state::{self, MachineState},
     },
     events::Work,
 };
@@ -67,6 +67,12 @@ impl StepKind for Discard {
 pub struct Destroy {
     pub host_name: String,
     pub machine: Id,
+}
+
+impl Destroy {
+    pub(in crate::cluster) fn of(machine: &state::VirtualMachine) -> Self {
+        Self { host_name: machine.reference.name.clone(), machine: machine.reference.id.clone() }
+    }
 }
 
 impl StepKind for Destroy {
