@@ -84,6 +84,17 @@ async fn a_stopped_agent_whose_removal_was_interrupted_does_not_count_as_lost() 
     assert_eq!(Vec::from_iter(cluster.agents_with_disks(&two).await.keys()), ["agent-2", "agent-3"]);
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_new_agent_of_another_group_does_not_get_the_disk_of_a_lost_agent() {
+    let with_group =
+        file_with_disks(1) + "[[cluster.group]]\nname = \"gpu\"\nagents = 1\ndata_disk = \"10GB\"\n";
+    let (cluster, without) = (TestCluster::running(&with_group).await, file_with_disks(2));
+    cluster.destroy_machine("mesos-agent-2").await;
+    cluster.apply(&without).await;
+    assert_eq!(Vec::from_iter(cluster.agents_with_disks(&without).await.keys()), ["agent-1", "agent-3"]);
+    assert_eq!(cluster.kept().await, ["mesos-agent-2"]);
+}
+
 /// A cluster under random changes, and the agents that its user believes it to have.
 struct Sequence {
     cluster: TestCluster,

@@ -18,7 +18,8 @@ use tokio::time::Instant;
 
 use crate::{
     command::TestCommand,
-    test_cluster::{TestCluster, file},
+    data_disks::file_with_disks,
+    test_cluster::{Request, TestCluster, file},
     upgrade::OPTIONS,
 };
 
@@ -69,4 +70,24 @@ async fn no_command_changes_a_cluster_with_an_unknown_measure_of_protection() {
 
     assert!(command.questions.borrow().is_empty() && command.journals().is_empty());
     assert_eq!(cluster.nodes.change_counts(), changes);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_data_disk_with_an_unknown_tag_is_not_deleted() {
+    let (cluster, request) =
+        (TestCluster::running(&file_with_disks(1)).await, Request::deleting_disks(file_with_disks(1)));
+    let disks = cluster.data_disks().await;
+    let write = CreateTags::new(
+        Vec::from_iter(disks.values().cloned()),
+        "Volume",
+        TagList::from_iter([("mesostack.keep", "yes")]),
+    );
+    cluster
+        .client()
+        .run(&write, JobLength::Short, Instant::now() + Duration::from_secs(60))
+        .await
+        .expect("a tag");
+    let refused = cluster.try_run(cluster.client(), None, &request).await.expect_err("a refusal");
+    assert!(refused.contains("mesostack.keep"), "{refused}");
+    assert_eq!(cluster.data_disks().await, disks);
 }

@@ -54,7 +54,7 @@ fn is_deleted(agent: &str, desired: &Desired, observed: &Observed) -> bool {
 }
 
 /// Returns true if a lost agent with a data disk does not return, and the command does not name it. The file then has no place
-/// for the agent. Nobody can say which persistent volumes its disk has.
+/// for the agent. The plan removes the agent and says so, but keeps the disk: nobody can say which persistent volumes it has.
 fn is_given_up(agent: &str, desired: &Desired, observed: &Observed) -> bool {
     let node = observed.node(desired.cluster(), agent).filter(|_| desired.machine(agent).is_none());
     node.is_some_and(|node| {
@@ -109,7 +109,7 @@ pub(super) fn describe(
     {
         plan.remarks.push(format!(
             "{agent} is lost, and is not created again because the file asks for fewer agents. Its data disk {} is kept. To get \
-             the agent back, raise the number in the file, or name another agent with --remove",
+             the agent back instead, restore the number in the file, or name another agent with --remove",
             disk.reference.name
         ));
     }

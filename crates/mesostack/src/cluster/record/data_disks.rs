@@ -8,7 +8,7 @@ use cloudstack::{
     resource::{CreateTags, Volume},
 };
 
-use super::{kind::PREFIX, unreadable::unreadable_obstacle};
+use super::kind::PREFIX;
 use crate::cluster::state::{DataDisk, DataDisks, MachineState, Obstacle, ResourceRef, identity};
 
 /// Volume tag with the host name of the agent as its value.
@@ -42,13 +42,6 @@ fn intended_agent(volume: &Volume) -> Option<&str> {
     volume.name.strip_suffix(NAME_SUFFIX).filter(|_| is_unused)
 }
 
-/// Reports the tags of mesostack on a data disk that this version does not know.
-fn unreadable_tags(volume: &Volume) -> Option<Obstacle> {
-    let keys = volume.tags.iter().map(|tag| tag.key.clone());
-    let unknown = keys.filter(|key| key.starts_with(PREFIX) && key != AGENT_TAG).collect::<Vec<_>>();
-    (!unknown.is_empty()).then(|| unreadable_obstacle(&format!("the data disk {}", volume.name), unknown))
-}
-
 impl DataDisks {
     /// Finds the disks of a cluster among the volumes of its zone.
     pub(crate) fn among(cluster: &str, volumes: &[Volume]) -> Self {
@@ -59,7 +52,11 @@ impl DataDisks {
         for volume in volumes {
             let agent = tagged_agent(volume).or_else(|| intended_agent(volume));
             let Some(agent) = agent.filter(|name| identity::is_node_name(cluster, name)) else { continue };
-            found.conflicts.extend(unreadable_tags(volume));
+            let unknown =
+                volume.tags.iter().filter(|tag| tag.key.starts_with(PREFIX) && tag.key != AGENT_TAG);
+            found
+                .unreadable_tags
+                .extend(unknown.map(|tag| format!("{} of the data disk {}", tag.key, volume.name)));
             let disk = DataDisk::of(volume);
             match found.by_agent.get(agent) {
                 None => drop(found.by_agent.insert(agent.to_owned(), disk)),

@@ -52,7 +52,9 @@ pub(crate) fn is_left_network(network: &resource::Network, cluster: &str) -> boo
 impl<'a> Record<'a> {
     /// Returns the host names of the nodes that others set up, by the ids of their machines. These machines can have other names.
     pub(crate) fn adopted_host_names(self) -> BTreeMap<String, &'a str> {
-        let marks = self.all(TagKind::SetUp).map(|(host_name, mark)| (host_name, SetUpMark(mark.to_owned())));
+        // An interrupted adoption leaves marks, which count only when the network is adopted.
+        let marks = self.all(TagKind::SetUp).filter(|_| self.is_adopted());
+        let marks = marks.map(|(host_name, mark)| (host_name, SetUpMark(mark.to_owned())));
         let adopted = marks.filter(|(_, mark)| mark.is_adopted());
         adopted.filter_map(|(host_name, mark)| Some((mark.word(0)?.to_owned(), host_name))).collect()
     }
@@ -83,6 +85,14 @@ pub(crate) fn with_node_names(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_marks_of_an_interrupted_adoption_rename_no_machine() {
+        let mut tags = BTreeMap::from([("mesostack.node.mesos-agent-1".to_owned(), "7 adopted".to_owned())]);
+        assert_eq!(Record::of(&tags).adopted_host_names(), BTreeMap::new());
+        tags.insert("mesostack.adopted".to_owned(), "mesos".to_owned());
+        assert_eq!(Record::of(&tags).adopted_host_names(), [("7".to_owned(), "mesos-agent-1")].into());
+    }
 
     #[test]
     fn only_substitutes_and_retired_machines_stand_for_another_name() {

@@ -1,6 +1,7 @@
 //! Changes the tags of the cluster's network during a run, and knows their present values.
 
 use std::{
+    collections::BTreeSet,
     sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
@@ -95,6 +96,7 @@ impl Recorder {
         drop: &[String],
     ) -> Result<(), cloudstack::Error> {
         let list = |tags: &[Tag]| tags.iter().cloned().collect::<TagList>();
+        let drop = BTreeSet::from_iter(drop);
         let is_obsolete =
             |(key, value): &Tag| set.get(key).map_or_else(|| drop.contains(key), |wanted| wanted != value);
         // The call names the values too: if it arrives late or twice, it does not remove what was written since.

@@ -22,8 +22,8 @@ pub(crate) struct RecordedNode<'a> {
     pub(crate) machine: Option<&'a VirtualMachine>,
     /// The group in which an agent was created.
     pub(crate) group: Option<&'a str>,
-    /// The disk that an agent's machine mounts as its work directory, or did before the machine was lost.
-    pub(crate) data_disk: Option<&'a DataDisk>,
+    /// The id of the disk that an agent's machine mounts as its work directory, or did before the machine was lost.
+    pub(crate) data_disk: Option<&'a str>,
     /// The public host key of the node's present or next machine.
     pub(crate) host_key: Option<&'a str>,
     pub(crate) state: NodeState,
@@ -78,7 +78,7 @@ impl Observed {
             name: node_of(cluster, host_name)?,
             machine: self.machine(host_name),
             group: self.record().group(host_name),
-            data_disk: self.mounted_data_disk(host_name),
+            data_disk: self.record().data_disk(host_name),
             host_key: self.record().host_key(host_name),
             state: self.node_state(host_name),
         })

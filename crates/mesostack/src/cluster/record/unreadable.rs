@@ -12,25 +12,22 @@ use super::{
 use crate::cluster::state::{Observed, Obstacle, identity::node_of, join_first_few};
 
 impl Observed {
-    /// Returns the obstacle to every change if the cluster's network has a tag of mesostack that this version cannot read.
+    /// Returns the obstacle to every change if the cluster's network or a data disk has a tag of mesostack that this version
+    /// cannot read.
     pub(crate) fn unreadable_tags(&self) -> Option<Obstacle> {
         // The tags of a network that belongs to no cluster are from an interrupted adoption, and the next adoption removes them.
-        let cluster = self.record().cluster()?;
+        let cluster = self.record().cluster();
         let own = self.record().texts().filter(|(key, _)| key.starts_with(PREFIX));
-        let unreadable = own.filter(|(key, value)| !is_readable(cluster, key, value));
-        let unreadable = unreadable.map(|(key, value)| format!("{key} = {value:?}")).collect::<Vec<_>>();
-        (!unreadable.is_empty()).then(|| unreadable_obstacle("the cluster's network", unreadable))
+        let unreadable =
+            own.filter(|(key, value)| cluster.is_some_and(|name| !is_readable(name, key, value)));
+        let unreadable = unreadable.map(|(key, value)| format!("{key} = {value:?}"));
+        let tags = join_first_few(unreadable.chain(self.data_disks.unreadable_tags.iter().cloned()));
+        let message =
+            format!("the cluster has tags that mesostack {} cannot read: {tags}", env!("CARGO_PKG_VERSION"));
+        let help = "update mesostack, since a later version has probably written these tags. If somebody wrote a tag by hand, \
+                    correct or remove it in CloudStack";
+        (!tags.is_empty()).then(|| Obstacle::new("cluster", message).with_help(help))
     }
-}
-
-/// Reports the tags of a resource that this version cannot read.
-pub(super) fn unreadable_obstacle(resource: &str, tags: Vec<String>) -> Obstacle {
-    let (version, tags) = (env!("CARGO_PKG_VERSION"), join_first_few(tags));
-    let message = format!("{resource} has tags that mesostack {version} cannot read: {tags}");
-    Obstacle::new("cluster", message).with_help(
-        "update mesostack, since a later version has probably written these tags. If somebody wrote a tag by hand, correct \
-         or remove it in CloudStack",
-    )
 }
 
 fn is_readable(cluster: &str, key: &str, value: &str) -> bool {

@@ -15,8 +15,10 @@ pub struct DataDisks {
     pub duplicates: Vec<DataDisk>,
     /// Data disks of the zone that are no agent's. They are listed only for an adoption.
     pub of_others: Vec<DataDisk>,
-    /// Reports of agents that several volumes name, and of disks with tags that this version cannot read.
+    /// Reports of agents that several volumes name.
     pub conflicts: Vec<Obstacle>,
+    /// The tags of mesostack on these disks that this version does not know, each with the name of its disk.
+    pub unreadable_tags: Vec<String>,
     /// The disk offering for each size in GiB that an agent lacks, or the reason why there is none.
     pub offerings: BTreeMap<u64, Result<DiskOfferingChoice, Obstacle>>,
 }

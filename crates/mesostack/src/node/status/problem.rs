@@ -219,7 +219,7 @@ impl Problem {
             Cause::SeveralLeadingMasters(_) | Cause::SeveralLeadingMarathons(_) => {
                 "this lasts some seconds after a change of leader: run `mesostack status` again".to_owned()
             }
-            Cause::ServiceStopped(_) => format!("`mesostack heal` starts it; `mesostack logs {node}` shows why"),
+            Cause::ServiceStopped(unit) => format!("`mesostack ssh {node} -- sudo systemctl restart {unit}` starts it"),
             Cause::DiskNearlyFull { .. } => {
                 format!("`mesostack ssh {node} -- sudo du -xhd3 /var` shows what takes the space")
             }

@@ -68,6 +68,7 @@ fn a_unit_that_runs_or_is_not_meant_to_run_is_not_stopped() {
     for state in [
         "ActiveState=active ConditionResult=yes TriggeredBy=",
         "ActiveState=inactive ConditionResult=no TriggeredBy=",
+        "ActiveState=failed ConditionResult=yes LoadState=not-found TriggeredBy=",
         "ActiveState=inactive ConditionResult=yes TriggeredBy=mesostack-images.timer",
     ] {
         assert_eq!(stopped_with(state), Vec::<String>::new(), "{state}");

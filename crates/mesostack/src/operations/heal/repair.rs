@@ -90,8 +90,11 @@ impl Healer<'_> {
         // Another run may have repaired the nodes while this one waited.
         self.cloud.expect_changes();
         let found = self.read(operation).await?;
-        let broken = found.status.with_stopped_services().chain(found.ailing.keys().copied());
-        if repair.nodes().is_disjoint(&broken.collect()) {
+        // A stopped service that is no daemon is no reason for any other repair.
+        let starts_services =
+            matches!(repair, Repair::Restart(units) if units.values().all(BTreeSet::is_empty));
+        let stopped = found.status.with_stopped_services().filter(|_| starts_services);
+        if repair.nodes().is_disjoint(&stopped.chain(found.ailing.keys().copied()).collect()) {
             return Ok(Err(Ended::Recovered));
         }
         if found.status.has_lost_masters() {
