@@ -1,11 +1,11 @@
 //! Recovery after the process died. Before the first request, interrupted jobs are marked as failed,
-//! unfinished rules are removed, and machines get the state that the driver reports.
+//! unfinished rules are removed, stops are finished, and machines get the state that the driver reports.
 
 use std::collections::BTreeSet;
 
 use uuid::Uuid;
 
-use crate::driver::{DriverError, Machine, Network};
+use crate::driver::{DriverError, Machine, Network, Stop};
 use crate::error::ApiError;
 use crate::model::{AddressState, JobStatus, MachineState, Model, NetworkState, ProgrammedGuests, RuleState};
 use crate::zone_core::Core;
@@ -38,7 +38,16 @@ impl Core {
             )
         });
         let found = self.driver().recover(&machines, &raised).await?;
-        let running: BTreeSet<Uuid> = found.running.into_iter().collect();
+        let mut running: BTreeSet<Uuid> = found.running.into_iter().collect();
+        // A machine that was asked to power off may do so at any later time, so it cannot count as running.
+        let is_stopping = |model: &Model, id| {
+            model.virtual_machines.get(id).is_some_and(|it| it.state == MachineState::Stopping)
+        };
+        for machine in &machines {
+            if self.read(|model| is_stopping(model, machine.id)) && running.remove(&machine.id) {
+                self.driver().stop_machine(machine.id, Stop::Forced).await?;
+            }
+        }
         let routers: BTreeSet<Uuid> = found.raised.into_iter().collect();
         self.change(|model, now| {
             for machine in &machines {

@@ -208,6 +208,21 @@ async fn an_interrupted_expunge_is_completed() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_interrupted_stop_is_completed() {
+    let world = kit::world().await;
+    let user = world.user();
+    let network = user.network("n").await;
+    let machine = user.deploy(&network, "m", &[]).await;
+    user.call("stopVirtualMachine", &[("id", &machine)]).await;
+    tokio::time::sleep(Duration::from_millis(500)).await;
+    assert_eq!(user.machine_state(&machine).await, "Stopping");
+    drop(user);
+    let world = crash(world).await;
+    assert_eq!(world.user().machine_state(&machine).await, "Stopped");
+    assert!(world.driver.running().await.expect("the running machines").is_empty());
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_interrupted_account_deletion_is_completed() {
     let world = kit::world().await;
     let admin = world.admin();
