@@ -132,7 +132,9 @@ async fn replacement_killed_at_every_poll_interrupts_nothing_and_can_be_run_agai
             let cluster = prepared.fork().await;
             let faults = NetworkFaults { calls_outlast_client: polls % 2 == 0, ..NetworkFaults::default() };
             let client = cluster.client_over(cluster.transport_with(faults));
-            if let Some(result) = kill_after_polls(polls, cluster.apply_over(client, &request)).await {
+            if let Some(result) =
+                kill_after_polls(polls, cluster.try_run(client, Some(&request), &request)).await
+            {
                 result.expect("a run without faults");
                 break;
             }

@@ -9,6 +9,7 @@ use cloudstack::{
 use mesostack::{
     adopt::{Proposal, TerraformState, propose},
     cluster::{self, NetworkChoice, Observed, host_key_tag, plan_adoption},
+    operations::{Operation, Planned, apply::apply_plan},
 };
 use remote::HostKeyPair;
 use serde_json::Value;
@@ -16,6 +17,7 @@ use tokio::time::sleep;
 
 use crate::{
     census::{census, difference, resources_by_id},
+    command::TestCommand,
     crashes::{RESTART, kill_after_polls},
     terraform::{Provider, Variant, state_file, terraform_apply},
     test_cluster::{Request, TestCluster, file},
@@ -51,18 +53,18 @@ async fn read(
 
 /// Adopts the cluster like the command, with host keys that the user has confirmed.
 async fn adopt(cluster: &TestCluster, client: Client, file: &str) -> Result<(), String> {
-    let run = async |lease: &cluster::lease::Lease| {
-        let (client, desired) = (lease.client(), cluster.desired(file));
-        let found = Observed::read_for_adoption(&client, &desired, NetworkChoice::OfFile).await;
-        let (observed, address) = found.map_err(|error| error.to_string())?.expect("the network");
-        let proposal = propose(&desired, (&observed, &address), None, &BTreeMap::new());
+    let plan = async |Operation { client, desired, .. }: &Operation<'_>| {
+        let found = Observed::read_for_adoption(client, desired, NetworkChoice::OfFile).await?;
+        let (observed, address) = found.expect("the network");
+        let proposal = propose(desired, (&observed, &address), None, &BTreeMap::new());
         assert!(proposal.obstacles.is_empty(), "{:#?}", proposal.obstacles);
         let nodes = proposal.adopted_nodes().into_iter().map(|node| (node, HostKeyPair::generate().public));
-        let plan = plan_adoption(&desired, &observed, (&nodes.collect::<Vec<_>>(), &address));
-        let ended = cluster::apply(&plan, &cluster.context(client, desired, observed)).await;
-        ended.map(drop).map_err(|unfinished| format!("{unfinished}: {:?}", unfinished.failures))
+        let plan = plan_adoption(desired, &observed, (&nodes.collect::<Vec<_>>(), &address));
+        Ok(Planned::new(desired, observed, plan))
     };
-    cluster.with_lease(&client, &cluster.lease_request(), run).await.map_err(|error| error.to_string())?
+    let command = TestCommand::of(cluster);
+    let ended = Box::pin(apply_plan(&command.operation(cluster, client, file), "Adopt?", plan)).await;
+    ended.map(drop).map_err(|error| format!("{error:?}"))
 }
 
 async fn adopted(variant: Variant, file: &str) -> TestCluster {
