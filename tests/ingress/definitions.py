@@ -21,12 +21,14 @@ def settings(**changes: Any) -> Settings:
         "https_port": 443,
         "ports": [10000],
         "own_ports": [5051],
+        "agent_port": 0,
         "certificates": None,
         "leaders_port": 0,
         "status_port": 0,
         "dns_port": 0,
         "state_directory": "",
         "run_directory": "",
+        "refusing_file": "",
     }
     return Settings(**(values | changes))
 
@@ -80,7 +82,8 @@ def application(app_id: str, its_labels: dict[str, str], tasks: list[Json], chan
 
 def pod(pod_id: str, its_labels: dict[str, str], ports: dict[int, str]) -> Json:
     """Returns the status of a pod. `ports` has each instance's port and status."""
-    containers = [{"name": "writer"}, {"name": "server", "endpoints": [{"name": "http", "hostPort": 0}]}]
+    server = {"name": "server", "endpoints": [{"name": "http", "hostPort": 0}], "healthCheck": {"tcp": {"endpoint": "http"}}}
+    containers = [{"name": "writer"}, server]
     instances = [
         {
             "id": f"instance-{port}",

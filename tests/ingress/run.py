@@ -5,7 +5,7 @@ import unittest
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent.parent / "crates/mesostack/src/node/ingress"))
+sys.path[:0] = [str(HERE.parent.parent / "crates/mesostack/src/node" / name) for name in ("ingress", "watch")]
 sys.dont_write_bytecode = True
 
 

@@ -21,6 +21,7 @@ from typing import Any
 import definitions
 import follower
 from definitions import Json
+from follower.marathon import get
 
 # Folder with the follower's package and the resolver's configuration.
 SOURCE = Path(follower.__file__).parent.parent
@@ -42,6 +43,13 @@ def free_ports(count: int) -> list[int]:
     with ExitStack() as stack:
         sockets = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
         return [one.getsockname()[1] for one in sockets]
+
+
+@contextmanager
+def silent_port() -> Iterator[int]:
+    """Yields a port at which the kernel drops each attempt to connect, since the queue of the listener is full."""
+    with socket.create_server(("127.0.0.1", 0), backlog=0) as server, socket.create_connection(server.getsockname()):
+        yield server.getsockname()[1]
 
 
 @contextmanager
@@ -187,9 +195,10 @@ class Master(ExitStack):
     def __init__(self, leaders_port: int, **changes: Any) -> None:
         super().__init__()
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory()))
-        http_port, https_port, listed, status_port, dns_port = free_ports(5)
+        http_port, https_port, listed, status_port, dns_port, agent_port = free_ports(6)
         values = {"http_port": http_port, "https_port": https_port, "ports": [listed], "status_port": status_port}
         folders = {"state_directory": str(self.folder), "run_directory": str(self.folder)}
+        values["agent_port"] = agent_port
         self.settings = definitions.settings(**(values | folders | changes), dns_port=dns_port, leaders_port=leaders_port)
         (self.folder / "settings.json").write_text(json.dumps(dataclasses.asdict(self.settings)))
         self.programs = self.enter_context(ExitStack())
@@ -235,6 +244,10 @@ class Master(ExitStack):
             connection.sendall(b"show info\n")
             with connection.makefile() as reply:
                 return next(line for line in reply.readlines() if line.startswith("Pid:"))
+
+    def state(self) -> Json:
+        """Returns what the follower tells the watch."""
+        return dict(json.loads(get(f"{self.settings.address}:{self.settings.status_port}", "/state") or ""))
 
     def report(self) -> dict[str, Json]:
         return {one["id"]: one for one in json.loads((self.folder / "report.json").read_text())["applications"]}

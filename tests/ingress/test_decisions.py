@@ -17,9 +17,11 @@ ADDRESSES = {"127.0.0.1": "10.0.0.7"}
 WEB = labels(VHOST="web.example")
 
 
-def build(*definitions: Json, memory: Memory | None = None, drained: Collection[str] = ()) -> tuple[list[Entry], Memory]:
+def build(
+    *definitions: Json, memory: Memory | None = None, drained: Collection[str] = (), opened: Collection[str] = ()
+) -> tuple[list[Entry], Memory]:
     read = [workloads.of_pod(one) if "spec" in one else workloads.of_application(one) for one in definitions]
-    return table.build(read, settings(), memory or Memory(), ADDRESSES, drained)
+    return table.build(read, settings(), memory or Memory(), ADDRESSES, drained, opened)
 
 
 def entry(definition: Json, memory: Memory | None = None, drained: Collection[str] = ()) -> Entry:
@@ -37,8 +39,28 @@ class Tasks(unittest.TestCase):
         tasks = [task(1), failing(2), task(3, healthCheckResults=[]), inherited, *others]
         self.assertEqual(ports(entry(application("/web", WEB, tasks))), [1])
 
-    def test_running_tasks_without_checks_serve(self) -> None:
-        self.assertEqual(ports(entry(application("/web", WEB, [task(1, healthCheckResults=[])], healthChecks=[]))), [1])
+    def test_routed_tasks_without_checks_serve_from_their_first_accepted_connection(self) -> None:
+        tasks = [task(1, healthCheckResults=[]), task(2, healthCheckResults=[])]
+        unchecked = application("/web", WEB, tasks, healthChecks=[])
+        waiting = entry(unchecked)
+        self.assertEqual((ports(waiting), list(waiting.unopened)), ([], ["task-1", "task-2"]))
+        self.assertIn("no connection", waiting.remarks[0])
+        later = entry(unchecked, build(unchecked, opened={"task-2"})[1])
+        self.assertEqual((ports(later), list(later.unopened), later.remarks), ([2], ["task-1"], []))
+        self.assertEqual(len(entry(application("/without-route", {}, tasks, healthChecks=[])).serving), 2)
+        unchecked_pod = pod("/web", WEB, {1: "STABLE"})
+        del unchecked_pod["spec"]["containers"][1]["healthCheck"]
+        self.assertEqual(list(entry(unchecked_pod).unopened), ["instance-1"])
+
+    def test_an_unreachable_task_keeps_its_route_if_there_is_no_other_and_its_port_is_free(self) -> None:
+        _, memory = build(application("/web", WEB, [task(1)]))
+        away = application("/web", WEB, [task(1, state="TASK_UNREACHABLE")])
+        _, memory = build(away, memory=memory)
+        self.assertEqual((ports(entry(away, memory)), entry(away, memory).serving), ([1], []))
+        self.assertEqual(ports(entry(away)), [], "the task was never healthy")
+        self.assertEqual(ports(entry(application("/web", WEB, [*away["tasks"], task(2)]), memory)), [2])
+        entries, _ = build(away, application("/x", {}, [task(1, id="other")]), memory=memory)
+        self.assertEqual(ports(entries[0]), [])
 
     def test_tasks_stay_healthy_while_a_new_leader_has_no_results(self) -> None:
         _, memory = build(application("/web", WEB, [task(1), task(2)]))

@@ -16,7 +16,7 @@ from typing import Any
 
 from definitions import LATER, application, failing, labels, pod, task
 from follower import marathon
-from servers import SOURCE, TIMEOUT, Marathon, Master, Task, dig, free_ports, process, until
+from servers import SOURCE, TIMEOUT, Marathon, Master, Task, dig, free_ports, process, silent_port, until
 
 HOST = "web.example"
 WEB = labels(VHOST=HOST)
@@ -96,6 +96,26 @@ class Programs(unittest.TestCase):
         self.tasks[0].is_ending = True
         self.tasks[0].__exit__()
         self.assertEqual(master.answering(HOST), {self.c})
+
+    def test_a_task_without_a_check_takes_over_only_when_its_port_accepts_connections(self) -> None:
+        master = self.serve(self.a)
+        starting = self.stack.enter_context(socket.socket())
+        starting.bind(("127.0.0.1", 0))
+        tasks = [task(port, healthCheckResults=[]) for port in (self.a, starting.getsockname()[1])]
+        self.marathon.put(application("/web", WEB, tasks, healthChecks=[]))
+        until("the follower knows the task", lambda: master.report()["/web"]["wanted"] == 2)
+        self.assertEqual(master.report()["/web"]["healthy"], 1)
+        starting.listen()
+        until("the task serves", lambda: master.report()["/web"]["healthy"] == 2)
+
+    def test_a_route_is_unreachable_while_none_of_its_agents_answers(self) -> None:
+        with silent_port() as port:
+            master = self.serve(self.a, agent_port=port)
+            self.marathon.put(application("/without-tasks", labels(VHOST="other.example"), []))
+            until("the route counts", lambda: master.state() == {"unreachable_routes": 1, "is_current": True})
+        until("a refusal counts as an answer", lambda: master.state()["unreachable_routes"] == 0)
+        self.marathon.go_away()
+        until("the routes are not current", lambda: not master.state()["is_current"])
 
     def test_a_websocket_outlasts_a_change_of_tasks_and_a_reload(self) -> None:
         master = self.serve(self.a)

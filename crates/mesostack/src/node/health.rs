@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::ports::{
     AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT,
 };
-use super::{NodeEndpoint, SshNodes};
+use super::{Cause, NodeEndpoint, SshNodes, watch::WatchReport};
 use crate::config::Role;
 
 /// Time limit for one reply. A Marathon without a leader needs about 3 s to report that.
@@ -73,10 +73,18 @@ async fn master(connect: Arc<dyn Connect>, own: Ipv4Addr) -> Result<(), Missing>
     if !elected.is_ok_and(|metrics| metrics.elected()) {
         return Err("the gateway to find the elected master".to_owned());
     }
-    match Marathon::new(connect, gateway(GATEWAY_MARATHON_PORT)).ping(soon()).await {
-        Ok(Ping::Leading) => Ok(()),
-        _ => Err("the gateway to find the leading Marathon".to_owned()),
+    let ping = Marathon::new(Arc::clone(&connect), gateway(GATEWAY_MARATHON_PORT)).ping(soon()).await;
+    if !matches!(ping, Ok(Ping::Leading)) {
+        return Err("the gateway to find the leading Marathon".to_owned());
     }
+    // A lost agent is no fault of this master.
+    WatchReport::ask(&*connect, soon()).await.causes().try_for_each(|cause| match cause {
+        Cause::IngressSilent => Err("the ingress to answer".to_owned()),
+        Cause::Refusing { service, reason } => {
+            Err(format!("the master to accept connections for {service}: {reason}"))
+        }
+        _ => Ok(()),
+    })
 }
 
 /// Checks that the leading master has accepted the agent. The agent's own metrics do not show that.

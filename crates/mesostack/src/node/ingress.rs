@@ -16,6 +16,7 @@ use super::{
     Facts, File, Script, SecretPart,
     ports::{AGENT_PORT, NODE_METRICS_PORT},
     service::{Inputs, Service, Start},
+    watch,
 };
 use crate::config::{Ingress, Role};
 
@@ -58,6 +59,7 @@ const OF_MASTERS: &[(&str, &str)] = sources![
     "follower/__init__.py",
     "follower/__main__.py",
     "follower/agents.py",
+    "follower/connections.py",
     "follower/daemons.py",
     "follower/drain.py",
     "follower/files.py",
@@ -106,12 +108,14 @@ fn files(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Vec<File> {
         "https_port": Ingress::HTTPS_PORT,
         "ports": ingress.ports,
         "own_ports": [22, 53, AGENT_PORT, NODE_METRICS_PORT],
+        "agent_port": AGENT_PORT,
         "certificates": (!certificates.is_empty()).then(|| format!("{DIRECTORY}/certificates")),
         "leaders_port": LEADERS_PORT,
         "status_port": STATUS_PORT,
         "dns_port": DNS_PORT,
         "state_directory": format!("/var/lib/{USER}"),
         "run_directory": format!("/run/{USER}"),
+        "refusing_file": watch::REFUSING_FILE,
     });
     files.push(file("settings.json", format!("{settings:#}\n")));
     files.extend(OF_MASTERS.iter().map(|(name, text)| file(name, *text)));

@@ -53,6 +53,7 @@ mod tunnel;
 mod unit;
 mod user_data;
 mod volumes;
+mod watch;
 mod workloads;
 mod zookeeper;
 mod zookeeper_data;

@@ -172,7 +172,7 @@ impl Nodes for SshNodes {
     }
 
     async fn set_substitutes(&self, at: &NodeEndpoint, lines: &str, deadline: Instant) -> Result<(), Error> {
-        let script = hosts::substitutes_script(hosts::PATH, lines);
+        let script = hosts::substitutes_script(lines);
         self.run_as_root(at, "writing /etc/hosts", script, deadline).await?;
         self.release(at).await;
         Ok(())

@@ -3,7 +3,7 @@
 //!
 //! User-data has a size limit. So the script has only the parts that a node needs, without their comments.
 
-use super::{Configuration, File, Script, Service, Unit, firewall, journal, ports};
+use super::{Configuration, File, Script, Service, Unit, firewall, hosts, journal, ports};
 
 /// File with the digest of the applied configuration. It is written last.
 fn node_digest_file() -> String {
@@ -77,6 +77,7 @@ pub(super) fn apply_script(configuration: &Configuration) -> String {
         .variable("MASTER_FLAGS", format!("{}/mesos-master.env", ports::CONFIG_DIRECTORY))
         .variable("MARATHON", Unit::Marathon.name())
         .variable("JOURNALD_FILE", journal::JOURNALD_CONFIG_PATH)
+        .then(hosts::script())
         .then(of_services(Service::script_before_daemons))
         .text(include_str!("scripts/stop-services.sh"))
         .text(if configuration.initializes_registry { INITIALIZE_REGISTRY } else { "" })

@@ -11,10 +11,10 @@ use remote::HostKeyPair;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Map, Value, json};
 
-use super::{DataDiskMount, Facts, File, ports, render, script};
+use super::{Configuration, DataDiskMount, Facts, File, Script, ports, quote, render, script};
 use crate::config::{Bootstrap, Node, Spec};
 
-/// Largest text for CloudStack's default limit of 32 KiB in base64. Larger files are compressed, or else go over SSH.
+/// Largest text for CloudStack's default limit of 32 KiB in base64. A larger configuration goes over SSH.
 const MAX_LENGTH: usize = 24_200;
 
 /// Creates the user-data of a node's machine.
@@ -58,42 +58,38 @@ pub(crate) fn user_data_with_disk(
     if let Some(disk) = disk {
         write_files(&mut config, &disk.files());
     }
-    let keys = Value::Object(config.clone()).to_string();
     // Everyone who sees the machine in the cloud can read its user-data. Keys, logins and the user's variables go over SSH.
     let has_secrets = spec.ingress.as_ref().is_some_and(|ingress| !ingress.certificates.is_empty())
         || spec.tasks.as_ref().is_some_and(|tasks| tasks.registry_logins.is_some())
         || spec.daemons.variables().iter().any(|(_, variables)| variables.iter().next().is_some());
-    if let (Bootstrap::UserData, Some(facts), false) = (spec.access.bootstrap, facts, has_secrets) {
-        configuration(&mut config, spec, node, facts);
-    }
-    let mut config = Value::Object(config);
-    if config.to_string().len() > MAX_LENGTH {
-        config["write_files"].as_array_mut().into_iter().flatten().for_each(compress);
-    }
-    let whole = config.to_string();
-    let text = if whole.len() <= MAX_LENGTH { whole } else { keys };
+    let at_boot = facts.filter(|_| spec.access.bootstrap == Bootstrap::UserData && !has_secrets);
+    let whole = at_boot.and_then(|facts| with_configuration(config.clone(), &render(spec, node, facts)));
+    let text =
+        whole.filter(|text| text.len() <= MAX_LENGTH).unwrap_or_else(|| Value::Object(config).to_string());
     format!("#cloud-config\n{text}\n").into()
 }
 
-fn configuration(config: &mut Map<String, Value>, spec: &Spec, node: &Node, facts: &Facts) {
-    let configuration = render(spec, node, facts);
-    let set_up = format!("{}/set-up", ports::CONFIG_DIRECTORY);
-    let script = File { mode: 0o700, ..File::public(&set_up, script::apply_script(&configuration), &[]) };
-    write_files(config, &configuration.files);
-    write_files(config, &[script]);
-    config.insert("runcmd".to_owned(), json!([["bash", set_up]]));
+/// Adds one compressed script that writes the node's files and applies them. Files that are compressed one by one would not fit.
+fn with_configuration(mut config: Map<String, Value>, configuration: &Configuration) -> Option<String> {
+    let script = install_script(&configuration.files) + &script::apply_script(configuration);
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
+    let packed = encoder.write_all(script.as_bytes()).and_then(|()| encoder.finish()).ok()?;
+    let path = format!("{}/set-up", ports::CONFIG_DIRECTORY);
+    write_files(&mut config, &[File { mode: 0o700, ..File::public(&path, STANDARD.encode(packed), &[]) }]);
+    config["write_files"].as_array_mut()?.last_mut()?["encoding"] = "gz+b64".into();
+    config.insert("runcmd".to_owned(), json!([["bash", path]]));
+    Some(Value::Object(config).to_string())
 }
 
-/// Compresses an entry of `write_files`, if that makes it shorter.
-fn compress(file: &mut Value) {
-    let text = file["content"].as_str().unwrap_or_default();
-    let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
-    let packed = encoder.write_all(text.as_bytes()).and_then(|()| encoder.finish());
-    if let Some(packed) =
-        packed.ok().map(|bytes| STANDARD.encode(bytes)).filter(|packed| packed.len() < text.len())
-    {
-        (file["content"], file["encoding"]) = (packed.into(), "gz+b64".into());
-    }
+/// Script that writes files with their owners and permissions.
+pub(super) fn install_script(files: &[File]) -> String {
+    let scripts = files.iter().map(|File { path, mode, owner, contents, .. }| {
+        let (user, group) = owner.split_once(':').unwrap_or((owner, owner));
+        let install =
+            ["install", "-D", "-m", &format!("{mode:o}"), "-o", user, "-g", group, "/dev/stdin", path];
+        Script::default().text(&format!("printf %s {} | ", quote(contents))).command(install)
+    });
+    scripts.fold(Script::default().text("set -e\n"), Script::then).into_text()
 }
 
 /// Adds files to those that cloud-init writes.

@@ -212,7 +212,7 @@ impl Nodes for FakeNodes {
         if entry.0 == configuration.digest {
             return Ok(SetUp::Unchanged);
         }
-        let hosts = configuration.files.iter().filter(|file| file.path == "/etc/hosts");
+        let hosts = configuration.files.iter().filter(|file| file.path == "/etc/mesostack/hosts");
         let lines = hosts.flat_map(|file| file.contents.split_inclusive('\n'));
         let lines = lines.filter(|line| line.ends_with("# substitute\n")).collect();
         self.substitutes.lock().expect("no panic").insert(at.node.name(), lines);

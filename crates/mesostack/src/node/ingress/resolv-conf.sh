@@ -1,7 +1,11 @@
 #!/bin/sh
 # Makes the node's dnsmasq its first name server, also after a client of DHCP has written the file again.
-# A file of systemd-resolved stays as it is: that service has a setting for it.
+# systemd-resolved has a setting for that. Only its stub is named then: musl asks all listed servers, and believes the first answer.
 set -eu
+resolved=/run/systemd/resolve
+if [ "$(realpath /etc/resolv.conf)" = $resolved/resolv.conf ] && grep -qs 127.0.0.53 $resolved/stub-resolv.conf; then
+    ln -sf $resolved/stub-resolv.conf /etc/resolv.conf
+fi
 case $(realpath /etc/resolv.conf) in */systemd/*) exit ;; esac
 grep -qxF -e 'nameserver 127.0.0.53' -e "nameserver $ADDRESS" /etc/resolv.conf ||
     sed -i --follow-symlinks "1i nameserver $ADDRESS" /etc/resolv.conf

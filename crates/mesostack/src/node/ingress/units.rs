@@ -60,7 +60,8 @@ pub(super) fn of_masters() -> [File; 3] {
     let folders = format!("StateDirectory={USER}\nRuntimeDirectory={USER}\nRuntimeDirectoryPreserve=yes\n");
     let when_exists = format!("{folders}ExecStart=/bin/sh {DIRECTORY}/when-exists.sh");
     let follower = format!(
-        "{folders}WorkingDirectory={DIRECTORY}\nExecStart=/usr/bin/python3 -B -m follower settings.json follow\n"
+        "{folders}WorkingDirectory={DIRECTORY}\nExecStart=/usr/bin/python3 -B -m follower settings.json follow\n\
+         WatchdogSec=90\nWatchdogSignal=SIGKILL\n"
     );
     // After SIGUSR1, HAProxy stops listening and finishes its requests.
     let haproxy = format!(

@@ -2,7 +2,7 @@
 # Enables and restarts UNITS if the FILES of the service NAME have changed.
 if ! cat "${FILES[@]}" | cmp -s - "$APPLIED/$NAME"; then
   systemctl daemon-reload
-  systemctl enable --quiet "${UNITS[@]}"
+  systemctl enable --quiet --no-reload "${UNITS[@]}"
   systemctl restart "${UNITS[@]}" || failed "${UNITS[@]}"
   cat "${FILES[@]}" > "$APPLIED/$NAME"
 fi

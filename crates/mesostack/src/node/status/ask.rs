@@ -18,6 +18,7 @@ use crate::{
         NodeEndpoint, SshNodes,
         health::ANSWER_TIMEOUT,
         ports::{GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
+        watch::WatchReport,
     },
 };
 
@@ -41,6 +42,7 @@ pub(in crate::node) struct Answers {
     pub(in crate::node) marathon: Result<Ping, String>,
     /// None if the gateway was not asked.
     pub(in crate::node) gateway: Option<Result<GatewayAnswer, String>>,
+    pub(in crate::node) watch: WatchReport,
 }
 
 /// Reason for a missing answer.
@@ -156,12 +158,12 @@ async fn slow_master_timeout(one_is_there: &CancellationToken) {
 }
 
 impl Answers {
-    /// Marks connection errors as inconclusive, because the connection itself may have failed.
+    /// Marks connection errors as inconclusive, because the connection itself may have failed. The watch was another master's.
     fn asked_through_another_master(self) -> Self {
         let zookeeper = self
             .zookeeper
             .map_err(|(NoAnswer::Down(reason) | NoAnswer::NotAsked(reason))| NoAnswer::NotAsked(reason));
-        Self { zookeeper, ..self }
+        Self { zookeeper, watch: WatchReport::default(), ..self }
     }
 
     fn unanswered(node: &Node, reason: &str) -> Self {
@@ -172,6 +174,7 @@ impl Answers {
             agents: None,
             marathon: Err(reason.to_owned()),
             gateway: None,
+            watch: WatchReport::default(),
         }
     }
 }
@@ -183,14 +186,17 @@ async fn ask_daemons(
     deadline: Instant,
 ) -> Answers {
     let until = deadline.min(Instant::now() + ANSWER_TIMEOUT);
-    let daemons = Daemons::of(connect, node);
+    let daemons = Daemons::of(Arc::clone(&connect), node);
+    let watch =
+        async { if has_gateway { WatchReport::ask(&*connect, until).await } else { WatchReport::default() } };
     let gateway = async { if has_gateway { Some(ask_gateway(&daemons.gateway, until).await) } else { None } };
-    let (zookeeper, metrics, agents, ping, gateway) = tokio::join!(
+    let (zookeeper, metrics, agents, ping, gateway, watch) = tokio::join!(
         daemons.zookeeper.mntr(until),
         daemons.master.metrics(until),
         daemons.master.agent_list(until),
         daemons.marathon.ping(until),
         gateway,
+        watch,
     );
     Answers {
         node: node.clone(),
@@ -204,6 +210,7 @@ async fn ask_daemons(
         agents: agents.ok().and_then(Reply::leading),
         marathon: ping.map_err(|e| e.to_string()),
         gateway,
+        watch,
     }
 }
 

@@ -70,6 +70,9 @@ pub(in crate::node) fn evaluate(
         });
     let leaders = (leading_master.is_some(), leading_marathon.is_some());
     let gateways = evaluate_gateways(answers, leaders, &mut findings);
+    for answer in answers {
+        answer.watch.causes().for_each(|cause| findings.add(&answer.node.name(), cause));
+    }
     Status {
         healthy: findings.problems.is_empty(),
         problems: findings.problems,

@@ -63,6 +63,15 @@ pub enum Cause {
     GatewaySilent(String),
     /// The gateway does not find this leader.
     GatewayWithout(&'static str),
+    /// The master's ingress does not answer a request.
+    IngressSilent,
+    /// The master reaches no agent with a task of this many routes.
+    RoutesUnreachable(u32),
+    /// The master refuses connections for Mesos, Marathon or applications, so that the router uses the other masters.
+    Refusing {
+        service: &'static str,
+        reason: String,
+    },
     /// With the unit of a service that is no daemon. The cluster can be healthy without it.
     ServiceStopped(String),
     DiskNearlyFull {
@@ -130,6 +139,8 @@ impl Cause {
                 "marathon"
             }
             GatewaySilent(_) | GatewayWithout(_) => "gateway",
+            IngressSilent | RoutesUnreachable(_) | Refusing { service: "applications", .. } => "ingress",
+            Refusing { .. } => "gateway",
             ServiceStopped(_) => "service",
             DiskNearlyFull { .. } => "disk",
             ClockDiffers { .. } => "clock",
@@ -219,6 +230,15 @@ impl Problem {
             Cause::SeveralLeadingMasters(_) | Cause::SeveralLeadingMarathons(_) => {
                 "this lasts some seconds after a change of leader: run `mesostack status` again".to_owned()
             }
+            Cause::IngressSilent => {
+                format!("`mesostack heal` starts a stopped ingress; `mesostack logs {node} --service ingress` shows why")
+            }
+            Cause::RoutesUnreachable(_) => {
+                "check the agents' machines and the network; Marathon replaces the tasks of an agent that stays away".to_owned()
+            }
+            Cause::Refusing { .. } => format!(
+                "the other masters serve meanwhile, and it returns by itself: check its network, and `mesostack logs {node}`"
+            ),
             Cause::ServiceStopped(unit) => format!("`mesostack ssh {node} -- sudo systemctl restart {unit}` starts it"),
             Cause::DiskNearlyFull { .. } => {
                 format!("`mesostack ssh {node} -- sudo du -xhd3 /var` shows what takes the space")
@@ -287,6 +307,13 @@ impl fmt::Display for Problem {
             }
             Cause::GatewaySilent(reason) => write!(f, "the gateway of {node} does not answer: {reason}"),
             Cause::GatewayWithout(leader) => write!(f, "the gateway of {node} does not find the {leader}"),
+            Cause::IngressSilent => write!(f, "the ingress of {node} does not answer"),
+            Cause::RoutesUnreachable(routes) => {
+                write!(f, "the ingress of {node} reaches no task of {routes} of its routes")
+            }
+            Cause::Refusing { service, reason } => {
+                write!(f, "{node} refuses connections for {service}: {reason}")
+            }
             Cause::ServiceStopped(unit) => write!(f, "{unit} does not run on {node}"),
             Cause::DiskNearlyFull { free_mb, size_mb } => {
                 write!(f, "the disk of {node} is nearly full: {free_mb} of {size_mb} MB are free")

@@ -55,6 +55,7 @@ impl Machine {
         for part in ["bin", "state/enabled", "state/active", "state/broken", "etc"] {
             fs::create_dir_all(machine.at(part)).unwrap();
         }
+        fs::write(machine.at("hosts"), "").unwrap();
         let systemctl = machine.at("bin/systemctl");
         fs::write(&systemctl, SYSTEMCTL.replace("STATE", &machine.at("state").display().to_string()))
             .unwrap();
@@ -66,11 +67,15 @@ impl Machine {
         self.directory.path().join(path)
     }
 
-    fn run(&self, script: &str) -> Result<String, String> {
-        let script = script
+    fn with_own_paths(&self, text: &str) -> String {
+        text.replace("/etc/hosts", &self.at("hosts").display().to_string())
             .replace("/etc/mesostack", &self.at("etc").display().to_string())
             .replace("/etc/apparmor.d", &self.at("apparmor").display().to_string())
-            .replace("/etc/systemd", &self.at("systemd").display().to_string());
+            .replace("/etc/systemd", &self.at("systemd").display().to_string())
+    }
+
+    fn run(&self, script: &str) -> Result<String, String> {
+        let script = self.with_own_paths(script);
         let path = format!("{}:/usr/bin:/bin", self.at("bin").display());
         let output = Command::new("bash")
             .args(["--noprofile", "--norc", "-c", &script])
@@ -88,15 +93,31 @@ impl Machine {
     }
 
     fn apply(&self, configuration: &Configuration) -> Result<String, String> {
+        self.deliver(configuration);
         self.run(&script::apply_script(configuration))
+    }
+
+    /// Writes the files that the script reads on every node.
+    fn deliver(&self, configuration: &Configuration) {
+        let is_read = |file: &&File| file.path == "/etc/mesostack/hosts" || file.path.contains("watch");
+        for file in configuration.files.iter().filter(is_read) {
+            let path = PathBuf::from(self.with_own_paths(&file.path));
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, &file.contents).unwrap();
+        }
     }
 
     fn check(&self, configuration: &Configuration) -> String {
         self.run(&script::check_script(configuration)).unwrap()
     }
 
-    /// Returns the recorded changes since the last call.
+    /// Returns the recorded changes since the last call, without those for the watch.
     fn take_calls(&self) -> Vec<String> {
+        let calls = self.take_all_calls();
+        calls.strip_suffix(&WATCH_CALLS.map(str::to_owned)).unwrap_or(&calls).to_vec()
+    }
+
+    fn take_all_calls(&self) -> Vec<String> {
         let calls = fs::read_to_string(self.at("state/calls")).unwrap_or_default();
         let _ = fs::remove_file(self.at("state/calls"));
         calls.lines().map(str::to_owned).collect()
@@ -108,6 +129,8 @@ fn master() -> Configuration {
     render(&spec, &spec.masters()[0], &facts())
 }
 
+const WATCH_CALLS: [&str; 3] =
+    ["daemon-reload", "enable mesostack-watch.service", "restart mesostack-watch.service"];
 const ALL_OF_A_MASTER: &str = "zookeeper.service mesos-master.service marathon.service mesos-gateway.service";
 
 #[test]
@@ -266,6 +289,7 @@ fn an_initialized_replica_is_left_and_other_failures_are_reported() {
 fn the_error_for_an_image_without_mesos_log_says_what_to_do() {
     let machine = Machine::new();
     let configuration = initializing_registry(&machine, "");
+    machine.deliver(&configuration);
     // The host may have Mesos, so the program gets a name that nothing has.
     let error =
         machine.run(&script::apply_script(&configuration).replace("mesos-log", "absent-log")).unwrap_err();
@@ -357,4 +381,16 @@ fn the_journal_is_sent_while_the_file_names_a_server() {
     assert_eq!(apply(&spec), ["disable mesostack-logs.service", "daemon-reload"]);
     assert!(!machine.at("systemd/system/mesostack-logs.service").exists() && !rules.exists());
     assert_eq!(apply(&spec), Vec::<String>::new());
+}
+
+#[test]
+fn a_node_without_the_watch_gets_it_and_all_agents_names_and_restarts_nothing_else() {
+    let machine = Machine::new();
+    machine.apply(&master()).unwrap();
+    fs::remove_file(machine.at("etc/applied/watch")).unwrap();
+    fs::write(machine.at("hosts"), "").unwrap();
+    machine.take_calls();
+    machine.apply(&master()).unwrap();
+    assert_eq!(machine.take_all_calls(), WATCH_CALLS);
+    assert!(fs::read_to_string(machine.at("hosts")).unwrap().contains(" mesos-agent-100\n"));
 }

@@ -3,9 +3,9 @@
 use super::*;
 use crate::{config::Measures, protection::Protection};
 
-/// A changed digest of a service restarts it in every existing cluster. A changed digest of a node sets it up again.
+/// A changed digest of a service restarts it in every existing cluster.
 #[test]
-fn existing_nodes_are_not_set_up_again_and_restart_no_service() {
+fn existing_nodes_restart_no_daemon() {
     let all = "logs.syslog = 'tcp://192.0.2.5:514'\n[tasks]";
     let clusters = [("open", "", None), ("protected", all, Protection::of_new_cluster(Measures::ALL))];
     let mut page = String::new();
@@ -14,7 +14,7 @@ fn existing_nodes_are_not_set_up_again_and_restart_no_service() {
         let (spec, _) = Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap();
         for node in [&spec.masters()[0], &spec.agents()[0]] {
             let configuration = render(&spec, node, &Facts { protection, ..facts() });
-            page += &format!("{name} {} {}\n", node.name(), configuration.digest);
+            page += &format!("{name} {}\n", node.name());
             for unit in &configuration.enable {
                 page += &format!("  {} {}\n", unit.name(), configuration.restart_digest(*unit));
             }

@@ -162,7 +162,7 @@ fn a_node_never_resolves_its_own_name_to_loopback() {
     for node in spec.masters().iter().chain(&spec.agents()) {
         let configuration = render(&spec, node, &facts());
         let name = host_name(&spec, node);
-        let hosts = text(&configuration, "/etc/hosts");
+        let hosts = text(&configuration, "/etc/mesostack/hosts");
         let addresses: Vec<&str> = hosts
             .lines()
             .filter(|line| line.split_whitespace().skip(1).any(|word| word == name))
@@ -264,7 +264,8 @@ fn a_cluster_of_three_masters_reads_like_this() {
             names(&configuration.disable)
         ));
         for file in &configuration.files {
-            page.push_str(&format!("==== {} {:04o} {}\n{}", file.path, file.mode, file.owner, file.contents));
+            let contents = if file.path.ends_with(".py") { "" } else { &file.contents };
+            page.push_str(&format!("==== {} {:04o} {}\n{contents}", file.path, file.mode, file.owner));
         }
     }
     insta::assert_snapshot!(page);

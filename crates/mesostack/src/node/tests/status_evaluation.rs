@@ -17,6 +17,7 @@ use super::{
     spec,
 };
 use crate::config::{Node, Spec};
+use crate::node::watch::WatchReport;
 
 fn monitor(mode: Mode, synced_followers: Option<u32>) -> MntrReply {
     MntrReply { mode, version: None, synced_followers, quorum_size: None, connections: None }
@@ -61,6 +62,7 @@ fn healthy_answers(spec: &Spec) -> Vec<Answers> {
                 agents: leads.then(|| list(spec.agents().iter().map(agent).collect())),
                 gateway: Some(Ok(GatewayAnswer { mesos: true, marathon: true })),
                 marathon: Ok(if leads { Ping::Leading } else { Ping::Proxied { via: "x".to_owned() } }),
+                watch: WatchReport::default(),
                 node,
             }
         })
@@ -366,4 +368,31 @@ fn an_interrupted_set_up_is_named_in_place_of_the_services_that_do_not_run_yet()
     );
     assert_eq!(status.problems[0].next_step(), "`mesostack apply` continues the set-up");
     assert!(status.has_unfinished_set_up("agent-2") && !status.has_unfinished_set_up("master-1"));
+}
+
+#[test]
+fn a_master_that_fails_or_refuses_requests_makes_the_cluster_unhealthy() {
+    let spec = spec(3, 1);
+    let status = |report: &str| {
+        let mut answers = healthy_answers(&spec);
+        answers[0].watch = serde_json::from_str(report).unwrap();
+        evaluate(&spec.agents(), &answers)
+    };
+    assert!(status(r#"{"refusing": {}, "ingress": {"answers": true, "unreachable_routes": 0}}"#).healthy);
+    for (report, problem) in [
+        (
+            r#"{"refusing": {}, "ingress": {"answers": false, "unreachable_routes": 0}}"#,
+            "the ingress of master-1 does not answer",
+        ),
+        (
+            r#"{"refusing": {}, "ingress": {"answers": true, "unreachable_routes": 2}}"#,
+            "the ingress of master-1 reaches no task of 2 of its routes",
+        ),
+        (
+            r#"{"refusing": {"mesos": "it loses packets"}}"#,
+            "master-1 refuses connections for Mesos: it loses packets",
+        ),
+    ] {
+        assert_eq!(only_problem(&status(report)), problem);
+    }
 }

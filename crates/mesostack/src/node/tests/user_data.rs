@@ -1,5 +1,7 @@
 //! User-data of a node's machine.
 
+use std::{fs, os::unix::fs::MetadataExt, process::Command};
+
 use base64::Engine as _;
 use remote::HostKeyPair;
 use secrecy::ExposeSecret;
@@ -9,7 +11,10 @@ use super::{
     super::{render, user_data},
     facts, spec,
 };
-use crate::config::{Bootstrap, Spec, SyslogServer};
+use crate::{
+    config::{Bootstrap, Spec, SyslogServer},
+    node::user_data::install_script,
+};
 
 fn by_user_data(masters: u16) -> Spec {
     let mut spec = spec(masters, 3);
@@ -48,19 +53,31 @@ fn a_node_configured_at_boot_gets_the_very_files_that_ssh_would_deliver() {
     for node in spec.masters().iter().chain(&spec.agents()) {
         let text = user_data(&spec, node, Some(&facts()), &HostKeyPair::generate());
         let config = parsed(text.expose_secret());
-        let written = config["write_files"].as_array().unwrap();
+        let [file] = config["write_files"].as_array().unwrap().as_slice() else { panic!("{config}") };
+        assert_eq!(config["runcmd"], serde_json::json!([["bash", file["path"]]]));
+        // YAML readers may parse a number as decimal or as octal.
+        assert_eq!([&file["permissions"], &file["encoding"]], ["0700", "gz+b64"]);
+        let packed = base64::prelude::BASE64_STANDARD.decode(file["content"].as_str().unwrap()).unwrap();
+        let script = std::io::read_to_string(flate2::read::GzDecoder::new(&packed[..])).unwrap();
         let configuration = render(&spec, node, &facts());
-        assert_eq!(written.len(), configuration.files.len() + 1);
-        for (file, written) in configuration.files.iter().zip(written) {
-            assert_eq!(written["path"], file.path);
-            assert_eq!(written["content"], file.contents);
-            assert_eq!(written["owner"], file.owner);
-            // YAML readers may parse a number as decimal or as octal.
-            assert_eq!(written["permissions"], format!("{:04o}", file.mode));
-        }
-        let script = written.last().unwrap();
-        assert_eq!(config["runcmd"], serde_json::json!([["bash", script["path"]]]));
-        assert!(script["content"].as_str().unwrap().contains(&configuration.digest));
+        let rest = script.strip_prefix(&install_script(&configuration.files)).unwrap();
+        assert!(rest.contains(&configuration.digest));
+    }
+}
+
+#[test]
+fn the_script_of_the_user_data_writes_each_text_with_its_permissions() {
+    let (spec, root) = (by_user_data(3), tempfile::tempdir().unwrap());
+    let own = root.path().metadata().unwrap();
+    let mut files = render(&spec, &spec.masters()[0], &facts()).files;
+    for file in &mut files {
+        (file.path, file.owner) =
+            (format!("{}{}", root.path().display(), file.path), format!("{}:{}", own.uid(), own.gid()));
+    }
+    assert!(Command::new("bash").args(["-c", &install_script(&files)]).status().unwrap().success());
+    for file in files {
+        assert_eq!(fs::read_to_string(&file.path).unwrap(), file.contents);
+        assert_eq!(fs::metadata(&file.path).unwrap().mode() & 0o777, file.mode, "{}", file.path);
     }
 }
 
@@ -76,20 +93,6 @@ fn the_user_data_of_a_large_ensemble_fits_the_smallest_clouds_limit() {
             assert!(text.expose_secret().contains("write_files"), "{} is left to SSH", node.name());
         }
     }
-}
-
-#[test]
-fn compressed_files_of_the_user_data_have_the_text_of_the_node() {
-    let spec = by_user_data(9);
-    let node = &spec.masters()[0];
-    let config = parsed(user_data(&spec, node, Some(&facts()), &HostKeyPair::generate()).expose_secret());
-    let files = render(&spec, node, &facts()).files;
-    let at = files.iter().position(|file| file.path.ends_with("gateway.lua")).unwrap();
-    assert_eq!(config["write_files"][at]["encoding"], "gz+b64");
-    let packed =
-        base64::prelude::BASE64_STANDARD.decode(config["write_files"][at]["content"].as_str().unwrap());
-    let unpacked = std::io::read_to_string(flate2::read::GzDecoder::new(&packed.unwrap()[..]));
-    assert_eq!(unpacked.unwrap(), files[at].contents);
 }
 
 #[test]

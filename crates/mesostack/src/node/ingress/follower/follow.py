@@ -5,11 +5,14 @@ Nothing is written before Marathon has answered once, and nothing is removed bec
 
 import json
 import logging
+import os
+import socket
 import threading
 import time
 from contextlib import suppress
+from pathlib import Path
 
-from . import drain, files, marathon, memory, report, status_server, table, zone
+from . import connections, drain, files, marathon, memory, report, status_server, table, zone
 from .agents import Agents
 from .daemons import Haproxy, Nsd
 from .settings import Settings
@@ -22,6 +25,8 @@ _INTERVAL = 0.5
 _MAX_SINGLE_READS = 50
 # Everything is read again for changes without an event: after this multiple of the time that it took, within these limits.
 _REREAD_FACTOR, _MIN_REREAD_SECONDS, _MAX_REREAD_SECONDS = 100, 3, 60
+# Seconds without an answer of Marathon after which the routes do not count as current.
+_CURRENT_SECONDS = 10
 
 
 class Reader:
@@ -90,10 +95,15 @@ class Follower:
         self._drains = drain.Drains(settings)
         self._is_published = False
         self._problems: dict[str, str | None] = {}
+        self._entries: list[table.Entry] = []
+        self._unreachable_routes = 0
+        # True if the last round has found a leading Marathon, and has published what it says.
+        self._follows = False
 
     def run(self) -> None:
-        status_server.start(self._settings, self._metrics)
+        status_server.start(self._settings, self._metrics, self._state)
         while True:
+            _notify_watchdog()
             self._has_event.clear()
             start = time.process_time()
             self._round()
@@ -107,8 +117,10 @@ class Follower:
             leaders = marathon.leaders(self._settings.leaders_port)
         self._leaders = Leaders(leaders.mesos or self._leaders.mesos, leaders.marathon or self._leaders.marathon)
         changes = [self._leaders != before, self._drains.read()]
+        has_read = False
         try:
             changes.append(self._reader.read(leaders.marathon))
+            has_read = leaders.marathon is not None
             self._log("reading Marathon", None)
         except marathon.ERRORS as error:
             self._log("reading Marathon", error)
@@ -116,19 +128,33 @@ class Follower:
             return
         changes.append(self._agents.look_up(self._reader.workloads.values()))
         self._nsd.reload_if_outdated()
-        if any(changes) or not self._is_published or self._haproxy.is_outdated():
+        opened = self._opened_tasks()
+        if any(changes) or opened or not self._is_published or self._haproxy.is_outdated():
             self._is_published = False
             try:
-                self._publish(self._reader.workloads)
+                self._publish(self._reader.workloads, opened)
                 self._is_published = True
                 self._log("publishing routes and names", None)
             except (OSError, ValueError) as error:
                 self._log("publishing routes and names", error)
+        self._follows = self._is_published and has_read
 
-    def _publish(self, workloads: dict[str, Workload]) -> None:
+    def _opened_tasks(self) -> set[str]:
+        """Returns the ids of the tasks without a health check that begin to accept connections at a routed port."""
+        tasks = {
+            (target.address, port): task_id
+            for entry in self._entries
+            for task_id, target in entry.unopened.items()
+            for route in entry.routes
+            if (port := target.ports[route.index])
+        }
+        return {tasks[address] for address in connections.accepting(tasks, 0.1)}
+
+    def _publish(self, workloads: dict[str, Workload], opened: set[str]) -> None:
         settings, addresses = self._settings, self._agents.addresses
         drained = self._drains.task_ids({task.id for workload in workloads.values() for task in workload.tasks})
-        entries, self._memory = table.build(workloads.values(), settings, self._memory, addresses, drained)
+        entries, self._memory = table.build(workloads.values(), settings, self._memory, addresses, drained, opened)
+        self._entries = entries
         try:
             self._haproxy.serve(entries)
         finally:
@@ -147,4 +173,23 @@ class Follower:
         statistics = None
         with suppress(OSError):
             statistics = self._haproxy.ask("show stat -1 2 -1")
-        return report.metrics(statistics, time.monotonic() - self._reader.answered_at)
+        refusing = []
+        with suppress(OSError):
+            refusing = Path(self._settings.refusing_file).read_text().split()
+        behind = time.monotonic() - self._reader.answered_at
+        return report.metrics(statistics, behind, self._unreachable_routes, "ingress" not in refusing)
+
+    def _state(self) -> str:
+        """Tries whether this master reaches an agent of each route."""
+        routed = (entry for entry in self._entries if entry.routes and entry.serving)
+        routes = [frozenset(target.address for target in entry.serving) for entry in routed]
+        self._unreachable_routes = unreachable = connections.unreachable_routes(routes, self._settings.agent_port)
+        is_current = self._follows and time.monotonic() - self._reader.answered_at < _CURRENT_SECONDS
+        return json.dumps({"unreachable_routes": unreachable, "is_current": is_current})
+
+
+def _notify_watchdog() -> None:
+    """Tells systemd that the loop runs."""
+    if path := os.environ.get("NOTIFY_SOCKET"):
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as connection:
+            connection.sendto(b"WATCHDOG=1", path.replace("@", "\0", 1))

@@ -14,6 +14,7 @@ from .table import Entry
 _MAX_RESERVED = 16
 
 # A task is checked after failed connections, and otherwise only every five minutes: Marathon has the health checks.
+# Without `timeout check`, a check of a task that cannot be reached would wait for those five minutes too.
 # A request goes to another task if its connection fails. One that can be repeated also does if it gets no answer at all.
 # If there is no other task, each retry waits a second.
 # Most requests have a host name in lower case and without a port. Their rule takes half of the instructions of the general one.
@@ -34,6 +35,7 @@ defaults
     option srvtcpka
     retries 4
     timeout connect 2s
+    timeout check 2s
     timeout client 1m
     timeout server 5m
     timeout tunnel 1h

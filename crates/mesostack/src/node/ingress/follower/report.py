@@ -46,9 +46,10 @@ def _application(entry: Entry, name: str | None) -> Json:
     }
 
 
-def metrics(statistics: str | None, seconds_behind: float) -> str:
+def metrics(statistics: str | None, seconds_behind: float, unreachable_routes: int, is_accepting: bool) -> str:
     """Formats metrics for Prometheus. `statistics` are HAProxy's of its backends, if it answers."""
     lines = [f"up {int(statistics is not None)}", f"seconds_without_marathon {seconds_behind:.0f}"]
+    lines += [f"unreachable_routes {unreachable_routes}", f"accepting {int(is_accepting)}"]
     rows = [row for row in csv.DictReader((statistics or "").splitlines()) if ":" in row["# pxname"]]
     for column, (metric, more) in _COLUMNS.items():
         for row in filter(lambda row: row[column], rows):

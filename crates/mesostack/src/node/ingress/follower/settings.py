@@ -20,6 +20,8 @@ class Settings:
     ports: list[int]
     # Ports of the agents' own services. No route leads to them.
     own_ports: list[int]
+    # Port of the Mesos agents, at which this master tries whether it reaches them.
+    agent_port: int
     # Folder of files with a certificate and its key, if there are any. Clients that name no known host get the first.
     certificates: str | None
     # Port on loopback at which the gateway says which servers lead.
@@ -31,6 +33,8 @@ class Settings:
     state_directory: str
     # Folder for sockets and process ids.
     run_directory: str
+    # File with the names of the services that refuse connections, because another master does better.
+    refusing_file: str
 
     @staticmethod
     def read(path: Path) -> "Settings":

@@ -1,4 +1,4 @@
-"""A web server for the masters: `/metrics` for their gateways, and `/memory` for their followers."""
+"""A web server for the masters: `/metrics` for their gateways, `/memory` for their followers, and `/state` for the watch."""
 
 import socket
 import socketserver
@@ -10,8 +10,8 @@ from . import memory
 from .settings import Settings
 
 
-def start(settings: Settings, metrics: Callable[[], str]) -> None:
-    pages = {"/metrics": metrics, "/memory": settings.state(memory.FILE).read_text}
+def start(settings: Settings, metrics: Callable[[], str], state: Callable[[], str]) -> None:
+    pages = {"/metrics": metrics, "/state": state, "/memory": settings.state(memory.FILE).read_text}
 
     class Handler(BaseHTTPRequestHandler):
         timeout = 10

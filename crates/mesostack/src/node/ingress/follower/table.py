@@ -45,9 +45,13 @@ class Entry:
     remarks: list[str]
     # Time since which the workload asks for its name.
     named_at: str
+    # Tasks that were healthy until their agents became unreachable. HAProxy tries them if there are no others.
+    unreachable: list[Target]
+    # Tasks without a health check that wait for a first connection to their routed ports, by id.
+    unopened: dict[str, Target]
 
     def servers(self, route: Route) -> list[str]:
-        return sorted({server for target in self.serving if (server := target.server(route.index))})
+        return sorted({server for target in self.serving or self.unreachable if (server := target.server(route.index))})
 
 
 def build(
@@ -56,8 +60,12 @@ def build(
     memory: Memory,
     addresses: Mapping[str, str],
     drained: Collection[str],
+    opened: Collection[str] = (),
 ) -> tuple[list[Entry], Memory]:
-    """Makes the table, sorted by id. `addresses` are the agents' by host name. `drained` has ids of tasks."""
+    """Makes the table, sorted by id. `addresses` are the agents' by host name.
+
+    `drained` has ids of tasks, and `opened` those of tasks that have accepted a connection.
+    """
     asked = [(one, *labels.routes(one, settings)) for one in sorted(workloads, key=lambda one: one.id)]
     claims: dict[str, str] = {}
     # The first to ask keeps a location, also when its definition changes later.
@@ -72,27 +80,40 @@ def build(
                 owners[wanted] = min(claim, owners.get(wanted, claim))
     entries, healthy = [], set[str]()
     own_ports = frozenset(settings.own_ports)
+    running = [task for one, _, _ in asked for task in one.tasks if task.health is not Health.UNREACHABLE]
+    taken = {(task.host, port) for task in running for port in task.ports if port}
+
+    def target(task: Task) -> Target:
+        return Target(addresses[task.host], tuple(None if port in own_ports else port for port in task.ports))
+
     for workload, routes, remarks in asked:
         granted = [_granted(workload, route, owners, remarks) for route in routes]
-        tasks = [task for task in workload.tasks if _is_healthy(task, memory)]
-        healthy.update(task.id for task in tasks)
-        serving: list[Target] = []
-        draining: list[Target] = []
-        for task in tasks:
-            if task.host in addresses:
-                ports = tuple(None if port in own_ports else port for port in task.ports)
-                (draining if task.id in drained else serving).append(Target(addresses[task.host], ports))
-        if unknown := next((task.host for task in tasks if task.host not in addresses), None):
+        granted = [route for route in granted if route.locations or route.port]
+        tasks = [task for task in workload.tasks if _is_healthy(task, memory, not granted or task.id in opened)]
+        located = [task for task in workload.tasks if task.host in addresses]
+        # Another task can have the port by now, on a new machine with the same name.
+        away = [task for task in located if task.health is Health.UNREACHABLE and task.id in memory.healthy]
+        away = [task for task in away if taken.isdisjoint((task.host, port) for port in task.ports)]
+        healthy.update(task.id for task in tasks + away)
+        serving = [target(task) for task in tasks if task.host in addresses and task.id not in drained]
+        draining = [target(task) for task in tasks if task.host in addresses and task.id in drained]
+        unopened = {task.id: target(task) for task in located if task.health is Health.UNCHECKED and task.id not in healthy}
+        with_address = (task for task in workload.tasks if task.id in healthy or task.health is Health.UNCHECKED)
+        if unknown := next((task.host for task in with_address if task.host not in addresses), None):
             remarks.append(f"its agent {unknown[:80]!a} has no address in the cluster's network")
         if not serving:
             # The last tasks serve until they are stopped.
             serving, draining = draining, []
-        reachable = [route for route in granted if route.locations or route.port]
-        entries.append(Entry(workload, reachable, serving, draining, remarks, claims[f"{workload.id} name"]))
+        if unopened and not serving:
+            remarks.append("its tasks have accepted no connection at a routed port yet")
+        named_at = claims[f"{workload.id} name"]
+        entries.append(Entry(workload, granted, serving, draining, remarks, named_at, list(map(target, away)), unopened))
     return entries, Memory(frozenset(healthy), claims)
 
 
-def _is_healthy(task: Task, memory: Memory) -> bool:
+def _is_healthy(task: Task, memory: Memory, is_open: bool) -> bool:
+    if task.health is Health.UNCHECKED:
+        return is_open or task.id in memory.healthy
     return task.health is Health.HEALTHY or (task.health is Health.UNKNOWN and task.id in memory.healthy)
 
 

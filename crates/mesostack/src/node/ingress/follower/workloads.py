@@ -16,6 +16,10 @@ class Health(Enum):
     FAILING = "failing"
     # Marathon has no result: the task is new, or another Marathon has just begun to lead.
     UNKNOWN = "unknown"
+    # The task runs, and its definition has no health check.
+    UNCHECKED = "unchecked"
+    # Mesos has lost the connection to the task's agent. The task may still run.
+    UNREACHABLE = "unreachable"
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +33,7 @@ class Port:
 
 @dataclass(frozen=True, slots=True)
 class Task:
-    """A running task of an application, or a running instance of a pod."""
+    """A running or unreachable task of an application, or such an instance of a pod."""
 
     id: str
     host: str
@@ -70,11 +74,13 @@ def of_application(app: Json) -> Workload:
     checks_readiness = bool(app.get("readinessChecks") and app.get("deployments"))
     tasks = []
     for task in app.get("tasks", []):
-        if task.get("state") != "TASK_RUNNING":
+        if task.get("state") not in ("TASK_RUNNING", "TASK_UNREACHABLE"):
             continue
         health = _health(task, len(app.get("healthChecks", [])))
         awaits_readiness = checks_readiness and task["version"] == app["version"] and task["id"] not in ready
-        if health is Health.HEALTHY and awaits_readiness:
+        if task["state"] == "TASK_UNREACHABLE":
+            health = Health.UNREACHABLE
+        elif health is not Health.FAILING and awaits_readiness:
             health = Health.UNKNOWN
         numbers = iter(task.get("ports", []))
         allocated = tuple(_number(next(numbers, None)) if port.is_on_host else None for port in ports)
@@ -88,16 +94,22 @@ def of_pod(status: Json) -> Workload:
     pod = status["spec"]
     endpoints = [endpoint for container in pod["containers"] for endpoint in container.get("endpoints", [])]
     ports = [_port(endpoint, None, "hostPort" in endpoint) for endpoint in endpoints]
+    is_checked = any("healthCheck" in container for container in pod["containers"])
     tasks = []
     for instance in status.get("instances", []):
         containers = instance.get("containers", [])
         # A container that prepares something can have finished.
         states = {container["status"] for container in containers} - {"TASK_FINISHED"}
-        if states != {"TASK_RUNNING"}:
+        if states not in ({"TASK_RUNNING"}, {"TASK_UNREACHABLE"}):
             continue
         found = {one["name"]: one for container in containers for one in container.get("endpoints", [])}
         allocated = tuple(_number(found.get(port.name, {}).get("allocatedHostPort")) for port in ports)
-        health = Health.HEALTHY if instance["status"] == "STABLE" else Health.FAILING
+        if states == {"TASK_UNREACHABLE"}:
+            health = Health.UNREACHABLE
+        elif instance["status"] == "STABLE":
+            health = Health.HEALTHY if is_checked else Health.UNCHECKED
+        else:
+            health = Health.FAILING
         host, agent_id = instance["agentHostname"], instance.get("agentId", "")
         tasks.append(Task(instance["id"], host, agent_id, allocated, health))
     return _workload(pod, True, pod["version"], pod.get("scaling", {}).get("instances", 1), ports, tasks)
@@ -122,6 +134,8 @@ def _number(port: object) -> int | None:
 
 def _health(task: Json, checks: int) -> Health:
     """Judges a task by its own results. A task that replaces another inherits that one's results at first."""
+    if not checks:
+        return Health.UNCHECKED
     started = _time(task.get("startedAt"))
     results = task.get("healthCheckResults", [])
     if any(not result["alive"] and _time(result.get("lastFailure")) > started for result in results):

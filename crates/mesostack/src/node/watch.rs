@@ -1,0 +1,136 @@
+//! The watch, a service of every node. It restarts services that hang, and makes a master that cannot serve refuse connections.
+//!
+//! The virtual router only checks whether a master accepts connections. The program is Python (`watch/watch`), like the follower.
+
+mod report;
+
+use serde_json::{Value, json};
+
+pub(super) use self::report::WatchReport;
+use super::{
+    File, Unit,
+    ingress::{DNS_PORT, STATUS_PORT},
+    ports::{
+        self, AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT,
+        ZOOKEEPER_PORT,
+    },
+    service::{Inputs, Service, Start},
+};
+use crate::config::{Ingress, Role};
+
+/// Port for the reports of masters over UDP, and for `status` on loopback. Only root can use it.
+const PORT: u16 = 505;
+/// File with the names of the services that refuse connections.
+pub(super) const REFUSING_FILE: &str = "/run/mesostack-watch/refusing";
+
+const DIRECTORY: &str = "/etc/mesostack/watch";
+const UNIT_PATH: &str = "/etc/systemd/system/mesostack-watch.service";
+
+pub(super) const SERVICE: Service = Service {
+    name: "watch",
+    about: Some(
+        "Restarts services that hang, and takes a master that cannot serve out of the router's balancing",
+    ),
+    units: &["mesostack-watch.service"],
+    role: None,
+    files,
+    start: Start::AfterDaemons(|files| {
+        let paths = files.iter().map(|file| file.path.as_str());
+        SERVICE.restart_script(
+            &paths.filter(|path| *path == UNIT_PATH || path.starts_with(DIRECTORY)).collect::<Vec<_>>(),
+        )
+    }),
+};
+
+const SOURCES: [(&str, &str); 6] = [
+    ("__init__", include_str!("watch/watch/__init__.py")),
+    ("__main__", include_str!("watch/watch/__main__.py")),
+    ("decision", include_str!("watch/watch/decision.py")),
+    ("exchange", include_str!("watch/watch/exchange.py")),
+    ("hangs", include_str!("watch/watch/hangs.py")),
+    ("master", include_str!("watch/watch/master.py")),
+];
+
+fn files(node: Inputs<'_>) -> Vec<File> {
+    let sources = SOURCES.map(|(name, text)| (format!("{DIRECTORY}/watch/{name}.py"), text.to_owned()));
+    let others = [
+        (format!("{DIRECTORY}/settings.json"), format!("{}\n", settings(node))),
+        (UNIT_PATH.to_owned(), unit(node.own.role)),
+    ];
+    sources.into_iter().chain(others).map(|(path, text)| File::public(path, text, &[])).collect()
+}
+
+/// Creates the unit. systemd's watchdog restarts the watch itself. A master whose watch has stopped accepts all connections.
+fn unit(role: Role) -> String {
+    let seconds = if role == Role::Master { 5 } else { 15 };
+    format!(
+        "# Written by mesostack\n[Unit]\nDescription=Watches the services of the node\nWants=network-online.target\n\
+         After=network-online.target\nStartLimitIntervalSec=0\n\n[Service]\nType=notify\nWatchdogSec={seconds}\n\
+         WatchdogSignal=SIGKILL\nWorkingDirectory={DIRECTORY}\nRuntimeDirectory=mesostack-watch\n\
+         ExecStart=/usr/bin/python3 -B -m watch settings.json\n\
+         ExecStopPost=-/usr/sbin/nft \"table inet mesostack-watch; delete table inet mesostack-watch\"\n\
+         Restart=always\nRestartSec=500ms\n\n[Install]\nWantedBy=multi-user.target\n"
+    )
+}
+
+fn settings(node: Inputs<'_>) -> Value {
+    let Inputs { spec, masters, own, .. } = node;
+    let gateway = json!({ "mesos": GATEWAY_MESOS_PORT, "marathon": GATEWAY_MARATHON_PORT });
+    let ingress = spec.ingress.as_ref().map(|ingress| {
+        let ports =
+            [Ingress::HTTP_PORT, Ingress::HTTPS_PORT].into_iter().chain(ingress.ports.iter().copied());
+        json!({ "ports": ports.collect::<Vec<_>>(), "follower_port": STATUS_PORT })
+    });
+    json!({
+        "address": own.address,
+        "masters": masters.iter().map(|master| master.address).collect::<Vec<_>>(),
+        "port": PORT,
+        "checks": checks(node),
+        "gateway": (own.role == Role::Master).then_some(gateway),
+        "ingress": ingress,
+        "daemons": { "mesos": MASTER_PORT, "marathon": MARATHON_PORT },
+        "login_file": ports::OPERATOR_FILE,
+        "refusing_file": REFUSING_FILE,
+    })
+}
+
+/// Lists the services of a node, each with a request that it answers without any other service. The numbers are the seconds
+/// between requests, and the seconds without an answer and without work after which the service is killed.
+fn checks(Inputs { spec, own, .. }: Inputs<'_>) -> Vec<Value> {
+    let get =
+        |path: &str, header: &str| format!("GET {path} HTTP/1.1\r\n{header}\r\nConnection: close\r\n\r\n");
+    let health = get("/health", "Host: mesos");
+    // A query over TCP for the SOA record of `mesos` would need a master. Both servers answer one without a question themselves.
+    let query = format!("\0\x0c{}", "\0".repeat(12));
+    let mut checks = match own.role {
+        Role::Agent => vec![(Unit::MesosAgent.name(), AGENT_PORT, health, 5, 20)],
+        Role::Master => {
+            // With this header, an instance that does not lead refuses the request instead of forwarding it.
+            let via = format!("Host: marathon\r\nX-Marathon-Via: 1.1 {}:{MARATHON_PORT}", own.address);
+            vec![
+                (Unit::ZooKeeper.name(), ZOOKEEPER_PORT, "srvr".to_owned(), 10, 15),
+                (Unit::MesosMaster.name(), MASTER_PORT, health, 2, 12),
+                (Unit::Marathon.name(), MARATHON_PORT, get("/ping", &via), 2, 12),
+                (
+                    Unit::Gateway.name(),
+                    GATEWAY_MESOS_PORT,
+                    get("/", "Host: mesos\r\nLibprocess-From: watch"),
+                    1,
+                    5,
+                ),
+            ]
+        }
+    };
+    if spec.ingress.is_some() {
+        checks.push(("mesostack-resolver.service", 53, query.clone(), 5, 15));
+        if own.role == Role::Master {
+            checks.push(("mesostack-ingress.service", Ingress::HTTP_PORT, get("/", "Host: /"), 1, 5));
+            checks.push(("mesostack-follower.service", STATUS_PORT, get("/", "Host: follower"), 5, 15));
+            checks.push(("mesostack-names.service", DNS_PORT, query, 5, 15));
+        }
+    }
+    let checks = checks.into_iter().map(|(unit, port, request, interval, limit)| {
+        json!({ "unit": unit, "port": port, "request": request, "interval": interval, "limit": limit })
+    });
+    checks.collect()
+}

@@ -1,0 +1,59 @@
+//! The report of a master's watch: whether the master serves the public.
+
+use std::collections::BTreeMap;
+
+use mesos::Connect;
+use serde::Deserialize;
+use tokio::{
+    io::AsyncReadExt,
+    time::{Instant, timeout_at},
+};
+
+use super::PORT;
+use crate::node::{Cause, one_line};
+
+/// Largest size of a report.
+const MAX_BYTES: u64 = 10_000;
+
+/// State of a master's gateway and ingress, as its watch has just tried them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+pub(in crate::node) struct WatchReport {
+    /// Services that refuse connections, with the reasons: `mesos`, `marathon` or `ingress`.
+    refusing: BTreeMap<String, String>,
+    ingress: Option<IngressState>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+struct IngressState {
+    answers: bool,
+    unreachable_routes: u32,
+}
+
+impl WatchReport {
+    /// Asks the watch of the master from which `connect` connects. A master without a running watch has an empty report.
+    pub(in crate::node) async fn ask(connect: &dyn Connect, deadline: Instant) -> Self {
+        let asked = async {
+            let (stream, mut text) = (connect.connect("127.0.0.1", PORT).await.ok()?, Vec::new());
+            stream.take(MAX_BYTES).read_to_end(&mut text).await.ok()?;
+            serde_json::from_slice(&text).ok()
+        };
+        timeout_at(deadline, asked).await.ok().flatten().unwrap_or_default()
+    }
+
+    /// Lists the reasons for which requests to this master fail or are refused.
+    pub(in crate::node) fn causes(&self) -> impl Iterator<Item = Cause> {
+        let ingress = self.ingress.and_then(|ingress| match ingress {
+            IngressState { answers: false, .. } => Some(Cause::IngressSilent),
+            IngressState { unreachable_routes: 0, .. } => None,
+            IngressState { unreachable_routes, .. } => Some(Cause::RoutesUnreachable(unreachable_routes)),
+        });
+        ingress.into_iter().chain(self.refusing.iter().map(|(service, reason)| {
+            let service = match service.as_str() {
+                "mesos" => "Mesos",
+                "marathon" => "Marathon",
+                _ => "applications",
+            };
+            Cause::Refusing { service, reason: one_line(reason) }
+        }))
+    }
+}

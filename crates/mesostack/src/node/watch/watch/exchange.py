@@ -1,0 +1,120 @@
+"""The exchange of reports between masters, over UDP. Agents relay the reports, for masters that cannot reach each other.
+
+A question is `{"question": NUMBER}`, and its answer `{"answer": NUMBER, "report": …, "pause": SECONDS}`. An agent then sends
+`{"reports": {ADDRESS: …}}` to each master. Only datagrams from the same port count, and only root can send from that port.
+"""
+
+import json
+import socket
+import time
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import asdict
+from typing import Any
+
+from .decision import Report, Service
+
+# Seconds between a master's questions, and the number of questions by which a link is judged.
+_INTERVAL, _QUESTIONS = 0.2, 25
+# Seconds for which a report counts, and for which an agent counts as heard.
+_REPORT_SECONDS, _AGENT_SECONDS = 2, 4
+# Number of agents that relay in a second, in a large cluster.
+_RELAYS = 20
+_MALFORMED = (ValueError, OverflowError, LookupError, TypeError, AttributeError)
+
+
+class _Socket:
+    def __init__(self, address: str, port: int) -> None:
+        self._port, self._socket = port, socket.socket(type=socket.SOCK_DGRAM)
+        self._socket.bind((address, port))
+
+    def send(self, message: object, *addresses: str) -> None:
+        for address in addresses:
+            with suppress(OSError):
+                self._socket.sendto(json.dumps(message).encode(), socket.MSG_DONTWAIT, (address, self._port))
+
+    def receive(self, seconds: float) -> Iterator[tuple[str, Any]]:
+        """Yields the messages of this time, each with its sender."""
+        deadline = time.monotonic() + seconds
+        while (left := deadline - time.monotonic()) > 0:
+            self._socket.settimeout(left)
+            with suppress(OSError, ValueError, RecursionError):
+                data, (sender, port) = self._socket.recvfrom(65535)
+                if port == self._port:
+                    yield sender, json.loads(data)
+
+    def close(self) -> None:
+        self._socket.close()
+
+
+class Exchange(_Socket):
+    """A master's side."""
+
+    def __init__(self, address: str, masters: list[str], port: int) -> None:
+        super().__init__(address, port)
+        self._address, self._number = address, 0
+        # Numbers of the last questions that each other master has answered.
+        self._answered: dict[str, set[int]] = {master: set() for master in masters if master != address}
+        self._reports: dict[str, tuple[float, Report]] = {}
+        self._agents: dict[str, float] = {}
+        self.agent_heard_at: float | None = None
+
+    def run_round(self, own: Report) -> None:
+        """Asks the other masters once, and answers all questions for a moment."""
+        self._number += 1
+        self.send({"question": self._number}, *self._answered)
+        if self._number % 300 == 0:
+            self._agents = {agent: at for agent, at in self._agents.items() if time.monotonic() - at < 120}
+        answer = {"report": asdict(own), "pause": len(self._agents) / _RELAYS}
+        for sender, message in self.receive(_INTERVAL):
+            with suppress(*_MALFORMED):
+                if "question" in message:
+                    self.send({"answer": int(message["question"]), **answer}, sender)
+                elif "answer" in message:
+                    self._answered[sender].add(int(message["answer"]))
+                    self._note(sender, message["report"])
+                elif self._address in message["reports"]:
+                    self._agents[sender] = self.agent_heard_at = time.monotonic()
+                    for master in self._answered.keys() & message["reports"].keys():
+                        self._note(master, message["reports"][master])
+        for numbers in self._answered.values():
+            numbers.intersection_update(range(self._number - _QUESTIONS + 1, self._number + 1))
+
+    def _note(self, master: str, report: Any) -> None:
+        services = {
+            name: Service(int(one["failures"]), bool(one["is_current"]), bool(one["is_used"]))
+            for name, one in report["services"].items()
+        }
+        self._reports[master] = time.monotonic(), Report(services, float(report["link"]), bool(report["hears_agents"]))
+
+    def others(self) -> list[Report]:
+        return [report for at, report in self._reports.values() if time.monotonic() - at < _REPORT_SECONDS]
+
+    def link(self) -> float:
+        return max(map(len, self._answered.values()), default=0) / _QUESTIONS
+
+    def hears_agents(self) -> bool:
+        return self.agent_heard_at is not None and time.monotonic() - self.agent_heard_at < _AGENT_SECONDS
+
+
+class Relay(_Socket):
+    """An agent's side."""
+
+    def __init__(self, address: str, masters: list[str], port: int) -> None:
+        super().__init__(address, port)
+        self._masters, self._next_at = masters, 0.0
+
+    def run_round(self) -> None:
+        """Relays the masters' reports, unless they have asked for a longer pause. Takes a second at most."""
+        if (left := self._next_at - time.monotonic()) > 0:
+            time.sleep(min(left, 1))
+            return
+        self.send({"question": 0}, *self._masters)
+        reports, pauses = {}, []
+        for sender, message in self.receive(_INTERVAL):
+            with suppress(*_MALFORMED):
+                if sender in self._masters:
+                    reports[sender] = message["report"]
+                    pauses.append(float(message["pause"]))
+        self.send({"reports": reports}, *reports)
+        self._next_at = time.monotonic() + min(max([0.8, *pauses]), 60)

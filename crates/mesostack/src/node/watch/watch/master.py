@@ -1,0 +1,158 @@
+"""A master's loop: tries its own gateway and ingress, compares them with the other masters', and acts on the decisions."""
+
+import base64
+import http.client
+import json
+import logging
+import re
+import socketserver
+import subprocess
+import threading
+import time
+from contextlib import closing, suppress
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from . import decision, hangs
+from .decision import Acceptance, Report, Service
+from .exchange import Exchange
+
+# Seconds that HAProxy needs to use tasks again that it could not reach.
+_INGRESS_RETURN_SECONDS = 3
+# Seconds for which a leader has to be connected worse than another master, and seconds between two restarts for that.
+_LEAD_SECONDS, _LEAD_PAUSE_SECONDS = 3, 120
+# Failures of an ingress whose routes are not known.
+_ALL = 1_000_000
+
+
+class Master:
+    def __init__(self, settings: dict[str, Any], exchange: Exchange) -> None:
+        self._settings, self._exchange, now = settings, exchange, time.monotonic()
+        self._ports: dict[str, list[int]] = {name: [port] for name, port in settings["gateway"].items()}
+        self._acceptances = {name: Acceptance(now, 0) for name in self._ports}
+        if ingress := settings["ingress"]:
+            self._ports["ingress"], self._acceptances["ingress"] = ingress["ports"], Acceptance(now, _INGRESS_RETURN_SECONDS)
+        self._services: dict[str, Service | None] = dict.fromkeys(self._ports)
+        self._own = Report()
+        self._rules, self._may_lead_at = "", now
+        for name in self._ports:
+            hangs.repeat(partial(self._try, name), 1)
+        hangs.repeat(self._give_up_leading, 0.5)
+        self._start_server()
+
+    def run_round(self) -> None:
+        exchange, now = self._exchange, time.monotonic()
+        services = {name: one for name, one in self._services.items() if one}
+        services = {name: replace(one, is_used=self._acceptances[name].is_used(now)) for name, one in services.items()}
+        self._own = Report(services, exchange.link(), exchange.hears_agents())
+        exchange.run_round(self._own)
+        others, now = exchange.others(), time.monotonic()
+        for name, acceptance in self._acceptances.items():
+            before = acceptance.reason
+            acceptance.update(now, decision.refusal(name, self._own, others, len(self._settings["masters"])), name in services)
+            if bool(before) != bool(acceptance.reason):
+                logging.info("%s: %s", name, f"refuses connections, since {acceptance.reason}" if not before else "accepts again")
+        self._write_rules()
+        if not decision.should_not_lead(self._own, others, exchange.agent_heard_at is not None):
+            self._may_lead_at = now
+
+    def _write_rules(self) -> None:
+        """Tells nftables what to refuse. The master itself still reaches its ports, and so notices when they work again."""
+        rules = "".join(
+            f"iif != lo tcp dport {port} {'' if acceptance.resets else 'tcp flags & (syn | ack) == syn'} reject with tcp reset\n"
+            for name, acceptance in self._acceptances.items()
+            if acceptance.reason
+            for port in self._ports[name]
+        )
+        if rules == self._rules:
+            return
+        self._rules, table = rules, "table inet mesostack-watch"
+        text = f"{table}\ndelete {table}\n{table} {{\nchain input {{\ntype filter hook input priority filter\n{rules}}}\n}}\n"
+        try:
+            subprocess.run(["nft", "-f", "-"], input=text, text=True, check=True)
+        except FileNotFoundError:
+            logging.warning("connections are not refused, since the image has no nft: build a new image, and upgrade")
+        refusing = [name for name, acceptance in self._acceptances.items() if acceptance.reason]
+        with suppress(OSError):
+            Path(self._settings["refusing_file"]).write_text(" ".join(refusing))
+
+    def _get(self, port: int, path: str, seconds: float = 2, **headers: str) -> tuple[int, bytes] | None:
+        """Requests a page of this master. Returns status 0 without an answer, and None if nothing listens."""
+        try:
+            with closing(http.client.HTTPConnection(self._settings["address"], port, timeout=seconds)) as connection:
+                connection.request("GET", path, headers=headers)
+                reply = connection.getresponse()
+                return reply.status, reply.read()
+        except ConnectionRefusedError:
+            return None
+        except (OSError, http.client.HTTPException):
+            return 0, b""
+
+    def _login(self) -> dict[str, str]:
+        try:
+            return {
+                "Authorization": f"Basic {base64.b64encode(Path(self._settings['login_file']).read_bytes().strip()).decode()}"
+            }
+        except OSError:
+            return {}
+
+    def _try(self, name: str) -> None:
+        if name == "ingress":
+            self._services[name] = self._try_ingress()
+            return
+        reply = self._get(self._ports[name][0], "/health" if name == "mesos" else "/ping", 2, **self._login())
+        # While the passwords change, the gateway can refuse the login for a moment.
+        self._services[name] = reply and Service(int(reply[0] not in (200, 401)))
+
+    def _try_ingress(self) -> Service | None:
+        # HAProxy itself refuses this host name.
+        if not (reply := self._get(self._ports["ingress"][0], "/", Host="/")):
+            return None
+        state = reply[0] and self._get(self._settings["ingress"]["follower_port"], "/state", 4)
+        if not state or state[0] != 200:
+            return Service(_ALL if not reply[0] else self._last_failures(), False)
+        found = json.loads(state[1])
+        return Service(found["unreachable_routes"], found["is_current"])
+
+    def _last_failures(self) -> int:
+        last = self._services["ingress"]
+        return last.failures % _ALL if last else 0
+
+    def _give_up_leading(self) -> None:
+        """Restarts Mesos and Marathon if they lead on a master that should not lead. Both then wait behind the other masters."""
+        if time.monotonic() - self._may_lead_at < _LEAD_SECONDS:
+            return
+        address, ports = self._settings["address"], self._settings["daemons"]
+        metrics = self._get(ports["mesos"], "/metrics/snapshot?timeout=1secs", 2, **self._login())
+        ping = self._get(ports["marathon"], "/ping", 2, **{"X-Marathon-Via": f"1.1 {address}:{ports['marathon']}"})
+        leading = {
+            "mesos-master.service": metrics and re.search(rb'master\\?/elected"\s*:\s*1', metrics[1]),
+            "marathon.service": ping and ping[0] == 200,
+        }
+        if units := [unit for unit, leads in leading.items() if leads]:
+            logging.warning("restarting %s, since another master is connected better", " and ".join(units))
+            hangs.output("systemctl", "try-restart", "--no-block", *units)
+            time.sleep(_LEAD_PAUSE_SECONDS)
+
+    def _start_server(self) -> None:
+        """Tells each client on loopback what `mesostack status` needs. The ingress is tried anew for each."""
+        master = self
+
+        class Handler(socketserver.BaseRequestHandler):
+            def handle(self) -> None:
+                document: dict[str, object] = {}
+                if "ingress" in master._ports:
+                    ingress = master._try_ingress()
+                    failures = ingress.failures if ingress else _ALL
+                    document["ingress"] = {"answers": failures < _ALL, "unreachable_routes": failures % _ALL}
+                document["refusing"] = {name: one.reason for name, one in master._acceptances.items() if one.reason}
+                with suppress(OSError):
+                    self.request.sendall(json.dumps(document).encode())
+
+        class Server(socketserver.ThreadingTCPServer):
+            allow_reuse_address = daemon_threads = True
+
+        server = Server(("127.0.0.1", self._settings["port"]), Handler)
+        threading.Thread(target=server.serve_forever, args=(3600,), daemon=True).start()

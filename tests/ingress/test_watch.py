@@ -1,0 +1,158 @@
+"""The watch: its decisions, its exchange of reports on loopback, and its check of real processes."""
+
+import random
+import signal
+import socket
+import sys
+import threading
+import unittest
+from collections.abc import Callable
+from contextlib import ExitStack, closing
+from dataclasses import replace
+
+from servers import free_ports, process, until
+from watch.decision import Acceptance, Report, Service, refusal, should_not_lead
+from watch.exchange import Exchange, Relay
+from watch.hangs import Check, hung_processes
+
+
+def report(
+    failures: int = 0, is_current: bool = True, link: float = 1, hears_agents: bool = True, is_used: bool = True
+) -> Report:
+    return Report({"ingress": Service(failures, is_current, is_used)}, link, hears_agents)
+
+
+def refuses(own: Report, *others: Report, masters: int = 3) -> bool:
+    return refusal("ingress", own, others, masters) is not None
+
+
+class Decisions(unittest.TestCase):
+    def test_a_master_refuses_if_another_does_better(self) -> None:
+        for worse in (report(failures=1), report(is_current=False), report(link=0.5)):
+            self.assertTrue(refuses(worse, worse, report()), worse)
+            self.assertFalse(refuses(worse, worse, worse), "a fault that all masters have, such as a lost agent")
+            self.assertFalse(refuses(worse, report(is_used=False)), "the router does not use the other master yet")
+
+    def test_a_master_that_is_cut_off_refuses_what_it_cannot_serve(self) -> None:
+        alone = report(failures=1, is_current=False, link=0, hears_agents=False)
+        self.assertTrue(refuses(alone))
+        self.assertTrue(refuses(alone, alone, masters=5))
+        self.assertFalse(refuses(alone, alone), "most masters are together")
+        self.assertFalse(refuses(alone, masters=1))
+
+    def test_the_last_master_keeps_serving(self) -> None:
+        self.assertFalse(refuses(report(failures=1, is_current=False, link=0)))
+        self.assertFalse(refuses(report(is_current=False, link=0, hears_agents=False)), "it still reaches all tasks")
+
+    def test_a_service_that_has_stopped_listening_keeps_its_connections(self) -> None:
+        self.assertFalse(refuses(Report({}, 1, True), report()))
+
+    def test_masters_that_hear_each_other_never_all_refuse(self) -> None:
+        choose = random.Random(1).choice
+        for _ in range(5000):
+            reports = [
+                report(choose([0, 1, 2]), choose([True, False]), choose([0, 0.7, 0.9, 1]), choose([True, False]))
+                for _ in range(choose([2, 3, 5]))
+            ]
+            verdicts = [refuses(own, *reports[:at], *reports[at + 1 :], masters=len(reports)) for at, own in enumerate(reports)]
+            self.assertIn(False, verdicts, reports)
+
+    def test_a_leader_gives_way_only_to_a_master_that_is_connected_better(self) -> None:
+        deaf, lossy = report(hears_agents=False), report(link=0.5)
+        self.assertTrue(should_not_lead(deaf, [report()], has_heard_agents=True))
+        self.assertTrue(should_not_lead(lossy, [report()], has_heard_agents=True))
+        self.assertFalse(should_not_lead(deaf, [report()], has_heard_agents=False), "the agents do not know a new master yet")
+        self.assertFalse(should_not_lead(deaf, [deaf, lossy], has_heard_agents=True))
+        self.assertFalse(should_not_lead(lossy, [lossy], has_heard_agents=True))
+
+    def test_a_reason_and_its_end_have_to_last(self) -> None:
+        acceptance, states = Acceptance(0, return_after=3), ""
+        for second, mark in enumerate(".......xx.xxxxxxxxx..x.........."):
+            acceptance.update(second, "a reason" if mark == "x" else None, listens=True)
+            states += "R" if acceptance.resets else "r" if acceptance.reason else "u" if acceptance.is_used(second) else "a"
+        self.assertEqual(states, "aaaaauuuuuuurrrrrRRRRRRRaaaauuuu")
+
+
+class Reports(unittest.TestCase):
+    def setUp(self) -> None:
+        self.stack, [self.port] = ExitStack(), free_ports(1)
+        self.addCleanup(self.stack.close)
+
+    def keep_running(self, run_round: Callable[[], None]) -> None:
+        stop = threading.Event()
+
+        def run() -> None:
+            while not stop.is_set():
+                run_round()
+
+        thread = threading.Thread(target=run)
+        thread.start()
+        self.stack.callback(thread.join)
+        self.stack.callback(stop.set)
+
+    def master(self, address: str, masters: list[str], own: Report) -> Exchange:
+        exchange = self.stack.enter_context(closing(Exchange(address, masters, self.port)))
+        self.keep_running(lambda: exchange.run_round(own))
+        return exchange
+
+    def test_masters_hear_each_other_and_ignore_other_ports_and_bad_datagrams(self) -> None:
+        masters = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
+        first = self.master(masters[0], masters, report())
+        forged = b'{"answer": 1, "report": {"services": {}, "link": 1, "hears_agents": true}}'
+        bad = [b"\xff", b"[", b"[]", b"7", b'{"question": []}', b'{"answer": 1e999}', b'{"answer": 1, "report": 1}', b"[" * 9999]
+        for port, datagrams in ((self.port, bad), (0, [forged])):
+            with socket.socket(type=socket.SOCK_DGRAM) as sender:
+                sender.bind((masters[2], port))
+                for datagram in datagrams:
+                    sender.sendto(datagram, (masters[0], self.port))
+        second = self.master(masters[1], masters, report(failures=2))
+        until("the second master is heard", lambda: report(failures=2) in first.others())
+        self.assertEqual((len(first.others()), first.hears_agents()), (1, False))
+        until("the first master answers", lambda: second.link() > 0)
+
+    def test_an_agent_relays_between_masters_that_do_not_reach_each_other(self) -> None:
+        masters = ["127.0.0.1", "127.0.0.2"]
+        first, second = self.master(masters[0], masters, report()), self.master(masters[1], masters, replace(report(), link=0.5))
+        first.send = lambda message, *to: Exchange.send(first, message, *(one for one in to if one != masters[1]))  # type: ignore[method-assign]
+        until("the masters have lost each other", lambda: not first.others() and not second.others())
+        self.keep_running(self.stack.enter_context(closing(Relay("127.0.0.9", masters, self.port))).run_round)
+        until("the agent has relayed", lambda: first.others() == [report(link=0.5)] and second.others() == [report()])
+        self.assertTrue(first.hears_agents())
+
+
+# A server that prepares each answer with the statement that it gets.
+SERVER = """
+import socket, sys, time
+server = socket.create_server(("127.0.0.1", int(sys.argv[1])))
+while True:
+    with server.accept()[0] as connection:
+        exec(connection.recv(999))
+        connection.send(b"ok")
+"""
+
+
+class Hangs(unittest.TestCase):
+    def is_hung(self, statement: str, limit: int, is_stopped: bool = False) -> bool:
+        [port] = free_ports(1)
+        with process(sys.executable, "-c", SERVER, port) as server:
+            until("the server listens", lambda: socket.create_connection(("127.0.0.1", port)).close() is None)  # type: ignore[func-returns-value]
+            if is_stopped:
+                server.send_signal(signal.SIGSTOP)
+            return hung_processes("127.0.0.1", Check("a.service", port, statement, 1, limit), lambda: {server.pid}) == {
+                server.pid
+            }
+
+    def test_a_service_that_answers_or_works_does_not_hang(self) -> None:
+        self.assertFalse(self.is_hung("pass", limit=100))
+        self.assertFalse(self.is_hung("end = time.time() + 2.5\nwhile time.time() < end: pass", limit=1))
+
+    def test_a_service_that_waits_for_ever_or_is_stopped_hangs(self) -> None:
+        self.assertTrue(self.is_hung("time.sleep(999)", limit=1))
+        self.assertTrue(self.is_hung("pass", limit=100, is_stopped=True))
+
+    def test_a_service_that_does_not_listen_yet_hangs_only_if_it_is_stopped(self) -> None:
+        check = Check("a.service", free_ports(1)[0], "", 1, 1)
+        with process("sleep", 999) as starting:
+            self.assertEqual(hung_processes("127.0.0.1", check, lambda: {starting.pid}), set())
+            starting.send_signal(signal.SIGSTOP)
+            until("it counts as hung", lambda: hung_processes("127.0.0.1", check, lambda: {starting.pid}))
