@@ -371,6 +371,15 @@ pub trait Driver: Send + Sync + std::fmt::Debug {
     /// Makes an existing router match `network`: addresses, leases, names, metadata and rules.
     async fn program_network(&self, network: &Network) -> Result<(), DriverError>;
 
+    /// Sets whether routers hand out only the zone's name server, from their next configuration on.
+    fn use_external_dns(&self, _enabled: bool) {}
+
+    /// Ends a router's services and their connections, until [`Driver::raise_network`] is called. Guests still reach
+    /// each other.
+    async fn stop_router_services(&self, _network: Uuid) -> Result<(), DriverError> {
+        Ok(())
+    }
+
     /// Removes the router.
     async fn lower_network(&self, network: Uuid) -> Result<(), DriverError>;
 

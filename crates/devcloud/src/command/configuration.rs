@@ -218,6 +218,16 @@ const SETTINGS: &[ConfigurationKey] = &[
         |config| Some(config.shortest_guest_prefix.to_string()),
     ),
     ConfigurationKey {
+        name: Model::EXTERNAL_DNS,
+        group: "Network",
+        component: "NetworkOrchestrationService",
+        display_text: "Use external DNS",
+        description: "Makes routers hand out only the zone's name server",
+        default: "false",
+        kind: Kind::Switch,
+        value: |_| Some("false".to_owned()),
+    },
+    ConfigurationKey {
         name: HOST_NAME_SCOPE,
         group: "Compute",
         component: "UserVmManager",

@@ -1,5 +1,6 @@
 //! Finds a machine by name and returns its console log.
 
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use axum::Json;
@@ -20,6 +21,9 @@ pub(crate) struct MachineSummary {
     pub(crate) state: String,
     /// Hypervisor of the zone.
     pub(crate) driver: String,
+    /// The network and the address of each interface. Older programs send none.
+    #[serde(default)]
+    pub(crate) interfaces: Vec<(Uuid, Ipv4Addr)>,
 }
 
 /// Returns the machine with this name or id.
@@ -100,5 +104,6 @@ fn find_in_model(model: &Model, driver: &str, wanted: &str) -> Result<MachineSum
         name: machine.name.clone(),
         state: machine.state.name().to_owned(),
         driver: driver.to_owned(),
+        interfaces: machine.nics.iter().map(|nic| (nic.network, nic.address)).collect(),
     })
 }

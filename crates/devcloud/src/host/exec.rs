@@ -52,6 +52,12 @@ pub async fn exec(
             found.name
         )));
     }
+    #[cfg(target_os = "linux")]
+    if crate::machines::isolation::is_frozen(name, found.id)? {
+        return Err(Error::Option(format!(
+            "machine {machine} is frozen; `mesostack zone thaw --name {name} {machine}` lets it continue"
+        )));
+    }
     run(name, &found, command, stop).await
 }
 

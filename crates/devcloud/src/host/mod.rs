@@ -7,6 +7,7 @@
 mod directories;
 mod down;
 mod exec;
+mod isolation;
 mod lock;
 mod qemu;
 mod requirements;
@@ -28,13 +29,14 @@ use crate::version::CloudStackVersion;
 pub use self::directories::ZoneDirectories;
 pub use self::down::down;
 pub use self::exec::exec;
+pub use self::isolation::{Cut, Direction, Isolation, Peers, isolate};
 pub use self::qemu::{QEMU_OFFERING, can_run_qemu, enable_qemu};
 pub use self::requirements::{can_run_machines, missing_packages};
 pub use self::serve::{serve, serve_as};
 pub use self::served_zone::{advance_clock, clock, console, faults, running, set_faults};
 pub use self::snapshot::{InvalidSnapshotName, SnapshotName, reset, snapshot};
 pub use self::status::{Credentials, Status, credentials, log, status};
-pub use self::stock_settings::use_stock_settings;
+pub use self::stock_settings::{use_external_dns, use_stock_settings};
 pub use self::up::{up, up_as};
 pub use crate::zone_name::{InvalidZoneName, ZoneName};
 

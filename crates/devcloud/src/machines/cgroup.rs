@@ -207,6 +207,17 @@ impl Group {
         fs::read_to_string(self.path().join("cgroup.events")).is_ok_and(|events| is_populated(&events))
     }
 
+    /// Returns true if the group's processes were told to stop.
+    pub(crate) fn is_frozen(&self) -> bool {
+        fs::read_to_string(self.path().join("cgroup.freeze")).is_ok_and(|value| value.trim() == "1")
+    }
+
+    /// Stops all processes in the group and below it, or lets them continue. Stopped processes can be killed.
+    pub(crate) fn set_frozen(&self, frozen: bool) -> Result<()> {
+        let path = self.path().join("cgroup.freeze");
+        fs::write(&path, if frozen { "1" } else { "0" }).at("write", &path)
+    }
+
     /// Waits until the group has no process left. Returns false if that takes longer than `timeout`.
     pub(crate) fn wait_until_empty(&self, timeout: Duration) -> Result<bool> {
         let deadline = Instant::now() + timeout;

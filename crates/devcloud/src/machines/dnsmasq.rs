@@ -17,6 +17,15 @@ use super::firewall::GUESTS;
 use super::process::Detached;
 use crate::driver::{Guest, Network};
 
+/// The name servers that a router hands out.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct NameServers {
+    /// The zone's server, which does not know the guests' names. The router forwards other names to it.
+    pub(crate) outside: Ipv4Addr,
+    /// True if the router does not list itself before that server.
+    pub(crate) only_outside: bool,
+}
+
 /// Configuration of dnsmasq: a part that is read at the start, and parts that are read again on a reload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Configuration {
@@ -26,9 +35,11 @@ struct Configuration {
 }
 
 impl Configuration {
-    fn of(network: &Network, directory: &Path, upstream: Ipv4Addr, mtu: u32) -> Self {
+    fn of(network: &Network, directory: &Path, servers: NameServers, mtu: u32) -> Self {
         let Network { gateway, domain, range, .. } = network;
-        let directory = directory.display();
+        let (directory, upstream) = (directory.display(), servers.outside);
+        let offered =
+            if servers.only_outside { upstream.to_string() } else { format!("{gateway},{upstream}") };
         let fixed = format!(
             "interface={GUESTS}\nexcept-interface=lo\nbind-interfaces\nno-resolv\nno-hosts\nno-ping\n\
              user=root\ngroup=root\nserver={upstream}\nlocal=/{domain}/\ndomain={domain}\n\
@@ -36,7 +47,7 @@ impl Configuration {
              addn-hosts={directory}/hosts\n\
              dhcp-authoritative\ndhcp-leasefile={directory}/leases\ndhcp-range={},static,{},infinite\n\
              dhcp-hostsfile={directory}/dhcp-hosts\n\
-             dhcp-option=option:router,{gateway}\ndhcp-option=option:dns-server,{gateway}\n\
+             dhcp-option=option:router,{gateway}\ndhcp-option=option:dns-server,{offered}\n\
              dhcp-option=option:mtu,{mtu}\n",
             range.network(),
             range.netmask(),
@@ -78,10 +89,10 @@ pub(crate) fn serve(
     directory: &Path,
     namespace: &str,
     group: &Group,
-    upstream: Ipv4Addr,
+    servers: NameServers,
     mtu: u32,
 ) -> Result<()> {
-    let wanted = Configuration::of(network, directory, upstream, mtu);
+    let wanted = Configuration::of(network, directory, servers, mtu);
     let applied_file = directory.join("dnsmasq.told");
     let applied = fs::read(&applied_file).ok().filter(|_| group.populated());
     let applied = applied.and_then(|text| serde_json::from_slice::<Configuration>(&text).ok());
@@ -109,7 +120,7 @@ fn to_json(configuration: &Configuration) -> Vec<u8> {
     serde_json::to_vec(configuration).unwrap_or_default()
 }
 
-/// Starts a resolver for the routers on the host's end of the zone. It answers like the host's own resolver,
+/// Starts a resolver for routers and guests on the host's end of the zone. It answers like the host's own resolver,
 /// which guests may not reach because it can be on loopback.
 pub(crate) fn serve_host(bridge: &str, address: Ipv4Addr, directory: &Path, group: &Group) -> Result<()> {
     if group.populated() {
@@ -148,6 +159,17 @@ mod tests {
 
     fn configuration(leases: &str) -> Configuration {
         Configuration { fixed: "interface=guests\n".into(), leases: leases.into(), hosts: String::new() }
+    }
+
+    #[test]
+    fn guests_get_the_router_and_then_the_zone_s_name_server() {
+        let (network, outside) = (super::super::firewall::tests::network(), Ipv4Addr::new(198, 18, 0, 1));
+        for (only_outside, offered) in [(false, "172.16.0.1,198.18.0.1"), (true, "198.18.0.1")] {
+            let fixed =
+                Configuration::of(&network, Path::new("/x"), NameServers { outside, only_outside }, 1500)
+                    .fixed;
+            assert!(fixed.contains(&format!("option:dns-server,{offered}\n")), "{fixed}");
+        }
     }
 
     #[test]

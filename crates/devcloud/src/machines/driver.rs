@@ -1,6 +1,7 @@
 //! The driver: runs each operation on a blocking thread, one at a time for each machine, network and volume.
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
@@ -54,6 +55,7 @@ impl Machines {
             uplink,
             disks: Disks::new(&config.state),
             mtu: uplink::host_mtu()?,
+            external_dns: AtomicBool::new(false),
             link_lock: Mutex::new(()),
             config,
         };
@@ -200,6 +202,15 @@ impl Driver for Machines {
         self.update_metadata(network).await?;
         let wanted = network.clone();
         self.on_host(move |host| host.router(wanted.id).program(&wanted, &host.uplink, host.mtu)).await
+    }
+
+    fn use_external_dns(&self, enabled: bool) {
+        self.host.external_dns.store(enabled, Ordering::Relaxed);
+    }
+
+    async fn stop_router_services(&self, network: Uuid) -> Result<(), DriverError> {
+        let _turn = self.lock(network).await;
+        self.on_host(move |host| host.router(network).stop_daemons()).await
     }
 
     async fn lower_network(&self, network: Uuid) -> Result<(), DriverError> {

@@ -264,14 +264,14 @@ pub(crate) fn host_script(
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use uuid::Uuid;
 
     use super::*;
     use crate::driver::Algorithm;
     use crate::driver::{LoadBalancerRule, PublicAddress};
 
-    fn network() -> Network {
+    pub(in crate::machines) fn network() -> Network {
         let public = Ipv4Addr::new(198, 18, 0, 10);
         Network {
             id: Uuid::nil(),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -27,13 +28,22 @@ pub(super) struct Host {
     pub(super) disks: Disks,
     pub(super) uplink: Uplink,
     pub(super) mtu: u32,
+    /// The value of the setting `use.external.dns`.
+    pub(super) external_dns: AtomicBool,
     /// Held while links are created, since a router's repair and a starting machine may create the same one.
     pub(super) link_lock: Mutex<()>,
 }
 
 impl Host {
     pub(super) fn router(&self, network: Uuid) -> Router<'_> {
-        Router { zone: &self.config.zone, network, group: &self.group, state: &self.config.state }
+        let external_dns = self.external_dns.load(Ordering::Relaxed);
+        Router {
+            zone: &self.config.zone,
+            network,
+            group: &self.group,
+            state: &self.config.state,
+            external_dns,
+        }
     }
 
     pub(super) fn host_machine(&self, machine: Uuid) -> HostMachine<'_> {

@@ -63,7 +63,7 @@ pub(crate) fn group_of(zone: &Group, machine: Uuid) -> Group {
 }
 
 impl HostMachine<'_> {
-    fn directory(&self) -> PathBuf {
+    pub(super) fn directory(&self) -> PathBuf {
         self.state.join("machines").join(self.machine.to_string())
     }
 
@@ -224,7 +224,8 @@ impl HostMachine<'_> {
     /// Stops the machine and removes everything except its disk and console log.
     pub(crate) fn stop(&self, how: Stop, grace: Duration) -> Result<()> {
         let group = self.group();
-        if how == Stop::Orderly && group.populated() && !self.power_off(grace)? {
+        // A frozen machine cannot power off.
+        if how == Stop::Orderly && group.populated() && !group.is_frozen() && !self.power_off(grace)? {
             tracing::warn!(machine = %self.machine, "the machine did not power off in time and was killed");
         }
         group.kill()?;
@@ -245,6 +246,8 @@ impl HostMachine<'_> {
 
     /// Removes what a stopped machine has left on the host.
     pub(super) fn clean_up(&self) -> Result<()> {
+        self.reconnect()?;
+        self.thaw()?;
         self.release_disks()?;
         self.forget_qemu()?;
         let root = self.root();

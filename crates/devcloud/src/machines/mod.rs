@@ -23,6 +23,7 @@ mod firewall;
 mod haproxy;
 mod hardware;
 mod host;
+pub(crate) mod isolation;
 mod loops;
 mod machine;
 mod metadata;

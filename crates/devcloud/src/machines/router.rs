@@ -9,6 +9,7 @@ use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
 use super::cgroup::Group;
+use super::dnsmasq::NameServers;
 use super::error::{At, HostError, Result};
 use super::firewall::{self, GUESTS, PUBLIC};
 use super::names::guest_link;
@@ -27,6 +28,8 @@ pub(crate) struct Router<'a> {
     pub(crate) group: &'a Group,
     /// State directory of the zone.
     pub(crate) state: &'a Path,
+    /// True if guests get only the zone's name server, and not the router's.
+    pub(crate) external_dns: bool,
 }
 
 impl Router<'_> {
@@ -83,8 +86,8 @@ impl Router<'_> {
         let script = firewall::script(network);
         Program::new("nft").args(["-f", "-"]).in_namespace(router).run_with(script.as_bytes())?;
         self.assign_addresses(network, uplink)?;
-        let upstream = uplink.host_address();
-        dnsmasq::serve(network, &directory, router, &self.daemons("dnsmasq"), upstream, mtu)?;
+        let servers = NameServers { outside: uplink.host_address(), only_outside: self.external_dns };
+        dnsmasq::serve(network, &directory, router, &self.daemons("dnsmasq"), servers, mtu)?;
         haproxy::serve(&network.balancers, &directory, router, &self.daemons("haproxy"))
     }
 
@@ -164,13 +167,19 @@ impl Router<'_> {
         Ok(())
     }
 
-    /// Removes the router with everything in it.
-    pub(crate) fn lower(&self) -> Result<()> {
+    /// Ends the router's name server and its load balancer, with all their connections.
+    pub(crate) fn stop_daemons(&self) -> Result<()> {
         for daemon in ["dnsmasq", "haproxy"] {
             let group = self.daemons(daemon);
             group.kill()?;
             group.remove()?;
         }
+        Ok(())
+    }
+
+    /// Removes the router with everything in it.
+    pub(crate) fn lower(&self) -> Result<()> {
+        self.stop_daemons()?;
         let router = &self.namespace();
         let held = if namespace::exists(router) {
             addresses(router, PUBLIC).unwrap_or_default()
@@ -223,6 +232,8 @@ pub(super) fn bridge_of(interface: &str) -> String {
 #[derive(Debug, Deserialize)]
 struct Link {
     #[serde(default)]
+    ifindex: Option<u32>,
+    #[serde(default)]
     ifname: Option<String>,
     #[serde(default)]
     addr_info: Vec<AddressInfo>,
@@ -243,8 +254,13 @@ fn links_in(namespace: &str, options: &str) -> Result<Vec<Link>> {
 }
 
 fn link_exists_in(namespace: &str, name: &str) -> Result<bool> {
+    Ok(link_index(namespace, name)?.is_some())
+}
+
+/// Returns the kernel's index of a link, if the link exists.
+pub(super) fn link_index(namespace: &str, name: &str) -> Result<Option<u32>> {
     let links = links_in(namespace, "-json link show")?;
-    Ok(links.iter().any(|link| link.ifname.as_deref() == Some(name)))
+    Ok(links.iter().find(|link| link.ifname.as_deref() == Some(name)).and_then(|link| link.ifindex))
 }
 
 fn addresses(namespace: &str, link: &str) -> Result<Vec<Ipv4Addr>> {

@@ -23,6 +23,14 @@ entity!(Setting, "setting");
 const CLOCK_AHEAD: &str = "devcloud.clock.ahead";
 
 impl Model {
+    /// Name of the setting with which routers hand out only the zone's name server.
+    pub(crate) const EXTERNAL_DNS: &str = "use.external.dns";
+
+    /// Returns true if routers hand out only the zone's name server.
+    pub(crate) fn uses_external_dns(&self) -> bool {
+        self.settings.iter().any(|setting| setting.name == Self::EXTERNAL_DNS && setting.value == "true")
+    }
+
     /// Returns the offset of the zone's clock.
     pub(crate) fn clock_ahead(&self) -> Duration {
         let kept = self.settings.iter().find(|setting| setting.name == CLOCK_AHEAD);

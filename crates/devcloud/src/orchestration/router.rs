@@ -42,6 +42,7 @@ impl Core {
 
     /// Returns the configuration of the network's router.
     fn driver_network(&self, network: Uuid, programmed: &mut Programmed) -> Option<driver::Network> {
+        self.driver().use_external_dns(self.read(Model::uses_external_dns));
         self.read(|model| model.driver_network(network, &self.settings().catalogue, &mut programmed.guests))
     }
 
@@ -139,7 +140,8 @@ impl Core {
         self.program_if_outdated(network, &mut programmed).await.map_err(failed)
     }
 
-    /// Programs a running router again in any case. With `recreate`, creates its missing parts first.
+    /// Programs a running router again in any case. With `recreate`, restarts its services and creates its missing
+    /// parts first.
     pub(crate) async fn restart_router(&self, network: Uuid, recreate: bool) -> Result<(), DriverError> {
         if must_fail() {
             return Err(injected_failure());
@@ -153,6 +155,7 @@ impl Core {
             && stands
             && let Some(configuration) = self.driver_network(network, &mut programmed)
         {
+            self.driver().stop_router_services(network).await?;
             self.driver().raise_network(&configuration).await?;
         }
         self.program_if_outdated(network, &mut programmed).await

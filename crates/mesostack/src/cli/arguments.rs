@@ -29,7 +29,10 @@ pub(crate) use self::{
     nodes::{CopyFiles, ExportFormat, Logs, Open, Ssh, Status},
     protection::{Credentials, LoginFiles, Logins, Rotate},
     verify::Verify,
-    zone::{DEMO_ZONE, Demo, DemoPackages, Zone, ZoneClock, ZoneFaults, ZoneName, ZoneUp},
+    zone::{
+        DEMO_ZONE, Demo, DemoPackages, Direction, Zone, ZoneClock, ZoneCut, ZoneFaults, ZoneMachine,
+        ZoneName, ZoneUp,
+    },
 };
 use super::{completion::names, environment};
 

@@ -21,6 +21,9 @@ pub(crate) enum Zone {
         /// Use CloudStack's stock settings: users may not expunge machines
         #[arg(long)]
         stock: bool,
+        /// Set use.external.dns: routers hand out only the zone's name server, which does not know the machines' names
+        #[arg(long)]
+        external_dns: bool,
     },
     /// Show the state of the zone, its addresses and its machines
     Status(ZoneName),
@@ -57,6 +60,14 @@ pub(crate) enum Zone {
         /// The machine, by its name or id
         machine: String,
     },
+    /// Cut a machine off from the router and all other machines, or from some; replaces its earlier cut
+    Cut(ZoneCut),
+    /// End the cut of a machine
+    Reconnect(ZoneMachine),
+    /// Pause a machine: no process runs and no packet is answered, while the cloud says Running
+    Freeze(ZoneMachine),
+    /// Let a frozen machine continue
+    Thaw(ZoneMachine),
     /// Print the last lines of the zone's log
     Logs {
         #[command(flatten)]
@@ -92,6 +103,43 @@ pub(crate) struct ZoneName {
     /// The zone's name
     #[arg(long, default_value = "devcloud", add = names::zones())]
     pub(crate) name: host::ZoneName,
+}
+
+/// A machine of a zone.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct ZoneMachine {
+    #[command(flatten)]
+    pub(crate) zone: ZoneName,
+    /// The machine, by its name or id
+    pub(crate) machine: String,
+}
+
+/// `mesostack zone cut`
+#[derive(Args, Clone, Debug)]
+pub(crate) struct ZoneCut {
+    #[command(flatten)]
+    pub(crate) target: ZoneMachine,
+    /// Cut it off only from the other machines; the router still reaches it
+    #[arg(long, conflicts_with = "from")]
+    pub(crate) keep_router: bool,
+    /// Cut it off only from these machines, with commas
+    #[arg(long, value_name = "MACHINES", value_delimiter = ',')]
+    pub(crate) from: Vec<String>,
+    /// Drop only the packets of this direction
+    #[arg(long, value_enum, value_name = "DIRECTION")]
+    pub(crate) only: Option<Direction>,
+    /// Drop this share of the packets, at random
+    #[arg(long, default_value_t = 100, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(1..=100))]
+    pub(crate) loss: u8,
+}
+
+/// The direction of a machine's packets.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum Direction {
+    /// To the machine
+    Incoming,
+    /// From the machine
+    Outgoing,
 }
 
 /// `mesostack zone up`

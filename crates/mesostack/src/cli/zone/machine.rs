@@ -1,12 +1,18 @@
-//! `mesostack zone exec` and `mesostack zone console`: access to the machines of a zone.
+//! The commands of `mesostack zone` for one machine: `exec`, `console`, `cut`, `reconnect`, `freeze` and `thaw`.
 
 use std::time::Duration;
 
-use devcloud::host::{self, ZoneName};
+use devcloud::host::{self, Cut, Isolation, Peers, ZoneName};
 use serde_json::json;
 
 use super::host_folders;
-use crate::cli::{exit::Exit, report::ErrorContext, run::Run, ssh};
+use crate::cli::{
+    arguments::{Direction, ZoneCut, ZoneMachine},
+    exit::Exit,
+    report::ErrorContext,
+    run::Run,
+    ssh,
+};
 
 /// Time limit for an answer of the zone.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -34,6 +40,38 @@ pub(super) async fn console(run: &Run, zone: &ZoneName, machine: &str) -> miette
     let text =
         run.within(TIMEOUT, async { host::console(&places, zone, machine).await.context(failure) }).await?;
     run.print_answer(&json!({ "machine": machine, "console": text }), || printable(&text))?;
+    Ok(Exit::Done)
+}
+
+/// Cuts a machine off.
+pub(super) async fn cut(run: &Run, cut: ZoneCut) -> miette::Result<Exit> {
+    let from = match (cut.keep_router, cut.from.is_empty()) {
+        (true, _) => Peers::Machines,
+        (false, true) => Peers::Everything,
+        (false, false) => Peers::Named(cut.from),
+    };
+    let only = cut.only.map(|only| match only {
+        Direction::Incoming => host::Direction::Incoming,
+        Direction::Outgoing => host::Direction::Outgoing,
+    });
+    isolate(run, &cut.target, &Isolation::Cut(Cut { from, only, percent: cut.loss })).await
+}
+
+/// Cuts a machine off or freezes it, or undoes one of both.
+pub(super) async fn isolate(run: &Run, target: &ZoneMachine, change: &Isolation) -> miette::Result<Exit> {
+    let (places, zone, machine) = (host_folders()?, &target.zone.name, &target.machine);
+    let (done, undo) = match change {
+        Isolation::Cut(_) => ("cut off", Some("reconnect")),
+        Isolation::Reconnect => ("reconnected", None),
+        Isolation::Freeze => ("frozen", Some("thaw")),
+        Isolation::Thaw => ("thawed", None),
+    };
+    let changed = run.run_to_completion(host::isolate(&places, zone, machine, change)).await?;
+    changed.context(format!("{machine} was not {done}"))?;
+    run.print_answer(&json!({ "zone": zone.as_str(), "machine": machine }), || match undo {
+        Some(undo) => format!("{machine} is {done}, until `mesostack zone {undo} --name {zone} {machine}`"),
+        None => format!("{machine} is {done}"),
+    })?;
     Ok(Exit::Done)
 }
 

@@ -8,7 +8,7 @@ mod state;
 
 use std::time::{Duration, Instant};
 
-use devcloud::host::{self, Options, Status, ZoneDirectories};
+use devcloud::host::{self, Isolation, Options, Status, ZoneDirectories};
 use futures::FutureExt;
 use ipnet::Ipv4Net;
 use mesostack::{
@@ -37,8 +37,8 @@ const ACCOUNT: &str = "mesostack";
 
 pub(super) async fn zone(run: &Run, command: arguments::Zone) -> miette::Result<Exit> {
     match command {
-        arguments::Zone::Up { up, qemu, stock } => {
-            let zone = start(run, &up, qemu, stock).await?;
+        arguments::Zone::Up { up, qemu, stock, external_dns } => {
+            let zone = start(run, &up, qemu, stock, external_dns).await?;
             run.print_result(&zone, || text(&zone))?;
             Ok(Exit::Done)
         }
@@ -62,6 +62,10 @@ pub(super) async fn zone(run: &Run, command: arguments::Zone) -> miette::Result<
             machine::exec(run, &zone.name, &machine, &command).await
         }
         arguments::Zone::Console { zone, machine } => machine::console(run, &zone.name, &machine).await,
+        arguments::Zone::Cut(cut) => machine::cut(run, cut).await,
+        arguments::Zone::Reconnect(target) => machine::isolate(run, &target, &Isolation::Reconnect).await,
+        arguments::Zone::Freeze(target) => machine::isolate(run, &target, &Isolation::Freeze).await,
+        arguments::Zone::Thaw(target) => machine::isolate(run, &target, &Isolation::Thaw).await,
         arguments::Zone::Logs { zone, lines } => state::logs(run, &zone.name, lines),
         arguments::Zone::Snapshot { zone, snapshot } => state::snapshot(run, &zone.name, &snapshot).await,
         arguments::Zone::Reset { zone, snapshot } => state::reset(run, &zone.name, snapshot.as_ref()).await,
@@ -121,12 +125,12 @@ fn text(zone: &Zone) -> String {
 
 /// Starts a zone, unless it is running.
 pub(super) async fn start_zone(run: &Run, up: &ZoneUp) -> miette::Result<Zone> {
-    start(run, up, false, false).await
+    start(run, up, false, false, false).await
 }
 
 /// Starts a zone, unless it is running. With `qemu`, also lets it run machines under QEMU. With `stock`, its users
-/// may not expunge machines.
-async fn start(run: &Run, up: &ZoneUp, qemu: bool, stock: bool) -> miette::Result<Zone> {
+/// may not expunge machines. With `external_dns`, its routers hand out only the zone's name server.
+async fn start(run: &Run, up: &ZoneUp, qemu: bool, stock: bool, external_dns: bool) -> miette::Result<Zone> {
     const PHASE: &str = "zone";
     if qemu {
         host::can_run_qemu().context("--qemu cannot be used")?;
@@ -151,6 +155,10 @@ async fn start(run: &Run, up: &ZoneUp, qemu: bool, stock: bool) -> miette::Resul
         if stock {
             let changed = host::use_stock_settings(&places, &options.name).await;
             changed.context(format!("zone {} runs, but without stock settings", options.name))?;
+        }
+        if external_dns {
+            let changed = host::use_external_dns(&places, &options.name).await;
+            changed.context(format!("zone {} runs, but without use.external.dns", options.name))?;
         }
         Ok(Zone::of(status))
     });
