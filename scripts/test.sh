@@ -113,6 +113,7 @@ ingress() {
 
 part "formatting" cargo fmt --all --check
 part "scripts" scripts/lint-scripts.sh
+part "the goals of faults" python3 -B -m unittest discover --quiet --start-directory tests/faults
 if part "build with clippy" build; then
     part "no warnings" no_warnings
     host_before=$(host_state)

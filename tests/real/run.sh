@@ -38,6 +38,8 @@ cd "$work"
 . "$here/ingress.sh"
 # shellcheck source=tests/real/logins.sh
 . "$here/logins.sh"
+# shellcheck source=tests/real/faults.sh
+. "$here/faults.sh"
 
 finish() {
     local status=$?
