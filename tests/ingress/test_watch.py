@@ -11,7 +11,7 @@ from contextlib import ExitStack, closing
 from dataclasses import replace
 
 from servers import free_ports, process, until
-from watch.decision import Acceptance, Report, Service, refusal, should_not_lead
+from watch.decision import Acceptance, Report, Service, link, refusal, should_not_lead
 from watch.exchange import Exchange, Relay
 from watch.hangs import Check, hung_processes
 
@@ -65,6 +65,13 @@ class Decisions(unittest.TestCase):
         self.assertFalse(should_not_lead(deaf, [deaf, lossy], has_heard_agents=True))
         self.assertFalse(should_not_lead(lossy, [lossy], has_heard_agents=True))
 
+    def test_a_master_that_has_just_started_or_returned_does_not_count_as_losing_packets(self) -> None:
+        for answered, asked in (([], 0), ([1, 2], 3), (range(90, 101), 100)):
+            own = report(link=link(answered, asked))
+            self.assertFalse(refuses(own, report()) or should_not_lead(own, [report()], True), answered)
+            self.assertFalse(refuses(report(link=0), own), "and it does not count as better")
+        self.assertTrue(refuses(report(link=link(range(0, 100, 2), 100)), report(link=link(range(100), 100))))
+
     def test_a_reason_and_its_end_have_to_last(self) -> None:
         acceptance, states = Acceptance(0, return_after=3), ""
         for second, mark in enumerate(".......xx.xxxxxxxxx..x.........."):
@@ -108,7 +115,7 @@ class Reports(unittest.TestCase):
         second = self.master(masters[1], masters, report(failures=2))
         until("the second master is heard", lambda: report(failures=2) in first.others())
         self.assertEqual((len(first.others()), first.hears_agents()), (1, False))
-        until("the first master answers", lambda: second.link() > 0)
+        until("the first master answers", lambda: report() in second.others())
 
     def test_an_agent_relays_between_masters_that_do_not_reach_each_other(self) -> None:
         masters = ["127.0.0.1", "127.0.0.2"]

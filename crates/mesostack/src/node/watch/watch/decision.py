@@ -5,6 +5,8 @@ from dataclasses import dataclass, field
 
 # Shares of answered questions below which a master's link is bad, and from which it is good.
 _BAD_LINK, _GOOD_LINK = 0.8, 0.95
+# Number of questions by which a link is judged, and the number of answers in a row which show that it has returned.
+QUESTIONS, _RETURN_QUESTIONS = 25, 9
 # Seconds for which another master has to do better before new connections are refused, and before open ones are reset.
 # Reports are up to two seconds old, so two masters never refuse because of each other.
 _REFUSE_AFTER, _RESET_AFTER = 3, 8
@@ -61,6 +63,13 @@ def should_not_lead(own: Report, others: Collection[Report], has_heard_agents: b
     return any(
         other.link >= _GOOD_LINK and (own.link < _BAD_LINK or (is_without_agents and other.hears_agents)) for other in others
     )
+
+
+def link(answered: Collection[int], asked: int) -> float:
+    """Judges a link by the numbers of the answered questions. A link that is new, or has just returned, is neither good nor bad."""
+    share = sum(number > asked - QUESTIONS for number in answered) / QUESTIONS
+    has_returned = all(asked - back in answered for back in range(1, _RETURN_QUESTIONS + 1))
+    return max(share, _BAD_LINK) if asked <= QUESTIONS or has_returned else share
 
 
 def _loses_packets(one: Report, other: Report) -> bool:

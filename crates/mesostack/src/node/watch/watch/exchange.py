@@ -12,10 +12,10 @@ from contextlib import suppress
 from dataclasses import asdict
 from typing import Any
 
-from .decision import Report, Service
+from .decision import QUESTIONS, Report, Service, link
 
-# Seconds between a master's questions, and the number of questions by which a link is judged.
-_INTERVAL, _QUESTIONS = 0.2, 25
+# Seconds between a master's questions.
+_INTERVAL = 0.2
 # Seconds for which a report counts, and for which an agent counts as heard.
 _REPORT_SECONDS, _AGENT_SECONDS = 2, 4
 # Number of agents that relay in a second, in a large cluster.
@@ -78,7 +78,7 @@ class Exchange(_Socket):
                     for master in self._answered.keys() & message["reports"].keys():
                         self._note(master, message["reports"][master])
         for numbers in self._answered.values():
-            numbers.intersection_update(range(self._number - _QUESTIONS + 1, self._number + 1))
+            numbers.intersection_update(range(self._number - QUESTIONS + 1, self._number + 1))
 
     def _note(self, master: str, report: Any) -> None:
         services = {
@@ -91,7 +91,7 @@ class Exchange(_Socket):
         return [report for at, report in self._reports.values() if time.monotonic() - at < _REPORT_SECONDS]
 
     def link(self) -> float:
-        return max(map(len, self._answered.values()), default=0) / _QUESTIONS
+        return max((link(numbers, self._number) for numbers in self._answered.values()), default=0)
 
     def hears_agents(self) -> bool:
         return self.agent_heard_at is not None and time.monotonic() - self.agent_heard_at < _AGENT_SECONDS
