@@ -8,7 +8,7 @@ import ssl
 import subprocess
 import time
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -65,10 +65,17 @@ class Cluster:
     def __init__(self, program: str, zone: str) -> None:
         self.program, self.zone = program, zone
         self._keys = json.loads(self.run("zone", "credentials", "--name", zone, "--json"))
-        self.refresh()
+        self._read()
 
     def refresh(self) -> None:
-        """Reads the nodes, their machines and the login, which change when a node is replaced."""
+        """Reads the nodes, their machines and the login again, since they change when a node is replaced."""
+        for _ in range(3):
+            # The login is on the masters, which can be slow to answer after a fault.
+            with suppress(Failure):
+                return self._read()
+        return self._read()
+
+    def _read(self) -> None:
         output, login = json.loads(self.run("output", "--json")), json.loads(self.run("credentials", "--json"))
         self.address: str = output["public_ip"]
         self.masters: list[str] = [node["name"] for node in output["masters"]]
