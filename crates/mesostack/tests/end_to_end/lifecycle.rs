@@ -1,4 +1,4 @@
-//! The life of the tutorial's cluster: image, growth, loss of the leader, restart of the zone, killed runs, destruction.
+//! The life of the tutorial's cluster: image, growth, loss of the leader, restart of the zone, killed runs, faults, destruction.
 
 use std::{
     net::IpAddr,
@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use crate::{
     cloud::{Cloud, KINDS, MACHINE},
+    faults,
     first_cluster::{self, Examples},
     http, outsiders,
     rehearsal::Rehearsal,
@@ -102,6 +103,9 @@ fn run_all_steps(rehearsal: &mut Rehearsal) {
 
     kill_zone_process(rehearsal, &cloud);
 
+    // The next cluster has the same addresses, and must not inherit these faults.
+    let output = rehearsal.ask(&["output"]);
+    faults::cut_and_freeze_agents(rehearsal, &output);
     destroy_everything(rehearsal, &cloud);
 
     rehearsal.write_file(&file(&examples, 3));
@@ -110,6 +114,8 @@ fn run_all_steps(rehearsal: &mut Rehearsal) {
     assert_eq!(rehearsal.ask(&["status"])["healthy"], true, "healthy after killed applies");
     assert_eq!(rehearsal.try_run(&["plan"]).status.code(), Some(0), "and nothing to change");
     assert_eq!(cloud.census(), whole, "nothing twice, nothing lost");
+    // The goals are times, so the faults come last, when most other tests have ended.
+    faults::meet_their_goals(rehearsal);
     destroy_everything(rehearsal, &cloud);
 }
 

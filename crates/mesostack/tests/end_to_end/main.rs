@@ -11,6 +11,7 @@
 )]
 
 mod cloud;
+mod faults;
 mod first_cluster;
 mod from_2015;
 #[path = "../../../devcloud/tests/machines/host.rs"]

@@ -47,6 +47,8 @@ fn applications_outlast_protection_restore_upgrade_and_recovery() {
     cluster.upgrade();
     cluster.recover();
     first_cluster::run(&cluster.rehearsal, from_2015::OWN_CERTIFICATE);
+    // A zone with a frozen machine leaves nothing on the host either.
+    cluster.rehearsal.run(&["zone", "freeze", "--name", &examples.zone, "vm-master-2"]);
     cluster.rehearsal.end();
 }
 

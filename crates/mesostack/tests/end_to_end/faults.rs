@@ -1,0 +1,56 @@
+//! Faults of nodes: the zone's commands for them, and a short run of tests/faults.
+
+use serde_json::Value;
+
+use crate::{
+    first_cluster,
+    rehearsal::{Rehearsal, program},
+};
+
+/// Runs three faults, which must meet all goals.
+pub(crate) fn meet_their_goals(rehearsal: &Rehearsal) {
+    first_cluster::run(
+        rehearsal,
+        &format!(
+            "python3 -B '{}/../../tests/faults/main.py' --program '{}' --zone {} --no-volume --seed 1 --seconds 8 \
+             --fault cut-nodes:mesos-leader --fault hang-all:master --fault freeze:web",
+            env!("CARGO_MANIFEST_DIR"),
+            program().display(),
+            rehearsal.zone
+        ),
+    );
+}
+
+/// Checks which connections each kind of cut and a freeze prevent. Leaves agent-1 frozen, and agent-2 cut off.
+pub(crate) fn cut_and_freeze_agents(rehearsal: &mut Rehearsal, output: &Value) {
+    let zone = rehearsal.zone.clone();
+    let change = |rehearsal: &mut Rehearsal, line: &str| {
+        let words: Vec<_> = line.split(' ').collect();
+        rehearsal.run(&[&["zone"], &words[..], &["--name", &zone]].concat());
+    };
+    let address = |role: &str, index: usize| output[role][index]["address"].as_str().unwrap();
+    // Prints + or - for master-1, agent-1 and the router's metadata service.
+    let script = format!(
+        "for place in {}/22 {}/22 \"$(ip route show default | cut -d' ' -f3)/80\"; do \
+         timeout 1 bash -c \": </dev/tcp/$place\" && printf + || printf -- -; done",
+        address("masters", 0),
+        address("agents", 0)
+    );
+    let reached = |rehearsal: &mut Rehearsal| {
+        rehearsal.run(&["zone", "exec", "--name", &zone, "mesos-agent-2", "--", "bash", "-c", &script])
+    };
+    for (line, expected) in [
+        ("cut mesos-agent-2 --from mesos-master-1", "-++"),
+        ("cut mesos-agent-2 --keep-router", "--+"),
+        ("reconnect mesos-agent-2", "+++"),
+        ("freeze mesos-agent-1", "+-+"),
+        ("thaw mesos-agent-1", "+++"),
+        ("cut mesos-agent-2", "---"),
+    ] {
+        change(rehearsal, line);
+        assert_eq!(reached(rehearsal), expected, "after `zone {line}`");
+    }
+    change(rehearsal, "freeze mesos-agent-1");
+    let refused = rehearsal.try_run(&["zone", "exec", "--name", &zone, "mesos-agent-1", "--", "true"]);
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("frozen"), "{refused:?}");
+}
