@@ -51,6 +51,8 @@ pub struct Instance {
     pub is_running: bool,
     /// True if all its tasks start or run. Marathon also lists those that have ended, until it launches them again.
     pub is_active: bool,
+    /// True if Mesos has lost the connection to its agent.
+    pub is_unreachable: bool,
     /// True if it runs, and each health check has passed since its start. `health` can be that of the previous launch.
     pub is_ready: bool,
     /// Result of its health checks; `None` without a result.
@@ -207,6 +209,7 @@ impl From<AppReply> for RunSpec {
         let instances = app.tasks.into_iter().map(|task| Instance {
             is_running: task.state == "TASK_RUNNING",
             is_active: is_active(&task.state),
+            is_unreachable: task.state == "TASK_UNREACHABLE",
             is_ready: task.is_ready(app.health_checks.len()),
             health: task.health_check_results.iter().map(HealthReply::health).max(),
             launches: launches(&task.id),
@@ -314,6 +317,7 @@ impl From<PodReply> for RunSpec {
                     agent_id,
                     host: agent_hostname,
                     is_active: !containers.is_empty() && containers.iter().all(|one| is_active(&one.status)),
+                    is_unreachable: containers.iter().any(|one| one.status == "TASK_UNREACHABLE"),
                     is_ready: status == "STABLE",
                     ports: Vec::new(),
                     is_running: !containers.is_empty()

@@ -87,7 +87,7 @@ impl<'a> HealthReader<'a> {
         read
     }
 
-    /// Reads which applications do not start, after [`read`](Self::read) has found the leading Marathon.
+    /// Reads which applications lack healthy instances, after [`read`](Self::read) has found the leading Marathon.
     /// The inner error says why they are not known.
     pub(super) async fn read_applications(
         &self,

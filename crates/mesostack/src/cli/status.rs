@@ -27,7 +27,7 @@ const MAX_APPLICATIONS: usize = 10;
 /// Interval for reading the applications of a cluster that is watched. Their list can have megabytes.
 const APPLICATIONS_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Health of a cluster, and its applications that do not start.
+/// Health of a cluster, and its applications that lack healthy instances.
 #[derive(Debug, Serialize)]
 struct Report {
     #[serde(flatten)]
@@ -36,13 +36,13 @@ struct Report {
     applications: Option<Vec<ApplicationProblem>>,
 }
 
-/// Result of the question for applications that do not start; `None` if no Marathon leads.
+/// Result of the question for applications that lack healthy instances; `None` if no Marathon leads.
 type Applications = Option<Result<Vec<ApplicationProblem>, String>>;
 
 impl Report {
     fn new(mut health: HealthReport, applications: Applications) -> Self {
         if let Some(Err(reason)) = &applications {
-            let note = format!("Marathon has not said which applications do not start: {reason}");
+            let note = format!("Marathon has not said which applications lack healthy instances: {reason}");
             health.remarks.push(note.clone());
             health.notes.push(note);
         }
@@ -156,7 +156,7 @@ fn text(report: &Report) -> String {
     text
 }
 
-/// Lists the first applications that do not start. Neighbours with the same next step share it.
+/// Lists the first applications that lack healthy instances. Neighbours with the same next step share it.
 fn applications_text(problems: &[ApplicationProblem]) -> String {
     let (shown, others) = problems.split_at(problems.len().min(MAX_APPLICATIONS));
     let mut text = String::new();
@@ -165,7 +165,11 @@ fn applications_text(problems: &[ApplicationProblem]) -> String {
         let _ = writeln!(text, "  next: {}", same[0].cause.next_step());
     }
     if !others.is_empty() {
-        let _ = writeln!(text, "! {} more do not start; `mesostack status --json` lists all", others.len());
+        let _ = writeln!(
+            text,
+            "! {} more lack healthy instances; `mesostack status --json` lists all",
+            others.len()
+        );
     }
     text
 }
@@ -271,6 +275,7 @@ mod tests {
             kind: mesos::DefinitionKind::App,
             id: format!("/web-{number}"),
             running: 0,
+            healthy: 0,
             wanted: 1,
             cause: ApplicationCause::MarathonStopped(None),
         };
@@ -280,7 +285,10 @@ mod tests {
         let text = text(&report);
         assert!(text.starts_with("cluster    healthy, but Marathon launches nothing\n"), "{text}");
         assert_eq!((text.matches("! application").count(), text.matches("next:").count()), (10, 1));
-        assert!(text.ends_with("! 990 more do not start; `mesostack status --json` lists all\n"), "{text}");
+        assert!(
+            text.ends_with("! 990 more lack healthy instances; `mesostack status --json` lists all\n"),
+            "{text}"
+        );
         let json = serde_json::to_value(&report).unwrap();
         assert_eq!(
             (&json["healthy"], &json["applications"][999]["cause"]),

@@ -4,6 +4,8 @@ use std::fmt::Write;
 
 use serde_json::json;
 
+use crate::config::majority;
+
 /// A rule. `CLUSTER` in its expression stands for a label matcher.
 struct Rule {
     name: &'static str,
@@ -80,9 +82,13 @@ fn rules(masters: u16, agents: u16) -> Vec<Rule> {
         missing("ZooKeeperWithoutQuorum", "zk_serving{CLUSTER}", "ZooKeeper has no quorum"),
         fewer("ZooKeeperServersMissing", "zk_serving{CLUSTER}", "ZooKeeper servers are in the quorum"),
         missing("MesosWithoutLeader", "mesos_master_elected{CLUSTER}", "no Mesos master leads"),
+        // A replica that has recovered once says so for as long as it runs.
         critical(
             "MesosRegistryWithoutQuorum",
-            "mesos_master_elected{CLUSTER} == 1 and mesos_registrar_log_recovered == 0",
+            &format!(
+                "mesos_master_elected{{CLUSTER}} == 1 and (mesos_registrar_log_recovered == 0 or mesos_registrar_log_ensemble_size < {})",
+                majority(masters)
+            ),
             "the leading master's registry has no quorum",
         ),
         fewer(
@@ -93,6 +99,30 @@ fn rules(masters: u16, agents: u16) -> Vec<Rule> {
         missing("MarathonWithoutLeader", "marathon_leading{CLUSTER}", "no Marathon leads"),
         fewer("MarathonsMissing", "up{CLUSTER,service=\"marathon\"}", "Marathons answer"),
         fewer("MesosGatewaysMissing", "up{CLUSTER,service=\"gateway\"}", "gateways answer"),
+        warning(
+            "MesosGatewayDown",
+            "1m",
+            "up{CLUSTER,service=\"gateway\"} == 0 and on () count(up{CLUSTER} == 1)".to_owned(),
+            "the gateway of {{ $labels.node }} does not answer".to_owned(),
+        ),
+        warning(
+            "MesosGatewayWithoutLeader",
+            "1m",
+            "haproxy_backend_active_servers{CLUSTER,proxy=~\"elected-master|leading-marathon\"} == 0".to_owned(),
+            "the gateway of {{ $labels.node }} finds no {{ $labels.proxy }}".to_owned(),
+        ),
+        warning(
+            "MarathonInstancesMissing",
+            "5m",
+            "max by (application) (marathon_missing_instances{CLUSTER})".to_owned(),
+            "{{ $labels.application }} lacks {{ $value }} healthy instances".to_owned(),
+        ),
+        warning(
+            "MarathonApplicationsUnknown",
+            "5m",
+            "absent(marathon_applications_listed{CLUSTER} == 1) and on () marathon_leading{CLUSTER} == 1".to_owned(),
+            "the leading Marathon does not list its applications".to_owned(),
+        ),
         warning(
             "MesosAgentsMissing",
             "5m",
@@ -116,7 +146,7 @@ fn rules(masters: u16, agents: u16) -> Vec<Rule> {
     ]
 }
 
-fn ingress_rules(masters: u16) -> [Rule; 4] {
+fn ingress_rules(masters: u16) -> [Rule; 7] {
     let warning = |name, expression: &str, summary: &str| Rule {
         name,
         severity: "warning",
@@ -124,6 +154,7 @@ fn ingress_rules(masters: u16) -> [Rule; 4] {
         expression: expression.to_owned(),
         summary: summary.to_owned(),
     };
+    let of_master = |name, expression, summary| Rule { lasts: "1m", ..warning(name, expression, summary) };
     let responses = |codes| {
         format!(
             "sum by (application) (rate(mesostack_ingress_responses_total{{CLUSTER,code=~\"{codes}\"}}[5m]))"
@@ -134,6 +165,21 @@ fn ingress_rules(masters: u16) -> [Rule; 4] {
             "IngressesMissing",
             &format!("(sum(mesostack_ingress_up{{CLUSTER}}) or vector(0)) < {masters}"),
             &format!("only {{{{ $value }}}} of {masters} masters serve the routes"),
+        ),
+        of_master(
+            "IngressDown",
+            "(up{CLUSTER,service=\"ingress\"} == 0 or mesostack_ingress_up{CLUSTER} == 0) and on () count(up{CLUSTER} == 1)",
+            "the ingress of {{ $labels.node }} does not answer",
+        ),
+        of_master(
+            "IngressRoutesUnreachable",
+            "mesostack_ingress_unreachable_routes{CLUSTER} > 0",
+            "{{ $labels.node }} cannot reach the tasks of {{ $value }} routes",
+        ),
+        of_master(
+            "IngressRefusesConnections",
+            "mesostack_ingress_accepting{CLUSTER} == 0",
+            "the ingress of {{ $labels.node }} refuses connections, since another master serves better",
         ),
         warning(
             "IngressOutdated",

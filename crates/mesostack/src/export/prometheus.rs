@@ -11,7 +11,8 @@ use crate::{
 };
 
 /// Services of a master with metrics.
-const MASTER_SERVICES: &[&str] = &["zookeeper", "mesos-master", "marathon", "gateway", "node"];
+const MASTER_SERVICES: &[&str] =
+    &["zookeeper", "mesos-master", "marathon", "applications", "gateway", "node"];
 /// Services of an agent with metrics.
 const AGENT_SERVICES: &[&str] = &["mesos-agent", "node"];
 

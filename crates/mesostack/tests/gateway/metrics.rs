@@ -9,7 +9,11 @@ use tokio::{
     net::TcpListener,
 };
 
-use crate::{Cluster, MESOS, rendered::spec_for_network};
+use crate::{
+    Cluster, MESOS,
+    applications::{application, serve_applications},
+    rendered::spec_for_network,
+};
 
 /// Answers the first bytes of each connection, and closes it.
 pub(crate) async fn serve(address: Ipv4Addr, port: u16, reply: String) {
@@ -38,7 +42,7 @@ fn chunked_page(text: &str) -> String {
 
 /// Starts a gateway, the daemons of the first master and of an agent, and the Marathon and the ZooKeeper of a second
 /// master, of which the first does not lead and the other has no quorum.
-async fn start(network: Ipv4Addr, lua: &str) -> (Cluster, Vec<Ipv4Addr>, Ipv4Addr) {
+pub(crate) async fn start(network: Ipv4Addr, lua: &str) -> (Cluster, Vec<Ipv4Addr>, Ipv4Addr) {
     let cluster = Cluster::without_daemons(network, 3, lua);
     let spec = spec_for_network(network, 3);
     let masters = spec.masters().iter().map(|master| master.address).collect::<Vec<_>>();
@@ -150,6 +154,8 @@ async fn the_dashboard_and_the_alerts_use_metrics_that_the_gateway_has() {
     for service in ["zookeeper", "mesos-master", "marathon", "gateway", "node"] {
         all += &metrics(&cluster, masters[0], service).await;
     }
+    serve_applications(masters[2], &[application("/web", 1, 0, None)], &[]).await;
+    all += &metrics(&cluster, masters[2], "applications").await;
     let known = names(&all);
     for text in [dashboard("a"), alerts("a", 3, 3)] {
         let used = names(&text);

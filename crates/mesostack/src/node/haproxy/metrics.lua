@@ -113,6 +113,58 @@ local function from_zookeeper(reply)
     return table.concat(lines)
 end
 
+-- Adds a line for each application or pod of a list that lacks healthy instances. Each is an object at the depth 2, and `depth` is
+-- that of the first string. One pass over the strings of the JSON builds no tables for the definitions.
+local function add_missing_instances(lines, body, depth)
+    local one, key = { stable = 0 }, nil
+    for text, after in body:gsub('\\[\\"]', ""):gmatch('"([^"]*)"([^"]*)') do
+        if key then
+            if depth == 2 and key == "id" then one.id = text end
+            if depth == 3 and key == "status" and text == "STABLE" then one.stable = one.stable + 1 end
+        elseif text == "instances" or depth == 2 and (text == "tasksRunning" or text == "tasksHealthy") then
+            one[text] = one[text] or tonumber(after:match("^:(%d+)") or "")
+        elseif depth == 2 and text == "healthChecks" then
+            one.is_checked = after:find("^:%[{")
+        end
+        key = after == ":" and text
+        if #after > 1 or after == "}" then
+            for brace in after:gmatch("[{}]") do
+                depth = depth + (brace == "{" and 1 or -1)
+                if depth == 1 and one.id then
+                    local running = one.tasksRunning or one.stable
+                    local missing = (one.instances or 1) - math.min(running, one.is_checked and one.tasksHealthy or running)
+                    if missing > 0 then
+                        lines[#lines + 1] = "marathon_missing_instances{" .. label("application", one.id) .. "} " .. missing .. "\n"
+                    end
+                    one = { stable = 0 }
+                end
+            end
+        end
+    end
+end
+
+-- Asks one Marathon. An instance that does not lead would forward the request. With its own name in the header it refuses instead.
+local function ask_marathon(address, path)
+    local status, body = get(address, ports.marathon, path, { ["X-Marathon-Via"] = "1.1 " .. address .. ":" .. ports.marathon })
+    return status, body, status == 502 or status == 500
+end
+
+-- The last list of the leading Marathon. Its replies can have megabytes, so a gateway reads them once in 30 seconds at most.
+local listed = { at = 0 }
+
+local function applications(address)
+    if listed.address == address and math.abs(core.now().sec - listed.at) < 30 then return listed.text end
+    local status, body, is_standby = ask_marathon(address, "/v2/apps")
+    if is_standby then return "marathon_applications_listed 0\n" end
+    if status ~= 200 then return nil end
+    local lines = { "marathon_applications_listed 1\n" }
+    add_missing_instances(lines, body, 1)
+    status, body = ask_marathon(address, "/v2/pods/::status")
+    if status == 200 then add_missing_instances(lines, body, 2) elseif status ~= 404 then return nil end
+    listed = { address = address, at = core.now().sec, text = table.concat(lines) }
+    return listed.text
+end
+
 -- Returns a function that asks a service for its metrics. It returns nothing and the problem if there are none.
 local function page(port, path, convert, headers)
     return function(address)
@@ -136,12 +188,11 @@ local services = {
         local reply = request(address, ports.zookeeper, "mntr")
         if reply and #reply > 0 then return from_zookeeper(reply) end
     end,
-    -- An instance that does not lead would forward the request. With its own name in this header it refuses instead.
+    applications = applications,
     marathon = function(address)
-        local via = { ["X-Marathon-Via"] = "1.1 " .. address .. ":" .. ports.marathon }
-        local status, body = get(address, ports.marathon, "/metrics", via)
+        local status, body, is_standby = ask_marathon(address, "/metrics")
         if status == 200 then return "marathon_leading 1\n" .. from_marathon(body) end
-        if status == 502 or status == 500 then return "marathon_leading 0\n" end
+        if is_standby then return "marathon_leading 0\n" end
     end,
 }
 

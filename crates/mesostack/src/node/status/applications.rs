@@ -1,4 +1,4 @@
-//! Applications and pods that do not start, with the reasons. They never make a cluster unhealthy.
+//! Applications and pods that lack healthy instances or fail again and again, with the reasons. They never make a cluster unhealthy.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,19 +28,21 @@ const MAX_MESSAGE: usize = 400;
 /// Request that ends the leading Marathon, so that another one takes over.
 const NEW_LEADER: &str = "`DELETE /v2/leader` at Marathon's API makes another Marathon lead";
 
-/// An application or a pod that does not start.
+/// An application or a pod that lacks healthy instances, or whose tasks fail again and again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ApplicationProblem {
     pub kind: DefinitionKind,
     pub id: String,
     /// Number of instances that run.
     pub running: usize,
+    /// Number of instances that run and pass their health checks.
+    pub healthy: usize,
     /// Number of instances that its definition asks for.
     pub wanted: u32,
     pub cause: ApplicationCause,
 }
 
-/// Reason why an application or a pod does not start.
+/// Reason why an application or a pod lacks healthy instances.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ApplicationCause {
@@ -56,9 +58,15 @@ pub enum ApplicationCause {
     /// Marathon's reasons against the agents' offers, with the numbers of agents.
     NoFittingOffer(Vec<(String, u32)>),
     NoOffer,
+    /// An instance can run only on this host, which has its persistent volume and makes no offer for it.
+    WaitsForVolume(String),
+    /// Mesos has lost the connection to the agent on this host.
+    Unreachable(String),
+    /// Instances are not healthy yet, and nothing has failed.
+    Starting,
 }
 
-/// Asks the leading Marathon which applications and pods do not start. Makes four requests.
+/// Asks the leading Marathon which applications and pods lack healthy instances. Makes four requests.
 ///
 /// # Errors
 /// Returns the reason if the master or its Marathon does not answer by `deadline`.
@@ -86,9 +94,10 @@ pub(crate) async fn read_problems(
     Ok(evaluate(&marathon.run_specs(deadline).await?, &queue, &scaling))
 }
 
-/// Lists the problems by id, after those that stop Marathon. `scaling` has the ids that deployments scale now.
+/// Lists the problems by id. Those that stop Marathon are first, and applications that only start are last. `scaling` has the ids
+/// that deployments scale now.
 fn evaluate(run_specs: &[RunSpec], queue: &Queue, scaling: &BTreeSet<String>) -> Vec<ApplicationProblem> {
-    use ApplicationCause::{MarathonStopped, NoFittingOffer, NoOffer, StopsMarathon};
+    use ApplicationCause::{MarathonStopped, NoFittingOffer, NoOffer, Starting, StopsMarathon};
     let is_long_ago = |time: Timestamp| queue.read_at.duration_since(time) >= OFFER_TIME;
     let is_overdue = |entry: &&QueueEntry| is_long_ago(entry.waits_since) && entry.delay.is_zero();
     let entries = queue.entries.iter().map(|entry| (entry.id.as_str(), entry)).collect::<BTreeMap<_, _>>();
@@ -103,19 +112,26 @@ fn evaluate(run_specs: &[RunSpec], queue: &Queue, scaling: &BTreeSet<String>) ->
             && scaling.contains(&spec.id)
             && spec.instances.len() < spec.wanted as usize
             && spec.changed_at.is_some_and(is_long_ago);
-        let cause = match entry.filter(is_overdue).map(|entry| (entry, group_by_without_number(entry))) {
-            Some((_, Some(field))) => StopsMarathon(field.to_owned()),
-            Some(_) if stopping.is_some() => stopped(),
-            Some((entry, _)) if !entry.declined.is_empty() => NoFittingOffer(entry.declined.clone()),
-            Some(_) => of_tasks.unwrap_or(NoOffer),
-            None if is_forgotten => stopped(),
-            None => of_tasks?,
+        let healthy = spec.instances.iter().filter(|instance| instance.is_ready).count();
+        let (overdue, lacks_instances) = (entry.filter(is_overdue), healthy < spec.wanted as usize);
+        let of_agents = agent_cause(spec, overdue).filter(|_| lacks_instances);
+        let cause = match (overdue.map(|entry| (entry, group_by_without_number(entry))), of_agents) {
+            (Some((_, Some(field))), _) => StopsMarathon(field.to_owned()),
+            (Some(_), _) if stopping.is_some() => stopped(),
+            (_, Some(cause)) => cause,
+            (Some((entry, _)), _) if !entry.declined.is_empty() => NoFittingOffer(entry.declined.clone()),
+            (Some(_), _) => of_tasks.unwrap_or(NoOffer),
+            (None, _) if is_forgotten => stopped(),
+            (None, _) => of_tasks.or(lacks_instances.then_some(Starting))?,
         };
         let running = spec.instances.iter().filter(|instance| instance.is_running).count();
-        Some(ApplicationProblem { kind: spec.kind, id: spec.id.clone(), running, wanted: spec.wanted, cause })
+        let (kind, id, wanted) = (spec.kind, spec.id.clone(), spec.wanted);
+        Some(ApplicationProblem { kind, id, running, healthy, wanted, cause })
     });
     let mut problems = problems.collect::<Vec<_>>();
-    problems.sort_by_cached_key(|problem| (!matches!(problem.cause, StopsMarathon(_)), problem.id.clone()));
+    problems.sort_by_cached_key(|problem| {
+        (!matches!(problem.cause, StopsMarathon(_)), problem.cause == Starting, problem.id.clone())
+    });
     problems
 }
 
@@ -124,6 +140,20 @@ fn group_by_without_number(entry: &QueueEntry) -> Option<&str> {
     let is_number = |value: &str| value == "inf" || value.parse::<i32>().is_ok_and(|number| number > 0);
     let found = entry.constraints.iter().find(|one| one.operator == "GROUP_BY" && !is_number(&one.value));
     found.filter(|_| entry.declined.is_empty()).map(|one| one.field.as_str())
+}
+
+/// Returns the agent that an instance waits for. `overdue` is the entry of the queue, if Marathon finds no offer.
+///
+/// Marathon keeps listing an instance with a volume at its agent. Other instances get another agent, if one has room.
+fn agent_cause(spec: &RunSpec, overdue: Option<&QueueEntry>) -> Option<ApplicationCause> {
+    let unreachable = spec.instances.iter().find(|instance| instance.is_unreachable);
+    if !spec.needs.is_resident {
+        return unreachable
+            .filter(|_| overdue.is_none())
+            .map(|one| ApplicationCause::Unreachable(one.host.clone()));
+    }
+    let ended = || spec.instances.iter().find(|instance| !instance.is_active && overdue.is_some());
+    unreachable.or_else(ended).map(|one| ApplicationCause::WaitsForVolume(one.host.clone()))
 }
 
 /// Returns what is wrong with the tasks that Marathon has launched.
@@ -178,6 +208,9 @@ impl ApplicationCause {
             Self::Ends => "ends",
             Self::NoFittingOffer(_) => "no_fitting_offer",
             Self::NoOffer => "no_offer",
+            Self::WaitsForVolume(_) => "waits_for_volume",
+            Self::Unreachable(_) => "unreachable",
+            Self::Starting => "starting",
         }
     }
 
@@ -202,6 +235,16 @@ impl ApplicationCause {
                 "`mesostack open` shows whether the agents have free resources, and whether another framework holds their offers; \
                  otherwise {NEW_LEADER}"
             ),
+            Self::WaitsForVolume(_) => {
+                "`mesostack heal` brings a lost agent back with its data disk. If the volume is lost for good, kill the instance \
+                 with `?wipe=true` at Marathon's API: it starts again with an empty volume"
+                    .to_owned()
+            }
+            Self::Unreachable(_) => {
+                "`mesostack heal` repairs the agent; the `unreachableStrategy` of the definition says when Marathon uses another one"
+                    .to_owned()
+            }
+            Self::Starting => "wait a moment; `mesostack apps` shows the healthy instances".to_owned(),
         }
     }
 }
@@ -230,6 +273,11 @@ impl fmt::Display for ApplicationCause {
                 write!(f, "no offer fits: {}", reasons.collect::<Vec<_>>().join(", "))
             }
             Self::NoOffer => f.write_str("Marathon has no offer for it"),
+            Self::WaitsForVolume(host) => write!(f, "an instance waits for its persistent volume on {host}"),
+            Self::Unreachable(host) => write!(f, "an instance is on {host}, which Mesos cannot reach"),
+            Self::Starting => {
+                f.write_str("instances are starting, or have not passed their health checks yet")
+            }
         }
     }
 }
@@ -252,18 +300,20 @@ fn reason_text(reason: &str) -> &str {
 
 impl fmt::Display for ApplicationProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { kind, id, running, wanted, cause } = self;
+        let Self { kind, id, running, healthy, wanted, cause } = self;
         let kind = if *kind == DefinitionKind::Pod { "pod" } else { "application" };
-        write!(f, "{kind} {id} ({running} of {wanted} running): {cause}")
+        let healthy = if healthy == running { String::new() } else { format!(", {healthy} healthy") };
+        write!(f, "{kind} {id} ({running} of {wanted} running{healthy}): {cause}")
     }
 }
 
 impl Serialize for ApplicationProblem {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut fields = serializer.serialize_struct("ApplicationProblem", 7)?;
+        let mut fields = serializer.serialize_struct("ApplicationProblem", 8)?;
         fields.serialize_field("id", &self.id)?;
         fields.serialize_field("kind", if self.kind == DefinitionKind::Pod { "pod" } else { "app" })?;
         fields.serialize_field("running", &self.running)?;
+        fields.serialize_field("healthy", &self.healthy)?;
         fields.serialize_field("wanted", &self.wanted)?;
         fields.serialize_field("cause", self.cause.name())?;
         fields.serialize_field("message", &self.to_string())?;

@@ -25,6 +25,10 @@ async fn problems(replies: &Value) -> Vec<ApplicationProblem> {
     read_problems(&marathon, Instant::now() + Duration::from_secs(5)).await.unwrap()
 }
 
+async fn causes(replies: &Value) -> Vec<ApplicationCause> {
+    problems(replies).await.into_iter().map(|problem| problem.cause).collect()
+}
+
 async fn messages(replies: &Value) -> Vec<String> {
     problems(replies).await.iter().map(ToString::to_string).collect()
 }
@@ -35,17 +39,20 @@ fn replies(text: &str) -> Value {
 
 /// `/good` runs, `/new` is one second old, and `/warming` and `/pod-warming` are in the grace period of their health checks.
 #[tokio::test(start_paused = true)]
-async fn each_cause_is_named_and_ordinary_deployments_are_not() {
+async fn each_cause_is_named_and_ordinary_deployments_come_last() {
     let mixed = replies(include_str!("mixed.json"));
     assert_eq!(
         messages(&mixed).await,
         [
             "application /crash (0 of 1 running): a task failed on 127.0.0.1: Command exited with status 7",
             "application /ends (0 of 1 running): its tasks end, and Marathon delays the next launch",
-            "application /ill (1 of 1 running): a task on 127.0.0.1 fails its health check",
+            "application /ill (1 of 1 running, 0 healthy): a task on 127.0.0.1 fails its health check",
             "pod /pod-crash (0 of 1 running): a task failed on 127.0.0.1: Command exited with status 5",
             "pod /pod-nowhere (0 of 1 running): no offer fits: a constraint is not met on 1 agent",
             "application /shop/big (0 of 1 running): no offer fits: too little memory on 1 agent",
+            "application /new (0 of 1 running): instances are starting, or have not passed their health checks yet",
+            "pod /pod-warming (1 of 1 running, 0 healthy): instances are starting, or have not passed their health checks yet",
+            "application /warming (1 of 1 running, 0 healthy): instances are starting, or have not passed their health checks yet",
         ]
     );
     assert!(!problems(&mixed).await.iter().any(ApplicationProblem::is_marathon_stopped));
@@ -77,7 +84,7 @@ async fn a_marathon_that_launches_nothing_is_found_after_the_removal_of_the_caus
     // Applications look the same while their deployment waits for those that they depend on.
     replies["deployments"] =
         json!([{ "currentActions": [{ "action": "ScaleApplication", "app": "/database" }] }]);
-    assert_eq!(problems(&replies).await, []);
+    assert_eq!(causes(&replies).await, [ApplicationCause::Starting, ApplicationCause::Starting]);
 }
 
 /// Returns the replies for `/crash` alone after a change, with an empty queue.
@@ -90,14 +97,14 @@ fn crash(change: impl FnOnce(&mut Value)) -> Value {
 
 #[tokio::test(start_paused = true)]
 async fn failures_before_a_change_do_not_count() {
-    assert_eq!(problems(&crash(|_| ())).await.len(), 1);
+    assert!(matches!(causes(&crash(|_| ())).await[..], [ApplicationCause::Failed(_)]));
     let scaled = |app: &mut Value| app["version"] = json!("2026-12-25T18:32:07Z");
-    assert_eq!(problems(&crash(scaled)).await, []);
+    assert_eq!(causes(&crash(scaled)).await, [ApplicationCause::Starting]);
     let mended = |app: &mut Value| {
         app["lastTaskFailure"]["timestamp"] = json!("2026-12-25T18:32:07Z");
         app["versionInfo"]["lastConfigChangeAt"] = json!("2026-12-25T18:32:06Z");
     };
-    assert_eq!(problems(&crash(mended)).await, []);
+    assert_eq!(causes(&crash(mended)).await, [ApplicationCause::Starting]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -110,6 +117,34 @@ async fn a_task_that_runs_again_is_named_only_soon_after_repeated_failures() {
         });
         assert_eq!(problems(&replies).await.len(), count, "{launches} launches, failed at {failed_at}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_instance_on_a_lost_agent_is_named_and_so_is_its_volume() {
+    let lost = |state: &str, volume: Value| {
+        crash(|app| {
+            (app["tasks"][0]["state"], app["lastTaskFailure"]) = (json!(state), Value::Null);
+            app["container"] = json!({ "volumes": [volume] });
+        })
+    };
+    let (host, persistent) = (|| "127.0.0.1".to_owned(), || json!({ "persistent": {} }));
+    assert_eq!(causes(&lost("TASK_UNREACHABLE", json!({}))).await, [ApplicationCause::Unreachable(host())]);
+    assert_eq!(
+        causes(&lost("TASK_UNREACHABLE", persistent())).await,
+        [ApplicationCause::WaitsForVolume(host())]
+    );
+
+    let mut ended = lost("TASK_KILLED", persistent());
+    assert_eq!(causes(&ended).await, [ApplicationCause::Starting]);
+    ended["queue"] = json!([replies(include_str!("mixed.json"))["queue"][3]]);
+    ended["queue"][0]["app"]["id"] = json!("/crash");
+    assert_eq!(causes(&ended).await, [ApplicationCause::WaitsForVolume(host())]);
+
+    let mut pod = replies(include_str!("mixed.json"))["pods"][2].clone();
+    pod["spec"]["volumes"] = json!([persistent()]);
+    pod["instances"][0]["containers"][0]["status"] = json!("TASK_UNREACHABLE");
+    (ended["apps"], ended["pods"]) = (json!([]), json!([pod]));
+    assert_eq!(causes(&ended).await, [ApplicationCause::WaitsForVolume(host())]);
 }
 
 #[test]
