@@ -55,6 +55,7 @@ pub(super) struct PodNeedsReply {
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct PortReply {
+    name: Option<String>,
     port: u16,
     host_port: Option<u16>,
 }
@@ -105,9 +106,27 @@ impl PodNeedsReply {
     pub(super) fn kills_oldest_first(&self) -> bool {
         self.scheduling.kill_selection == "OLDEST_FIRST"
     }
+
+    pub(super) fn endpoint_names(&self) -> impl Iterator<Item = &str> {
+        self.containers
+            .iter()
+            .flat_map(|one| &one.endpoints)
+            .map(|one| one.name.as_deref().unwrap_or_default())
+    }
 }
 
 impl AppNeedsReply {
+    /// Gives a task's ports to the ports of the definition. A mapping without `hostPort` gets none.
+    pub(super) fn defined_ports(&self, allocated: &[u16]) -> Vec<Option<u16>> {
+        let mut allocated = allocated.iter().copied();
+        match self.container.as_ref().map(|one| &one.port_mappings).filter(|mappings| !mappings.is_empty()) {
+            Some(mappings) => {
+                mappings.iter().map(|one| one.host_port.and_then(|_| allocated.next())).collect()
+            }
+            None => allocated.map(Some).collect(),
+        }
+    }
+
     pub(super) fn needs(self, labels: &BTreeMap<String, String>) -> Needs {
         let ContainerReply { port_mappings, volumes } = self.container.unwrap_or_default();
         let required = self.port_definitions.iter().filter(|_| self.require_ports).map(|one| one.port);

@@ -47,6 +47,8 @@ pub struct Instance {
     pub host: String,
     /// Ports of an application's task on the agent.
     pub ports: Vec<u16>,
+    /// The agent's port for each port of the definition, or for each endpoint of a pod. `None` for a port inside a container's network.
+    pub defined_ports: Vec<Option<u16>>,
     /// True if all its tasks run.
     pub is_running: bool,
     /// True if all its tasks start or run. Marathon also lists those that have ended, until it launches them again.
@@ -213,18 +215,20 @@ impl From<AppReply> for RunSpec {
             is_ready: task.is_ready(app.health_checks.len()),
             health: task.health_check_results.iter().map(HealthReply::health).max(),
             launches: launches(&task.id),
+            defined_ports: app.needs.defined_ports(&task.ports),
             id: task.id,
             agent_id: task.slave_id,
             host: task.host,
             ports: task.ports,
         });
+        let instances = instances.collect();
         Self {
             kind: DefinitionKind::App,
             id: app.id,
             needs: app.needs.needs(&app.labels),
             labels: app.labels,
             wanted: app.instances,
-            instances: instances.collect(),
+            instances,
             is_deploying: !app.deployments.is_empty(),
             changed_at: app.version,
             last_failure: failure.map(|failure| TaskFailure {
@@ -277,6 +281,14 @@ struct ContainerReply {
     status: String,
     container_id: String,
     conditions: Vec<ConditionReply>,
+    endpoints: Vec<EndpointReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct EndpointReply {
+    name: String,
+    allocated_host_port: Option<u16>,
 }
 
 #[derive(Default, Deserialize)]
@@ -312,8 +324,11 @@ impl From<PodReply> for RunSpec {
                 let conditions = containers.iter().flat_map(|container| &container.conditions);
                 // Without a report the value is "false" too.
                 let reported = conditions.filter(|one| one.reason == "health-reported-by-mesos");
+                let endpoints = || containers.iter().flat_map(|container| &container.endpoints);
+                let port = |name| endpoints().find(|one| one.name == name)?.allocated_host_port;
                 Instance {
                     id,
+                    defined_ports: pod.spec.needs.endpoint_names().map(port).collect(),
                     agent_id,
                     host: agent_hostname,
                     is_active: !containers.is_empty() && containers.iter().all(|one| is_active(&one.status)),
@@ -329,13 +344,14 @@ impl From<PodReply> for RunSpec {
                 }
             },
         );
+        let instances = instances.collect();
         Self {
             kind: DefinitionKind::Pod,
             id: pod.id,
             needs: pod.spec.needs.into(),
             labels: pod.spec.labels,
             wanted: pod.spec.scaling.map_or(1, |scaling| scaling.instances),
-            instances: instances.collect(),
+            instances,
             is_deploying: false,
             changed_at: pod.spec.version,
             last_failure,
@@ -383,6 +399,25 @@ mod tests {
         };
         assert_eq!(ids(json!({})), "321");
         assert_eq!(ids(json!({ "killSelection": "OLDEST_FIRST" })), "123");
+    }
+
+    #[test]
+    fn the_ports_of_an_instance_are_in_the_order_of_the_definition() {
+        let mappings = json!({ "portMappings": [{ "containerPort": 80 }, { "hostPort": 0 }] });
+        let ports = |container| {
+            app(json!({ "container": container, "tasks": [{ "ports": [31001] }] }))
+                .instances
+                .remove(0)
+                .defined_ports
+        };
+        assert_eq!((ports(mappings), ports(Value::Null)), (vec![None, Some(31001)], vec![Some(31001)]));
+        let allocated = json!([{ "name": "b", "allocatedHostPort": 31002 }, { "name": "a" }]);
+        let pod = json!({
+            "spec": { "containers": [{ "endpoints": [{ "name": "a" }, { "name": "b", "hostPort": 0 }] }] },
+            "instances": [{ "containers": [{ "endpoints": allocated }] }],
+        });
+        let pod = RunSpec::from(serde_json::from_value::<PodReply>(pod).unwrap());
+        assert_eq!(pod.instances[0].defined_ports, [None, Some(31002)]);
     }
 
     #[test]

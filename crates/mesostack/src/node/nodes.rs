@@ -1,6 +1,6 @@
 //! The engine's interface to nodes.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, net::SocketAddrV4, time::Duration};
 
 use async_trait::async_trait;
 use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
@@ -256,6 +256,11 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
 
     /// Returns the agents' unused resources, and Marathon's applications. Returns `None` if no master is leading.
     async fn workloads(&self, _: &[NodeEndpoint]) -> Option<Workloads> {
+        None
+    }
+
+    /// Returns for each address whether it accepts a TCP connection from a master. Returns `None` if no master could try.
+    async fn accept_connections(&self, _: &[NodeEndpoint], _: &[SocketAddrV4]) -> Option<Vec<bool>> {
         None
     }
 

@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    net::SocketAddrV4,
     time::Duration,
 };
 
@@ -33,6 +34,8 @@ use crate::config::Node;
 
 /// Largest number of simultaneous requests that move tasks.
 const MAX_CONCURRENT_REQUESTS: usize = 8;
+/// Largest number of simultaneous connections that check the ports of tasks.
+const MAX_CONCURRENT_CONNECTIONS: usize = 64;
 /// Pause before connecting again to a node that disconnected.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(300);
 
@@ -232,6 +235,20 @@ impl Nodes for SshNodes {
         let capacity =
             self.ask_leading_master(masters, |master, by| async move { master.capacity(by).await });
         Some(Workloads { capacity: capacity.await?, run_specs })
+    }
+
+    async fn accept_connections(
+        &self,
+        masters: &[NodeEndpoint],
+        addresses: &[SocketAddrV4],
+    ) -> Option<Vec<bool>> {
+        // A master whose gateway finds the leader is not cut off from the other nodes.
+        let master = self.gateway(masters, Instant::now() + MARATHON_TIMEOUT).await?;
+        let tries = addresses.iter().map(async |address| {
+            let (host, deadline) = (address.ip().to_string(), Instant::now() + ANSWER_TIMEOUT);
+            matches!(timeout_at(deadline, master.connect(&host, address.port())).await, Ok(Ok(_)))
+        });
+        Some(stream::iter(tries.collect::<Vec<_>>()).buffered(MAX_CONCURRENT_CONNECTIONS).collect().await)
     }
 
     async fn change_workloads(

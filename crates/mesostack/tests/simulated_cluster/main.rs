@@ -48,6 +48,7 @@ mod restore;
 mod rewritten_replies;
 mod roles;
 mod root_disks;
+mod routed_ports;
 mod sample;
 mod scheduler;
 #[cfg(test)]

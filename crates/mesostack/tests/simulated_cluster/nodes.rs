@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    net::SocketAddrV4,
     sync::{
         Arc, Mutex,
         atomic::{AtomicBool, Ordering},
@@ -354,6 +355,11 @@ impl Nodes for FakeNodes {
         sleep(Duration::from_millis(100)).await;
         (!self.leaderless.load(Ordering::Relaxed))
             .then(|| self.scheduler.lock().expect("no panic").workloads())
+    }
+
+    async fn accept_connections(&self, _: &[NodeEndpoint], addresses: &[SocketAddrV4]) -> Option<Vec<bool>> {
+        let scheduler = self.scheduler.lock().expect("no panic");
+        Some(addresses.iter().map(|address| scheduler.accepts(*address)).collect())
     }
 
     async fn drain_connections(&self, _: &[NodeEndpoint], tasks: &[String]) {

@@ -5,7 +5,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    net::Ipv4Addr,
+    net::{Ipv4Addr, SocketAddrV4},
     time::Duration,
 };
 
@@ -33,6 +33,8 @@ pub(crate) struct Scheduler {
     /// Every request with a multiple of this number fails, in turn before and after it is carried out. 0 for none.
     pub(crate) failing_requests: usize,
     requests: usize,
+    /// Agents on which no task accepts connections.
+    pub(crate) closed_agents: BTreeSet<String>,
     pub(crate) is_silent: bool,
 }
 
@@ -53,6 +55,8 @@ pub(crate) struct Application {
     /// True for the constraint `hostname:UNIQUE`.
     is_unique: bool,
     forbids_extra_instances: bool,
+    /// The labels of an application without a health check. Marathon calls its tasks ready at once.
+    unchecked: Option<BTreeMap<String, String>>,
     /// The fewest ready instances after a kill or a drain.
     pub(crate) fewest: u32,
     /// The number of launches.
@@ -71,6 +75,11 @@ struct Task {
 }
 
 impl Task {
+    fn port(&self) -> u16 {
+        let number = self.id.trim_start_matches("task-").parse::<usize>().expect("a number");
+        u16::try_from(number % 60_000).expect("a port")
+    }
+
     fn is_ready(&self) -> bool {
         self.agent.is_some() && self.ready_at.is_some_and(|at| at <= Instant::now())
     }
@@ -84,6 +93,7 @@ impl Application {
             wanted,
             is_unique,
             forbids_extra_instances,
+            unchecked: None,
             fewest: u32::MAX,
             launches: 0,
             tasks,
@@ -97,6 +107,12 @@ impl Application {
 
     pub(crate) fn without_extra_instances(self) -> Self {
         Self { forbids_extra_instances: true, ..self }
+    }
+
+    /// Removes the health check, and asks for a route in this group.
+    pub(crate) fn unchecked_in_group(self, group: &str) -> Self {
+        let labels = [("HAPROXY_GROUP", group), ("HAPROXY_0_VHOST", "web.example")];
+        Self { unchecked: Some(labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into()), ..self }
     }
 
     pub(crate) fn ready(&self) -> u32 {
@@ -194,7 +210,8 @@ impl Scheduler {
                 }
             }
             let application = self.applications.get_mut(&id).expect("it is listed");
-            application.is_deploying &= application.ready() < application.wanted;
+            application.is_deploying &=
+                application.unchecked.is_none() && application.ready() < application.wanted;
         }
     }
 
@@ -216,14 +233,16 @@ impl Scheduler {
             ports: Vec::new(),
             used_ports: Vec::new(),
         });
-        let instance = |task: &Task| {
+        let instance = |application: &Application, task: &Task| {
             let agent_id = self.agents[task.agent.as_ref()?].id.clone();
-            let (id, launches, is_ready) = (task.id.clone(), task.launches, task.is_ready());
+            let (id, launches, is_ready) =
+                (task.id.clone(), task.launches, task.is_ready() || application.unchecked.is_some());
             Some(Instance {
                 id,
                 agent_id,
                 launches,
                 is_ready,
+                defined_ports: vec![Some(task.port())],
                 is_running: true,
                 is_active: true,
                 ..Instance::default()
@@ -237,9 +256,9 @@ impl Scheduler {
         let run_specs = self.applications.iter().map(|(id, application)| RunSpec {
             kind: application.kind,
             id: id.clone(),
-            labels: BTreeMap::new(),
+            labels: application.unchecked.clone().unwrap_or_default(),
             wanted: application.wanted,
-            instances: application.tasks.iter().filter_map(instance).collect(),
+            instances: application.tasks.iter().filter_map(|task| instance(application, task)).collect(),
             is_deploying: application.is_deploying && application.kind == DefinitionKind::App,
             changed_at: None,
             last_failure: None,
@@ -253,6 +272,16 @@ impl Scheduler {
         });
         let capacity = Capacity { agents: agents.collect(), expects_agents: false };
         Workloads { capacity, run_specs: (!self.is_silent).then(|| run_specs.collect()) }
+    }
+
+    /// Returns true if a ready task has this address.
+    pub(crate) fn accepts(&self, address: SocketAddrV4) -> bool {
+        let is_open =
+            |name: &String| self.agents[name].address == *address.ip() && !self.closed_agents.contains(name);
+        let mut tasks = self.applications.values().flat_map(|application| &application.tasks);
+        tasks.any(|task| {
+            task.is_ready() && task.port() == address.port() && task.agent.as_ref().is_some_and(is_open)
+        })
     }
 
     pub(crate) fn change(&mut self, change: &WorkloadChange) -> ChangeOutcome {

@@ -8,6 +8,7 @@ mod departure;
 mod forecast;
 mod mover;
 mod room;
+mod routed_ports;
 #[cfg(test)]
 mod tests;
 

@@ -301,16 +301,16 @@ impl Mover {
         if is_away && !holds_up || has_instances && !is_raised && application.error.is_none() {
             application.since = now;
         }
+        let port = self.ports.awaited.get(&spec.id);
+        let port = port.map(|address| format!(" (a new task accepts no connections at {address})"));
         if application.is_judged && now >= application.since + self.time_limit && self.failure.is_none() {
             let (ready, goal, seconds) =
                 (application.ready(spec), application.goal(spec), self.time_limit.as_secs());
             let why = match (&application.error, &spec.last_failure) {
                 (Some(error), _) => format!("Marathon does not change {}: {error}", spec.id),
                 (None, failure) => {
-                    let failure = failure
-                        .as_ref()
-                        .map(|last| format!(" (last failure: {})", last.message))
-                        .unwrap_or_default();
+                    let failure = failure.as_ref().map(|last| format!(" (last failure: {})", last.message));
+                    let failure = port.clone().or(failure).unwrap_or_default();
                     format!(
                         "{} has {ready} of {} after {seconds} s{failure}",
                         spec.id,
@@ -338,10 +338,9 @@ impl Mover {
         }
         progress.is_placing |= application.awaits_placement(spec);
         if !has_instances || is_raised {
-            let (id, goal) = (&spec.id, application.goal(spec));
-            progress
-                .waits_for
-                .get_or_insert_with(|| format!("{id} to have {}", counted(goal, "healthy instance")));
+            let (goal, port) =
+                (counted(application.goal(spec), "healthy instance"), port.unwrap_or_default());
+            progress.waits_for.get_or_insert_with(|| format!("{} to have {goal}{port}", spec.id));
         }
         is_raised || application.error.is_some() && self.failure.is_none()
     }

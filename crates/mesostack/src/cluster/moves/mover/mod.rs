@@ -8,11 +8,17 @@ use std::{
     time::Duration,
 };
 
+use mesos::RunSpec;
 use tokio::time::Instant;
 
-use super::{applications::Application, room::address_of};
+use super::{
+    applications::Application,
+    room::address_of,
+    routed_ports::{RoutedPort, RoutedPorts},
+};
 use crate::{
-    cluster::record::MoveRecord,
+    cluster::record::{MoveRecord, application_digest},
+    config::Ingress,
     node::{ChangeOutcome, WorkloadChange, Workloads},
 };
 
@@ -56,6 +62,7 @@ pub(in crate::cluster) struct Mover {
     time_limit: Duration,
     departures: BTreeMap<Ipv4Addr, (Departure, Stage)>,
     applications: BTreeMap<String, Application>,
+    ports: RoutedPorts,
     /// The tags that have to exist before the requests are sent.
     records: BTreeSet<MoveRecord>,
     /// Agents that leave later. Tasks go there only if the others have no room.
@@ -79,6 +86,7 @@ impl Mover {
             time_limit,
             departures: BTreeMap::new(),
             applications: BTreeMap::new(),
+            ports: RoutedPorts::default(),
             records,
             outdated: BTreeSet::new(),
             steers_until: None,
@@ -179,6 +187,30 @@ impl Mover {
             self.blocked_since = None;
             self.applications.values_mut().for_each(|application| application.since = now);
         }
+    }
+
+    /// Lists the routed ports of instances without a health check that have not accepted a connection yet.
+    pub(in crate::cluster) fn ports_to_try(
+        &self,
+        workloads: &Workloads,
+        ingress: &Ingress,
+    ) -> Vec<RoutedPort> {
+        self.ports.unsettled(workloads, ingress)
+    }
+
+    /// Notes whether these ports accept connections. New instances count as ready only when theirs do.
+    pub(in crate::cluster) fn judge_ports(
+        &mut self,
+        run_specs: &mut [RunSpec],
+        answers: Vec<(RoutedPort, bool)>,
+    ) {
+        let is_raised = |id: &str| {
+            let own = application_digest(id);
+            self.records
+                .iter()
+                .any(|record| matches!(record, MoveRecord::Raised { application, .. } if *application == own))
+        };
+        self.ports.judge(run_specs, answers, is_raised);
     }
 
     /// Notes the answer to a request that [`Self::decide`] has returned for `workloads`.

@@ -23,6 +23,7 @@ use crate::{
     },
     config::{Node, Role},
     events::Work,
+    node::{NodeEndpoint, Nodes, Workloads},
 };
 
 /// The pause between two questions to Mesos and Marathon.
@@ -256,7 +257,10 @@ impl RunContext<'_> {
             return Ok(false);
         }
         let (nodes, masters) = (self.nodes()?, self.reachable_masters());
-        let workloads = nodes.workloads(&masters).await;
+        let mut workloads = nodes.workloads(&masters).await;
+        if let Some(workloads) = &mut workloads {
+            self.try_routed_ports(nodes, &masters, workloads).await;
+        }
         if self.engine.departures.is_closed() {
             // After a failure, new agents may never come.
             self.moves.mover().expect(BTreeSet::new(), Instant::now());
@@ -275,6 +279,23 @@ impl RunContext<'_> {
         }
         *asked_at = Some(Instant::now());
         Ok(true)
+    }
+
+    /// Connects to the routed ports of instances without a health check. If no master can, the applications count as unknown.
+    async fn try_routed_ports(&self, nodes: &dyn Nodes, masters: &[NodeEndpoint], workloads: &mut Workloads) {
+        let Some(ingress) = &self.desired.spec.ingress else { return };
+        let ports = self.moves.mover().ports_to_try(workloads, ingress);
+        let addresses = ports.iter().map(|port| port.address).collect::<Vec<_>>();
+        let accepted = match addresses.is_empty() {
+            true => Some(Vec::new()),
+            false => nodes.accept_connections(masters, &addresses).await,
+        };
+        match (&mut workloads.run_specs, accepted) {
+            (Some(run_specs), Some(accepted)) => {
+                self.moves.mover().judge_ports(run_specs, ports.into_iter().zip(accepted).collect());
+            }
+            (run_specs, _) => *run_specs = None,
+        }
     }
 
     /// Writes the tags of the mover's records. `prunes` removes the others. Returns false if they were right.
