@@ -43,8 +43,10 @@ pub(crate) use self::discovery::{
     suitable::{CLUSTER_SERVICES, build_services, network_offering_problem, zone_problem},
     unsuitable, zone_in_templates,
 };
-pub(crate) use self::moves::{Capacity, Verdict, Way, resources_of_other_frameworks};
-pub(crate) use self::planner::{plan_upgrade_tags, root_disk_obstacles, upgrade_target_remark};
+pub(crate) use self::moves::{Capacity, Verdict, Way, crowded, resources_of_other_frameworks};
+pub(crate) use self::planner::{
+    plan_spreading, plan_upgrade_tags, root_disk_obstacles, spread_after_replacement, upgrade_target_remark,
+};
 pub(crate) use self::record::{Record, Soak, builds, data_disks, host_name_of, tags_of, templates};
 pub(crate) use self::state::identity::node_of;
 pub use self::{

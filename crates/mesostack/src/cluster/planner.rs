@@ -48,6 +48,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cloudstack::Id;
 
 use self::ensemble::EnsembleState;
+pub(crate) use self::moves::{plan_spreading, spread_after_replacement};
 pub(super) use self::reasons::new_id_reason;
 pub(crate) use self::root_disks::root_disk_obstacles;
 pub(crate) use self::upgrade_tags::{plan_upgrade_tags, upgrade_target_remark};

@@ -11,7 +11,7 @@ use super::{
     check_obstacles,
 };
 use crate::{
-    cluster::{Applied, SavedPlan, plan_destruction},
+    cluster::{Applied, SavedPlan, plan_destruction, spread_after_replacement},
     events::Event,
 };
 
@@ -53,7 +53,9 @@ pub async fn preview(operation: &Operation<'_>, request: Request<'_>) -> Result<
         let plan = plan_destruction(&operation.desired, &observed);
         Planned::new(&operation.desired, observed, plan)
     } else {
-        operation.plan(&operation.desired, None).await?
+        let mut planned = operation.plan(&operation.desired, None).await?;
+        spread_after_replacement(&planned.desired, &planned.observed, &mut planned.plan);
+        planned
     };
     if let Some(saved) = request.saved {
         operation.inspect(&mut planned, request.destroy_volumes).await?;

@@ -122,6 +122,17 @@ impl TestCommand {
         }
     }
 
+    /// Returns the warnings of all runs.
+    pub(crate) fn warnings(&self) -> String {
+        let events = self.journals.events.lock().expect("no panic");
+        events
+            .iter()
+            .filter_map(
+                |event| if let Event::Warning { message } = event { Some(message.as_str()) } else { None },
+            )
+            .collect()
+    }
+
     /// Lists the finished steps of each journal of a run that succeeded.
     pub(crate) fn journals(&self) -> Vec<Vec<String>> {
         let (mut journals, mut steps) = (Vec::new(), Vec::new());

@@ -56,6 +56,7 @@ mod scheduler;
 mod scripted_http;
 mod services;
 mod speed;
+mod spread;
 mod stock_accounts;
 mod stopped_services;
 mod surge;

@@ -44,7 +44,7 @@ impl TestCluster {
     }
 
     /// Creates a cluster with 3 agents of 4 processors, a newer image, and a web server of one processor for each instance.
-    async fn with_web_servers(instances: u32) -> Self {
+    pub(crate) async fn with_web_servers(instances: u32) -> Self {
         let cluster = Self::with_upgrade_model(&file(3, 3)).await;
         cluster.build_newer_image("mesos-agent-3", "1.11.24").await;
         cluster.start_application("/web", Application::new(App, instances)).await;
@@ -52,7 +52,7 @@ impl TestCluster {
     }
 
     /// Asserts that the cluster has its three agents, and no tag of a move or a removal.
-    async fn assert_nothing_is_pending(&self) {
+    pub(crate) async fn assert_nothing_is_pending(&self) {
         let (.., observed) = self.plan(&self.client(), file(3, 3)).await;
         assert_eq!(observed.machines.len(), 3 + 3);
         let tags = observed.network.expect("a network").tags;
@@ -67,7 +67,7 @@ impl TestCluster {
     }
 
     /// Runs an upgrade of the cluster of [`Self::with_web_servers`].
-    async fn upgrade_with(&self, moves: MoveOptions, options: Options) -> miette::Result<()> {
+    pub(crate) async fn upgrade_with(&self, moves: MoveOptions, options: Options) -> miette::Result<()> {
         let command = TestCommand::of(self);
         let mut operation = command.operation(self, self.client(), &file(3, 3));
         operation.desired = operation.desired.with_moves(moves);

@@ -35,6 +35,8 @@ pub(crate) struct Scheduler {
     requests: usize,
     /// Agents on which no task accepts connections.
     pub(crate) closed_agents: BTreeSet<String>,
+    /// True if the first agent with room gets each instance, as the first offer does in Marathon.
+    pub(crate) fills_agents: bool,
     pub(crate) is_silent: bool,
 }
 
@@ -115,6 +117,11 @@ impl Application {
         Self { unchecked: Some(labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into()), ..self }
     }
 
+    /// Counts the agents that have its tasks.
+    pub(crate) fn agents(&self) -> usize {
+        self.tasks.iter().filter_map(|task| task.agent.as_ref()).collect::<BTreeSet<_>>().len()
+    }
+
     pub(crate) fn ready(&self) -> u32 {
         self.tasks.iter().filter(|task| task.is_ready()).map(|_| 1).sum()
     }
@@ -187,10 +194,9 @@ impl Scheduler {
                 let open = self.agents.iter().filter(|(name, agent)| {
                     !agent.deactivated && self.tasks_on(name) < PROCESSORS && !is_taken(name)
                 });
-                let agent = open
-                    .map(|(name, _)| name)
-                    .zip(0..)
-                    .min_by_key(|(name, at)| (self.tasks_on(name), (at + self.ids) % 3));
+                let agent = open.map(|(name, _)| name).zip(0..).min_by_key(|(name, at)| {
+                    if self.fills_agents { (0, *at) } else { (self.tasks_on(name), (at + self.ids) % 3) }
+                });
                 let agent = agent.map(|(name, _)| name.clone());
                 self.ids += 1;
                 let application = self.applications.get_mut(&id).expect("it is listed");
@@ -253,12 +259,23 @@ impl Scheduler {
             operator: "UNIQUE".to_owned(),
             value: String::new(),
         };
+        let youngest_first = |application: &Application| {
+            let mut tasks = application.tasks.clone();
+            if application.kind == DefinitionKind::Pod {
+                tasks.sort_by_key(|task| task.ready_at);
+                tasks.reverse();
+            }
+            tasks
+        };
         let run_specs = self.applications.iter().map(|(id, application)| RunSpec {
             kind: application.kind,
             id: id.clone(),
             labels: application.unchecked.clone().unwrap_or_default(),
             wanted: application.wanted,
-            instances: application.tasks.iter().filter_map(|task| instance(application, task)).collect(),
+            instances: youngest_first(application)
+                .iter()
+                .filter_map(|task| instance(application, task))
+                .collect(),
             is_deploying: application.is_deploying && application.kind == DefinitionKind::App,
             changed_at: None,
             last_failure: None,

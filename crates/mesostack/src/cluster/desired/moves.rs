@@ -30,6 +30,11 @@ impl MoveOptions {
         self.extra_agents.iter().map(|(number, group)| (*number, group.as_deref()))
     }
 
+    /// Returns true if applications are spread at the end. Extra agents have to leave first.
+    pub(crate) fn spreads(&self) -> bool {
+        !self.allows_outage && self.extra_agents.is_empty()
+    }
+
     pub(crate) fn is_extra(&self, node: NodeName) -> bool {
         node.role == Role::Agent && self.extra_agents.contains_key(&node.number)
     }

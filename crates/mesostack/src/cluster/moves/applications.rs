@@ -33,6 +33,8 @@ pub(super) struct Application {
     pub(super) is_recovering: bool,
     /// The agent whose return gives it its instances again.
     pub(super) awaited_agent: Option<Ipv4Addr>,
+    /// True once it had extra instances to be spread. Wherever they have ended up, that is not repeated.
+    pub(super) was_spread: bool,
     /// The answer to the last request, if that has failed.
     pub(super) error: Option<String>,
 }
@@ -46,6 +48,7 @@ impl Application {
             ended: BTreeSet::new(),
             is_recovering: false,
             awaited_agent: None,
+            was_spread: false,
             error: None,
         }
     }

@@ -9,11 +9,13 @@ mod forecast;
 mod mover;
 mod room;
 mod routed_ports;
+mod spread;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use self::departure::{Capacity, Verdict, Way, resources_of_other_frameworks};
 pub use self::forecast::{InstanceLoss, LossCause};
+pub(crate) use self::spread::{Crowded, crowded};
 pub(super) use self::{
     forecast::{empty_copy, forecast, take_back},
     mover::{Departure, MoveFailure, Mover},

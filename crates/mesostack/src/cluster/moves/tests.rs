@@ -145,3 +145,34 @@ fn records_are_read_from_their_tags() {
         assert_eq!(record.tag(), (key, value));
     }
 }
+
+#[test]
+fn an_application_is_crowded_only_if_it_may_run_on_another_agent_with_room() {
+    let count = |room: f64, spec: RunSpec| {
+        let capacity = mesos::Capacity { agents: agents(&[("a", 4.0), ("b", room)]), expects_agents: false };
+        let instances =
+            spec.instances.iter().map(|one| Instance { is_running: true, ..one.clone() }).collect();
+        super::crowded(&crate::node::Workloads {
+            capacity,
+            run_specs: Some(vec![RunSpec { instances, ..spec }]),
+        })
+        .len()
+    };
+    let with = |change: fn(&mut Needs)| {
+        let mut spec = web(&[1, 1], &[]);
+        change(&mut spec.needs);
+        spec
+    };
+    assert_eq!(count(1.0, web(&[1, 1], &[])), 1);
+    assert_eq!(count(0.5, web(&[1, 1], &[])), 0);
+    for spec in [
+        web(&[1], &[]),
+        web(&[1, 1, 2], &[]),
+        web(&[1, 1], &["rack", "IS", "a"]),
+        web(&[1, 1], &["hostname", "CLUSTER"]),
+        with(|needs| needs.is_resident = true),
+        with(|needs| needs.roles = vec!["web".to_owned()]),
+    ] {
+        assert_eq!(count(4.0, spec.clone()), 0, "{spec:?}");
+    }
+}

@@ -20,6 +20,7 @@ mod agents {
     pub(super) mod move_tasks;
     mod new_id;
     pub(super) mod replace_agent;
+    pub(super) mod spread;
     mod volumes;
 
     use super::{Action, Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult, wait::Wait};
@@ -272,6 +273,7 @@ steps! {
     agents::replace_agent => RenewHostKey,
     agents::replace_agent => Return,
     agents::move_tasks => RestoreInstances,
+    agents::spread => SpreadInstances,
     masters::marathon => SwitchMarathon,
 }
 

@@ -4,7 +4,7 @@ use miette::Result;
 
 use super::{Confirmed, Planned};
 use crate::{
-    cluster::{Applied, Desired, RequestedChanges},
+    cluster::{Action, Applied, Desired, RequestedChanges, plan_spreading},
     config::{Node, NodeName},
 };
 
@@ -41,6 +41,13 @@ impl Confirmed<'_> {
         let remove = desired.changes.remove.clone();
         let first = RequestedChanges { only: Some(only.collect()), remove, ..RequestedChanges::default() };
         reach(&desired.with_extra_agents(extra_agents).with_changes(first)).await?;
-        with_extra_agents(desired, extra_agents, |text| self.operation.command.note(text), reach).await
+        let applied =
+            with_extra_agents(desired, extra_agents, |text| self.operation.command.note(text), reach).await?;
+        if plan.steps.iter().any(|step| matches!(step.action, Action::SpreadInstances(_))) {
+            let observed = self.operation.observe(desired).await?;
+            let plan = plan_spreading(desired, &observed);
+            self.apply(Planned::new(desired, observed, plan)).await?;
+        }
+        Ok(applied)
     }
 }

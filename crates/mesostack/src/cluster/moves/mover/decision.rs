@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use mesos::{AgentCapacity, Amounts, Instance, RunSpec};
+use mesos::{AgentCapacity, Amounts, DefinitionKind, Instance, RunSpec};
 use tokio::time::Instant;
 
 use super::{MoveFailure, Mover, Stage};
@@ -16,6 +16,7 @@ use crate::{
             applications::{Application, PLACEMENT_TIMEOUT},
             forecast::is_unmovable,
             room::{Move, Room, address_of, by_id, largest_first},
+            spread::{half_of_one_agent, stays_spread},
         },
         record::{MoveRecord, application_digest},
     },
@@ -27,8 +28,8 @@ use crate::{
 const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An answer, with the lookups that a decision needs.
-struct View<'a> {
-    agents: &'a [AgentCapacity],
+pub(super) struct View<'a> {
+    pub(super) agents: &'a [AgentCapacity],
     by_id: &'a HashMap<&'a str, &'a AgentCapacity>,
     /// The applications and pods, with the largest instances first.
     run_specs: Vec<&'a RunSpec>,
@@ -259,7 +260,13 @@ impl Mover {
             let is_moving = |one: &&Instance| {
                 view.address(one).and_then(|agent| self.stage(agent)) == Some(Stage::Moving)
             };
-            let leaving = application.active(spec).filter(is_moving).collect::<Vec<_>>();
+            let spreads = self.spreading.contains(&spec.id);
+            application.was_spread |= spreads && own < spec.wanted;
+            let mut leaving = match spreads && !application.was_spread {
+                true => half_of_one_agent(application.active(spec)),
+                false => application.active(spec).filter(|_| self.spreading.is_empty()).collect(),
+            };
+            leaving.retain(is_moving);
             let is_back =
                 application.awaited_agent.is_some_and(|agent| self.stage(agent) < Some(Stage::Free));
             application.is_judged |= own < spec.wanted;
@@ -325,8 +332,12 @@ impl Mover {
             view.by_id.get(one.agent_id.as_str()).is_some_and(|agent| agent.agent.deactivated)
         };
         let is_closed = |one: &Instance| view.address(one).is_some_and(|agent| self.is_closed(agent));
+        let is_spread_pod = spec.kind == DefinitionKind::Pod
+            && self.spreading.contains(&spec.id)
+            && stays_spread(&application.active(spec).collect::<Vec<_>>(), is_closed);
         match (has_instances, is_raised) {
             (true, true) => progress.lowerings.push(match self.has_stage(Stage::Moving) {
+                _ if is_spread_pod => application.lower(spec, own, |_| false),
                 true => application.lower(spec, own, is_closed),
                 false => application.lower(spec, own, is_deactivated),
             }),
@@ -371,6 +382,10 @@ impl Mover {
         let is_short = reserve(if steers { &mut preferred } else { &mut room }) != moves;
         let (mut starts, mut unplaced) = (Vec::new(), Vec::new());
         for ((spec, leaving), moved) in progress.to_move.iter().zip(moves) {
+            // An application rather stays on one agent than loses an instance.
+            if moved.extra == 0 && !self.spreading.is_empty() {
+                continue;
+            }
             if progress.waits_for.is_none() && self.is_unmovable(view, (spec, leaving), moved) {
                 self.fail(MoveFailure::NoRoom(spec.id.clone()), view.now);
                 return (Vec::new(), Vec::new());
@@ -401,36 +416,6 @@ impl Mover {
         let was_complete =
             self.applications.get(&spec.id).is_some_and(|application| application.fewer.is_none());
         was_complete && is_unmovable(spec, moved, leaving.iter().all(returns))
-    }
-
-    /// Returns the requests that deactivate the agents that leave, and that reactivate the others.
-    fn switch_agents(&mut self, view: &View<'_>, is_busy: bool) -> Vec<WorkloadChange> {
-        let (mut switches, mut deactivated) = (Vec::new(), BTreeSet::new());
-        for (agent, address) in
-            view.agents.iter().filter_map(|agent| Some((&agent.agent, address_of(agent)?)))
-        {
-            let record = MoveRecord::Deactivated(address);
-            let is_avoided = self.steers_until.is_some() && self.outdated.contains(&address);
-            let takes_no_task = self.is_closed(address) || is_avoided;
-            if self.stage(address) == Some(Stage::Away) {
-                continue;
-            }
-            if takes_no_task && is_busy && agent.takes_tasks() {
-                switches.push(WorkloadChange::Deactivate(agent.id.clone()));
-                self.records.insert(record);
-                deactivated.insert(address);
-            } else if agent.deactivated && self.records.contains(&record) {
-                switches.extend((!takes_no_task).then(|| WorkloadChange::Reactivate(agent.id.clone())));
-                deactivated.insert(address);
-            }
-        }
-        // The next move may need the same tags.
-        if !is_busy {
-            self.records.retain(
-                |record| !matches!(record, MoveRecord::Deactivated(agent) if !deactivated.contains(agent)),
-            );
-        }
-        switches
     }
 
     /// Frees the moving agents. Instances without a place end with their agent, but those of one application on one agent at a time.

@@ -1,6 +1,7 @@
 //! The moves of a run: from each answer of Mesos and Marathon to the next requests, and to the agents that may be drained.
 
 mod decision;
+mod switches;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,6 +13,7 @@ use mesos::RunSpec;
 use tokio::time::Instant;
 
 use super::{
+    Crowded,
     applications::Application,
     room::address_of,
     routed_ports::{RoutedPort, RoutedPorts},
@@ -67,6 +69,8 @@ pub(in crate::cluster) struct Mover {
     records: BTreeSet<MoveRecord>,
     /// Agents that leave later. Tasks go there only if the others have no room.
     outdated: BTreeSet<Ipv4Addr>,
+    /// The applications to spread. While there are some, the agents that depart stay, and only half of these instances leave them.
+    spreading: BTreeSet<String>,
     /// The time until which the outdated agents stay deactivated.
     steers_until: Option<Instant>,
     /// Agents that this run creates, with the time until which their room is awaited.
@@ -89,6 +93,7 @@ impl Mover {
             ports: RoutedPorts::default(),
             records,
             outdated: BTreeSet::new(),
+            spreading: BTreeSet::new(),
             steers_until: None,
             coming: (BTreeSet::new(), now),
             blocked_since: None,
@@ -121,6 +126,15 @@ impl Mover {
         {
             self.departures.insert(agent, (departure, Stage::Waiting));
         }
+    }
+
+    /// Begins to move half of the instances of these applications from their agents, which are free afterwards. No other departure may
+    /// be under way.
+    pub(in crate::cluster) fn spread(&mut self, crowded: &[Crowded], now: Instant) {
+        self.resume(now);
+        self.spreading = crowded.iter().map(|one| one.id.clone()).collect();
+        let moving = (Departure { returns: true, is_marked: false }, Stage::Moving);
+        self.departures.extend(crowded.iter().map(|one| (one.agent, moving)));
     }
 
     /// Lets an agent stay, or counts it as being back.

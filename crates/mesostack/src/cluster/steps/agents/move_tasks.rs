@@ -214,7 +214,7 @@ impl RunContext<'_> {
 
     /// Lowers raised numbers and reactivates agents. An application first has its time to become ready, and then that to shrink.
     /// The steps of other agents may go on with that, but not with the reactivation of the agent that is `kept`.
-    async fn take_back_moves(&self, work: &Work, kept: Option<Ipv4Addr>) -> Result<(), StepError> {
+    pub(super) async fn take_back_moves(&self, work: &Work, kept: Option<Ipv4Addr>) -> Result<(), StepError> {
         let phases = if self.moves.mover().failure().is_some() { 1 } else { 2 };
         let until = Instant::now() + phases * self.engine.limits.health;
         let record = kept.map(MoveRecord::Deactivated);
@@ -226,7 +226,7 @@ impl RunContext<'_> {
     }
 
     /// Carries out the mover's decisions until `has_ended`.
-    async fn follow_moves(
+    pub(super) async fn follow_moves(
         &self,
         work: &Work,
         agent: Option<&Node>,

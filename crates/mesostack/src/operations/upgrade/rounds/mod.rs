@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use cloudstack::{Client, Id, is_same_name};
 use serde::Serialize;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use self::marathon_instances::Switches;
 use super::{Batch, Command, Error, MarathonChange, Options, Upgrade, list};
@@ -253,12 +253,27 @@ impl<C: Command> Rounds<'_, C> {
                 false => self.next_batch(&observed, &upgrade).await?,
             };
             let Some(batch) = batch else {
+                self.spread_applications(observed).await?;
                 let cluster = self.desired.cluster().to_owned();
                 return Ok(Upgraded { cluster, image: upgrade.image, replaced });
             };
             self.replace(observed, &upgrade, &batch, volume_loss).await?;
             replaced.extend(batch.nodes.iter().copied());
         }
+    }
+
+    /// Spreads the applications that are on one agent. An upgrade without nodes to replace does so too: it may continue a killed one.
+    async fn spread_applications(&self, observed: Observed) -> Result<(), C::Error> {
+        let (true, Ok(nodes)) = (self.desired.moves.spreads(), self.command.nodes()) else { return Ok(()) };
+        let masters = self.masters(&observed)?;
+        let asking = async { Ok(timeout(HEALTH_TIMEOUT, nodes.workloads(&masters)).await.ok().flatten()) };
+        let workloads = self.command.read(self.command.deadline(2 * HEALTH_TIMEOUT), asking).await?;
+        // The step asks again if there was no answer, and warns.
+        if workloads.is_some_and(|known| known.run_specs.is_some() && cluster::crowded(&known).is_empty()) {
+            return Ok(());
+        }
+        let plan = cluster::plan_spreading(self.desired, &observed);
+        self.command.apply(self.desired, observed, &plan).await
     }
 
     /// Does what an apply would do. A master that it creates runs no new version of Marathon beside several old ones.
