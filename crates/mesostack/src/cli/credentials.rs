@@ -152,7 +152,7 @@ async fn read(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
     run.within(TIMEOUT, read_from_masters(run)).await
 }
 
-/// Reads the cluster's secrets from the first master that answers.
+/// Reads the cluster's secrets from the first master that answers and has the present logins.
 async fn read_from_masters(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
     let (cluster, observed) = Cluster::open_existing(run).await?;
     let Some(protection) = observed.protection() else {
@@ -161,7 +161,10 @@ async fn read_from_masters(run: &Run) -> miette::Result<(Output, Protection, Sec
     };
     let output = cluster::output(&cluster.desired, &observed).ok_or_else(|| cluster.no_address())?;
     let nodes = cluster.nodes()?;
-    let masters = cluster.inventory(&observed).masters()?;
+    let mut masters = cluster.inventory(&observed).masters()?;
+    masters.retain(|at| {
+        !observed.has_outdated_logins(&format!("{}-{}", cluster.spec().cluster.name, at.node.name()))
+    });
     let mut problem = None;
     for master in &masters {
         let deadline = tokio::time::Instant::now() + TIMEOUT / 4;

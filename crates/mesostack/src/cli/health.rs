@@ -139,6 +139,7 @@ impl<'a> HealthReader<'a> {
         let unexpected =
             unexpected.map(|name| Problem { node: None, cause: Cause::UnexpectedAgent(name.clone()) });
         let warnings = condition_problems(&conditions.all).into_iter().chain(conditions.stopped.clone());
+        let warnings = warnings.chain(cluster.inventory(observed).outdated_logins());
         let warnings = warnings.chain(image_problem(name, observed)).chain(unexpected).collect();
         let mut notes = observed.masters_on_one_host(name);
         notes.extend(ingress);

@@ -6,6 +6,7 @@
 //! everything in place. A running router accepts rules at any time but while it restarts; there each new
 //! machine starts as soon as it is ready.
 
+mod absent_masters;
 mod adopted_nodes;
 mod adopted_rules;
 mod adoption;
@@ -90,6 +91,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     let ensemble_state = EnsembleState::of(desired, observed);
     ensemble::check(desired, observed, (&machines.blocked, &ensemble_state), &mut obstacles);
     limited::check(desired, observed, &mut obstacles);
+    absent_masters::check(desired, observed, &mut obstacles);
     ensemble::check_fewer(desired, observed, (&machines, &ensemble_state), &mut obstacles);
     ensemble::remove_others_at_once(desired, &mut machines, &ensemble_state);
     check_key_pair_name(desired, observed, &machines, &mut obstacles);
@@ -155,6 +157,7 @@ fn add_steps(
     delete_duplicate_networks(desired, observed, plan);
     let mut before =
         Prerequisites { network: network_steps(desired, observed, plan), ..Prerequisites::default() };
+    absent_masters::exclude(desired, observed, &before.network, plan);
     // No master may start while a group of another type has it.
     let ungrouped = affinity_group::delete_step((desired, observed), machines, plan);
     before.network.extend(ungrouped);

@@ -9,7 +9,7 @@ use super::{ErrorContext, Services, UserError, check_machines_are_real};
 use crate::{
     cluster::{Desired, MachineState, Observed, VirtualMachine, has_lost_masters},
     config::{Node, Role},
-    node::{self, Absence, Members, NodeEndpoint, Status},
+    node::{self, Absence, Cause, Members, NodeEndpoint, Problem, Status},
 };
 
 /// Largest number of agents whose conditions are always read.
@@ -96,6 +96,16 @@ impl<'a> Inventory<'a> {
             Some((node.name(), absence))
         });
         absent.collect()
+    }
+
+    /// Lists the masters that have missed the removal of a login. They do not make the cluster unhealthy.
+    pub fn outdated_logins(self) -> Vec<Problem> {
+        let spec = &self.desired.spec;
+        let masters = spec
+            .masters()
+            .into_iter()
+            .filter(|one| self.observed.has_outdated_logins(&node::host_name(spec, one)));
+        masters.map(|master| Problem::of(&master.name(), Cause::LoginsOutdated)).collect()
     }
 
     /// Reads the health of the cluster from the masters.

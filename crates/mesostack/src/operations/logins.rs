@@ -1,18 +1,24 @@
 //! Adds and removes named logins.
 //!
 //! All masters get the new secrets first. Then a tag names their number of changes, so that a plan configures each master.
+//!
+//! A removal does not wait for masters that are down. Before anything else changes, each of them gets a tag and leaves the load balancer
+//! rules of the gateways. So it gets no public request when it returns, until a later plan has set it up.
 
 use futures::future::try_join_all;
 use miette::Result;
 use serde_json::json;
+use tokio::time::Instant;
 
 use super::{
-    ErrorContext, OBSERVE_TIMEOUT, Operation, Planned, Repairs, UserError,
+    ErrorContext, HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, Planned, Repairs, UserError,
     change::{Confirmed, Proposal},
     protect::{self, APPLY_FIRST, Change, after_plan, change_state, protection_of},
 };
 use crate::{
-    cluster::Observed,
+    cluster::{Desired, Observed, RequestedChanges},
+    config::{NodeName, Role},
+    node::{self, NodeEndpoint},
     protection::{LoginKind, LoginName, Protection, Secrets},
 };
 
@@ -57,7 +63,12 @@ impl LoginChange {
 /// The change was refused, or did not finish. The same change continues it.
 pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> Result<Option<bool>> {
     let changing = operation.run(async |operation| {
-        let mut planned = plan(operation).await?;
+        let observed = operation.observe(&operation.desired).await?;
+        let desired = match change {
+            LoginChange::Add(..) => operation.desired.clone(),
+            LoginChange::Remove(_) => without_absent_masters(operation, &observed).await?,
+        };
+        let mut planned = plan(operation, &desired, observed)?;
         let current = protection_of(&planned);
         if !current.required.password && matches!(change, LoginChange::Add(..)) {
             let help = "remove `password = false` from [security], and run `mesostack apply --secure`";
@@ -71,7 +82,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
             return Err(UserError::new(message, help).into());
         }
         operation.check(&mut planned, APPLY_FIRST).await?;
-        let (secrets, plan) = (read_secrets(operation, &planned.observed).await?, &planned.plan);
+        let (secrets, plan) = (read_secrets(operation, &planned).await?, &planned.plan);
         let is_unknown = matches!(change, LoginChange::Remove(name) if secrets.logins.get(name).is_none());
         let logins = change.apply_to(secrets)?.logins.changes();
         // An interrupted change has saved the secrets without their tag, or has not configured all masters.
@@ -85,7 +96,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
         ];
         let restarts =
             restarts.into_iter().filter_map(|(what, restarts)| restarts.then_some(what)).collect::<Vec<_>>();
-        let effects = after_plan(
+        let mut effects = after_plan(
             plan,
             &match restarts.is_empty() {
                 _ if is_unknown => "An interrupted change of the masters is finished.".to_owned(),
@@ -97,6 +108,10 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
                 ),
             },
         );
+        let absent = desired.changes.absent_masters.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
+        if !absent.is_empty() && logins.frameworks != current.logins.frameworks {
+            effects += &format!(" Without {absent}, the registry of Mesos can lack its quorum during each restart.");
+        }
         if operation.command.is_dry_run() {
             let fields = json!({ "cluster": plan.cluster, "changes": !restarts.is_empty(), "plan": plan });
             operation.show("logins", &fields, &effects)?;
@@ -106,6 +121,12 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
         }
         Ok(Proposal::ask(format!("{effects}\nContinue?"), planned, async move |confirmed, planned| {
             carry_out(confirmed, planned, change).await?;
+            if !absent.is_empty() {
+                confirmed.operation.command.note(&format!(
+                    "the change has not reached {absent}. A master that has missed it gets no public requests for Mesos and Marathon, \
+                     but knows the earlier logins inside the cluster's network. `mesostack heal` or `mesostack apply` sets it up again"
+                ));
+            }
             if is_unknown {
                 confirmed.operation.command.note("the interrupted change is finished");
             }
@@ -118,15 +139,16 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
 async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned, change: &LoginChange) -> Result<()> {
     let (operation, mut repairs) = (confirmed.operation, Repairs::default());
     while repairs.needs(&planned.plan)? {
+        let desired = planned.desired.clone();
         confirmed.apply(planned).await?;
-        planned = plan(operation).await?;
+        planned = plan(operation, &desired, operation.observe(&desired).await?)?;
     }
     // The repairs can have added passwords.
-    let secrets = change.apply_to(read_secrets(operation, &planned.observed).await?)?;
+    let secrets = change.apply_to(read_secrets(operation, &planned).await?)?;
     let current = protection_of(&planned);
     let next = Protection { revision: current.revision + 1, logins: secrets.logins.changes(), ..current };
     if next.logins != current.logins {
-        save_secrets(operation, &planned.observed, &secrets).await?;
+        save_secrets(operation, &planned, &secrets).await?;
         change_state(confirmed, planned, next).await?;
     }
     Ok(())
@@ -134,18 +156,56 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned, change: &Log
 
 /// Returns the plan that `apply` would make. Logins need what new passwords need: passwords, and no interrupted change of the
 /// measures.
-async fn plan(operation: &Operation<'_>) -> Result<Planned> {
-    protect::plan(operation, Change::NewPasswords { all: false }).await
+fn plan(operation: &Operation<'_>, desired: &Desired, observed: Observed) -> Result<Planned> {
+    protect::checked(
+        operation,
+        Planned::with_image(desired, observed, None),
+        Change::NewPasswords { all: false },
+    )
 }
 
-/// Asks all masters, and returns the secrets with the newest logins.
-async fn read_secrets(operation: &Operation<'_>, observed: &Observed) -> Result<Secrets> {
-    let (masters, nodes) = (operation.inventory(observed).masters()?, operation.nodes()?);
+/// Limits the command to the masters that have their vote, if they are most but not all. Otherwise it changes the whole cluster.
+async fn without_absent_masters(operation: &Operation<'_>, observed: &Observed) -> Result<Desired> {
+    let existing = operation.desired.existing(observed);
+    let (spec, inventory) = (&existing.spec, operation.inventory(observed));
+    let runs = |master: &_| observed.runs(&node::host_name(spec, master));
+    let running =
+        spec.masters().into_iter().filter(runs).filter_map(|master| inventory.endpoint(master).ok());
+    let (running, nodes) = (running.collect::<Vec<_>>(), operation.nodes()?);
+    let asking = async { Ok(nodes.status(&running, &[], Instant::now() + HEALTH_TIMEOUT).await) };
+    let status = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
+    let (present, absent): (Vec<_>, Vec<_>) =
+        spec.masters().into_iter().partition(|master| status.missing_for_vote(&master.name()).is_none());
+    if absent.is_empty() || present.len() < usize::from(spec.quorum()) {
+        return Ok(operation.desired.clone());
+    }
+    let only =
+        Some(present.iter().map(|master| NodeName { role: Role::Master, number: master.number }).collect());
+    let absent_masters = absent.iter().map(|master| node::host_name(spec, master)).collect();
+    Ok(existing.with_changes(RequestedChanges { only, absent_masters, ..RequestedChanges::default() }))
+}
+
+/// Returns the masters that the command changes, without those whose logins are outdated.
+fn masters(
+    operation: &Operation<'_>,
+    Planned { desired, observed, .. }: &Planned,
+) -> Result<Vec<NodeEndpoint>> {
+    let mut masters = desired.spec.masters();
+    masters.retain(|one| {
+        desired.changes.include(one) && !observed.has_outdated_logins(&node::host_name(&desired.spec, one))
+    });
+    operation.inventory(observed).existing_endpoints(masters)
+}
+
+/// Asks the masters, and returns the secrets with the newest logins.
+async fn read_secrets(operation: &Operation<'_>, planned: &Planned) -> Result<Secrets> {
+    let (masters, nodes) = (masters(operation, planned)?, operation.nodes()?);
     let deadline = operation.time_budget.step_deadline(OBSERVE_TIMEOUT);
     let reading = async {
         let texts = try_join_all(masters.iter().map(|master| nodes.read_secrets(master, deadline))).await;
-        let texts =
-            texts.context("a change of the logins needs all masters; `mesostack heal` repairs them")?;
+        let texts = texts.context(
+            "a new login needs all masters, and a removal needs most; `mesostack heal` repairs them",
+        )?;
         let all = texts.iter().flatten().map(Secrets::parse).collect::<Result<Vec<_>, _>>();
         let all = all.context("the secrets of a master cannot be used")?;
         let newest = all
@@ -157,8 +217,8 @@ async fn read_secrets(operation: &Operation<'_>, observed: &Observed) -> Result<
     operation.cancellable(2 * OBSERVE_TIMEOUT, reading).await
 }
 
-async fn save_secrets(operation: &Operation<'_>, observed: &Observed, secrets: &Secrets) -> Result<()> {
-    let (masters, nodes) = (operation.inventory(observed).masters()?, operation.nodes()?);
+async fn save_secrets(operation: &Operation<'_>, planned: &Planned, secrets: &Secrets) -> Result<()> {
+    let (masters, nodes) = (masters(operation, planned)?, operation.nodes()?);
     let (text, deadline) = (secrets.to_text(), operation.time_budget.step_deadline(OBSERVE_TIMEOUT));
     let saving = async {
         let saved =

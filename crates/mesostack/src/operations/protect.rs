@@ -13,7 +13,7 @@ use super::{
     check_machines_are_real, check_obstacles,
 };
 use crate::{
-    cluster::{Observed, Plan, RequestedChanges},
+    cluster::{Action, Observed, Plan, RequestedChanges},
     config::Spec,
     events::Steps,
     protection::{DataAccess, Goal, Protection, Transition},
@@ -122,8 +122,12 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
 }
 
 /// Returns the plan that `apply` would make, if the cluster can have this change.
-pub(super) async fn plan(operation: &Operation<'_>, change: Change) -> Result<Planned> {
-    let planned = operation.plan(&operation.desired, None).await?;
+async fn plan(operation: &Operation<'_>, change: Change) -> Result<Planned> {
+    checked(operation, operation.plan(&operation.desired, None).await?, change)
+}
+
+/// Returns a plan if it has no obstacles, and the cluster can have this change.
+pub(super) fn checked(operation: &Operation<'_>, planned: Planned, change: Change) -> Result<Planned> {
     check_obstacles(&planned.plan.obstacles, &operation.source)?;
     check_machines_are_real(&planned.observed)?;
     if planned.observed.machines.is_empty() {
@@ -146,7 +150,9 @@ pub(super) async fn change_state(
     next: Protection,
 ) -> Result<()> {
     let (operation, current) = (confirmed.operation, protection_of(&unchanged));
-    let changes = RequestedChanges { protection: Some(next), ..RequestedChanges::default() };
+    let RequestedChanges { only, absent_masters, .. } = unchanged.desired.changes.clone();
+    let changes =
+        RequestedChanges { protection: Some(next), only, absent_masters, ..RequestedChanges::default() };
     let planned = Planned::with_image(&unchanged.desired.with_changes(changes), unchanged.observed, None);
     check_obstacles(&planned.plan.obstacles, &operation.source)?;
     if planned.plan.is_empty() {
@@ -187,6 +193,9 @@ fn question(plan: &Plan, current: Protection, goal: Goal) -> Option<String> {
 pub(super) fn after_plan(plan: &Plan, text: &str) -> String {
     match plan.is_empty() {
         true => text.to_owned(),
+        false if plan.steps.iter().any(|step| matches!(step.action, Action::ExcludeMaster(_))) => {
+            format!("First, since not all masters serve:\n{plan}\n\n{text}")
+        }
         false => format!("First, as `mesostack apply` would do:\n{plan}\n\n{text}"),
     }
 }

@@ -14,7 +14,7 @@ use crate::{
     test_cluster::{TestCluster, file},
 };
 
-async fn change(cluster: &TestCluster, change: &LoginChange) -> miette::Result<Option<bool>> {
+pub(crate) async fn change(cluster: &TestCluster, change: &LoginChange) -> miette::Result<Option<bool>> {
     let command = TestCommand::of(cluster);
     Box::pin(change_logins(&command.operation(cluster, cluster.client(), &file(3, 1)), change)).await
 }

@@ -1,5 +1,6 @@
 //! Complete clusters on devcloud's simulator and on simulated time, with faults, killed runs and several operators.
 
+mod absent_masters;
 mod address_lock;
 mod adopted_rules;
 mod adoption;

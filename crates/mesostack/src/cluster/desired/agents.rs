@@ -35,6 +35,8 @@ pub struct RequestedChanges {
     pub recovers: bool,
     /// Nodes that the command is limited to; none if it changes the whole cluster.
     pub only: Option<BTreeSet<NodeName>>,
+    /// Host names of the masters that are down while a login is removed. `only` has the other masters.
+    pub absent_masters: BTreeSet<String>,
     /// Name or id of the image that an upgrade chooses instead of the file's.
     pub image: Option<String>,
 }

@@ -71,6 +71,11 @@ impl WantedLoadBalancerRule {
     /// Name of the ingress' rules.
     const INGRESS: &str = "ingress";
 
+    /// Returns true for the rules of Mesos and Marathon.
+    pub(crate) fn leads_to_gateway(self) -> bool {
+        self.name != Self::INGRESS
+    }
+
     /// Returns the name, with the port if several rules share it.
     pub(crate) fn name_in_cloud(self) -> String {
         match self.name {

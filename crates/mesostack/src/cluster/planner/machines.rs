@@ -300,7 +300,7 @@ impl<'a> NodesToConfigure<'a> {
             }
         }
         (to_configure.new_machines, to_configure.started_machines) = (fresh.clone(), started.clone());
-        if !machines.blocked.can_restart_a_master(desired) {
+        if !machines.blocked.can_restart_a_master(desired) && desired.changes.absent_masters.is_empty() {
             to_configure.postponed_masters = std::mem::take(&mut to_configure.serving_masters);
         }
         to_configure
@@ -450,7 +450,9 @@ pub(super) fn reconfiguration_marks(
 
 /// Returns true if the mark says that this machine has this configuration, for an ensemble of this size.
 fn is_set_up(desired: &Desired, wanted: &WantedMachine, observed: &Observed, ensemble: Ensemble) -> bool {
-    if wanted.is_master() && observed.record().is_reconfiguring_masters() {
+    if wanted.is_master()
+        && (observed.record().is_reconfiguring_masters() || observed.has_outdated_logins(&wanted.host_name))
+    {
         return false;
     }
     let mark = wanted_mark(desired, wanted, observed, ensemble);

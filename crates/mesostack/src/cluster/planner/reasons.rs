@@ -57,6 +57,9 @@ pub(super) fn for_configuring(
     let broken_off = wanted.is_master() && observed.record().is_reconfiguring_masters();
     let why = match observed.record().set_up_mark(name).filter(|mark| !mark.is_empty_replica()) {
         _ if to_configure.new_machines.contains(name) => "its machine is replaced",
+        _ if observed.has_outdated_logins(name) => {
+            "it has missed the removal of a login; it returns to the load balancer rules afterwards"
+        }
         _ if to_configure.started_machines.contains(name) => "its machine did not run",
         None => "it was never seen healthy",
         Some(_) if !observed.was_set_up(name) => "its machine is not the one that was set up",

@@ -280,6 +280,8 @@ pub(super) fn member_steps(
             .filter(|master| adopted::machine(desired, observed, &master.node).is_none())
             .map(|machine| machine.host_name.clone())
             .filter(|host_name| !is_member(host_name) && !blocked.contains(host_name))
+            // The step that marks such a master as set up also assigns it.
+            .filter(|host_name| !(wanted.leads_to_gateway() && observed.has_outdated_logins(host_name)))
             .collect::<Vec<_>>();
         if machines.is_empty() {
             continue;

@@ -68,6 +68,9 @@ pub(crate) enum Entry<'a> {
     /// The machine of a master that initializes the registry. It is written before any master has a vote. A later machine has
     /// another id, and so learns the data from the other masters.
     Initializer(&'a str, &'a Id),
+    /// A master misses the removal of a login. It is written before the other masters get the new secrets, and stays until this
+    /// master is set up again.
+    OutdatedLogins(&'a str),
 }
 
 impl Entry<'_> {
@@ -95,6 +98,7 @@ impl Entry<'_> {
                 (TagKind::Removal.key_for(node), format!("{id} {REPLACEMENT} {end}"))
             }
             Self::Initializer(node, id) => (TagKind::Initializer.key_for(node), id.to_string()),
+            Self::OutdatedLogins(node) => (TagKind::OutdatedLogins.key_for(node), flag()),
         }
     }
 }

@@ -30,11 +30,12 @@ pub(crate) enum TagKind {
     SetUp,
     Removal,
     Initializer,
+    OutdatedLogins,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 20] = [
+const KEYS: [(TagKind, &str); 21] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -55,12 +56,20 @@ const KEYS: [(TagKind, &str); 20] = [
     (TagKind::SetUp, "node."),
     (TagKind::Removal, "leaving."),
     (TagKind::Initializer, "begins."),
+    (TagKind::OutdatedLogins, "outdated."),
 ];
 
 impl TagKind {
     /// The kinds that are about one node, and that are removed with the node.
-    pub(super) const OF_NODES: [Self; 6] =
-        [Self::HostKey, Self::Group, Self::DataDisk, Self::Hosts, Self::SetUp, Self::Removal];
+    pub(super) const OF_NODES: [Self; 7] = [
+        Self::HostKey,
+        Self::Group,
+        Self::DataDisk,
+        Self::Hosts,
+        Self::SetUp,
+        Self::Removal,
+        Self::OutdatedLogins,
+    ];
 
     /// Returns the key of a kind without a subject. For another kind, it returns the start of all keys.
     pub(crate) fn key(self) -> String {

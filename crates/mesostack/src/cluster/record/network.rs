@@ -130,7 +130,7 @@ impl<'a> Record<'a> {
         use TagKind::*;
         let is_master = |name: &str| node_of(cluster, name).is_some_and(|node| node.role == Role::Master);
         let is_of_ensemble = |key: &String| match TagKind::of(key) {
-            Some((SetUp, name)) => is_master(name),
+            Some((SetUp | OutdatedLogins, name)) => is_master(name),
             Some((kind, _)) => [Masters, ReconfiguringMasters, MarathonStopped, Initializer].contains(&kind),
             None => false,
         };
@@ -193,6 +193,11 @@ impl Observed {
     /// Returns the file with the masters' data, if a recovery was interrupted.
     pub fn interrupted_recovery(&self) -> Option<&str> {
         self.record().value(TagKind::Recovering, "")
+    }
+
+    /// Returns true if a master has missed the removal of a login. Its secrets are never read, and its gateway gets no public requests.
+    pub fn has_outdated_logins(&self, host_name: &str) -> bool {
+        self.record().value(TagKind::OutdatedLogins, host_name).is_some()
     }
 
     /// Returns whether an upgrade has stopped Marathon on masters, and was interrupted.

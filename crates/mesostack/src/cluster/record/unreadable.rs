@@ -43,7 +43,7 @@ fn is_readable(cluster: &str, key: &str, value: &str) -> bool {
         Soak => super::Soak::read(value).is_some(),
         Move => MoveRecord::read(subject, value).is_some(),
         // A host key that cannot be read keeps only its node from being reached, and `replace` corrects that.
-        HostKey | Group | DataDisk | Hosts | Initializer => node.is_some(),
+        HostKey | Group | DataDisk | Hosts | Initializer | OutdatedLogins => node.is_some(),
         SetUp => node.is_some_and(|node| SetUpMark(value.to_owned()).is_readable(node.role)),
         Removal => node.is_some() && read_removal(value).is_some(),
     }

@@ -60,6 +60,7 @@ mod masters {
     mod leader_change;
     pub(super) mod marathon;
     mod node_firewalls;
+    pub(super) mod outdated_logins;
     pub(super) mod registry;
     pub(super) mod remove_master;
 
@@ -275,6 +276,7 @@ steps! {
     agents::move_tasks => RestoreInstances,
     agents::spread => SpreadInstances,
     masters::marathon => SwitchMarathon,
+    masters::outdated_logins => ExcludeMaster,
 }
 
 /// A step's data with the name of its kind.

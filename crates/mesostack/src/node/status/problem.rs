@@ -74,6 +74,8 @@ pub enum Cause {
     },
     /// With the unit of a service that is no daemon. The cluster can be healthy without it.
     ServiceStopped(String),
+    /// The master was down when a login was removed.
+    LoginsOutdated,
     DiskNearlyFull {
         free_mb: u64,
         size_mb: u64,
@@ -138,7 +140,7 @@ impl Cause {
             MarathonSilent(_) | MarathonLeaderless | NoLeadingMarathon | SeveralLeadingMarathons(_) => {
                 "marathon"
             }
-            GatewaySilent(_) | GatewayWithout(_) => "gateway",
+            GatewaySilent(_) | GatewayWithout(_) | LoginsOutdated => "gateway",
             IngressSilent | RoutesUnreachable(_) | Refusing { service: "applications", .. } => "ingress",
             Refusing { .. } => "gateway",
             ServiceStopped(_) => "service",
@@ -239,6 +241,7 @@ impl Problem {
             Cause::Refusing { .. } => format!(
                 "the other masters serve meanwhile, and it returns by itself: check its network, and `mesostack logs {node}`"
             ),
+            Cause::LoginsOutdated => "`mesostack heal` or `mesostack apply` sets it up again".to_owned(),
             Cause::ServiceStopped(unit) => format!("`mesostack ssh {node} -- sudo systemctl restart {unit}` starts it"),
             Cause::DiskNearlyFull { .. } => {
                 format!("`mesostack ssh {node} -- sudo du -xhd3 /var` shows what takes the space")
@@ -313,6 +316,12 @@ impl fmt::Display for Problem {
             }
             Cause::Refusing { service, reason } => {
                 write!(f, "{node} refuses connections for {service}: {reason}")
+            }
+            Cause::LoginsOutdated => {
+                write!(
+                    f,
+                    "{node} has missed the removal of a login, and gets no public requests for Mesos and Marathon"
+                )
             }
             Cause::ServiceStopped(unit) => write!(f, "{unit} does not run on {node}"),
             Cause::DiskNearlyFull { free_mb, size_mb } => {

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use super::{Ailment, History, Repair};
 use crate::{
     config::{NodeName, Role},
-    node::{Status, Unit, ZooKeeperRole},
+    node::{Cause, Status, Unit, ZooKeeperRole},
 };
 
 /// Largest number of restarts before a node counts as broken.
@@ -47,6 +47,13 @@ pub enum Next {
 /// A machine is replaced only after restarts did not help: one at a time, and a master only if the quorum survives.
 pub fn next(case: &Case<'_>, history: &History, now: Instant) -> Next {
     let Case { ailing, status } = *case;
+    let outdated = status.problems.iter().filter(|problem| problem.cause == Cause::LoginsOutdated);
+    let mut outdated = outdated.filter_map(|problem| problem.node.as_ref()?.parse().ok());
+    let is_due = |name: &NodeName| !history.attempts(*name).was_set_up;
+    // A master is set up only while all masters work. A start or a new machine sets it up too.
+    if let Some(name) = outdated.find(is_due).filter(|_| ailing.keys().all(|name| name.role == Role::Agent)) {
+        return Next::Repair(Repair::SetUp(name));
+    }
     if ailing.is_empty() {
         // Services that are no daemons come last, get one attempt, and are no reason for a new machine.
         let stopped = status.with_stopped_services().filter(|name| !history.attempts(*name).started_services);

@@ -74,6 +74,7 @@ impl<'a> Healer<'a> {
             let asked = stop.run_until_cancelled(stopped_services(&*self.nodes, &endpoints, deadline));
             status.problems.extend(asked.await.into_iter().flatten());
         }
+        status.problems.extend(inventory.outdated_logins());
         Ok(Finding { ailing, status })
     }
 }

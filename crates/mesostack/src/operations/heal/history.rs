@@ -30,6 +30,8 @@ pub(super) struct Attempts {
     pub(super) restarts: u32,
     /// True if its stopped services that are no daemons were started.
     pub(super) started_services: bool,
+    /// True if it was set up for its outdated logins.
+    pub(super) was_set_up: bool,
     /// Starts and creations of its machine.
     pub(super) machines: u32,
     pub(super) replacements: u32,
@@ -72,6 +74,7 @@ impl History {
                 Repair::Restart(daemons) if daemons[&name].is_empty() => node.started_services = true,
                 Repair::Restart(_) => node.restarts += 1,
                 Repair::Replace(_) => node.replacements += 1,
+                Repair::SetUp(_) => node.was_set_up = true,
             }
         }
     }
@@ -88,6 +91,10 @@ impl History {
         for name in repair.nodes() {
             let node = self.nodes.entry(name).or_default();
             (node.refused, node.last) = (Some((reason.to_owned(), now)), None);
+        }
+        // The refusals of a node that works are forgotten at once.
+        if matches!(repair, Repair::SetUp(_)) {
+            self.note(repair, now);
         }
     }
 

@@ -47,6 +47,8 @@ pub enum Repair {
     Restart(BTreeMap<NodeName, BTreeSet<Unit>>),
     /// Replaces the machine of a node that stays broken.
     Replace(NodeName),
+    /// Gives a master the logins that it has missed.
+    SetUp(NodeName),
 }
 
 impl Repair {
@@ -55,7 +57,7 @@ impl Repair {
         match self {
             Self::Start(nodes) | Self::Create(nodes) => nodes.clone(),
             Self::Restart(services) => services.keys().copied().collect(),
-            Self::Replace(node) => [*node].into(),
+            Self::Replace(node) | Self::SetUp(node) => [*node].into(),
         }
     }
 
@@ -65,6 +67,7 @@ impl Repair {
             Self::Create(_) => "create",
             Self::Restart(_) => "restart",
             Self::Replace(_) => "replace",
+            Self::SetUp(_) => "set_up",
         }
     }
 }
@@ -85,6 +88,7 @@ impl fmt::Display for Repair {
                 write!(f, "restart {}", services.collect::<Vec<_>>().join("; "))
             }
             Self::Replace(node) => write!(f, "replace {node}: it stays broken"),
+            Self::SetUp(node) => write!(f, "set up {node}: it has missed the removal of a login"),
         }
     }
 }

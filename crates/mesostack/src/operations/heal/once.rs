@@ -123,6 +123,11 @@ fn is_lasting(cause: &Cause) -> bool {
     use Cause::*;
     matches!(
         cause,
-        AgentDraining | AgentDrained(_) | AgentDeactivated(_) | MachineStopped | ServiceStopped(_)
+        AgentDraining
+            | AgentDrained(_)
+            | AgentDeactivated(_)
+            | MachineStopped
+            | ServiceStopped(_)
+            | LoginsOutdated
     )
 }

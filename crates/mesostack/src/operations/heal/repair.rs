@@ -94,7 +94,9 @@ impl Healer<'_> {
         let starts_services =
             matches!(repair, Repair::Restart(units) if units.values().all(BTreeSet::is_empty));
         let stopped = found.status.with_stopped_services().filter(|_| starts_services);
-        if repair.nodes().is_disjoint(&stopped.chain(found.ailing.keys().copied()).collect()) {
+        // The plan of a set-up that is not needed any more has no steps.
+        let is_set_up = matches!(repair, Repair::SetUp(_));
+        if !is_set_up && repair.nodes().is_disjoint(&stopped.chain(found.ailing.keys().copied()).collect()) {
             return Ok(Err(Ended::Recovered));
         }
         if found.status.has_lost_masters() {

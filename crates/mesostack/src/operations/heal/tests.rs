@@ -95,6 +95,7 @@ impl Model {
                 Repair::Create(_) => *cure == Cure::Create,
                 Repair::Restart(_) => matches!(cure, Cure::Restart | Cure::Time),
                 Repair::Replace(_) => *cure != Cure::Never,
+                Repair::SetUp(_) => false,
             };
             if helps {
                 *cure = Cure::None;
@@ -264,4 +265,18 @@ fn an_interrupted_set_up_is_left_to_apply() {
         panic!("a repair");
     };
     assert!(reasons.len() == 1 && reasons.values().all(|reason| reason.contains("`mesostack apply`")));
+}
+
+#[test]
+fn a_refused_set_up_of_a_working_master_is_not_tried_again_at_once() {
+    use crate::node::{Cause, Problem};
+    let status =
+        Status { problems: vec![Problem::of("master-1", Cause::LoginsOutdated)], ..Status::default() };
+    let (ailing, mut history, now) = (BTreeMap::new(), History::default(), Instant::now());
+    let case = Case { ailing: &ailing, status: &status };
+    let repair = Repair::SetUp("master-1".parse().unwrap());
+    assert_eq!(next(&case, &history, now), Next::Repair(repair.clone()));
+    history.refuse(&repair, "an obstacle", now);
+    history.observe(&ailing, now);
+    assert_eq!(next(&case, &history, now), Next::Nothing);
 }

@@ -5,7 +5,7 @@ mod at_random;
 mod data_disks;
 mod kill;
 mod logins;
-mod operations;
+pub(crate) mod operations;
 mod scenario;
 mod surge;
 

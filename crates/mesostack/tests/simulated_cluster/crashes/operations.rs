@@ -31,7 +31,7 @@ use crate::{
 /// Kills `run` at its polls, each time in a copy of the `prepared` cluster. Calls in flight are lost, or still arrive.
 ///
 /// `finish` makes the next run, and checks the cluster. Its text describes the kill.
-pub(super) async fn kill_operation(
+pub(crate) async fn kill_operation(
     name: &str,
     prepared: &TestCluster,
     sample: usize,

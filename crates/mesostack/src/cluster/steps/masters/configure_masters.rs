@@ -234,7 +234,9 @@ impl RunContext<'_> {
         // Without a quorum there is none to lose, and the new configuration may bring it back. A master without data would
         // not.
         let has_data = self.still_serves(&self.host_name(node));
-        if !is_needed || has_data && status.lacks_quorum() {
+        // The removal of a login does not wait for absent masters. Its plan restarts no ZooKeeper server.
+        let is_urgent = !self.desired.changes.absent_masters.is_empty();
+        if !is_needed || is_urgent || has_data && status.lacks_quorum() {
             return Ok(());
         }
         status.survives_without(&node.name())

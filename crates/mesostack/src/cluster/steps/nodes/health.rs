@@ -120,7 +120,7 @@ impl StepKind for MarkSetUp {
             run.write_master_count(work, ensemble.masters).await?;
             run.update_tags(work, &[], &[TagKind::ReconfiguringMasters.key()]).await?;
         }
-        Ok(moved)
+        run.readmit_masters(work, &healthy).await.map(|()| moved)
     }
 
     #[cfg(test)]
@@ -224,7 +224,10 @@ impl RunContext<'_> {
         let mut outdated = Vec::new();
         // An earlier run may have started to configure them otherwise.
         let may_differ = self.observed.record().is_reconfiguring_masters();
-        for master in self.desired.masters() {
+        // An absent master has a tag that makes it get its configuration later.
+        for master in
+            self.desired.masters().filter(|one| !self.desired.changes.absent_masters.contains(&one.host_name))
+        {
             let name = &master.host_name;
             let mark = self.record.read(|record| record.set_up_mark(name))?;
             let wanted = self.set_up_mark(&master.node, ensemble).ok()?;

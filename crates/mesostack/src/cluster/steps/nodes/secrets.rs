@@ -113,17 +113,27 @@ impl RunContext<'_> {
 
     /// Returns the secrets of each master that has some, with the master's number.
     ///
-    /// Masters that were stopped are asked last, since they answer only after their start.
+    /// Masters that were stopped are asked last, since they answer only after their start. Masters with outdated logins are not asked.
     async fn read_secrets(&self) -> Result<Vec<(u16, Secrets)>, StepError> {
         let existing = self.desired.masters().filter(|master| self.state_before(&master.host_name).is_some());
-        let (running, mut stopped): (Vec<_>, Vec<_>) =
-            existing.partition(|master| self.state_before(&master.host_name) == Some(&MachineState::Running));
+        let (outdated, current): (Vec<_>, Vec<_>) =
+            existing.partition(|master| self.observed.has_outdated_logins(&master.host_name));
+        let (running, mut stopped): (Vec<_>, Vec<_>) = current
+            .into_iter()
+            .partition(|master| self.state_before(&master.host_name) == Some(&MachineState::Running));
         let found = self.read_secrets_of(&running).await;
         stopped.retain(|master| self.must_have_secrets(master));
-        match found {
-            Ok(found) if !found.is_empty() => Ok(found),
-            _ if !stopped.is_empty() => self.read_secrets_of(&[running, stopped].concat()).await,
-            found => found,
+        let found = match found {
+            Ok(found) if !found.is_empty() => found,
+            _ if !stopped.is_empty() => self.read_secrets_of(&[running, stopped].concat()).await?,
+            found => found?,
+        };
+        match outdated.first().filter(|_| found.is_empty()) {
+            None => Ok(found),
+            Some(master) => Err(StepError::Secrets(format!(
+                "those of {} still have a removed login; apply with the earlier number of masters first",
+                master.node.name()
+            ))),
         }
     }
 

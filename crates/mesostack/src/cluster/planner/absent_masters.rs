@@ -1,0 +1,53 @@
+//! Masters that are down while a login is removed.
+
+use super::{machines::wanted_mark, rules::load_balancer_rule_at};
+use crate::{
+    cluster::{
+        desired::Desired,
+        plan::Plan,
+        state::{Observed, Obstacle},
+        steps::ExcludeMaster,
+    },
+    node::{Ensemble, Unit},
+};
+
+/// Refuses changes of the file that restart more than the gateways of the other masters. The quorum may need each of them.
+pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
+    if desired.changes.absent_masters.is_empty() || desired.changes.protection.is_some() {
+        return;
+    }
+    // The interrupted removal of a framework's login has yet to restart Mesos masters.
+    let is_interrupted = observed.record().is_reconfiguring_masters();
+    let stays = |unit: Unit| unit != Unit::Gateway && !(unit == Unit::MesosMaster && is_interrupted);
+    let ensemble = Ensemble::of(desired.spec.cluster.masters);
+    let mut others = desired
+        .masters()
+        .filter(|one| desired.changes.include(&one.node) && !observed.has_outdated_logins(&one.host_name));
+    let restarted = others.find_map(|master| {
+        let before = observed.record().set_up_mark(&master.host_name)?;
+        let after = wanted_mark(desired, master, observed, ensemble)?;
+        let digests = before.service_digests().into_iter().zip(after.service_digests());
+        let mut units = Unit::OF_MASTERS.into_iter().zip(digests);
+        units.find(|(unit, (before, after))| stays(*unit) && before != after).map(|(unit, _)| unit.name())
+    });
+    obstacles.extend(restarted.map(|unit| {
+        Obstacle::new("cluster", format!("the file has changes that restart {unit}, and a master is down"))
+            .with_help("take these changes out of the file until the login is removed")
+    }));
+}
+
+/// Adds the steps that keep public requests from the absent masters.
+pub(super) fn exclude(desired: &Desired, observed: &Observed, network: &[usize], plan: &mut Plan) {
+    for host_name in &desired.changes.absent_masters {
+        let machine = observed.machine(host_name).map(|machine| &machine.reference.id);
+        let rules = desired.load_balancer_rules.iter().filter(|rule| rule.leads_to_gateway());
+        let memberships = rules.filter_map(|wanted| {
+            let (rule, machine) = (load_balancer_rule_at(observed, wanted.public_port)?, machine?);
+            rule.members.contains(machine).then(|| (rule.id.clone(), machine.clone()))
+        });
+        let memberships = memberships.collect::<Vec<_>>();
+        if !memberships.is_empty() || !observed.has_outdated_logins(host_name) {
+            plan.add(ExcludeMaster { host_name: host_name.clone(), memberships }, network.to_vec(), []);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! Masters that miss the removal of a login. They are out of the load balancer rules of the gateways until they are set up again.
+
+use serde::Serialize;
+
+use super::{RunContext, Sign, StepKind, StepResult};
+use crate::{
+    cluster::{
+        desired::WantedMachine,
+        engine::{ConcurrencyGroup, StepError},
+        record::{Entry, TagKind},
+    },
+    events::Work,
+};
+
+/// Records that a master's logins are outdated, and removes it from the rules of Mesos and Marathon.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct ExcludeMaster {
+    pub host_name: String,
+    /// The rules that have the master, each with its machine.
+    #[serde(skip)]
+    pub memberships: Vec<(cloudstack::Id, cloudstack::Id)>,
+}
+
+impl StepKind for ExcludeMaster {
+    const KIND: &'static str = "exclude_master";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
+
+    fn name(&self) -> String {
+        format!("exclude {}", self.host_name)
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        let line = format!(
+            "load balancer rules of Mesos and Marathon: without {} until it is set up again",
+            self.host_name
+        );
+        Some((Sign::Change, line))
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        run.update_tags(work, &[Entry::OutdatedLogins(&self.host_name).tag()], &[]).await?;
+        for (rule, machine) in &self.memberships {
+            run.remove_member(work, rule, machine).await?;
+        }
+        Ok(None)
+    }
+}
+
+impl RunContext<'_> {
+    /// Returns those of these nodes to the rules that were excluded. This run has given them the present logins.
+    pub(in crate::cluster::steps) async fn readmit_masters(
+        &self,
+        work: &Work,
+        set_up: &[&WantedMachine],
+    ) -> Result<(), StepError> {
+        for WantedMachine { host_name, .. } in
+            set_up.iter().filter(|one| self.observed.has_outdated_logins(&one.host_name))
+        {
+            let _lock = self.engine.network_rule_lock.lock().await;
+            for rule in self.desired.load_balancer_rules.iter().filter(|rule| rule.leads_to_gateway()) {
+                self.assign_members(work, rule.public_port, vec![self.machine_id(host_name)?]).await?;
+            }
+            self.update_tags(work, &[], &[TagKind::OutdatedLogins.key_for(host_name)]).await?;
+        }
+        Ok(())
+    }
+}
