@@ -40,6 +40,8 @@ cd "$work"
 . "$here/logins.sh"
 # shellcheck source=tests/real/faults.sh
 . "$here/faults.sh"
+# shellcheck source=tests/real/absent_nodes.sh
+. "$here/absent_nodes.sh"
 
 finish() {
     local status=$?
