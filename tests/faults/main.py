@@ -108,6 +108,8 @@ def main() -> int:
         with History(options.history) as recorded:
             complete = run(options, recorded)
         entries = recorded.entries()
+    for status in goals.wrong_statuses(entries):
+        print(f"the status that began at {status.start:.1f} in the history said healthy while requests failed")
     results = goals.check(entries)
     print(f"\n{goals.table(results)}")
     return 0 if complete and all(goal.met for goal in results) else 1
