@@ -12,7 +12,8 @@ PREFIX = "/faults-"
 
 
 def definition(name: str, volume: bool) -> dict[str, Any]:
-    check = {"protocol": "MESOS_HTTP", "path": "/", "intervalSeconds": 3, "timeoutSeconds": 10, "delaySeconds": 0}
+    # Without `portIndex`, Marathon accepts the check, and no task becomes healthy.
+    check = {"protocol": "MESOS_HTTP", "portIndex": 0, "intervalSeconds": 3, "timeoutSeconds": 10, "delaySeconds": 0}
     common = {
         "id": PREFIX + name,
         "instances": HEALTHY.get(name, 1),
@@ -83,4 +84,4 @@ def await_tasks(cluster: Cluster) -> None:
         except Failure:
             return False
 
-    wait_for("the test's applications answer", 300, answer)
+    wait_for("the test's applications answer", 120, answer)

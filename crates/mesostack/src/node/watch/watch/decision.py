@@ -66,7 +66,7 @@ def should_not_lead(own: Report, others: Collection[Report], has_heard_agents: b
 
 
 def link(answered: Collection[int], asked: int) -> float:
-    """Judges a link by the numbers of the answered questions. A link that is new, or has just returned, is neither good nor bad."""
+    """Judges a link by the numbers of its answered questions. A link that is new or has just returned is not good or bad."""
     share = sum(number > asked - QUESTIONS for number in answered) / QUESTIONS
     has_returned = all(asked - back in answered for back in range(1, _RETURN_QUESTIONS + 1))
     return max(share, _BAD_LINK) if asked <= QUESTIONS or has_returned else share

@@ -29,7 +29,9 @@ _ALL = 1_000_000
 
 class Master:
     def __init__(self, settings: dict[str, Any], exchange: Exchange) -> None:
-        self._settings, self._exchange, now = settings, exchange, time.monotonic()
+        self._settings, self._exchange = settings, exchange
+        # Seconds in which this program has run. A pause of the whole machine does not count, so that it makes no reason last.
+        self._now = now = 0.0
         self._ports: dict[str, list[int]] = {name: [port] for name, port in settings["gateway"].items()}
         self._acceptances = {name: Acceptance(now, 0) for name in self._ports}
         if ingress := settings["ingress"]:
@@ -43,12 +45,12 @@ class Master:
         self._start_server()
 
     def run_round(self) -> None:
-        exchange, now = self._exchange, time.monotonic()
+        exchange, now, start = self._exchange, self._now, time.monotonic()
         services = {name: one for name, one in self._services.items() if one}
         services = {name: replace(one, is_used=self._acceptances[name].is_used(now)) for name, one in services.items()}
         self._own = Report(services, exchange.link(), exchange.hears_agents())
         exchange.run_round(self._own)
-        others, now = exchange.others(), time.monotonic()
+        others, now = exchange.others(), now + min(time.monotonic() - start, 0.5)
         for name, acceptance in self._acceptances.items():
             before = acceptance.reason
             acceptance.update(now, decision.refusal(name, self._own, others, len(self._settings["masters"])), name in services)
@@ -57,6 +59,7 @@ class Master:
         self._write_rules()
         if not decision.should_not_lead(self._own, others, exchange.agent_heard_at is not None):
             self._may_lead_at = now
+        self._now = now
 
     def _write_rules(self) -> None:
         """Tells nftables what to refuse. The master itself still reaches its ports, and so notices when they work again."""
@@ -122,7 +125,7 @@ class Master:
 
     def _give_up_leading(self) -> None:
         """Restarts Mesos and Marathon if they lead on a master that should not lead. Both then wait behind the other masters."""
-        if time.monotonic() - self._may_lead_at < _LEAD_SECONDS:
+        if self._now - self._may_lead_at < _LEAD_SECONDS:
             return
         address, ports = self._settings["address"], self._settings["daemons"]
         metrics = self._get(ports["mesos"], "/metrics/snapshot?timeout=1secs", 2, **self._login())
