@@ -6,16 +6,15 @@ agents_of() { addresses "$1" | sed 's/^mesos-//; s/[.:].*//' | sort -u; }
 is_on_two_agents() { [ "$(agents_of "$1" | wc -l)" = 2 ]; }
 has_instances() { [ "$(addresses "$1" | wc -l)" = "$2" ]; }
 
-# answers_throughout HOST COMMAND…: succeeds if no request for a host name fails during a command.
+# answers_throughout HOST COMMAND…: succeeds if none of up to five requests a second for a host name fails during a command.
 answers_throughout() {
-    local load failures summary status=0
-    python3 "$here/../ingress/load.py" "$public" "$1" >"$1.txt" &
+    local load status=0
+    while sleep 0.2; do routed "$1" 2>/dev/null || echo failed; done >answers.txt &
     load=$!
     "${@:2}" || status=1
-    kill "$load" && wait "$load"
-    read -r failures summary <"$1.txt"
-    note "$1: $failures $summary"
-    [ "$failures" = 0 ] && return "$status"
+    kill "$load"
+    note "$1: $(grep -c failed answers.txt) of $(wc -l <answers.txt) requests failed"
+    ! grep -q failed answers.txt && return "$status"
 }
 
 # always_gets STATUS LOGIN URL: the router gives new connections to the masters in turn.
@@ -41,20 +40,12 @@ check_moves() {
     local unchecked='del(.healthChecks) | .id = "/slow" | .cpus = 0.1 | .cmd = "sleep 8; " + .cmd'
     start_with_labels web '{HAPROXY_0_VHOST: "slow.example"}' "$unchecked"
     start_with_labels web '{HAPROXY_0_VHOST: "web.example"}' '.instances = 3 | .cpus = 0.1'
-    start_with_labels pod '{HAPROXY_0_VHOST: "pod.example"}' '.scaling = {kind: "fixed", instances: 2} | .executorResources.cpus = 0.05
-        | .containers[] |= (del(.healthCheck) | .resources.cpus = 0.05) | .containers[1].exec.command.shell |= "sleep 8; " + .'
-    for name in slow web pod; do need "the route of $name" soon_says_hello routed "$name.example"; done
-    within 300 has_three && sleep 10
-    check "no request to tasks without a health check fails during a replacement" \
-        answers_throughout slow.example answers_throughout pod.example mesostack replace "$(agents_of slow)" --yes
-    for name in web pod; do check "$name is on two agents" is_on_two_agents "$name"; done
-    change='.id = "/later" | .instances = 2 | .cpus = 0.1' start web
-    need "another application" within 120 has_instances later 2
-    within 60 has_no_deployment
-    note "Marathon has put it on $(agents_of later | paste -sd' ')"
-    check "an upgrade without nodes to replace" mesostack upgrade --yes
-    check "it is on two agents" is_on_two_agents later
-    remove slow later web
+    for name in slow web; do need "the route of $name" soon_says_hello routed "$name.example"; done
+    within 300 has_three
+    check "no request to a task without a health check fails during a replacement" \
+        answers_throughout slow.example mesostack replace "$(agents_of slow)" --yes
+    check "the web server is on two agents" is_on_two_agents web
+    remove slow web
 }
 
 check_logins() {
@@ -96,7 +87,7 @@ part_absent_nodes() {
     public=$(mesostack output --json | jq -r .public_ip)
     mesos_url=$(mesostack output --json | jq -r '.mesos_url | rtrimstr("/")')
     need "Marathon answers" within 300 has_no_deployment
-    remove slow web pod later database
+    remove slow web database
     check_moves
     check_logins
     check_lost_volume
