@@ -13,21 +13,11 @@ part_first_applies() {
     done
 }
 
-# Prints the process ids of ZooKeeper, Mesos and Marathon.
-daemon_processes() {
-    local node
-    for node in master-{1,2,3} agent-{1,2}; do
-        mesostack ssh "$node" -- systemctl show --property MainPID zookeeper mesos-master marathon mesos-agent </dev/null || return
-    done
-}
-
-applies_without_restarts() {
-    local before
-    before=$(daemon_processes) && mesostack apply --yes && [ "$(daemon_processes)" = "$before" ]
-}
+has_task() { [ "$(addresses web)" = "$1" ]; }
 
 # This program takes over a cluster that the program RELEASED has made.
 part_released() {
+    local task
     : "${RELEASED:?set it to the path of an earlier mesostack program}"
     write_file 3 1 'agent_data_disk = "2GB"' '[[cluster.group]]' 'name = "other"' 'agents = 1' \
         '[mesos.agent]' 'resources = { mem = "1GB" }' '[tasks]' 'limits = false' 'docker = false' \
@@ -35,7 +25,11 @@ part_released() {
     need "image build by the released program" build_image "$RELEASED"
     need "apply by the released program" "$RELEASED" apply --yes
     check "status before the first apply" mesostack status --wait-healthy 2m
-    check "apply restarts neither ZooKeeper, Mesos nor Marathon" applies_without_restarts
+    log_in
+    need "a web server" runs web
+    task=$(addresses web)
+    check "apply" mesostack apply --yes
+    check "the task has kept running" within 60 has_task "$task"
     check "plan has no changes" ends_with 0 "no changes" mesostack plan
     check "status" mesostack status --wait-healthy 2m
     check "destroy" mesostack destroy --yes --delete-data-disks

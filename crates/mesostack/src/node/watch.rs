@@ -14,6 +14,7 @@ use super::{
         self, AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT,
         ZOOKEEPER_PORT,
     },
+    secret_part::ZOOKEEPER_URL_FILE,
     service::{Inputs, Service, Start},
 };
 use crate::config::{Ingress, Role};
@@ -42,9 +43,10 @@ pub(super) const SERVICE: Service = Service {
     }),
 };
 
-const SOURCES: [(&str, &str); 6] = [
+const SOURCES: [(&str, &str); 7] = [
     ("__init__", include_str!("watch/watch/__init__.py")),
     ("__main__", include_str!("watch/watch/__main__.py")),
+    ("candidates", include_str!("watch/watch/candidates.py")),
     ("decision", include_str!("watch/watch/decision.py")),
     ("exchange", include_str!("watch/watch/exchange.py")),
     ("hangs", include_str!("watch/watch/hangs.py")),
@@ -57,7 +59,19 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         (format!("{DIRECTORY}/settings.json"), format!("{}\n", settings(node))),
         (UNIT_PATH.to_owned(), unit(node.own.role)),
     ];
-    sources.into_iter().chain(others).map(|(path, text)| File::public(path, text, &[])).collect()
+    let elected = [(Unit::MesosMaster, "mesos"), (Unit::Marathon, "marathon")];
+    let drop_ins = elected.into_iter().filter(|_| node.own.role == Role::Master).map(|(unit, name)| {
+        let command =
+            format!("/usr/bin/python3 -B {DIRECTORY}/watch/candidates.py {DIRECTORY}/settings.json {name}");
+        let path = format!("/etc/systemd/system/{}.d/mesostack-watch.conf", unit.name());
+        (path, format!("# Written by mesostack\n[Service]\nExecStopPost=-+{command}\n"))
+    });
+    sources
+        .into_iter()
+        .chain(others)
+        .chain(drop_ins)
+        .map(|(path, text)| File::public(path, text, &[]))
+        .collect()
 }
 
 /// Creates the unit. systemd's watchdog restarts the watch itself. A master whose watch has stopped accepts all connections.
@@ -88,7 +102,8 @@ fn settings(node: Inputs<'_>) -> Value {
         "checks": checks(node),
         "gateway": (own.role == Role::Master).then_some(gateway),
         "ingress": ingress,
-        "daemons": { "mesos": MASTER_PORT, "marathon": MARATHON_PORT },
+        "daemons": { "mesos": MASTER_PORT, "marathon": MARATHON_PORT, "zookeeper": ZOOKEEPER_PORT },
+        "zookeeper_login_file": ZOOKEEPER_URL_FILE,
         "login_file": ports::OPERATOR_FILE,
         "refusing_file": REFUSING_FILE,
     })

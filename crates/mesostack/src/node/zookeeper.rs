@@ -69,12 +69,15 @@ pub(super) fn files(spec: &Spec, masters: u16, own: &Node, protection: Option<Pr
 
 /// Configuration of a ZooKeeper server, with all members of the ensemble. ZooKeeper 3.4 to 3.9 can read it.
 /// Therefore the client port has its own line.
+///
+/// The servers give up a silent leader after `syncLimit` ticks, which is 6 s. That is when clients give up a silent server too, so
+/// the new leader is there before the sessions of Mesos end.
 fn configuration(masters: &[Node], own: &Node) -> String {
     let mut text = format!(
         "# Written by mesostack\n\
          tickTime=2000\n\
          initLimit=10\n\
-         syncLimit=5\n\
+         syncLimit=3\n\
          dataDir={}\n\
          clientPort={ZOOKEEPER_PORT}\n\
          clientPortAddress={}\n\

@@ -31,8 +31,8 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
         units.find(|(unit, (before, after))| stays(*unit) && before != after).map(|(unit, _)| unit.name())
     });
     obstacles.extend(restarted.map(|unit| {
-        Obstacle::new("cluster", format!("the file has changes that restart {unit}, and a master is down"))
-            .with_help("take these changes out of the file until the login is removed")
+        Obstacle::new("cluster", format!("a change is pending that restarts {unit}, and a master is down"))
+            .with_help("take such changes out of the file until the login is removed. If the file has none, a newer mesostack has made them: run `mesostack heal` first")
     }));
 }
 

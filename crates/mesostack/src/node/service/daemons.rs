@@ -225,7 +225,8 @@ pub(crate) const MARATHON_JAVA_VARIABLES: &str = "/usr/lib/mesostack/marathon-ja
 /// Service section of Marathon. It runs from a package, or from a container image that the image build has
 /// pulled. Its developers only publish the container image now.
 ///
-/// The container mounts `/etc/hosts`, since podman's copy would miss later changes.
+/// The container mounts `/etc/hosts`, since podman's copy would miss later changes. Java's second compiler would take a third of
+/// the processor time of a start.
 ///
 /// It restarts without much of a pause, since its API is away until an instance is back.
 fn marathon_section(packages: &Packages) -> String {
@@ -233,7 +234,7 @@ fn marathon_section(packages: &Packages) -> String {
         Packages::ClusterD { marathon, .. } => format!(
             "ExecStart=/usr/bin/podman run --rm --replace --name marathon --pull never --log-driver none --network host \
              --user 65534:65534 --volume {log}:{log}:ro --volume /etc/hosts:/etc/hosts:ro \
-             --env-file /etc/mesostack/marathon.env {marathon}\n\
+             --env _JAVA_OPTIONS=-XX:TieredStopAtLevel=1 --env-file /etc/mesostack/marathon.env {marathon}\n\
              ExecStop=/usr/bin/podman stop --ignore --time 10 marathon\n\
              RestartSec=500ms\n",
             log = journal::LOGBACK_CONFIG_PATH,

@@ -5,7 +5,7 @@ use crate::{config::Measures, protection::Protection};
 
 /// A changed digest of a service restarts it in every existing cluster.
 #[test]
-fn existing_nodes_restart_no_daemon() {
+fn daemons_of_existing_nodes_restart_only_on_purpose() {
     let all = "logs.syslog = 'tcp://192.0.2.5:514'\n[tasks]";
     let clusters = [("open", "", None), ("protected", all, Protection::of_new_cluster(Measures::ALL))];
     let mut page = String::new();
