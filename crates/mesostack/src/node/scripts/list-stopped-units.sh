@@ -3,8 +3,7 @@
 # lacks, has another ConditionResult. A unit with a timer or a watched path runs only now and then. systemd remembers a
 # removed unit that has failed.
 list_stopped_units() {
-  for unit in "${UNITS[@]}"; do
-    state=$(systemctl show --property ActiveState,ConditionResult,LoadState,TriggeredBy "$unit")
-    if grep -qx ConditionResult=yes <<<"$state" && ! grep -qxE 'ActiveState=active|LoadState=(not-found|masked)|TriggeredBy=.+' <<<"$state"; then echo "$unit"; fi
-  done
+  systemctl show --property Id,ActiveState,ConditionResult,LoadState,TriggeredBy "${UNITS[@]}" |
+    awk -v RS= '/ConditionResult=yes/ && !/ActiveState=active|LoadState=(not-found|masked)|TriggeredBy=[^\n]/ {
+      for (at = 1; at <= NF; at++) if ($at ~ /^Id=/) print substr($at, 4) }'
 }

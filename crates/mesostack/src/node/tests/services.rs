@@ -48,7 +48,10 @@ fn status_reads_the_journal_of_every_daemon_that_does_not_answer() {
 
 /// Returns the units that the check finds, if `systemctl show` prints `state` for each unit.
 fn stopped_with(state: &str) -> Vec<String> {
-    let script = format!("systemctl() {{ printf '%s\\n' {state}; }}\n{}", service::for_stopped_units("echo"));
+    let script = format!(
+        "systemctl() {{ for unit in \"${{@:4}}\"; do printf '%s\\n' Id=$unit {state} ''; done; }}\n{}",
+        service::for_stopped_units("echo")
+    );
     let output = std::process::Command::new("bash").args(["-c", &script]).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect()
