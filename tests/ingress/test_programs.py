@@ -112,10 +112,14 @@ class Programs(unittest.TestCase):
         with silent_port() as port:
             master = self.serve(self.a, agent_port=port)
             self.marathon.put(application("/without-tasks", labels(VHOST="other.example"), []))
-            until("the route counts", lambda: master.state() == {"unreachable_routes": 1, "is_current": True})
+            until("the route counts", lambda: master.state() == {"routes": 1, "unreachable_routes": 1, "is_current": True})
+            self.marathon.go_away()
+            master.lose_power()
+            master.start()
+            until(
+                "it counts after a reboot", lambda: master.state() == {"routes": 1, "unreachable_routes": 1, "is_current": False}
+            )
         until("a refusal counts as an answer", lambda: master.state()["unreachable_routes"] == 0)
-        self.marathon.go_away()
-        until("the routes are not current", lambda: not master.state()["is_current"])
 
     def test_a_websocket_outlasts_a_change_of_tasks_and_a_reload(self) -> None:
         master = self.serve(self.a)

@@ -39,6 +39,7 @@ class Decisions(unittest.TestCase):
         self.assertTrue(refuses(alone, alone, masters=5))
         self.assertFalse(refuses(alone, alone), "most masters are together")
         self.assertFalse(refuses(alone, masters=1))
+        self.assertFalse(refuses(Report({"ingress": Service(failures=1, reaches_some=True)})), "the others have no watch yet")
 
     def test_the_last_master_keeps_serving(self) -> None:
         self.assertFalse(refuses(report(failures=1, is_current=False, link=0)))
@@ -71,6 +72,11 @@ class Decisions(unittest.TestCase):
             self.assertFalse(refuses(own, report()) or should_not_lead(own, [report()], True), answered)
             self.assertFalse(refuses(report(link=0), own), "and it does not count as better")
         self.assertTrue(refuses(report(link=link(range(0, 100, 2), 100)), report(link=link(range(100), 100))))
+
+    def test_a_service_at_its_limit_of_connections_keeps_them(self) -> None:
+        acceptance = Acceptance(0, return_after=0)
+        acceptance.update(100, "a reason", listens=True, answers=False)
+        self.assertEqual((acceptance.reason, acceptance.resets), ("a reason", False))
 
     def test_a_reason_and_its_end_have_to_last(self) -> None:
         acceptance, states = Acceptance(0, return_after=3), ""
@@ -145,13 +151,16 @@ class Hangs(unittest.TestCase):
             until("the server listens", lambda: socket.create_connection(("127.0.0.1", port)).close() is None)  # type: ignore[func-returns-value]
             if is_stopped:
                 server.send_signal(signal.SIGSTOP)
-            return hung_processes("127.0.0.1", Check("a.service", port, statement, 1, limit), lambda: {server.pid}) == {
+            return hung_processes("127.0.0.1", Check("a.service", port, statement, 1, limit, 100), lambda: {server.pid}) == {
                 server.pid
             }
 
     def test_a_service_that_answers_or_works_does_not_hang(self) -> None:
         self.assertFalse(self.is_hung("pass", limit=100))
         self.assertFalse(self.is_hung("end = time.time() + 2.5\nwhile time.time() < end: pass", limit=1))
+
+    def test_a_service_at_its_limit_of_connections_does_not_hang(self) -> None:
+        self.assertFalse(self.is_hung("held = [socket.socket() for _ in range(100)]; time.sleep(999)", limit=3))
 
     def test_a_service_that_waits_for_ever_or_is_stopped_hangs(self) -> None:
         self.assertTrue(self.is_hung("time.sleep(999)", limit=1))

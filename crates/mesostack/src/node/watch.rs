@@ -115,8 +115,8 @@ fn checks(Inputs { spec, own, .. }: Inputs<'_>) -> Vec<Value> {
     let get =
         |path: &str, header: &str| format!("GET {path} HTTP/1.1\r\n{header}\r\nConnection: close\r\n\r\n");
     let health = get("/health", "Host: mesos");
-    // A query over TCP for the SOA record of `mesos` would need a master. Both servers answer one without a question themselves.
-    let query = format!("\0\x0c{}", "\0".repeat(12));
+    // A query for the address of `localhost`, which neither name server forwards.
+    let query = "\0\x1b\0\0\0\0\0\x01\0\0\0\0\0\0\x09localhost\0\0\x01\0\x01".to_owned();
     let mut checks = match own.role {
         Role::Agent => vec![(Unit::MesosAgent.name(), AGENT_PORT, health, 5, 20)],
         Role::Master => {
@@ -145,7 +145,9 @@ fn checks(Inputs { spec, own, .. }: Inputs<'_>) -> Vec<Value> {
         }
     }
     let checks = checks.into_iter().map(|(unit, port, request, interval, limit)| {
-        json!({ "unit": unit, "port": port, "request": request, "interval": interval, "limit": limit })
+        // Both HAProxies have a `maxconn` of at least 1,000.
+        let full_at = [GATEWAY_MESOS_PORT, Ingress::HTTP_PORT].contains(&port).then_some(1000);
+        json!({ "unit": unit, "port": port, "request": request, "interval": interval, "limit": limit, "full_at": full_at })
     });
     checks.collect()
 }

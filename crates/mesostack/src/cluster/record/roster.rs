@@ -165,11 +165,15 @@ impl Observed {
         machine.address.filter(|_| machine.name_in_cloud.is_some() && !self.is_adopted(machine))
     }
 
-    /// Returns the addresses of the substitutes by their nodes' host names.
+    /// Returns the addresses of the substitutes by their nodes' host names. An adopted machine that has its node's host name counts
+    /// too, since that name would otherwise lead to the address of the file.
     pub(crate) fn substitutes(&self) -> BTreeMap<String, Ipv4Addr> {
         let usable = self.machines.iter().filter(|machine| machine.state != MachineState::Failed);
-        let names = usable.map(|machine| &machine.reference.name);
-        names.filter_map(|name| Some((name.clone(), self.substitute_address(name)?))).collect()
+        let address = |machine: &VirtualMachine| match self.is_adopted(machine) {
+            true => machine.address.filter(|_| machine.name_in_cloud.is_none()),
+            false => self.substitute_address(&machine.reference.name),
+        };
+        usable.filter_map(|machine| Some((machine.reference.name.clone(), address(machine)?))).collect()
     }
 }
 

@@ -12,7 +12,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from . import connections, drain, files, marathon, memory, report, status_server, table, zone
+from . import connections, drain, files, haproxy_config, marathon, memory, report, status_server, table, zone
 from .agents import Agents
 from .daemons import Haproxy, Nsd
 from .settings import Settings
@@ -181,11 +181,11 @@ class Follower:
 
     def _state(self) -> str:
         """Tries whether this master reaches an agent of each route."""
-        routed = (entry for entry in self._entries if entry.routes and entry.serving)
-        routes = [frozenset(target.address for target in entry.serving) for entry in routed]
+        # HAProxy also serves its file while this program has not read Marathon yet.
+        routes = haproxy_config.agents_of_routes(self._settings.state("haproxy.cfg").read_text())
         self._unreachable_routes = unreachable = connections.unreachable_routes(routes, self._settings.agent_port)
         is_current = self._follows and time.monotonic() - self._reader.answered_at < _CURRENT_SECONDS
-        return json.dumps({"unreachable_routes": unreachable, "is_current": is_current})
+        return json.dumps({"routes": len(routes), "unreachable_routes": unreachable, "is_current": is_current})
 
 
 def _notify_watchdog() -> None:

@@ -4,6 +4,7 @@ Each backend has more servers than tasks. The unused ones are disabled, and a ne
 routes needs a reload, which leaves a process behind for as long as its connections last.
 """
 
+import re
 from dataclasses import dataclass
 
 from .labels import Route
@@ -139,6 +140,12 @@ def configuration(all_backends: list[Backend], settings: Settings) -> str:
         # Without a task, a request is retried for four seconds, in which the next task can become healthy.
         parts.append(f"    server wait {closed} backup no-check observe none\n")
     return "".join(parts)
+
+
+def agents_of_routes(text: str) -> list[frozenset[str]]:
+    """Reads a configuration. Returns the addresses of the tasks of each route that has some."""
+    found = (re.findall(r"^    server s\d+ ([\d.]+):\d+$", backend, re.MULTILINE) for backend in text.split("\nbackend "))
+    return [frozenset(addresses) for addresses in found if addresses]
 
 
 def routes_map(all_backends: list[Backend]) -> str:

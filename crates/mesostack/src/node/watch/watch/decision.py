@@ -24,6 +24,8 @@ class Service:
     is_current: bool = True
     # True if the router sends connections to the service.
     is_used: bool = False
+    # True if the service reaches a task, whatever else fails.
+    reaches_some: bool = False
 
 
 @dataclass(frozen=True)
@@ -40,7 +42,7 @@ def refusal(name: str, own: Report, others: Collection[Report], masters: int) ->
     """Returns the reason why the router should use other masters for a service, if there is one."""
     if (mine := own.services.get(name)) is None:
         return None
-    if mine.failures and not own.hears_agents and 2 * (len(others) + 1) <= masters:
+    if mine.failures and not mine.reaches_some and not own.hears_agents and 2 * (len(others) + 1) <= masters:
         return "it reaches no agent and too few masters"
     for other in others:
         theirs = other.services.get(name)
@@ -86,11 +88,12 @@ class Acceptance:
         self._return_after = return_after
         self._without_reason_at = self._with_reason_at = self._unused_at = now
 
-    def update(self, now: float, reason: str | None, listens: bool) -> None:
+    def update(self, now: float, reason: str | None, listens: bool, answers: bool = True) -> None:
+        """Takes the present reason. A service that does not answer keeps its connections, since it may only be at their limit."""
         if reason:
             self._with_reason_at = now
             if now - self._without_reason_at >= _REFUSE_AFTER:
-                self.reason, self.resets = reason, self.resets or now - self._without_reason_at >= _RESET_AFTER
+                self.reason, self.resets = reason, self.resets or (answers and now - self._without_reason_at >= _RESET_AFTER)
         else:
             self._without_reason_at = now
             if now - self._with_reason_at >= self._return_after:

@@ -55,6 +55,7 @@ class Exchange(_Socket):
         self._address, self._number = address, 0
         # Numbers of the last questions that each other master has answered.
         self._answered: dict[str, set[int]] = {master: set() for master in masters if master != address}
+        self._answered_at: dict[str, float] = {}
         self._reports: dict[str, tuple[float, Report]] = {}
         self._agents: dict[str, float] = {}
         self.agent_heard_at: float | None = None
@@ -73,10 +74,13 @@ class Exchange(_Socket):
                 elif "answer" in message:
                     self._answered[sender].add(int(message["answer"]))
                     self._note(sender, message["report"])
+                    self._answered_at[sender] = time.monotonic()
                 elif self._address in message["reports"]:
                     self._agents[sender] = self.agent_heard_at = time.monotonic()
                     for master in self._answered.keys() & message["reports"].keys():
-                        self._note(master, message["reports"][master])
+                        # A task that runs as root could send a false report, so a master's own answer counts for more.
+                        if time.monotonic() - self._answered_at.get(master, -1) >= 1:
+                            self._note(master, message["reports"][master])
         for numbers in self._answered.values():
             numbers.intersection_update(range(self._number - QUESTIONS + 1, self._number + 1))
 

@@ -31,6 +31,8 @@ class Check:
     interval: float
     # Seconds without an answer in which no thread works, after which the service is killed.
     limit: int
+    # Number of open files from which the service can be at its limit of connections. Its silence then is no hang.
+    full_at: int | None = None
 
 
 def repeat(action: Callable[[], object], interval: float) -> None:
@@ -92,7 +94,9 @@ def hung_processes(address: str, check: Check, find: Callable[[], set[int]]) -> 
                 return processes if "T" in _states(processes) else set()
             processes = processes or find()
             states = _states(processes)
-            idle, stopped = idle + (not states & {"R", "D"}), stopped + ("T" in states)
+            if check.full_at and "T" not in states and _open_files(processes) >= check.full_at:
+                return set()
+            idle, stopped = 0 if states & {"R", "D"} else idle + 1, stopped + ("T" in states)
             if idle >= check.limit or stopped >= _STOPPED_SECONDS:
                 break
         return processes
@@ -108,6 +112,14 @@ def _processes(address: str, check: Check) -> set[int]:
     listeners = output("ss", "-Hltnp", f"sport = :{check.port}").splitlines()
     own = " ".join(line for line in listeners if re.search(rf" (\*|0\.0\.0\.0|\S*{re.escape(address)}]?):{check.port} ", line))
     return set(map(int, main + re.findall(r"pid=(\d+)", own)))
+
+
+def _open_files(processes: set[int]) -> int:
+    count = 0
+    for process in processes:
+        with suppress(OSError):
+            count += sum(1 for _ in Path(f"/proc/{process}/fd").iterdir())
+    return count
 
 
 def _states(processes: set[int]) -> set[str]:

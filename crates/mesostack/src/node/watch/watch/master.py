@@ -38,6 +38,9 @@ class Master:
             self._ports["ingress"], self._acceptances["ingress"] = ingress["ports"], Acceptance(now, _INGRESS_RETURN_SECONDS)
         self._services: dict[str, Service | None] = dict.fromkeys(self._ports)
         self._own = Report()
+        # Services that have not answered their last request, and the reasons of those for which nftables refuses connections.
+        self._silent = dict.fromkeys(self._ports, False)
+        self._refusing: dict[str, str] = {}
         self._rules, self._may_lead_at = "", now
         for name in self._ports:
             hangs.repeat(partial(self._try, name), 1)
@@ -53,7 +56,8 @@ class Master:
         others, now = exchange.others(), now + min(time.monotonic() - start, 0.5)
         for name, acceptance in self._acceptances.items():
             before = acceptance.reason
-            acceptance.update(now, decision.refusal(name, self._own, others, len(self._settings["masters"])), name in services)
+            reason = decision.refusal(name, self._own, others, len(self._settings["masters"]))
+            acceptance.update(now, reason, name in services, not self._silent[name])
             if bool(before) != bool(acceptance.reason):
                 logging.info("%s: %s", name, f"refuses connections, since {acceptance.reason}" if not before else "accepts again")
         self._write_rules()
@@ -75,11 +79,10 @@ class Master:
         text = f"{table}\ndelete {table}\n{table} {{\nchain input {{\ntype filter hook input priority filter\n{rules}}}\n}}\n"
         try:
             subprocess.run(["nft", "-f", "-"], input=text, text=True, check=True)
-        except FileNotFoundError:
-            logging.warning("connections are not refused, since the image has no nft: build a new image, and upgrade")
-        refusing = [name for name, acceptance in self._acceptances.items() if acceptance.reason]
-        with suppress(OSError):
-            Path(self._settings["refusing_file"]).write_text(" ".join(refusing))
+            self._refusing = {name: one.reason for name, one in self._acceptances.items() if one.reason}
+            Path(self._settings["refusing_file"]).write_text(" ".join(self._refusing))
+        except (OSError, subprocess.CalledProcessError) as error:
+            logging.warning("the rules were not changed: %s. An image without nft needs `image build` and `upgrade`", error)
 
     def _get(self, port: int, path: str, seconds: float = 2, **headers: str) -> tuple[int, bytes] | None:
         """Requests a page of this master. Returns status 0 without an answer, and None if nothing listens."""
@@ -106,6 +109,7 @@ class Master:
             self._services[name] = self._try_ingress()
             return
         reply = self._get(self._ports[name][0], "/health" if name == "mesos" else "/ping", 2, **self._login())
+        self._silent[name] = reply == (0, b"")
         # While the passwords change, the gateway can refuse the login for a moment.
         self._services[name] = reply and Service(int(reply[0] not in (200, 401)))
 
@@ -113,11 +117,14 @@ class Master:
         # HAProxy itself refuses this host name.
         if not (reply := self._get(self._ports["ingress"][0], "/", Host="/")):
             return None
+        self._silent["ingress"] = not reply[0]
         state = reply[0] and self._get(self._settings["ingress"]["follower_port"], "/state", 4)
         if not state or state[0] != 200:
             return Service(_ALL if not reply[0] else self._last_failures(), False)
         found = json.loads(state[1])
-        return Service(found["unreachable_routes"], found["is_current"])
+        return Service(
+            found["unreachable_routes"], found["is_current"], reaches_some=found["routes"] > found["unreachable_routes"]
+        )
 
     def _last_failures(self) -> int:
         last = self._services["ingress"]
@@ -150,7 +157,7 @@ class Master:
                     ingress = master._try_ingress()
                     failures = ingress.failures if ingress else _ALL
                     document["ingress"] = {"answers": failures < _ALL, "unreachable_routes": failures % _ALL}
-                document["refusing"] = {name: one.reason for name, one in master._acceptances.items() if one.reason}
+                document["refusing"] = master._refusing
                 with suppress(OSError):
                     self.request.sendall(json.dumps(document).encode())
 
