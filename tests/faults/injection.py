@@ -152,7 +152,11 @@ class Injection:
             )
             self.await_services([], units)
         elif kind == "destroy":
-            self.hold_between(lambda: cluster.cloud("destroyVirtualMachine", id=cluster.machines[node]), self.heal)
+            # A master needs its address again, which a destroyed machine keeps until it is expunged.
+            expunge = str(node in cluster.masters).lower()
+            self.hold_between(
+                lambda: cluster.cloud("destroyVirtualMachine", id=cluster.machines[node], expunge=expunge), self.heal
+            )
         else:
             self.start = time.time()
             cluster.cloud("restartNetwork", id=cluster.network, cleanup="true")

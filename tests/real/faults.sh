@@ -5,7 +5,7 @@
 part_faults() {
     local options
     read -ra options <<<"${FAULTS_OPTIONS:-}"
-    start_zone --stock ${EXTERNAL_DNS:+--external-dns}
+    start_zone ${EXTERNAL_DNS:+--external-dns}
     write_file 3 3 'agent_data_disk = "2GB"' '[mesos.agent]' 'resources = { mem = "1GB" }' '[tasks]' 'limits = false' 'docker = false' \
         '[ingress]' "allow = [\"198.18.$number.1\"]"
     need "image build with [ingress]" build_image "$program"

@@ -13,19 +13,19 @@ use crate::{
 };
 
 fn removal() -> LoginChange {
-    LoginChange::Remove("alice".parse().unwrap())
+    LoginChange::Remove("alice".parse().expect("a name"))
 }
 
 async fn with_login(kind: LoginKind) -> TestCluster {
     let cluster = TestCluster::running(&file(3, 1)).await;
-    change(&cluster, &LoginChange::Add("alice".parse().unwrap(), kind)).await.unwrap();
+    change(&cluster, &LoginChange::Add("alice".parse().expect("a name"), kind)).await.expect("added");
     cluster
 }
 
 /// Lets only these masters neither answer nor vote.
 fn cut_off(cluster: &TestCluster, masters: &[&str]) {
     for names in [&cluster.nodes.unreachable, &cluster.nodes.silent] {
-        *names.lock().unwrap() = masters.iter().map(ToString::to_string).collect();
+        *names.lock().expect("no panic") = masters.iter().map(ToString::to_string).collect();
     }
 }
 
@@ -33,7 +33,7 @@ fn cut_off(cluster: &TestCluster, masters: &[&str]) {
 async fn members_and_changes(cluster: &TestCluster) -> (Vec<usize>, u32) {
     let (.., observed) = cluster.plan(&cluster.client(), file(3, 1)).await;
     let members = observed.load_balancer_rules.iter().map(|rule| rule.members.len());
-    (members.collect(), observed.protection().unwrap().logins.all)
+    (members.collect(), observed.protection().expect("protected").logins.all)
 }
 
 async fn assert_is_back(cluster: &TestCluster) {

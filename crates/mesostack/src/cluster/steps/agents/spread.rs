@@ -68,7 +68,7 @@ impl RunContext<'_> {
             if next.is_empty() {
                 let left = join_first_few(left.into_iter().map(|one| one.id));
                 return Ok(match left.is_empty() {
-                    true => Ok((!spread.is_empty()).then(|| join_first_few(spread.into_iter()))),
+                    true => Ok((!spread.is_empty()).then(|| join_first_few(spread))),
                     false => Err(format!("no extra instance can start on another agent for {left}")),
                 });
             }
