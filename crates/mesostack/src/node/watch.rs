@@ -54,7 +54,8 @@ const SOURCES: [(&str, &str); 7] = [
 ];
 
 fn files(node: Inputs<'_>) -> Vec<File> {
-    let sources = SOURCES.map(|(name, text)| (format!("{DIRECTORY}/watch/{name}.py"), text.to_owned()));
+    let sources =
+        SOURCES.map(|(name, text)| (format!("{DIRECTORY}/watch/{name}.py"), without_comments(text)));
     let others = [
         (format!("{DIRECTORY}/settings.json"), format!("{}\n", settings(node))),
         (UNIT_PATH.to_owned(), unit(node.own.role)),
@@ -72,6 +73,18 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         .chain(drop_ins)
         .map(|(path, text)| File::public(path, text, &[]))
         .collect()
+}
+
+/// Empties the lines of comments and docstrings, since user-data has a size limit. The other lines keep their numbers.
+fn without_comments(python: &str) -> String {
+    let mut in_docstring = false;
+    let lines = python.lines().map(|line| {
+        let is_comment =
+            in_docstring || line.trim_start().starts_with('#') || line.trim_start().starts_with("\"\"\"");
+        in_docstring ^= line.matches("\"\"\"").count() == 1;
+        if is_comment { "" } else { line }
+    });
+    lines.flat_map(|line| [line, "\n"]).collect()
 }
 
 /// Creates the unit. systemd's watchdog restarts the watch itself. A master whose watch has stopped accepts all connections.
@@ -150,4 +163,25 @@ fn checks(Inputs { spec, own, .. }: Inputs<'_>) -> Vec<Value> {
         json!({ "unit": unit, "port": port, "request": request, "interval": interval, "limit": limit, "full_at": full_at })
     });
     checks.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use super::*;
+
+    #[test]
+    fn the_delivered_program_is_its_source_without_comments() {
+        let compare = "import ast, sys\n\
+            def code(text): return [(type(one), getattr(one, 'lineno', 0)) for one in ast.walk(ast.parse(text))\n\
+            if not isinstance(one, (ast.Expr, ast.Constant))]\n\
+            sys.exit(code(sys.argv[1]) != code(sys.argv[2]))";
+        for (name, source) in SOURCES {
+            let delivered = without_comments(source);
+            assert!(delivered.len() < source.len(), "{name}");
+            let status = Command::new("python3").args(["-c", compare, source, &delivered]).status();
+            assert!(status.expect("python3").success(), "{name}");
+        }
+    }
 }

@@ -275,6 +275,8 @@ fn apply_fails_while_differences_remain() {
     place.finish();
     let text = std::fs::read_to_string(place.path("mesostack.toml")).unwrap();
     std::fs::write(place.path("mesostack.toml"), text + "first_agent = 150\n").unwrap();
+    // The master gets the addresses of future agents.
+    place.finish();
     let difference = "~ virtual machine mesos-agent-1: 172.16.0.100 instead of 172.16.0.150: not changed";
     let (code, output, errors) = place.run(&["plan"]);
     assert_eq!(code, 2, "{errors}");

@@ -5,9 +5,27 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 use sha2::{Digest, Sha256};
 
 use super::Desired;
-use crate::{cluster::state::identity, config::Role, node};
+use crate::{
+    cluster::state::{Observed, identity},
+    config::Role,
+    node,
+};
 
 impl Desired {
+    /// Lists the agents that keep their addresses after a change of `cluster.first_agent`, with these addresses.
+    pub(in crate::cluster) fn agents_at_other_addresses(
+        &self,
+        observed: &Observed,
+    ) -> impl Iterator<Item = (String, Ipv4Addr)> {
+        self.machines.iter().filter_map(|wanted| {
+            let machine = observed
+                .machine(&wanted.host_name)
+                .filter(|one| one.state.is_usable() && !observed.is_adopted(one))?;
+            let address = machine.address.filter(|address| *address != wanted.node.address)?;
+            Some((wanted.host_name.clone(), address))
+        })
+    }
+
     /// Returns the lines of `/etc/hosts` for the agents among these substitutes. A master's substitute keeps its address.
     pub(in crate::cluster) fn substitute_lines(&self, substitutes: &BTreeMap<String, Ipv4Addr>) -> String {
         let is_agent =

@@ -70,10 +70,10 @@ impl<'a> RunContext<'a> {
         });
         Self {
             moves: Moves::new(&with_agents, observed, &actions, &engine.limits),
+            known: Mutex::new(KnownResources::of(&with_agents, observed)),
             desired: with_agents,
             observed,
             nodes,
-            known: Mutex::new(KnownResources::of(observed)),
             health_check_slots: Semaphore::new(engine.limits.nodes.max(1)),
             protection: desired.protection(observed),
             secrets: OnceCell::new(),
@@ -194,7 +194,7 @@ pub(super) struct KnownResources {
     pub(super) data_disks: BTreeMap<String, Id>,
     /// Addresses of the machines that this run has created or reinstalled, by host name.
     pub(super) created: BTreeMap<String, Ipv4Addr>,
-    /// Addresses of the substitutes by their nodes' host names.
+    /// Addresses of the substitutes, and of other agents whose addresses are not the file's, by their nodes' host names.
     pub(super) substitutes: BTreeMap<String, Ipv4Addr>,
     /// Retired machines by the host names of their former nodes.
     pub(super) retired: BTreeMap<String, Id>,
@@ -223,7 +223,7 @@ pub(super) struct KnownMachine {
 }
 
 impl KnownResources {
-    fn of(observed: &Observed) -> Self {
+    fn of(desired: &Desired, observed: &Observed) -> Self {
         // A machine whose first start failed never runs: it counts as missing.
         let usable = observed.machines.iter().filter(|machine| machine.state != MachineState::Failed);
         let machines = usable.map(|machine| {
@@ -242,7 +242,7 @@ impl KnownResources {
             address: address.map(|address| (address.id.clone(), address.address)),
             affinity_group: observed.affinity_group.as_ref().map(|group| group.id.clone()),
             machines: machines.collect(),
-            substitutes: observed.substitutes(),
+            substitutes: desired.agents_at_other_addresses(observed).chain(observed.substitutes()).collect(),
             retired: retired.map(|(name, machine)| (name.clone(), machine.reference.id.clone())).collect(),
             load_balancer_rules: rules.map(|rule| (rule.public_port, rule.id.clone())).collect(),
             ..Self::default()
