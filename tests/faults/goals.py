@@ -111,6 +111,18 @@ def check(history: Sequence[Entry]) -> list[Goal]:
     ]
 
 
+def check_untimed(history: Sequence[Entry]) -> list[Goal]:
+    """Checks the goals that do not depend on the host's speed. `status` is judged while faults last, and by error replies."""
+    faults = [one for one in history if isinstance(one, Fault)]
+
+    def counts(entry: Entry) -> bool:
+        if isinstance(entry, Status):
+            return any(fault.start <= entry.start and entry.end <= fault.end for fault in faults) or not entry.healthy
+        return not isinstance(entry, Request) or entry.outcome.isdigit()
+
+    return [*check(list(filter(counts, history)))[3:5], check(history)[5]]
+
+
 def line(seed: int | None, fault: Fault, history: Sequence[Entry]) -> str:
     """Returns one line with the values of a fault. A value that misses its goal has an exclamation mark."""
     measured = measure(fault, history)

@@ -76,7 +76,8 @@ def settle(cluster: Cluster, clients: Clients, since: float, watch: float = 0) -
 class Injection:
     """One fault. `roles` are those of each node: the present ones at first, and those after the fault when `run` has ended."""
 
-    def __init__(self, cluster: Cluster, clients: Clients, planned: Planned, roles: dict[str, list[str]]) -> None:
+    def __init__(self, cluster: Cluster, clients: Clients, planned: Planned, roles: dict[str, list[str]], untimed: bool) -> None:
+        self.longest = SETTLE_SECONDS if untimed else SERVICES_SECONDS + 10
         self.cluster, self.clients, self.planned, self.roles = cluster, clients, planned, roles
         self.chance = random.Random(planned.seed)
         groups = {"master": cluster.masters, "agent": cluster.agents}
@@ -170,8 +171,10 @@ class Injection:
                 begin()
             began = time.time()
             time.sleep(self.planned.seconds)
-            while self.clients.quiet_for(THROUGH_MASTERS) < 5 and time.time() < began + SERVICES_SECONDS + 10:
+            while self.clients.quiet_for(THROUGH_MASTERS) < 5 and time.time() < began + self.longest:
                 time.sleep(0.2)
+            if time.time() >= began + SETTLE_SECONDS > began + self.planned.seconds:
+                self.problems.append(f"requests still fail after {SETTLE_SECONDS} s")
         finally:
             end()
 

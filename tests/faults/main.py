@@ -33,6 +33,7 @@ def arguments() -> argparse.Namespace:
     add("--fault", action="append", metavar="KIND:NODE[:SERVICE]", help="only this fault; NODE can be a role; can be repeated")
     add("--seconds", type=float, help="the time of each fault; a fault lasts longer while requests fail")
     add("--no-volume", action="store_true", help="keep the rows in the task's sandbox, since the stand-ins have no volumes")
+    add("--untimed", action="store_true", help="for a busy host: requests have to succeed again while a fault lasts, at any time")
     add("--history", type=Path, default=Path("history.jsonl"), help="the file of the history")
     add("--list", action="store_true", help="only print the faults of the seed")
     add("--check", action="store_true", help="only check the history of an earlier run")
@@ -61,7 +62,7 @@ def apply_faults(cluster: Cluster, recorded: History, options: argparse.Namespac
     try:
         roles = settle(cluster, clients, time.time())
         for number, planned in enumerate(options.faults, 1):
-            injection = Injection(cluster, clients, planned, roles)
+            injection = Injection(cluster, clients, planned, roles, options.untimed)
             injection.run(number, record)
             roles = injection.roles
             read_rows()
@@ -110,7 +111,7 @@ def main() -> int:
         entries = recorded.entries()
     for status in goals.wrong_statuses(entries):
         print(f"the status that began at {status.start:.1f} in the history said healthy while requests failed")
-    results = goals.check(entries)
+    results = goals.check_untimed(entries) if options.untimed else goals.check(entries)
     print(f"\n{goals.table(results)}")
     return 0 if complete and all(goal.met for goal in results) else 1
 

@@ -32,6 +32,14 @@ def missed(entries: list[Entry]) -> list[int]:
 
 
 class Goals(unittest.TestCase):
+    def test_an_untimed_run_ignores_slow_requests_but_not_a_wrong_status_or_a_problem(self) -> None:
+        def met(entries: list[Entry]) -> list[bool]:
+            return [goal.met for goal in goals.check_untimed(entries)]
+
+        slow = [Status(110, 120, True, []), Request(WEB, 111, 116, "TimeoutError"), *failed(WEB, 121, 190)]
+        self.assertEqual(met(run(*slow)), [True, True, True])
+        self.assertEqual(met(run(*slow, *failed(WEB, 112), problems=("requests still fail",))), [True, False, False])
+
     def test_failures_just_within_the_goals_meet_them(self) -> None:
         self.assertEqual(missed(run(*failed(WEB, 100, 114.9), *failed(MESOS, 100, 129.9), *failed(SINGLE, 100, 209.9))), [])
 

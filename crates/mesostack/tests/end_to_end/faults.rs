@@ -7,13 +7,13 @@ use crate::{
     rehearsal::{Rehearsal, program},
 };
 
-/// Runs three faults, which must meet all goals.
+/// Runs three faults. Other tests share the host, so only the run with real programs judges times.
 pub(crate) fn meet_their_goals(rehearsal: &Rehearsal) {
     first_cluster::run(
         rehearsal,
         &format!(
-            "python3 -B '{}/../../tests/faults/main.py' --program '{}' --zone {} --no-volume --seed 1 --seconds 8 \
-             --fault cut-nodes:mesos-leader --fault hang-all:master --fault freeze:web",
+            "python3 -B '{}/../../tests/faults/main.py' --program '{}' --zone {} --no-volume --untimed --seed 1 \
+             --seconds 8 --fault cut-nodes:mesos-leader --fault hang-all:master --fault freeze:web",
             env!("CARGO_MANIFEST_DIR"),
             program().display(),
             rehearsal.zone
