@@ -33,6 +33,10 @@ struct SuccessfulNodes;
 
 #[async_trait]
 impl Nodes for SuccessfulNodes {
+    async fn set_substitutes(&self, _: &NodeEndpoint, _: &str, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
     async fn wait_until_reachable(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
         Ok(())
     }

@@ -12,18 +12,16 @@ use crate::{
 };
 
 impl Desired {
-    /// Lists the agents that keep their addresses after a change of `cluster.first_agent`, with these addresses.
-    pub(in crate::cluster) fn agents_at_other_addresses(
-        &self,
-        observed: &Observed,
-    ) -> impl Iterator<Item = (String, Ipv4Addr)> {
-        self.machines.iter().filter_map(|wanted| {
+    /// Returns the addresses of the substitutes, and of the agents that keep theirs after a change of `cluster.first_agent`.
+    pub(in crate::cluster) fn other_addresses(&self, observed: &Observed) -> BTreeMap<String, Ipv4Addr> {
+        let kept = self.machines.iter().filter_map(|wanted| {
             let machine = observed
                 .machine(&wanted.host_name)
                 .filter(|one| one.state.is_usable() && !observed.is_adopted(one))?;
             let address = machine.address.filter(|address| *address != wanted.node.address)?;
             Some((wanted.host_name.clone(), address))
-        })
+        });
+        kept.chain(observed.substitutes()).collect()
     }
 
     /// Returns the lines of `/etc/hosts` for the agents among these substitutes. A master's substitute keeps its address.

@@ -11,7 +11,7 @@ use crate::cluster::{
 ///
 /// A plan does not know which deployment ends as a substitute. The step that awaits the nodes' health writes its line.
 pub(super) fn add_step(desired: &Desired, observed: &Observed, plan: &mut Plan) {
-    let lines = desired.substitute_lines(&observed.substitutes());
+    let lines = desired.substitute_lines(&desired.other_addresses(observed));
     let is_outdated = desired.machines.iter().any(|wanted| {
         let name = &wanted.host_name;
         let mark = hosts_mark(&lines, observed.record().host_key(name));

@@ -242,7 +242,7 @@ impl KnownResources {
             address: address.map(|address| (address.id.clone(), address.address)),
             affinity_group: observed.affinity_group.as_ref().map(|group| group.id.clone()),
             machines: machines.collect(),
-            substitutes: desired.agents_at_other_addresses(observed).chain(observed.substitutes()).collect(),
+            substitutes: desired.other_addresses(observed),
             retired: retired.map(|(name, machine)| (name.clone(), machine.reference.id.clone())).collect(),
             load_balancer_rules: rules.map(|rule| (rule.public_port, rule.id.clone())).collect(),
             ..Self::default()

@@ -46,7 +46,9 @@ fn mended_one_after_the_other(observed: &mut Observed, (masters, agents): (u16, 
     let wanted = desired(masters, agents);
     for (at, node) in nodes.iter().enumerate() {
         let now = plan(&wanted, observed);
-        assert!(now.is_empty() && now.obstacles.is_empty(), "{now}");
+        // The other nodes have to learn an agent's real address.
+        let only_names = now.steps.iter().all(|step| step.action.name() == "write /etc/hosts");
+        assert!(only_names && now.obstacles.is_empty(), "{now}");
         assert_eq!(remaining(&now).len(), nodes.len() - at, "{now}");
         let next = plan(&replacing(masters, agents, node), observed);
         assert!(next.obstacles.is_empty(), "{next}");
