@@ -36,7 +36,7 @@ class Goals(unittest.TestCase):
         def met(entries: list[Entry]) -> list[bool]:
             return [goal.met for goal in goals.check_untimed(entries)]
 
-        slow = [Status(110, 120, True, []), Request(WEB, 111, 116, "TimeoutError"), *failed(WEB, 121, 190)]
+        slow: list[Entry] = [Status(110, 120, True, []), Request(WEB, 111, 116, "TimeoutError"), *failed(WEB, 121, 190)]
         self.assertEqual(met(run(*slow)), [True, True, True])
         self.assertEqual(met(run(*slow, *failed(WEB, 112), problems=("requests still fail",))), [True, False, False])
 
