@@ -14,14 +14,14 @@ pub struct Cut<Peer = String> {
     pub percent: u8,
 }
 
-/// What a machine is cut off from.
+/// The peers from which a machine is cut off.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Peers<Peer = String> {
     /// The router and all other machines.
     Everything,
     /// All other machines, but not the router.
     Machines,
-    /// These machines, by name or id.
+    /// Machines, by name or id.
     Named(Vec<Peer>),
 }
 

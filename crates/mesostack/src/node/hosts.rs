@@ -1,6 +1,6 @@
 //! The complete `/etc/hosts`: every master with its full and short name, the node itself, and every agent that the cluster can get.
 //!
-//! So no node needs the virtual router's name server to find another. Distributions map the node's own name to 127.0.1.1, which
+//! Nodes find each other without the virtual router's name server. Distributions map the node's own name to 127.0.1.1, which
 //! Mesos and Marathon would then advertise. The node writes the agents' lines itself, from one line of the delivered file, so that
 //! a new agent does not change the configuration of existing nodes.
 //!
