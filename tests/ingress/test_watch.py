@@ -8,7 +8,6 @@ import threading
 import unittest
 from collections.abc import Callable
 from contextlib import ExitStack, closing
-from dataclasses import replace
 
 from servers import free_ports, process, until
 from watch.decision import Acceptance, Report, Service, link, refusal, should_not_lead
@@ -103,8 +102,8 @@ class Reports(unittest.TestCase):
         self.stack.callback(thread.join)
         self.stack.callback(stop.set)
 
-    def master(self, address: str, masters: list[str], own: Report) -> Exchange:
-        exchange = self.stack.enter_context(closing(Exchange(address, masters, self.port)))
+    def master(self, address: str, masters: list[str], own: Report, kind: type[Exchange] = Exchange) -> Exchange:
+        exchange = self.stack.enter_context(closing(kind(address, masters, self.port)))
         self.keep_running(lambda: exchange.run_round(own))
         return exchange
 
@@ -125,9 +124,12 @@ class Reports(unittest.TestCase):
 
     def test_an_agent_relays_between_masters_that_do_not_reach_each_other(self) -> None:
         masters = ["127.0.0.1", "127.0.0.2"]
-        first, second = self.master(masters[0], masters, report()), self.master(masters[1], masters, replace(report(), link=0.5))
-        first.send = lambda message, *to: Exchange.send(first, message, *(one for one in to if one != masters[1]))  # type: ignore[method-assign]
-        until("the masters have lost each other", lambda: not first.others() and not second.others())
+
+        class CutOff(Exchange):
+            def send(self, message: object, *addresses: str) -> None:
+                super().send(message, *(one for one in addresses if one not in masters))
+
+        first, second = self.master(masters[0], masters, report(), CutOff), self.master(masters[1], masters, report(link=0.5), CutOff)
         self.keep_running(self.stack.enter_context(closing(Relay("127.0.0.9", masters, self.port))).run_round)
         until("the agent has relayed", lambda: first.others() == [report(link=0.5)] and second.others() == [report()])
         self.assertTrue(first.hears_agents())
