@@ -82,7 +82,7 @@ part_names() {
     patience=600
     start_zone --qemu
     write_file 1 0 "${with_kernel[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]"
-    need "image build with limits, Docker and [ingress]" build_image "$program"
+    build_with_limits || return 0
     need "apply with an agent under QEMU" mesostack apply --yes
     log_in
     need "a web server" runs web

@@ -133,6 +133,15 @@ full_disk_loses_images() {
         within 300 has_no_image && on_agent sudo rm /full
 }
 
+# Builds an image with limits and Docker. Fails on Debian 13 with Apache Mesos, where the build has to refuse them.
+build_with_limits() {
+    if [ "${BASE:-}" = debian-13 ] && ! is_clusterd; then
+        check "image build refuses limits and Docker" ends_with 1 'needs cgroup v1' mesostack image build
+        return 1
+    fi
+    need "image build with limits and Docker" build_image "$program"
+}
+
 # The running cluster gets limits and Docker, on an agent with a kernel of its own.
 part_limits() {
     local name
@@ -141,7 +150,7 @@ part_limits() {
     log_in
     remove "${eight[@]}"
     write_file 3 0 "${with_kernel[@]}" 'user = "root"'
-    need "image build with limits and Docker" build_image "$program"
+    build_with_limits || return 0
     need "apply with an agent under QEMU" mesostack apply --yes --destroy-volumes
     for name in memory docker; do check "the cluster of before: $name" runs "$name"; done
     need "destroy" mesostack destroy --yes
@@ -155,7 +164,7 @@ part_kernel() {
     write_file 1 0 "${with_kernel[@]}"
     # With limits, ClusterD 0.9 cannot run the command checks of pods.
     if is_clusterd; then change='del(.containers[]?.healthCheck | select(.exec))'; fi
-    need "image build with limits and Docker" build_image "$program"
+    build_with_limits || return 0
     need "apply of a new cluster" mesostack apply --yes
     log_in
     for name in "${eight[@]}" host; do

@@ -22,6 +22,8 @@ cd "$work"
 . "$here/checks.sh"
 # shellcheck source=tests/real/zone.sh
 . "$here/zone.sh"
+# shellcheck source=tests/real/bases.sh
+. "$here/bases.sh"
 # shellcheck source=tests/real/applications.sh
 . "$here/applications.sh"
 # shellcheck source=tests/real/parts.sh
@@ -62,6 +64,7 @@ trap 'exit 130' INT TERM
 
 start_zone
 start_servers
+[ -z "${BASE:-}" ] || need "the base $BASE" make_base "$BASE"
 for part in "${parts[@]}"; do
     "part_$part"
 done

@@ -141,6 +141,7 @@ allow = ["198.18.$number.1"]
 private_key = "key"
 
 [image]
+base = "${BASE:-Debian 12}"
 packages = $source
 files = [{ source = "certificates/ca.crt", path = "/usr/local/share/ca-certificates/registry.crt" }]
 

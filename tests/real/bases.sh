@@ -1,0 +1,67 @@
+# Templates beside the zone's Debian 12. Each is made from a machine of Debian 12, on which a script has run.
+# shellcheck shell=bash disable=SC2154 # the other files set the variables
+
+# Each function base_NAME prints the script of the base NAME.
+base_debian_13() {
+    cat <<'END'
+sed -i s/bookworm/trixie/ /etc/apt/sources.list
+apt-get -q update
+apt-get -qy -o Dpkg::Options::=--force-confold full-upgrade
+# Debian's own images of this release look names up with it.
+apt-get -qy install libnss-resolve
+grep -q trixie /etc/os-release
+END
+}
+
+# Ubuntu 22.04 has the same versions of ZooKeeper and Java as Debian 11.
+base_zookeeper_3_4() {
+    cat <<'END'
+sed -n '/ bookworm main/s/bookworm/bullseye/p' /etc/apt/sources.list >/etc/apt/sources.list.d/bullseye.list
+cat >/etc/apt/preferences.d/bullseye <<PINS
+Package: src:zookeeper src:java-common src:openjdk-11 src:ca-certificates-java
+Pin: release n=bullseye
+Pin-Priority: 990
+
+Package: src:openjdk-17
+Pin: release *
+Pin-Priority: -1
+PINS
+END
+}
+
+# cloud_job COMMAND [NAME=VALUE…]: calls the zone's API, waits for the job, and prints the id of the resource.
+cloud_job() {
+    local reply
+    reply=$(cloud "$@") && within 600 has_succeeded "$(jq -r '.[].jobid' <<<"$reply")" && jq -r '.[].id' <<<"$reply"
+}
+
+# first_id FILTER COMMAND [NAME=VALUE…]: prints the id of the first listed resource that passes a filter of jq.
+first_id() { cloud "${@:2}" | jq -er "first(.[] | .[] | arrays[] | select($1)) | .id"; }
+
+in_base_machine() { mesostack zone exec --name "$zone" base -- "$@"; }
+
+# make_base NAME: makes the template, unless a kept zone has it.
+make_base() {
+    local zone_id network machine template os_type script
+    ! first_id ".name == \"$1\"" listTemplates templatefilter=self >/dev/null || return 0
+    script=$("base_${1//[-.]/_}") || { echo "there is no base $1: see docs/reference/real-programs.md" >&2 && return 1; }
+    zone_id=$(first_id true listZones) &&
+        read -r template os_type < <(cloud listTemplates templatefilter=featured |
+            jq -r '.[].template[] | select(.name == "Debian 12") | "\(.id) \(.ostypeid)"') &&
+        network=$(cloud createNetwork name=base displaytext=base "zoneid=$zone_id" \
+            "networkofferingid=$(first_id '.name == "DefaultIsolatedNetworkOfferingWithSourceNatService"' listNetworkOfferings)" |
+            jq -er '.[].network.id') &&
+        machine=$(cloud_job deployVirtualMachine name=base "zoneid=$zone_id" "templateid=$template" "networkids=$network" \
+            "serviceofferingid=$(first_id '.name == "t1.medium"' listServiceOfferings)") &&
+        cloud_job createEgressFirewallRule "networkid=$network" protocol=all >/dev/null &&
+        within 120 in_base_machine test -e /var/lib/cloud/instance/boot-finished &&
+        in_base_machine env DEBIAN_FRONTEND=noninteractive sh -ec "$script
+            apt-get clean
+            rm -rf /var/lib/cloud/* /etc/ssh/ssh_host_* /var/lib/dbus/machine-id
+            : >/etc/machine-id" >base.log &&
+        cloud_job stopVirtualMachine "id=$machine" >/dev/null &&
+        cloud_job createTemplate "name=$1" "displaytext=$1" "ostypeid=$os_type" \
+            "volumeid=$(first_id true listVolumes "virtualmachineid=$machine")" >/dev/null &&
+        cloud_job destroyVirtualMachine "id=$machine" expunge=true >/dev/null &&
+        cloud_job deleteNetwork "id=$network" >/dev/null
+}
