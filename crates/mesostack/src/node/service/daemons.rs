@@ -225,8 +225,9 @@ pub(crate) const MARATHON_JAVA_VARIABLES: &str = "/usr/lib/mesostack/marathon-ja
 /// Service section of Marathon. It runs from a package, or from a container image that the image build has
 /// pulled. Its developers only publish the container image now.
 ///
-/// The container mounts `/etc/hosts`, since podman's copy would miss later changes. Java's second compiler would take a third of
-/// the processor time of a start.
+/// The container mounts `/etc/hosts`, since podman's copy would miss later changes. Its Java 8 has no class data archive,
+/// so the options halve the processor time of a start: no second compiler, no full collections while classes are loaded, and no
+/// verification of the classes, which all come from the pulled image.
 ///
 /// It restarts without much of a pause, since its API is away until an instance is back.
 fn marathon_section(packages: &Packages) -> String {
@@ -234,7 +235,8 @@ fn marathon_section(packages: &Packages) -> String {
         Packages::ClusterD { marathon, .. } => format!(
             "ExecStart=/usr/bin/podman run --rm --replace --name marathon --pull never --log-driver none --network host \
              --user 65534:65534 --volume {log}:{log}:ro --volume /etc/hosts:/etc/hosts:ro \
-             --env _JAVA_OPTIONS=-XX:TieredStopAtLevel=1 --env-file /etc/mesostack/marathon.env {marathon}\n\
+             --env \"_JAVA_OPTIONS=-XX:TieredStopAtLevel=1 -XX:MetaspaceSize=128m -XX:-BytecodeVerificationRemote\" \
+             --env-file /etc/mesostack/marathon.env {marathon}\n\
              ExecStop=/usr/bin/podman stop --ignore --time 10 marathon\n\
              RestartSec=500ms\n",
             log = journal::LOGBACK_CONFIG_PATH,
