@@ -76,6 +76,7 @@ check_lost_volume() {
     check "the metrics name it" within 90 has_metric applications 'missing_instances\{application="/database"\} 1'
     check "heal" mesostack heal --yes
     check "the metrics name nothing again" within 180 ends_with 1 '' has_metric applications missing
+    remove database
 }
 
 part_absent_nodes() {
