@@ -226,7 +226,7 @@ pub(crate) const MARATHON_JAVA_VARIABLES: &str = "/usr/lib/mesostack/marathon-ja
 /// pulled. Its developers only publish the container image now.
 ///
 /// The container mounts `/etc/hosts`, since podman's copy would miss later changes. Its Java 8 has no class data archive,
-/// so the options halve the processor time of a start: no second compiler, no full collections while classes are loaded, and no
+/// so three options save processor time at each start: no second compiler, no full collections while classes are loaded, and no
 /// verification of the classes, which all come from the pulled image.
 ///
 /// It restarts without much of a pause, since its API is away until an instance is back.
