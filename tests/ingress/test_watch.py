@@ -129,7 +129,8 @@ class Reports(unittest.TestCase):
             def send(self, message: object, *addresses: str) -> None:
                 super().send(message, *(one for one in addresses if one not in masters))
 
-        first, second = self.master(masters[0], masters, report(), CutOff), self.master(masters[1], masters, report(link=0.5), CutOff)
+        first = self.master(masters[0], masters, report(), CutOff)
+        second = self.master(masters[1], masters, report(link=0.5), CutOff)
         self.keep_running(self.stack.enter_context(closing(Relay("127.0.0.9", masters, self.port))).run_round)
         until("the agent has relayed", lambda: first.others() == [report(link=0.5)] and second.others() == [report()])
         self.assertTrue(first.hears_agents())
