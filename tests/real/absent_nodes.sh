@@ -1,7 +1,7 @@
 # Applications and logins while an agent is replaced, and while a master or an agent is stopped.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
-switch_machine() { within 300 has_succeeded "$(cloud "$1VirtualMachine" "id=$(machine_id "$2")" | jq -r '.[].jobid')"; }
+switch_machine() { cloud_job "$1VirtualMachine" "id=$(machine_id "$2")" >/dev/null; }
 agents_of() { addresses "$1" | sed 's/^mesos-//; s/[.:].*//' | sort -u; }
 is_on_two_agents() { [ "$(agents_of "$1" | wc -l)" = 2 ]; }
 has_instances() { [ "$(addresses "$1" | wc -l)" = "$2" ]; }

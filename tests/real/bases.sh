@@ -29,12 +29,6 @@ PINS
 END
 }
 
-# cloud_job COMMAND [NAME=VALUE…]: calls the zone's API, waits for the job, and prints the id of the resource.
-cloud_job() {
-    local reply
-    reply=$(cloud "$@") && within 600 has_succeeded "$(jq -r '.[].jobid' <<<"$reply")" && jq -r '.[].id' <<<"$reply"
-}
-
 # first_id FILTER COMMAND [NAME=VALUE…]: prints the id of the first listed resource that passes a filter of jq.
 first_id() { cloud "${@:2}" | jq -er "first(.[] | .[] | arrays[] | select($1)) | .id"; }
 

@@ -25,10 +25,7 @@ and_has_rows() { "$@" && mesostack status --wait-healthy 5m && log_in && within 
 
 is_on_data_disk() { ends_with 0 /var/lib/mesos/agent mesostack ssh "$1" -- findmnt -n /var/lib/mesos/agent </dev/null; }
 restart_machine() { cloud rebootVirtualMachine "id=$(machine_id "$1")" >/dev/null; }
-destroy_without_expunging() {
-    local job
-    job=$(cloud destroyVirtualMachine "id=$(machine_id "$1")" | jq -r '.[].jobid') && within 300 has_succeeded "$job"
-}
+destroy_without_expunging() { cloud_job destroyVirtualMachine "id=$(machine_id "$1")" >/dev/null; }
 heal_after_destruction() { destroy_without_expunging "$1" && mesostack heal --yes; }
 change_attribute() { write_data_file 2 'attributes = { rack = "r2" }' && mesostack apply --yes; }
 

@@ -25,11 +25,14 @@ cloud() {
 machine_id() { cloud listVirtualMachines | jq -r --arg name "mesos-$1" '.[].virtualmachine[] | select(.name == $name) | .id'; }
 has_succeeded() { cloud queryAsyncJobResult "jobid=$1" | jq -e '.[].jobstatus == 1' >/dev/null; }
 
-# The machine leaves the lists at once, but has its rules until the job has ended.
-destroy_machine() {
-    local job
-    job=$(cloud destroyVirtualMachine "id=$(machine_id "$1")" expunge=true | jq -r '.[].jobid') && within 300 has_succeeded "$job"
+# cloud_job COMMAND [NAME=VALUE…]: calls the zone's API, waits for the job, and prints the id of the resource.
+cloud_job() {
+    local reply
+    reply=$(cloud "$@") && within 300 has_succeeded "$(jq -r '.[].jobid' <<<"$reply")" && jq -r '.[].id' <<<"$reply"
 }
+
+# The machine leaves the lists at once, but has its rules until the job has ended.
+destroy_machine() { cloud_job destroyVirtualMachine "id=$(machine_id "$1")" expunge=true >/dev/null; }
 
 is_clusterd() { compgen -G "$packages/aventer-mesos*.deb" >/dev/null; }
 
