@@ -6,7 +6,7 @@ use crate::parameters::Parameters;
 const PARAMETER: &str = "projectid";
 
 /// Sorted names of the commands that accept a project. Other commands find the project by the id of their resource.
-const PROJECT_COMMANDS: [&str; 30] = [
+const PROJECT_COMMANDS: [&str; 33] = [
     "associateIpAddress",
     "createAffinityGroup",
     "createNetwork",
@@ -22,6 +22,8 @@ const PROJECT_COMMANDS: [&str; 30] = [
     "listEvents",
     "listFirewallRules",
     "listLoadBalancerRules",
+    "listNetworkACLLists",
+    "listNetworkACLs",
     "listNetworks",
     "listPortForwardingRules",
     "listPublicIpAddresses",
@@ -31,6 +33,7 @@ const PROJECT_COMMANDS: [&str; 30] = [
     "listSnapshots",
     "listTags",
     "listTemplates",
+    "listVPCs",
     "listVirtualMachines",
     "listVolumes",
     "registerSSHKeyPair",

@@ -26,6 +26,8 @@ reply_struct! {
         "associatednetworkid" associated_network_id: Option<Id>,
         /// Name of the network.
         "associatednetworkname" associated_network_name: Option<String>,
+        /// Id of the VPC that has the address. A tier uses the address only while a rule leads there.
+        "vpcid" vpc_id: Option<Id>,
         /// Id of the virtual machine, with static NAT.
         "virtualmachineid" virtual_machine_id: Option<Id>,
         /// Private address of the virtual machine, with static NAT.
@@ -51,8 +53,10 @@ command! {
     /// Each call allocates another address. List the addresses before you repeat a call whose outcome is unknown.
     AssociateIpAddress("associateIpAddress") starts PublicIpAddress;
     optional {
-        /// Network that will use the address.
+        /// Network that will use the address. It cannot be a tier.
         network_id: Id,
+        /// VPC whose tiers will use the address.
+        vpc_id: Id,
         /// Zone to allocate in, when no network will use the address yet.
         zone_id: Id,
         /// The address itself.
@@ -98,6 +102,8 @@ command! {
         ip_address: Ipv4Addr,
         /// Only addresses that this network uses.
         associated_network_id: Id,
+        /// Only addresses of this VPC.
+        vpc_id: Id,
         /// `true` lists only source NAT addresses, `false` only others.
         is_source_nat: bool,
         /// `true` lists only addresses with static NAT, `false` only others.

@@ -20,6 +20,10 @@ reply_struct! {
         "securitygroupsenabled" security_groups_enabled: bool,
         /// True when roles are dynamic.
         "dynamicrolesenabled" dynamic_roles_enabled: bool,
+        /// Smallest size of a disk from a custom disk offering, in GiB.
+        "customdiskofferingminsize" custom_disk_offering_min_size: Option<u64>,
+        /// Largest size of such a disk, in GiB.
+        "customdiskofferingmaxsize" custom_disk_offering_max_size: Option<u64>,
         /// Length of the API limit's window in seconds; absent without an API limit.
         "apilimitinterval" api_limit_interval: Option<u32>,
         /// Number of calls allowed in a window; absent without an API limit.

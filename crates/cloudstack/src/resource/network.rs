@@ -65,6 +65,14 @@ reply_struct! {
         "canusefordeploy" can_use_for_deploy: Option<bool>,
         /// Id of the VPC, when the network is a tier of one.
         "vpcid" vpc_id: Option<Id>,
+        /// Name of that VPC.
+        "vpcname" vpc_name: Option<String>,
+        /// Id of a tier's ACL list. A tier without a list accepts no traffic from outside.
+        "aclid" acl_id: Option<Id>,
+        /// Name of that ACL list.
+        "aclname" acl_name: Option<String>,
+        /// True when one public address can be used for several purposes at once.
+        "networkofferingconservemode" conserve_mode: Option<bool>,
         /// Name of the account.
         "account" account: String,
         /// Id of the domain.
@@ -102,6 +110,10 @@ command! {
         end_ip: Ipv4Addr,
         /// DNS domain of the virtual machines.
         network_domain: String,
+        /// Id of the VPC of which the network becomes a tier.
+        vpc_id: Id,
+        /// Id of the tier's ACL list.
+        acl_id: Id,
     }
 }
 

@@ -130,6 +130,16 @@ reply_struct! {
         "isdefault" is_default: bool,
         /// Device number in the virtual machine.
         "deviceid" device_id: Option<u32>,
+        /// Further addresses of the interface.
+        "secondaryip" secondary_ips: Vec<SecondaryIp>,
+    }
+}
+
+reply_struct! {
+    /// A further address of a network interface.
+    SecondaryIp {
+        /// The address itself, of IPv4 or IPv6.
+        "ipaddress" ip_address: String,
     }
 }
 
