@@ -37,6 +37,8 @@ pub struct AgentGroup {
     pub root_disk: Option<DiskSize>,
     /// Size of the data disks; `None` for that of the agents without a group.
     pub data_disk: Option<DiskSize>,
+    /// True if these agents have no data disks, although the agents without a group may have.
+    pub has_no_data_disk: bool,
     /// Flags of these agents, in addition to those of `[mesos.agent]`.
     pub flags: FlagValues,
 }
@@ -100,8 +102,10 @@ impl Cluster {
     /// Returns the key with the data disk of a group's agents, and its value.
     pub fn agent_data_disk_of(&self, group: Option<&str>) -> (Cow<'static, str>, Option<DiskSize>) {
         match group.and_then(|name| self.group(name)) {
-            Some(AgentGroup { name, data_disk: size @ Some(_), .. }) => {
-                (AgentGroup::path_of(name, "data_disk").into(), *size)
+            Some(AgentGroup { name, data_disk, has_no_data_disk, .. })
+                if data_disk.is_some() || *has_no_data_disk =>
+            {
+                (AgentGroup::path_of(name, "data_disk").into(), *data_disk)
             }
             _ => ("cluster.agent_data_disk".into(), self.agent_data_disk),
         }
@@ -218,7 +222,8 @@ fn read_group(
     let offering = keys.optional_text("offering").map(|offering| offering.value);
     let size = CustomSize::read(&mut keys, CustomSize::KEYS);
     let root_disk = DiskSize::read(&mut keys, "root_disk");
-    let data_disk = DiskSize::read(&mut keys, "data_disk");
+    let data_disk = DiskSize::read_or_none(&mut keys, "data_disk");
+    let has_no_data_disk = data_disk.is_none() && keys.contains("data_disk");
     let flags = read_program(Program::Agent, keys.section("mesos"), base_path);
     if entries(flags.text("attributes").unwrap_or_default()).any(|(name, _)| name == ATTRIBUTE) {
         let span = keys.found.spans.of(&format!("{path}.mesos.attributes"));
@@ -233,6 +238,7 @@ fn read_group(
         size,
         root_disk,
         data_disk,
+        has_no_data_disk,
         flags,
     })
 }

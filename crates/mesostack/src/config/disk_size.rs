@@ -1,4 +1,4 @@
-//! Sizes of disks, written as `"40GB"`.
+//! Sizes of disks, written as `"40GB"`, `"40 GiB"` or `"0.5T"`.
 
 use std::{fmt, num::NonZeroU32, str::FromStr};
 
@@ -6,6 +6,7 @@ use toml::de::DeValue;
 
 use super::{
     problem::Problem,
+    program_flags::megabytes,
     section::{Section, wrong_type},
 };
 
@@ -19,7 +20,7 @@ pub struct DiskSize(NonZeroU32);
 /// The reason why a text is no [`DiskSize`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidDiskSize {
-    /// The text is not a whole number followed by `GB`.
+    /// The text is no size, or no whole number of gigabytes.
     #[error("must be a whole number of gigabytes, such as \"40GB\"")]
     Spelling,
     /// The number is zero or too large.
@@ -54,26 +55,28 @@ impl DiskSize {
                 (wrong_type(&path, value.span(), "a size in quotes, such as \"40GB\"", other), written)
             }
         };
-        keys.found.add_problem(problem.help(match Self::from_other_spelling(&written) {
+        keys.found.add_problem(problem.help(match Self::nearest(&written) {
             Some(size) => format!("write \"{size}\""),
             None => "write a size such as \"40GB\", or remove the key".to_owned(),
         }));
         None
     }
 
-    /// Returns the size that a text such as `40 GiB`, `40` or `1.5T` probably means.
-    fn from_other_spelling(text: &str) -> Option<Self> {
-        let text = text.trim().to_ascii_lowercase();
-        let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
-        let factor = match unit.trim_end_matches('b').trim_end_matches('i') {
-            "m" => 1.0 / 1024.0,
-            "g" => 1.0,
-            "t" => 1024.0,
-            _ if unit.is_empty() => 1.0,
-            _ => return None,
+    /// Reads an optional key like [`Self::read`]. `"none"`, `false` and a size of zero count as absent.
+    pub(super) fn read_or_none(keys: &mut Section<'_, '_>, key: &'static str) -> Option<Self> {
+        let is_none = match keys.value(key)?.get_ref() {
+            DeValue::String(text) => text.trim().eq_ignore_ascii_case("none") || megabytes(text) == Some(0.0),
+            DeValue::Integer(number) => number.as_str() == "0",
+            other => other.as_bool() == Some(false),
         };
-        let gib = (number.trim().parse::<f64>().ok()? * factor).ceil();
-        format!("{gib}GB").parse().ok()
+        if is_none { None } else { Self::read(keys, key) }
+    }
+
+    /// Returns the size that a refused text such as `40` or `2500MB` probably means.
+    fn nearest(text: &str) -> Option<Self> {
+        let megabytes =
+            megabytes(text).or_else(|| megabytes(&format!("{text}GB"))).filter(|size| *size >= 1.0)?;
+        Self::from_gib((megabytes / 1024.0).ceil() as u64)
     }
 }
 
@@ -81,9 +84,8 @@ impl FromStr for DiskSize {
     type Err = InvalidDiskSize;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let is_number = |digits: &&str| !digits.is_empty() && digits.bytes().all(|c| c.is_ascii_digit());
-        let digits = text.strip_suffix("GB").filter(is_number).ok_or(InvalidDiskSize::Spelling)?;
-        digits.parse().ok().and_then(Self::from_gib).ok_or(InvalidDiskSize::OutOfRange)
+        let gib = megabytes(text).map(|megabytes| megabytes / 1024.0).filter(|gib| gib.fract() == 0.0);
+        Self::from_gib(gib.ok_or(InvalidDiskSize::Spelling)? as u64).ok_or(InvalidDiskSize::OutOfRange)
     }
 }
 

@@ -15,10 +15,10 @@ const TIMES: &[(&str, &[&str], f64)] = &[
 /// Units of size: spelling of Mesos, other spellings, bytes.
 const SIZES: &[(&str, &[&str], f64)] = &[
     ("B", &["byte", "bytes"], 1.0),
-    ("KB", &["k", "kib"], 1024.0),
-    ("MB", &["m", "mib"], 1_048_576.0),
-    ("GB", &["g", "gib"], 1_073_741_824.0),
-    ("TB", &["t", "tib"], 1_099_511_627_776.0),
+    ("KB", &["k", "ki", "kib"], 1024.0),
+    ("MB", &["m", "mi", "mib"], 1_048_576.0),
+    ("GB", &["g", "gi", "gib"], 1_073_741_824.0),
+    ("TB", &["t", "ti", "tib"], 1_099_511_627_776.0),
 ];
 
 /// Converts a duration to the form of Mesos. Returns `None` if the text is not a duration.
@@ -54,7 +54,7 @@ pub(super) fn mesos_size(text: &str) -> Option<String> {
     }
 }
 
-/// Converts a size to megabytes, the unit of the resources `mem` and `disk`.
+/// Converts a size to megabytes, the unit of the resources `mem` and `disk`. Every size of the file is read with these units.
 pub(in crate::config) fn megabytes(text: &str) -> Option<f64> {
     Some(sum(&parts(text, SIZES)?) / 1_048_576.0)
 }
