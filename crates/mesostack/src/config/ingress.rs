@@ -16,6 +16,8 @@ use super::{
 
 /// Largest number of further ports. Each takes two rules of the router, which applies all rules again at each change.
 const MAX_PORTS: usize = 100;
+/// Port of the virtual router's statistics, by default. CloudStack refuses a load balancer rule for it.
+const ROUTER_STATISTICS_PORT: u16 = 8081;
 /// Value of `HAPROXY_GROUP` in marathon-lb's own examples.
 const DEFAULT_GROUP: &str = "external";
 
@@ -147,20 +149,24 @@ fn read_ports(keys: &mut Section<'_, '_>) -> BTreeSet<u16> {
     };
     for entry in entries {
         let number = entry.get_ref().as_integer();
-        let message =
-            match number.and_then(|number| u16::from_str_radix(number.as_str(), number.radix()).ok()) {
-                None | Some(0) => format!("`{PATH}` must have whole numbers from 1 to 65535"),
-                Some(port @ (Ingress::HTTP_PORT | Ingress::HTTPS_PORT)) => {
-                    format!("the port {port} is open for host names already; remove it from `{PATH}`")
-                }
-                Some(port) if Ingress::MASTERS_PORTS.contains(&port) => {
-                    format!("a service of the cluster has the port {port}; choose another, such as 10000")
-                }
-                Some(port) => {
-                    ports.insert(port);
-                    continue;
-                }
-            };
+        let message = match number
+            .and_then(|number| u16::from_str_radix(number.as_str(), number.radix()).ok())
+        {
+            None | Some(0) => format!("`{PATH}` must have whole numbers from 1 to 65535"),
+            Some(port @ (Ingress::HTTP_PORT | Ingress::HTTPS_PORT)) => {
+                format!("the port {port} is open for host names already; remove it from `{PATH}`")
+            }
+            Some(port) if Ingress::MASTERS_PORTS.contains(&port) => {
+                format!("a service of the cluster has the port {port}; choose another, such as 10000")
+            }
+            Some(port @ ROUTER_STATISTICS_PORT) => format!(
+                "CloudStack's router keeps the port {port} for its statistics; choose another, such as 10000"
+            ),
+            Some(port) => {
+                ports.insert(port);
+                continue;
+            }
+        };
         keys.found.add_problem(Problem::new(entry.span(), message));
     }
     if ports.len() > MAX_PORTS {
