@@ -67,6 +67,18 @@ pub const DATA_DISKS: &[&str] = &[
     ListDiskOfferings::NAME,
 ];
 
+/// Further commands for a cluster in a VPC.
+pub const VPC: &[&str] = &[
+    CreateNetworkAcl::NAME,
+    CreateNetworkAclList::NAME,
+    DeleteNetworkAcl::NAME,
+    DeleteNetworkAclList::NAME,
+    ListNetworkAclLists::NAME,
+    ListNetworkAcls::NAME,
+    ListVpcs::NAME,
+    ReplaceNetworkAclList::NAME,
+];
+
 /// Further commands for a given public address.
 pub const GIVEN_ADDRESS: &[&str] = &[ReleaseIpAddress::NAME, ReserveIpAddress::NAME];
 

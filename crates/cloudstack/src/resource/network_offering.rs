@@ -39,6 +39,16 @@ reply_struct! {
     NetworkService {
         /// `Dhcp`, `Dns`, `UserData`, `Firewall`, `Lb`, `SourceNat`, `StaticNat`, `PortForwarding`, …
         "name" name: String,
+        /// Providers of the service.
+        "provider" providers: Vec<ServiceProvider>,
+    }
+}
+
+reply_struct! {
+    /// A provider of a network's service.
+    ServiceProvider {
+        /// `VirtualRouter`, `VpcVirtualRouter`, `InternalLbVm`, `ConfigDrive`, …
+        "name" name: String,
     }
 }
 

@@ -31,6 +31,8 @@ reply_struct! {
         "rootdisksize" root_disk_size: Option<u64>,
         /// True when root disks are encrypted.
         "encryptroot" encrypts_root: bool,
+        /// True when the cloud starts a virtual machine again that has stopped without a call.
+        "offerha" offers_ha: bool,
         /// Host tags that a host needs to run such virtual machines.
         "hosttags" host_tags: Option<String>,
         /// Id of the disk offering of the root disk.

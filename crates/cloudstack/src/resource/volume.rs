@@ -26,6 +26,8 @@ reply_struct! {
         "vmname" vm_name: Option<String>,
         /// State of the virtual machine.
         "vmstate" vm_state: Option<String>,
+        /// True when the server refuses to delete the volume.
+        "deleteprotection" delete_protection: bool,
         /// Device number in the virtual machine; 0 is the root disk.
         "deviceid" device_id: Option<u32>,
         /// Id of the template from which the volume was created.

@@ -12,8 +12,8 @@ use crate::cluster::{
     record::{self},
     state::{
         AffinityGroup, EgressRule, FirewallRule, LoadBalancerRule, MachineState, NameIndex, Network,
-        NetworkState, OpenPortRange, PortForwardingRule, PublicAddress, ResourceRef, Size, VirtualMachine,
-        identity,
+        NetworkState, OpenPortRange, PortForwardingRule, PublicAddress, ResourceRef, Size, Tier,
+        VirtualMachine, identity,
     },
 };
 
@@ -29,6 +29,10 @@ pub(super) fn network(network: &resource::Network) -> Network {
         },
         // CloudStack omits the field where outgoing traffic is denied.
         egress_allowed: network.egress_default_policy.unwrap_or(false),
+        tier: network.vpc_id.clone().map(|id| Tier {
+            vpc: ResourceRef { name: network.vpc_name.clone().unwrap_or_else(|| id.to_string()), id },
+            acl_list: network.acl_id.clone(),
+        }),
         tags: record::tags_of(network),
     }
 }
@@ -79,7 +83,7 @@ pub(super) fn is_being_removed(state: &resource::RuleState) -> bool {
 /// Parses a list of IPv4 ranges. An address is a range of one, bits beyond the prefix are ignored, and
 /// adjacent ranges are joined. An empty list means every address. Returns none if an entry is something else,
 /// such as an IPv6 range.
-fn parse_sources(list: &[String]) -> Option<Vec<Ipv4Net>> {
+pub(super) fn parse_sources(list: &[String]) -> Option<Vec<Ipv4Net>> {
     if list.is_empty() {
         return Some(vec![EVERYWHERE]);
     }
@@ -92,10 +96,10 @@ fn parse_source(text: &str) -> Option<Ipv4Net> {
     text.parse().or_else(|_| text.parse().map(|address: Ipv4Addr| address.into())).ok()
 }
 
-const EVERYWHERE: Ipv4Net = Ipv4Net::new_assert(Ipv4Addr::UNSPECIFIED, 0);
+pub(super) const EVERYWHERE: Ipv4Net = Ipv4Net::new_assert(Ipv4Addr::UNSPECIFIED, 0);
 
 /// Returns the protocol by name. Rules can also be created with its number.
-fn protocol(protocol: &Protocol) -> Protocol {
+pub(super) fn protocol(protocol: &Protocol) -> Protocol {
     match protocol.as_str().trim() {
         "6" => Protocol::Tcp,
         "17" => Protocol::Udp,
@@ -104,7 +108,7 @@ fn protocol(protocol: &Protocol) -> Protocol {
     }
 }
 
-fn port_range(first: Option<u16>, last: Option<u16>) -> (u16, u16) {
+pub(super) fn port_range(first: Option<u16>, last: Option<u16>) -> (u16, u16) {
     match (first, last) {
         (Some(first), last) => (first, last.unwrap_or(first)),
         // A TCP rule without ports applies to every port.
@@ -160,6 +164,7 @@ pub(super) fn port_forwarding_rule(rule: resource::PortForwardingRule) -> PortFo
         protocol: protocol(&rule.protocol).as_str().to_ascii_lowercase(),
         address: rule.ip_address_id,
         machine: rule.virtual_machine_id,
+        sources: parse_sources(&rule.cidr_list).unwrap_or_default(),
         id: rule.id,
     }
 }
@@ -177,6 +182,7 @@ pub(super) fn load_balancer_rule(
         is_tcp: rule
             .protocol
             .is_none_or(|protocol| protocol.trim().is_empty() || protocol.eq_ignore_ascii_case("tcp")),
+        sources: parse_sources(&rule.cidr_list).unwrap_or_default(),
         members: members.into_iter().map(|machine| machine.id).collect(),
     }
 }

@@ -9,8 +9,9 @@
 //!   two load balancer rules.
 //! - A third round reads the account's limits, only if something is missing. The root disks are listed only if the file
 //!   gives them a size.
-//! - Data disks take one more call, and another one if a disk is missing.
+//! - Data disks take one more call, and another two if a disk is missing.
 //! - A given public address takes up to two more calls while the cluster does not have it.
+//! - A tier has no egress rules, and takes up to three more calls: for VPCs, for ACL lists and for the server's version.
 //!
 //! A cluster that does not exist takes 8 calls, with the limits. No resource is requested on its own.
 
@@ -21,12 +22,12 @@ mod catalogue;
 mod data_disks;
 mod given_address;
 mod key_pairs;
-mod names;
 mod network;
+mod offerings;
 mod project;
 mod removed;
 mod root_disks;
-pub(crate) mod suitable;
+mod surroundings;
 
 use cloudstack::{
     Client, Id, ListCommand,
@@ -39,14 +40,17 @@ pub use self::{adoption::NetworkChoice, catalogue::find_zone, project::in_projec
 pub(crate) use self::{
     build_disk::BuildDisk,
     catalogue::zone_in_templates,
-    names::{find_newest, find_only, resource_ref, unsuitable},
+    offerings::{find_offering, fitting_offerings, offering_size},
 };
 use super::{
     convert,
     desired::Desired,
     error::Error,
     record::templates::is_simulator,
-    state::{AffinityGroup, Catalogue, LoadBalancerRule, Observed, RulesBeingRemoved, identity},
+    state::{
+        AffinityGroup, Catalogue, LoadBalancerRule, Observed, RulesBeingRemoved, identity,
+        names::{find_newest, find_only, resource_ref, unsuitable},
+    },
 };
 use crate::config::AntiAffinity;
 
@@ -70,13 +74,22 @@ impl Observed {
     /// The API keys are rejected, or a list call fails.
     pub async fn read_existing(client: &Client, desired: &Desired) -> Result<Self, Error> {
         let mut observed = Self::read_network_and_key_pair(client, desired).await?;
-        if let Some(id) = observed.network.as_ref().map(|network| &network.reference.id) {
-            let (machines, addresses) = try_join!(
-                list_all(client, ListVirtualMachines::new().network_id(id)),
-                list_all(client, ListPublicIpAddresses::new().associated_network_id(id)),
+        if let Some(id) = observed.network.as_ref().map(|network| network.reference.id.clone()) {
+            // In an existing network, the cluster's address is released alone, and others may have rules on it.
+            let forwards = async {
+                match observed.is_in_existing_network() {
+                    true => list_all(client, ListPortForwardingRules::new().network_id(&id)).await,
+                    false => Ok(Vec::new()),
+                }
+            };
+            let (machines, addresses, mut forwards) = try_join!(
+                list_all(client, ListVirtualMachines::new().network_id(&id)),
+                list_all(client, observed.network_kind().list_addresses(&id)),
+                forwards,
             )?;
             observed.affinity_group = find_affinity_group(client, desired, &machines).await?;
-            observed.add_machines_and_addresses(machines, &mut Vec::new(), addresses);
+            observed.add_addresses(addresses);
+            observed.add_machines(machines, &mut forwards);
         } else {
             // Another network of the account may have named the zone.
             let zones = list_zones_unless(client, observed.catalogue.zone.is_some());
@@ -91,25 +104,47 @@ impl Observed {
         Ok(observed)
     }
 
-    /// Finds the cluster's network and the file's key pair, in 2 calls.
+    /// Finds the cluster's network and the file's key pair, in 2 calls. A VPC takes 2 more.
     async fn read_network_and_key_pair(client: &Client, desired: &Desired) -> Result<Self, Error> {
-        let (networks, key_pairs) =
-            try_join!(list_all(client, ListNetworks::new()), list_all(client, ListSshKeyPairs::new()))?;
-        Ok(network::find(desired, networks)?.with_key_pairs(desired, key_pairs))
+        let (networks, key_pairs, vpcs) = try_join!(
+            list_all(client, ListNetworks::new()),
+            list_all(client, ListSshKeyPairs::new()),
+            surroundings::Vpcs::read(client, desired),
+        )?;
+        let found = network::find(desired, &networks)?.with_surroundings(desired, &networks, &vpcs);
+        Ok(found.with_key_pairs(desired, key_pairs))
     }
 
-    /// Adds the machines and the addresses of the network. Takes the rules of retired machines out of `forwards`.
-    fn add_machines_and_addresses(
-        &mut self,
-        mut machines: Vec<VirtualMachine>,
-        forwards: &mut Vec<PortForwardingRule>,
-        addresses: Vec<PublicIpAddress>,
-    ) {
+    /// Adds the public addresses that the network can use, without those that are the user's.
+    fn add_addresses(&mut self, mut addresses: Vec<PublicIpAddress>) {
+        if self.network_kind().has_own_address() {
+            self.surroundings.lacks_source_nat = !addresses.iter().any(|address| address.is_source_nat);
+            let own = self.record().own_address();
+            let own_tier = self.network.as_ref().filter(|_| !self.is_in_existing_network());
+            let is_of_own_tier = |address: &PublicIpAddress| {
+                own_tier
+                    .is_some_and(|tier| address.associated_network_id.as_ref() == Some(&tier.reference.id))
+            };
+            addresses.retain(|address| {
+                own.is_some() && address.ip_address == own
+                    || !address.is_source_nat && is_of_own_tier(address)
+            });
+        }
+        self.public_addresses = addresses.into_iter().filter_map(convert::address).collect();
+    }
+
+    /// Adds the machines of the network. Takes the rules of retired machines, and those that are the user's, out of `forwards`.
+    fn add_machines(&mut self, mut machines: Vec<VirtualMachine>, forwards: &mut Vec<PortForwardingRule>) {
+        if let Some(network) = self.present_network().filter(|_| self.is_in_existing_network()) {
+            let id = network.reference.id.clone();
+            self.separate_others(&id, &mut machines, forwards);
+        }
         let Some(network) = &self.network else { return };
+        let protected = machines.iter().filter(|machine| machine.delete_protection);
+        self.protected_machines = protected.map(|machine| machine.id.clone()).collect();
         removed::take(&mut machines, forwards, network, &mut self.removed);
         self.is_simulated = machines.iter().any(|machine| is_simulator(&machine.hypervisor));
         self.machines = convert::virtual_machines(machines, network);
-        self.public_addresses = addresses.into_iter().filter_map(convert::address).collect();
     }
 
     /// Reads everything that the first round did not.
@@ -122,7 +157,8 @@ impl Observed {
         let spec = &desired.spec;
         let ClusterResources { mut observed, balancers } = existing;
         let mut catalogue = Catalogue::default();
-        match observed.network.as_ref().map(|network| (network.reference.id.clone(), network.zone.clone())) {
+        observed.network_kind().check_guard(client, spec, &mut observed.surroundings).await?;
+        match observed.present_network().map(|network| (network.reference.id.clone(), network.zone.clone())) {
             Some((id, zone)) => {
                 observed.read_network(client, desired, &id, balancers).await?;
                 observed.read_root_disks(client, desired).await?;
@@ -193,33 +229,41 @@ impl Observed {
         let forwards = desired.machines.iter().filter(|machine| machine.node.ssh_port.is_some()).count();
         let (on_network, forwarded) =
             (ListVirtualMachines::new().network_id(id), ListPortForwardingRules::new().network_id(id));
-        let (machines, addresses, firewall, egress, mut forwards, balancers) = try_join!(
+        let kind = self.network_kind();
+        let (machines, addresses, mut firewall, egress, mut forwards, balancers) = try_join!(
             client.list_with_size_hint(&on_network, desired.machines.len()),
-            list_all(client, ListPublicIpAddresses::new().associated_network_id(id)),
-            list_all(client, ListFirewallRules::new().network_id(id)),
-            list_all(client, ListEgressFirewallRules::new().network_id(id)),
+            list_all(client, kind.list_addresses(id)),
+            kind.firewall_rules(client, id),
+            kind.egress_rules(client, id, desired.range()),
             client.list_with_size_hint(&forwarded, forwards),
             balancers,
         )?;
         self.affinity_group = find_affinity_group(client, desired, &machines).await?;
-        self.add_machines_and_addresses(machines, &mut forwards, addresses);
+        self.add_addresses(addresses);
+        self.add_machines(machines, &mut forwards);
         self.replaces_adopted_rules =
             self.record().adopted_address().is_some() && desired.changes.replace_rules;
         let ours = self.public_address().map(|address| address.id.clone());
-        let range = desired.range();
+        self.load_balancer_rules = balancers.into_iter().flatten().collect();
+        let has_egress_rules = egress.is_some();
+        self.egress_rules = egress.unwrap_or_default();
+        if self.is_in_existing_network() {
+            firewall.retain(|rule| rule.is_for(ours.as_ref()));
+            self.load_balancer_rules.retain(|rule| Some(&rule.address) == ours.as_ref());
+            if has_egress_rules {
+                self.separate_egress_rules();
+            }
+        }
         let (going, firewall): (Vec<_>, Vec<_>) =
-            firewall.into_iter().partition(|rule| convert::is_being_removed(&rule.state));
+            firewall.into_iter().partition(|rule| rule.is_being_removed);
         let (going_forwards, forwards): (Vec<_>, Vec<_>) =
             forwards.into_iter().partition(|rule| convert::is_being_removed(&rule.state));
-        let firewall_rule = |rule| convert::firewall_rule(rule, ours.as_ref());
         self.rules_being_removed = RulesBeingRemoved {
-            firewall_rules: going.into_iter().map(firewall_rule).collect(),
+            firewall_rules: going.into_iter().map(|rule| rule.for_address(ours.as_ref())).collect(),
             port_forwarding_rules: going_forwards.into_iter().map(convert::port_forwarding_rule).collect(),
         };
-        self.firewall_rules = firewall.into_iter().map(firewall_rule).collect();
-        self.egress_rules = egress.into_iter().filter_map(|rule| convert::egress_rule(rule, range)).collect();
+        self.firewall_rules = firewall.into_iter().map(|rule| rule.for_address(ours.as_ref())).collect();
         self.port_forwarding_rules = forwards.into_iter().map(convert::port_forwarding_rule).collect();
-        self.load_balancer_rules = balancers.into_iter().flatten().collect();
         Ok(())
     }
 }

@@ -22,6 +22,7 @@ mod graph;
 mod inspection;
 pub mod lease;
 mod moves;
+pub(crate) mod networks;
 mod operator_key;
 mod output;
 mod plan;
@@ -39,16 +40,19 @@ mod validation;
 mod volumes;
 
 pub(crate) use self::discovery::{
-    BuildDisk, find_newest, find_only, resource_ref,
-    suitable::{CLUSTER_SERVICES, build_services, network_offering_problem, zone_problem},
-    unsuitable, zone_in_templates,
+    BuildDisk, find_offering, fitting_offerings, offering_size, zone_in_templates,
 };
 pub(crate) use self::moves::{Capacity, Verdict, Way, crowded, resources_of_other_frameworks};
+pub(crate) use self::networks::suitable::{
+    build_services, cluster_services, network_offering_problem, network_problem, zone_problem,
+};
 pub(crate) use self::planner::{
-    plan_spreading, plan_upgrade_tags, root_disk_obstacles, spread_after_replacement, upgrade_target_remark,
+    plan_spreading, plan_upgrade_tags, protection_obstacle, root_disk_obstacles, spread_after_replacement,
+    upgrade_target_remark,
 };
 pub(crate) use self::record::{Record, Soak, builds, data_disks, host_name_of, tags_of, templates};
 pub(crate) use self::state::identity::node_of;
+pub(crate) use self::state::names::{find_newest, find_only, resource_ref, unsuitable};
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},
@@ -66,14 +70,14 @@ pub use self::{
         plan_agent_replacements, plan_destruction, plan_keeping_marathon, plan_marathon,
         plan_masters_removal, plan_recovery_end,
     },
-    record::host_key_tag,
+    record::{host_key_tag, is_network_of},
     saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
     state::{
         AffinityGroup, Allowance, Catalogue, DataDisk, DataDisks, DiskOfferingChoice, EgressRule,
         FirewallRule, GivenAddress, HasName, LimitedResource, LoadBalancerRule, MachineState, NameIndex,
         Network, NetworkState, Observed, Obstacle, OfferedSizes, OpenPortRange, PersistentVolume,
         PortForwardingRule, PublicAddress, Quota, Removed, ResourceRef, RulesBeingRemoved, Size,
-        VirtualMachine, VolumeLoss, VolumesAtRisk, obstacles_error,
+        Surroundings, Tier, VirtualMachine, VolumeLoss, VolumesAtRisk, obstacles_error,
     },
     steps::{Action, Phase, RuleKind, Sign, Stage, typical_duration},
     validation::{Validation, validate},

@@ -16,6 +16,7 @@ mod agent_replacements;
 mod agents;
 mod blocked_nodes;
 mod data_disks;
+mod delete_protection;
 mod destruction;
 mod drift;
 mod ensemble;
@@ -48,6 +49,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Id;
 
+pub(crate) use self::delete_protection::protection_obstacle;
 use self::ensemble::EnsembleState;
 pub(crate) use self::moves::{plan_spreading, spread_after_replacement};
 pub(super) use self::reasons::new_id_reason;
@@ -65,10 +67,7 @@ use super::{
     plan::Plan,
     record::{Entry, LONGEST_KEY_PAIR_NAME, SetUpMark, Tag, TagKind},
     state::{Observed, Obstacle},
-    steps::{
-        AcquireAddress, AcquireGivenAddress, AwaitNetwork, CreateNetwork, DeleteNetwork, RecordsWritten,
-        RegisterKeyPair, WriteTags,
-    },
+    steps::{DeleteNetwork, RecordsWritten, RegisterKeyPair, WriteTags},
 };
 use crate::{
     config::{AntiAffinity, Measures},
@@ -95,6 +94,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     ensemble::check_fewer(desired, observed, (&machines, &ensemble_state), &mut obstacles);
     ensemble::remove_others_at_once(desired, &mut machines, &ensemble_state);
     check_key_pair_name(desired, observed, &machines, &mut obstacles);
+    network::check_taken(desired, observed, &machines, &mut obstacles);
     key_pairs::check_other_name(desired, observed, &machines, &mut obstacles);
     check_catalogue(observed, &machines, &mut obstacles);
     root_disks::check(&machines.to_create, &observed.catalogue, &mut obstacles);
@@ -110,6 +110,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     data_disks::check(desired, observed, &machines, &mut obstacles);
     plan.obstacles = obstacles;
     plan.remarks.clone_from(&observed.allowance.remarks);
+    plan.remarks.extend(observed.surroundings.remarks.iter().cloned());
     if desired.spec.cluster.anti_affinity == AntiAffinity::Strict {
         plan.remarks.extend(observed.masters_on_one_host(desired.cluster()));
     }
@@ -128,6 +129,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
         data_disks::insert_steps(desired, observed, &mut plan);
         hosts::add_step(desired, observed, &mut plan);
         plan.remarks.extend(rules::closed_for_a_moment(observed, &plan));
+        delete_protection::refuse(observed, &mut plan);
     }
     plan
 }
@@ -156,7 +158,7 @@ fn add_steps(
     let nothing_runs = observed.nothing_runs();
     delete_duplicate_networks(desired, observed, plan);
     let mut before =
-        Prerequisites { network: network_steps(desired, observed, plan), ..Prerequisites::default() };
+        Prerequisites { network: network::steps(desired, observed, plan), ..Prerequisites::default() };
     absent_masters::exclude(desired, observed, &before.network, plan);
     // No master may start while a group of another type has it.
     let ungrouped = affinity_group::delete_step((desired, observed), machines, plan);
@@ -169,11 +171,7 @@ fn add_steps(
         tag_and_key_steps(desired, observed, (machines, ensemble_state), marks, (&before, &discarded), plan);
     before.deploy.extend(affinity_group::create_step((desired, observed), machines, ungrouped, plan));
     let given = desired.spec.network.public_address;
-    before.address = match (observed.public_address(), given) {
-        (Some(_), _) => before.network.clone(),
-        (None, None) => vec![plan.add(AcquireAddress, before.network.clone(), [])],
-        (None, Some(address)) => vec![plan.add(AcquireGivenAddress { address }, before.network.clone(), [])],
-    };
+    before.address = network::address_steps(desired, observed, before.network.clone(), plan);
     let pruned = unmanaged.remove_rules(desired, &before, plan);
     let ports = rules::firewall_steps(desired, observed, leftovers, (&before, &pruned), plan);
     let balancers = rules::load_balancer_steps(desired, observed, (&before, &discarded), plan);
@@ -228,24 +226,6 @@ pub(super) fn delete_duplicate_networks(desired: &Desired, observed: &Observed, 
     }
 }
 
-fn network_steps(desired: &Desired, observed: &Observed, plan: &mut Plan) -> Vec<usize> {
-    let spec = &desired.spec;
-    match (&observed.network, &observed.catalogue.zone, &observed.catalogue.network_offering) {
-        (Some(_), ..) if observed.router_is_changing() => vec![plan.add(AwaitNetwork, [], [])],
-        (None, Some(zone), Some(offering)) => {
-            let action = CreateNetwork {
-                name: spec.network.name.clone(),
-                range: desired.range(),
-                gateway: desired.gateway(),
-                offering: offering.clone(),
-                zone: zone.clone(),
-            };
-            vec![plan.add(action, [], [])]
-        }
-        _ => Vec::new(),
-    }
-}
-
 /// Adds the steps for tags and key pair, which must exist before machines are created.
 fn tag_and_key_steps(
     desired: &Desired,
@@ -276,7 +256,8 @@ fn tag_and_key_steps(
     let recorded = observed.protection();
     let protection = desired.protection(observed).filter(|wanted| recorded != Some(*wanted));
     let entries = [
-        (!record.is_adopted()).then_some(Entry::Cluster(desired.cluster())),
+        (!record.is_adopted() && !observed.is_in_existing_network())
+            .then_some(Entry::Cluster(desired.cluster())),
         protection.map(Entry::Protection),
     ];
     let set = entries
@@ -404,7 +385,7 @@ fn check_catalogue(
     obstacles: &mut Vec<Obstacle>,
 ) {
     let needed = |path: &str| match path {
-        "cloud.zone" | "network.offering" => observed.network.is_none(),
+        "cloud.zone" | "network.offering" => observed.present_network().is_none(),
         "image.name" => !machines.to_create.is_empty(),
         offering => machines.to_create.iter().any(|machine| machine.offering_path == offering),
     };
@@ -428,9 +409,9 @@ fn describe_drift(
     adopted_nodes::describe(desired, observed, plan);
     adopted_rules::describe(desired, observed, plan);
     rules::add_unmanaged_rules(desired, observed, machines, leftovers, &builds, &mut unmanaged);
-    unmanaged.add_addresses(observed);
+    unmanaged.add_addresses(observed, &builds);
     unmanaged.describe(desired, plan);
-    if let Some(network) = &observed.network {
+    if let Some(network) = observed.network.as_ref().filter(|_| !observed.is_in_existing_network()) {
         if !network.offering.matches(&desired.spec.network.offering) {
             let note = format!("the file says {}; not changed", desired.spec.network.offering);
             plan.add_changed(

@@ -3,6 +3,7 @@
 use std::{borrow::Cow, net::Ipv4Addr};
 
 use super::{
+    DEFAULT_OFFERING,
     access::{Access, AgentAccess},
     addresses::{AddressBlock, InvalidAddressBlock, check_block, first_shared_offset},
     agent_group::{self, AgentGroup, GROUPS},
@@ -92,8 +93,8 @@ impl Cluster {
             masters: keys.number("masters", 0..=MAX_MASTERS, 3),
             agents: keys.number("agents", 0..=u16::MAX, 3),
             groups: agent_group::read(&mut keys, base_path),
-            master_offering: keys.text("master_offering", "t1.medium"),
-            agent_offering: keys.text("agent_offering", "t1.medium"),
+            master_offering: keys.text("master_offering", DEFAULT_OFFERING),
+            agent_offering: keys.text("agent_offering", DEFAULT_OFFERING),
             master_size: CustomSize::read(
                 &mut keys,
                 ["master_processors", "master_memory", "master_processor_mhz"],
@@ -105,7 +106,7 @@ impl Cluster {
             anti_affinity: keys.choice("anti_affinity", placements.map(|one| (one.name(), one))),
             master_root_disk: DiskSize::read(&mut keys, "master_root_disk"),
             agent_root_disk: DiskSize::read(&mut keys, "agent_root_disk"),
-            agent_data_disk: DiskSize::read(&mut keys, "agent_data_disk"),
+            agent_data_disk: DiskSize::read_or_none(&mut keys, "agent_data_disk"),
             data_disk_offering: keys.optional_text("data_disk_offering").map(|offering| offering.value),
             first_master: keys.number("first_master", 0..=65535, 20),
             first_agent: keys.number("first_agent", 0..=65535, 100),

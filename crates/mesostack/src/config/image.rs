@@ -52,7 +52,7 @@ impl Image {
         let image = Self {
             name: keys.text("name", "mesos"),
             base: keys.text("base", "Debian 12"),
-            offering: keys.text("offering", "t1.medium"),
+            offering: keys.text("offering", super::DEFAULT_OFFERING),
             size: CustomSize::read(&mut keys, CustomSize::KEYS),
             root_disk: DiskSize::read(&mut keys, "root_disk"),
             access: keys.choice("access", access),

@@ -82,6 +82,9 @@ pub(crate) use self::{
     text_file::read_bytes,
 };
 
+/// The service offering of machines for which the file names none.
+pub(crate) const DEFAULT_OFFERING: &str = "t1.medium";
+
 /// A cluster and its image, as `mesostack.toml` describes them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Spec {
@@ -89,7 +92,7 @@ pub struct Spec {
     pub cloud: Cloud,
     /// `[access]`: how operators reach the nodes.
     pub access: Access,
-    /// `[network]`: the isolated network of the cluster.
+    /// `[network]`: the network of the cluster.
     pub network: Network,
     /// `[image]`: the template of all nodes, and how it is built.
     pub image: Image,

@@ -1,4 +1,4 @@
-//! The section `[network]`: the isolated network of the cluster.
+//! The section `[network]`: the network of the cluster.
 
 use std::{net::Ipv4Addr, str::FromStr};
 
@@ -27,11 +27,15 @@ const PRIVATE: [(Ipv4Addr, u8); 4] = [
     (Ipv4Addr::new(100, 64, 0, 0), 10),
 ];
 
-/// The isolated network of the cluster.
+/// The network of the cluster: an isolated network, or a tier of a VPC.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Network {
-    /// Name of the network.
+    /// Name of the network. An existing network can be named by its id too.
     pub name: String,
+    /// True if the user has the network already, and keeps it.
+    pub existing: bool,
+    /// Name or id of the VPC of which the network is a tier.
+    pub vpc: Option<String>,
     /// Address range. The first address belongs to the virtual router.
     pub range: Ipv4Net,
     /// Name or id of the network offering.
@@ -42,14 +46,27 @@ pub struct Network {
 
 impl Network {
     pub(super) fn read(mut keys: Section<'_, '_>) -> Self {
+        let name = keys.text("name", "subnet01");
+        let existing = keys.boolean("existing", false);
+        let vpc = keys.optional_text("vpc").map(|vpc| vpc.value);
         let network = Self {
-            name: keys.text("name", "subnet01"),
+            name,
+            existing,
             range: read_range(&mut keys),
-            offering: keys.text("offering", "DefaultIsolatedNetworkOfferingWithSourceNatService"),
+            offering: keys.text("offering", Self::default_offering(vpc.is_some())),
+            vpc,
             public_address: read_public_address(&mut keys),
         };
         keys.reject_unknown_keys();
         network
+    }
+
+    /// Returns the name of CloudStack's own offering for a tier, or for an isolated network.
+    pub fn default_offering(is_tier: bool) -> &'static str {
+        match is_tier {
+            true => "DefaultIsolatedNetworkOfferingForVpcNetworks",
+            false => "DefaultIsolatedNetworkOfferingWithSourceNatService",
+        }
     }
 
     pub(super) fn has_valid_range(&self) -> bool {

@@ -4,20 +4,21 @@
 use cloudstack::{
     Client, Id,
     resource::{
-        ListNetworkOfferings, ListNetworks, ListServiceOfferings, ListTemplates, ListZones, Network,
-        NetworkOffering, ServiceOffering, Template, TemplateFilter, Zone,
+        ListServiceOfferings, ListTemplates, ListZones, ServiceOffering, Template, TemplateFilter, Zone,
     },
 };
 
-use super::error::{Error, Result};
+use super::{
+    build_network::{self, BuildNetwork},
+    error::{Error, Result},
+};
 use crate::{
     cluster::{
-        BuildDisk, Obstacle, OfferedSizes, ResourceRef, build_services, find_newest, find_only,
-        network_offering_problem, resource_ref,
+        BuildDisk, Obstacle, OfferedSizes, ResourceRef, find_newest, find_offering, find_only, resource_ref,
         templates::{is_simulator, simulated_zone_help},
         unsuitable, zone_in_templates, zone_problem,
     },
-    config::{CustomSize, Spec},
+    config::{BuildAccess, CustomSize, Spec},
 };
 
 /// Resources that a build starts from.
@@ -41,16 +42,8 @@ impl BuildInputs {
     }
 }
 
-/// Network of the build machine.
-#[derive(Clone, Debug)]
-pub(super) enum BuildNetwork {
-    /// A temporary network for this build.
-    Temporary { offering: Id },
-    /// A network that exists and stays.
-    Existing { id: Id },
-}
-
 /// Looks up all names concurrently. Makes four calls, or three if the network exists and a template contains the zone.
+/// A VPC or an existing network of the cluster takes up to five more.
 ///
 /// # Errors
 /// [`Error::Obstacles`] with every problem, or the first call that failed.
@@ -58,40 +51,36 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
     let image = &spec.image;
     let (offerings, templates) =
         (ListServiceOfferings::new(), ListTemplates::new(TemplateFilter::Executable));
-    let surroundings = async {
-        match &image.network {
-            Some(_) => client.list(&ListNetworks::new()).await.map(Networks::Existing),
-            None => {
-                let (offerings, zones) = (ListNetworkOfferings::new().state("Enabled"), ListZones::new());
-                let found = tokio::try_join!(client.list(&offerings), client.list(&zones));
-                found.map(|(offerings, zones)| Networks::Offerings { offerings, zones })
-            }
+    let zones = async {
+        match image.network {
+            Some(_) => Ok(None),
+            None => client.list(&ListZones::new()).await.map(Some),
         }
     };
     let failed =
         |source| Error::Cloud { doing: "look up the names in the file".to_owned(), source: Box::new(source) };
-    let found = tokio::try_join!(client.list(&offerings), client.list(&templates), surroundings);
-    let (offerings, templates, networks) = found.map_err(failed)?;
+    let found = tokio::try_join!(
+        client.list(&offerings),
+        client.list(&templates),
+        zones,
+        build_network::choose(client, spec)
+    );
+    let (offerings, templates, zones, network) = found.map_err(failed)?;
 
     let mut obstacles = Obstacles::default();
     let wanted = &spec.cloud.zone;
-    let zone = match (&networks, zone_in_templates(wanted, &templates)) {
-        (Networks::Offerings { zones, .. }, _) => {
-            obstacles.record(pick_with_isolated_networks(wanted, zones.clone()))
-        }
-        (Networks::Existing(_), Some(zone)) => Some(zone),
-        (Networks::Existing(_), None) => {
+    let zone = match (zones, zone_in_templates(wanted, &templates)) {
+        (Some(zones), _) => obstacles.record(pick_with_isolated_networks(wanted, zones)),
+        (None, Some(zone)) => Some(zone),
+        (None, None) => {
             let zones = client.list(&ListZones::new()).await.map_err(failed)?;
             let zone = find_by_id_or_name("cloud.zone", "zone", wanted, zones, |it| (&it.id, &it.name));
             obstacles.record(zone.map(|zone| resource_ref(&zone.id, &zone.name)))
         }
     };
     let in_zone = |id: &Id| zone.as_ref().is_none_or(|zone| id.is_empty() || *id == zone.id);
-    let offering =
-        find_by_id_or_name("image.offering", "service offering", &image.offering, offerings.clone(), |it| {
-            (&it.id, &it.name)
-        });
-    let offering = obstacles.record(offering);
+    let offering = obstacles.record(find_offering("image.offering", &image.offering, &offerings));
+    let offering = offering.and_then(|found| offerings.iter().find(|it| it.id == found.id)).cloned();
     let size =
         offering.as_ref().and_then(|it| obstacles.record(OfferedSizes::of(it).request("image.", image.size)));
     // The list also contains templates that are not ready.
@@ -99,36 +88,12 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
     let base = obstacles.record(find_newest("image.base", "ready template", &image.base, ready)).cloned();
     let build = offering.as_ref().zip(base.as_ref());
     let disk = build.and_then(|build| obstacles.record(BuildDisk::choose(spec, build, &offerings)));
-    let network = match networks {
-        Networks::Existing(networks) => {
-            let wanted = image.network.as_deref().unwrap_or_default();
-            let here = networks.into_iter().filter(|it| in_zone(&it.zone_id)).collect();
-            obstacles
-                .record(find_by_id_or_name("image.network", "network", wanted, here, |it: &Network| {
-                    (&it.id, &it.name)
-                }))
-                .map(|it| BuildNetwork::Existing { id: it.id })
-        }
-        Networks::Offerings { offerings, .. } => {
-            let wanted = &spec.network.offering;
-            let suitable = offerings
-                .iter()
-                .filter(|it| network_offering_problem(it, build_services(image.access)).is_none());
-            let suitable = suitable.map(|it| resource_ref(&it.id, &it.name)).collect::<Vec<_>>();
-            let found = find_by_id_or_name("network.offering", "network offering", wanted, offerings, |it| {
-                (&it.id, &it.name)
-            });
-            // The build machine is reached through the router, which also provides its user-data.
-            let found =
-                found.and_then(|it| match network_offering_problem(&it, build_services(image.access)) {
-                    None => Ok(it),
-                    Some(why) => {
-                        Err(unsuitable("network.offering", "network offering", wanted, &why, &suitable))
-                    }
-                });
-            obstacles.record(found).map(|it| BuildNetwork::Temporary { offering: it.id })
-        }
-    };
+    obstacles.0.extend(build.filter(|_| image.access == BuildAccess::None).and_then(restart_obstacle));
+    // In an unknown zone, no network and no VPC is found. That would say nothing more.
+    let is_of_zone = |problem: &Obstacle| zone.is_none() && problem.path != "network.offering";
+    let network = Some(network)
+        .filter(|chosen| !chosen.as_ref().is_err_and(is_of_zone))
+        .and_then(|chosen| obstacles.record(chosen));
     match (zone, offering.zip(size), base, disk, network) {
         (Some(zone), Some((offering, size)), Some(base), Some(disk), Some(network))
             if obstacles.0.is_empty() =>
@@ -139,9 +104,17 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
     }
 }
 
-enum Networks {
-    Existing(Vec<Network>),
-    Offerings { offerings: Vec<NetworkOffering>, zones: Vec<Zone> },
+/// Returns an obstacle if CloudStack would start a machine again that has powered itself off. It leaves that to VMware and Hyper-V.
+fn restart_obstacle((offering, base): (&ServiceOffering, &Template)) -> Option<Obstacle> {
+    let restarts = offering.offers_ha
+        && !["VMware", "Hyperv"].iter().any(|name| base.hypervisor.eq_ignore_ascii_case(name));
+    let message = format!(
+        "with access = \"none\", the build machine powers itself off when it is done, and CloudStack would start it again: the \
+         service offering {} has high availability",
+        offering.name
+    );
+    let help = "build with an offering without high availability, or with another access; nodes can keep this offering";
+    restarts.then(|| Obstacle::new("image.offering", message).with_help(help))
 }
 
 #[derive(Default)]
@@ -223,6 +196,18 @@ mod tests {
         let obstacle = pick("old").unwrap_err();
         assert!(obstacle.message.contains("Basic"), "{obstacle:?}");
         assert!(obstacle.help.is_some_and(|help| help.contains("new")));
+    }
+
+    #[test]
+    fn a_machine_that_builds_itself_cannot_have_high_availability() {
+        let is_refused = |offers_ha, hypervisor: &str| {
+            let base = Template { hypervisor: hypervisor.to_owned(), ..Template::default() };
+            restart_obstacle((&ServiceOffering { offers_ha, ..ServiceOffering::default() }, &base)).is_some()
+        };
+        assert_eq!(
+            [is_refused(true, "KVM"), is_refused(false, "KVM"), is_refused(true, "VMware")],
+            [true, false, false]
+        );
     }
 
     #[test]

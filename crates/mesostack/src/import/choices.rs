@@ -2,16 +2,16 @@
 
 use cloudstack::{
     Id, is_same_name,
-    resource::{Network, NetworkOffering, ServiceOffering, Template, Zone},
+    resource::{Network, NetworkOffering, ServiceOffering, Template, Vpc, Zone},
 };
 
+pub use crate::cluster::is_network_of;
 use crate::{
     cluster::{
-        CLUSTER_SERVICES, Record, network_offering_problem, resource_ref, tags_of, templates::is_own_image,
-        zone_problem,
+        Record, cluster_services, fitting_offerings, network_offering_problem, network_problem,
+        offering_size, resource_ref, tags_of, templates::is_own_image, zone_problem,
     },
-    config::login_of,
-    counted,
+    config::{self, login_of},
     image::Release,
 };
 
@@ -80,37 +80,67 @@ pub fn zones(zones: &[Zone]) -> Question {
     Question { key: "cloud.zone", kind: "zone", has_best: choices.len() == 1, choices }
 }
 
-/// Lists the network offerings that a cluster can use, CloudStack's own one first.
+/// Lists the offerings for an isolated network that a cluster can use, CloudStack's own one first.
 pub fn network_offerings(offerings: &[NetworkOffering]) -> Question {
-    let usable =
-        offerings.iter().filter(|offering| network_offering_problem(offering, CLUSTER_SERVICES).is_none());
+    offerings_of_kind(offerings, false)
+}
+
+/// Lists the offerings for a tier of a VPC that a cluster can use, CloudStack's own one first.
+pub fn tier_offerings(offerings: &[NetworkOffering]) -> Question {
+    offerings_of_kind(offerings, true)
+}
+
+fn offerings_of_kind(offerings: &[NetworkOffering], is_tier: bool) -> Question {
+    let usable = offerings
+        .iter()
+        .filter(|offering| network_offering_problem(offering, cluster_services(is_tier)).is_none());
     let mut choices =
         usable.map(|offering| choice(&offering.id, &offering.name, String::new())).collect::<Vec<_>>();
-    choices.sort_by_key(|choice| choice.name != "DefaultIsolatedNetworkOfferingWithSourceNatService");
+    choices.sort_by_key(|choice| choice.name != config::Network::default_offering(is_tier));
     Question { key: "network.offering", kind: "network offering", has_best: !choices.is_empty(), choices }
 }
 
-/// Memory in MiB that ZooKeeper, Mesos and Marathon need together.
-const ENOUGH_MEMORY: u64 = 2048;
+/// Lists the VPCs of a zone, each with its range.
+pub fn vpcs(vpcs: &[Vpc], zone: &str) -> Question {
+    let here = vpcs.iter().filter(|vpc| resource_ref(&vpc.zone_id, &vpc.zone_name).matches(zone));
+    let choices = here.map(|vpc| choice(&vpc.id, &vpc.name, vpc.cidr.clone())).collect();
+    Question { key: "network.vpc", kind: "VPC", has_best: false, choices }
+}
+
+/// Lists the networks and tiers of a zone that a cluster can join or has joined, each with its range.
+pub fn existing_networks(networks: &[Network], zone: &str, cluster: &str) -> Question {
+    let usable = networks.iter().filter(|network| {
+        let tags = tags_of(network);
+        let record = Record::of(&tags);
+        resource_ref(&network.zone_id, &network.zone_name).matches(zone)
+            && network_problem(network).is_none()
+            && record.cluster().is_none_or(|other| other == cluster && record.is_existing())
+    });
+    let choices = usable.map(|network| choice(&network.id, &network.name, network.cidr.clone())).collect();
+    Question { key: "network.name", kind: "network", has_best: false, choices }
+}
+
+/// Returns the range of the cluster's tier in this VPC. Without such a tier, returns the first free range of 256 addresses, or a
+/// smaller one.
+pub fn tier_range(vpc: &Choice, vpcs: &[Vpc], networks: &[Network], cluster: &str) -> Option<String> {
+    let vpc = vpcs.iter().find(|other| other.id == vpc.id)?;
+    let own = networks
+        .iter()
+        .find(|network| network.vpc_id.as_ref() == Some(&vpc.id) && is_network_of(network, cluster));
+    let free = || {
+        (24..=27).find_map(|prefix| {
+            crate::cluster::networks::tier::free_ranges(vpc, networks, prefix, None).next()
+        })
+    };
+    own.map(|tier| tier.cidr.clone()).or_else(|| Some(free()?.to_string()))
+}
 
 /// Lists the service offerings with a fixed size. The best is `t1.medium`, the default, or else the smallest that is enough.
 pub fn service_offerings(key: &'static str, offerings: &[ServiceOffering]) -> Question {
-    let mut fixed = offerings.iter().filter(|offering| !offering.is_customized).collect::<Vec<_>>();
-    fixed.sort_by_key(|offering| {
-        let (processors, memory) =
-            (offering.cpu_number.unwrap_or_default(), offering.memory.unwrap_or_default());
-        let is_small = memory < ENOUGH_MEMORY;
-        // Of those that are too small, the largest is the best.
-        let size = if is_small { u64::MAX - memory } else { memory };
-        (!offering.name.eq_ignore_ascii_case("t1.medium"), is_small, size, processors)
-    });
-    let details = |offering: &ServiceOffering| {
-        let (processors, memory) =
-            (offering.cpu_number.unwrap_or_default(), offering.memory.unwrap_or_default());
-        format!("{}, {memory} MiB", counted(processors, "processor"))
-    };
-    let choices = fixed.into_iter().map(|offering| choice(&offering.id, &offering.name, details(offering)));
-    let choices = choices.collect::<Vec<_>>();
+    let fitting = fitting_offerings(offerings).into_iter();
+    let choices = fitting
+        .map(|offering| choice(&offering.id, &offering.name, offering_size(offering)))
+        .collect::<Vec<_>>();
     Question { key, kind: "service offering", has_best: !choices.is_empty(), choices }
 }
 
@@ -132,12 +162,6 @@ pub fn base_templates(templates: &[Template], zone: &str) -> Question {
         .map(|(_, template)| choice(&template.id, &template.name, template.os_type_name.clone()));
     let choices = choices.collect::<Vec<_>>();
     Question { key: "image.base", kind: "base template", has_best: !choices.is_empty(), choices }
-}
-
-/// Returns whether a network belongs to the cluster with this name.
-pub fn is_network_of(network: &Network, cluster: &str) -> bool {
-    let tags = tags_of(network);
-    Record::of(&tags).cluster() == Some(cluster) && !Record::of(&tags).is_adopted()
 }
 
 /// Returns the login name that cloud-init makes on a base template.

@@ -1,6 +1,7 @@
 //! Complete clusters on devcloud's simulator and on simulated time, with faults, killed runs and several operators.
 
 mod absent_masters;
+mod account;
 mod address_lock;
 mod adopted_rules;
 mod adoption;
@@ -24,12 +25,14 @@ mod heal;
 mod ingress;
 mod lagging;
 mod leaders;
+mod life;
 mod lifecycle;
 mod logins;
 mod lost_agents;
 mod manual_changes;
 mod master_disks;
 mod moves;
+mod networks;
 mod nodes;
 mod operators;
 mod other_zone;
@@ -42,6 +45,7 @@ mod protect;
 mod quorum;
 mod random_damage;
 mod recover;
+mod refusals;
 mod removal_and_replacement;
 mod repair;
 mod repeated_calls;

@@ -114,6 +114,7 @@ pub(super) fn permissions(allowed: &BTreeSet<String>) -> Check {
         (permissions::IMAGE, "build images"),
         (permissions::DATA_DISKS, "use data disks"),
         (permissions::GIVEN_ADDRESS, "keep a given public address"),
+        (permissions::VPC, "put a cluster into a VPC"),
     ];
     for (needed, purpose) in further {
         let lacking = missing(needed);
@@ -173,6 +174,12 @@ pub(super) fn names(validation: &Validation) -> Vec<Check> {
     let check = |(topic, fine): (&'static str, &str)| {
         let of_topic = |problem: &&Obstacle| self::topic(problem) == topic;
         let problems = validation.problems.iter().filter(of_topic).collect::<Vec<_>>();
+        // Only an image build needs the other keys of [image].
+        let stops_plan =
+            |problem: &Obstacle| !problem.path.starts_with("image.") || problem.path == "image.name";
+        if problems.is_empty() && topic == "cluster" && validation.problems.iter().any(stops_plan) {
+            return Check::not_checked(topic, "the failed checks above come first");
+        }
         if problems.is_empty() {
             return Check::ok(topic, fine);
         }
@@ -223,9 +230,14 @@ mod tests {
 
     #[test]
     fn missing_permissions_are_named() {
-        let all =
-            [permissions::CLUSTER, permissions::IMAGE, permissions::DATA_DISKS, permissions::GIVEN_ADDRESS]
-                .concat();
+        let all = [
+            permissions::CLUSTER,
+            permissions::IMAGE,
+            permissions::DATA_DISKS,
+            permissions::GIVEN_ADDRESS,
+            permissions::VPC,
+        ]
+        .concat();
         let without = |missing: &str| {
             permissions(&all.iter().filter(|name| **name != missing).map(|name| (*name).to_owned()).collect())
         };

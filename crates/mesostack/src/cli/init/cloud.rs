@@ -5,22 +5,20 @@ use std::{net::Ipv4Addr, path::Path, time::Duration};
 use cloudstack::{
     Client, is_same_name,
     resource::{
-        ListNetworkOfferings, ListNetworks, ListServiceOfferings, ListSshKeyPairs, ListTemplates, ListZones,
-        Network, Template, TemplateFilter,
+        ListNetworkOfferings, ListNetworks, ListServiceOfferings, ListSshKeyPairs, ListTemplates, ListVpcs,
+        ListZones, Template, TemplateFilter,
     },
 };
 use mesostack::{
     config::{CustomSize, login_of},
-    import::{
-        Question, base_templates, default_login, is_network_of, network_offerings, service_offerings,
-        to_toml, zones,
-    },
+    import::{Question, base_templates, default_login, service_offerings, to_toml, zones},
 };
 use toml::Value;
 
 use super::{
     access::{allow, choose_key_pair},
     interview::Interview,
+    network::{self, Account},
     own_address::own_address,
     parse,
 };
@@ -112,16 +110,24 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client) -> miette::
         let templates = ListTemplates::new(TemplateFilter::Executable);
         let (offerings, networks) = (ListServiceOfferings::new(), ListNetworkOfferings::new());
         let (pairs, existing) = (ListSshKeyPairs::new(), ListNetworks::new());
+        let vpcs = async {
+            match client.list(&ListVpcs::new()).await {
+                // A role without the command has no VPCs.
+                Err(error) if error.is_forbidden() || error.is_unauthorized() => Ok(Vec::new()),
+                listed => listed,
+            }
+        };
         let found = tokio::try_join!(
             client.list(&templates),
             client.list(&offerings),
             client.list(&networks),
             client.list(&pairs),
             client.list(&existing),
+            vpcs,
         );
         found.context("could not list what the zone has")
     });
-    let (templates, offerings, networks, pairs, existing) = lists.await?;
+    let (templates, offerings, networks, pairs, existing, vpcs) = lists.await?;
     let mut bases = base_templates(&templates, &zone);
     if interview.proposal.get("image.packages").is_none_or(|packages| is_clusterd(&packages.value)) {
         let removed = bases.remove_without_clusterd();
@@ -164,11 +170,7 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client) -> miette::
         }
         interview.choose(&service_offerings(key, &offerings)).await?;
     }
-    let networks = network_offerings(&networks);
-    let default = networks.choices.first().is_some_and(|choice| choice.name.starts_with("DefaultIsolated"));
-    if !default || interview.proposal.get("network.offering").is_some() {
-        interview.choose(&networks).await?;
-    }
+    network::choose(interview, Account { networks: &existing, vpcs: &vpcs, offerings: &networks }).await?;
     let has_network = |name: &str| existing.iter().any(|network| network.name == name || network.id == *name);
     if let Some(name) =
         interview.proposal.text("image.network").filter(|name| !has_network(name)).map(str::to_owned)
@@ -178,7 +180,6 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client) -> miette::
         let text = format!("image.network: the cloud has no network {name}; a build makes a temporary one");
         interview.chosen.push(text);
     }
-    choose_network_name(interview, &existing);
     let pairs = pairs.into_iter().map(|pair| pair.name).collect::<Vec<_>>();
     choose_key_pair(interview, &pairs).await
 }
@@ -230,26 +231,4 @@ async fn choose_base(interview: &mut Interview<'_>, question: &Question) -> miet
         interview.proposal.set("access.user", login);
     }
     Ok(())
-}
-
-/// Chooses a name that no network has but this cluster's own. A name from a file or from the user stays.
-fn choose_network_name(interview: &mut Interview<'_>, existing: &[Network]) {
-    const KEY: &str = "network.name";
-    let cluster = interview.proposal.text("cluster.name").unwrap_or("mesos").to_owned();
-    let is_taken =
-        |name: &str| existing.iter().any(|network| network.name == name && !is_network_of(network, &cluster));
-    let name = interview.proposal.text(KEY).unwrap_or("subnet01").to_owned();
-    if !is_taken(&name) {
-        return;
-    }
-    if interview.proposal.get(KEY).is_some() {
-        let text =
-            format!("{KEY}: the cloud has a network {name} already; --set {KEY}=… chooses another name");
-        interview.chosen.push(text);
-        return;
-    }
-    let free =
-        (2..).map(|number| format!("subnet{number:02}")).find(|name| !is_taken(name)).unwrap_or_default();
-    interview.chosen.push(format!("{KEY} = \"{free}\": the cloud has a network {name} already"));
-    interview.proposal.set(KEY, free);
 }

@@ -196,7 +196,10 @@ impl Desired {
     /// Returns the agents that the cluster is to have.
     pub fn agents(&self, observed: &Observed) -> Vec<Node> {
         let agents = self.agent_choice(observed).nodes().into_iter();
-        agents.map(|agent| adopted::at_its_address(self, observed, agent)).collect()
+        self.avoid_taken_addresses(
+            observed,
+            agents.map(|agent| adopted::at_its_address(self, observed, agent)).collect(),
+        )
     }
 
     /// Returns the protection that the nodes are to be configured with. An existing cluster keeps its own until the command

@@ -1,9 +1,13 @@
 //! Addresses that no node needs, for removed machines and for substitutes.
 
-use std::net::Ipv4Addr;
+use std::{collections::BTreeSet, net::Ipv4Addr};
 
 use super::Desired;
-use crate::config::Role;
+use crate::{
+    cluster::state::Observed,
+    config::{Node, Role},
+    node,
+};
 
 /// The number of masters whose addresses stay free, also in a smaller cluster.
 const RESERVED_MASTERS: u16 = 9;
@@ -14,7 +18,7 @@ impl Desired {
     /// Returns addresses to try one after another. Destroyed machines, which users do not see, may have some of them.
     ///
     /// `seed` spreads the choices of different machines. Addresses below the first agent's come first, since no growth needs them.
-    pub(in crate::cluster) fn spare_addresses(&self, seed: &str) -> Vec<Ipv4Addr> {
+    pub(crate) fn spare_addresses(&self, seed: &str) -> Vec<Ipv4Addr> {
         let address = |role, number| self.spec.node(role, number).map(|node| node.address);
         let masters = (1..=RESERVED_MASTERS).filter_map(|number| address(Role::Master, number));
         let mut needed = masters.chain([self.gateway()]).collect::<Vec<_>>();
@@ -31,6 +35,24 @@ impl Desired {
             places.map(|place| pool[place]).collect::<Vec<_>>()
         };
         [spread(below), spread(&free)].concat()
+    }
+
+    /// Gives a new agent a spare address if a machine of others has taken the agent's own address. The cluster's nodes
+    /// keep their addresses, so the file cannot avoid such a machine once the cluster has nodes.
+    pub(super) fn avoid_taken_addresses(&self, observed: &Observed, mut agents: Vec<Node>) -> Vec<Node> {
+        let taken = &observed.surroundings.taken_addresses;
+        if taken.is_empty() || observed.machines.is_empty() {
+            return agents;
+        }
+        let machines = observed.machines.iter().chain(observed.removed.retired.values());
+        let used =
+            machines.filter_map(|machine| machine.address).chain(agents.iter().map(|agent| agent.address));
+        let mut used = used.chain(taken.keys().copied()).collect::<BTreeSet<_>>();
+        for agent in agents.iter_mut().filter(|agent| taken.contains_key(&agent.address)) {
+            let spare = self.spare_addresses(&node::host_name(&self.spec, agent));
+            agent.address = spare.into_iter().find(|address| used.insert(*address)).unwrap_or(agent.address);
+        }
+        agents
     }
 }
 

@@ -10,7 +10,7 @@ use crate::cluster::{
     convert,
     desired::Desired,
     error::Error,
-    record::{Entry, TagKind},
+    record::Entry,
     state::{DataDisk, Network, Observed, Obstacle},
 };
 
@@ -134,7 +134,7 @@ fn choose_network(
         return Err(Obstacle::new("network.name", message).with_help(help));
     }
     let record = network.record();
-    match record.cluster().filter(|owner| *owner != desired.cluster() || record.has(TagKind::Cluster)) {
+    match record.cluster().filter(|owner| *owner != desired.cluster() || !record.is_adopted()) {
         Some(owner) if owner == desired.cluster() => {
             let message = format!("network {wanted} is that of cluster {owner}, which mesostack made");
             Err(Obstacle::new("cluster.name", message)
@@ -143,6 +143,12 @@ fn choose_network(
         Some(owner) => {
             let message = format!("network {wanted} belongs to cluster {owner}");
             Err(Obstacle::new("cluster.name", message).with_help(format!("set `name = \"{owner}\"`")))
+        }
+        None if network.tier.is_some() || spec.network.existing || spec.network.vpc.is_some() => {
+            let message = "`adopt` takes over only a cluster that has an isolated network for itself";
+            let help =
+                "create a new cluster in the VPC or beside the old machines, and move the applications there";
+            Err(Obstacle::new("network.name", message).with_help(help))
         }
         None => Ok(network),
     }
@@ -163,6 +169,7 @@ mod tests {
             range: None,
             zone: named(zone),
             offering: named("offering"),
+            tier: None,
             egress_allowed: false,
             tags: tags.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect(),
         }

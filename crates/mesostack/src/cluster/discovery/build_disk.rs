@@ -2,7 +2,7 @@
 
 use cloudstack::resource::{ServiceOffering, Template};
 
-use super::{catalogue::bytes_to_gib, names::resource_ref};
+use super::{catalogue::bytes_to_gib, resource_ref};
 use crate::{
     cluster::{desired::Desired, state::Obstacle},
     config::Spec,

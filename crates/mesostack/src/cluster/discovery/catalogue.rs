@@ -7,11 +7,11 @@ use crate::{
     cluster::{
         desired::Desired,
         discovery::{
-            BuildDisk, ClusterResources, TemplatesAndOfferings, list_all,
-            names::{find_newest, find_only, resource_ref, unsuitable},
-            suitable::{CLUSTER_SERVICES, network_offering_problem, zone_problem},
+            BuildDisk, ClusterResources, TemplatesAndOfferings, find_newest, find_offering, find_only,
+            list_all, resource_ref, unsuitable,
         },
         error::Error,
+        networks::suitable::{cluster_services, network_offering_problem, zone_problem},
         record::templates::{
             is_simulator, is_unmanaged, marathon_version, simulated_zone_help, task_features,
         },
@@ -135,9 +135,11 @@ impl Catalogue {
         network: &config::Network,
         offerings: &[NetworkOffering],
     ) {
-        let wanted = network.offering.as_str();
-        let suits =
-            |offering: &&NetworkOffering| network_offering_problem(offering, CLUSTER_SERVICES).is_none();
+        if network.existing {
+            return;
+        }
+        let (wanted, needed) = (network.offering.as_str(), cluster_services(network.vpc.is_some()));
+        let suits = |offering: &&NetworkOffering| network_offering_problem(offering, needed).is_none();
         let suitable = offerings.iter().filter(suits);
         let suitable =
             suitable.map(|offering| resource_ref(&offering.id, &offering.name)).collect::<Vec<_>>();
@@ -154,12 +156,12 @@ impl Catalogue {
             }
         };
         let Some(found) = found else { return };
-        if let Some(why) = network_offering_problem(found, CLUSTER_SERVICES) {
+        if let Some(why) = network_offering_problem(found, needed) {
             let path = "network.offering";
             self.problems.push(unsuitable(path, "network offering", wanted, &why, &suitable));
             return;
         }
-        if found.is_persistent && network.public_address.is_some() {
+        if found.is_persistent && network.public_address.is_some() && network.vpc.is_none() {
             let message = format!(
                 "networks of the offering {wanted} are persistent, and get another public address at once"
             );
@@ -178,9 +180,8 @@ impl Catalogue {
     }
 
     fn look_up_offering(&mut self, path: &str, wanted: &str, offerings: &[ServiceOffering]) {
-        let names =
-            offerings.iter().map(|offering| resource_ref(&offering.id, &offering.name)).collect::<Vec<_>>();
-        let Some(found) = self.look_up(path, "service offering", wanted, &names) else { return };
+        let found = find_offering(path, wanted, offerings);
+        let Ok(found) = found.map_err(|problem| self.problems.push(problem)) else { return };
         if let Some(offering) = offerings.iter().find(|offering| offering.id == found.id) {
             let (processors, memory_mib) = (offering.cpu_number, offering.memory);
             let size = Size {

@@ -1,10 +1,10 @@
 //! Reads the agents' data disks, and chooses the disk offering of new ones.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, ops::RangeInclusive};
 
 use cloudstack::{
     Client,
-    resource::{DiskOffering, ListDiskOfferings, ListVolumes},
+    resource::{DiskOffering, ListCapabilities, ListDiskOfferings, ListVolumes},
 };
 
 use super::{find_only, resource_ref, unsuitable};
@@ -30,10 +30,11 @@ pub(super) async fn read(
     let zone = observed.network.as_ref().map(|network| &network.zone).or(observed.catalogue.zone.as_ref());
     let Some(zone) = zone.filter(|_| is_needed) else { return Ok(DataDisks::default()) };
     let volumes = client.list(&ListVolumes::new().type_("DATADISK").zone_id(&zone.id)).await?;
-    Ok(DataDisks::among(desired.cluster(), &volumes))
+    let protected = volumes.iter().filter(|volume| volume.delete_protection).map(|volume| volume.id.clone());
+    Ok(DataDisks { protected: protected.collect(), ..DataDisks::among(desired.cluster(), &volumes) })
 }
 
-/// Reads the disks, and in a second call the disk offerings if an agent lacks its disk.
+/// Reads the disks, and in two more calls the disk offerings and their limits if an agent lacks its disk.
 pub(super) async fn read_with_offerings(
     client: &Client,
     desired: &Desired,
@@ -44,11 +45,40 @@ pub(super) async fn read_with_offerings(
     let lacking = desired.machines.iter().filter(|wanted| !disks.by_agent.contains_key(&wanted.host_name));
     let sizes = lacking.filter_map(|wanted| desired.data_disk_gib(&wanted.node)).collect::<BTreeSet<_>>();
     if let Some(zone) = observed.catalogue.zone.as_ref().filter(|_| !sizes.is_empty()) {
-        let offerings = client.list(&ListDiskOfferings::new().zone_id(&zone.id)).await?;
+        let (offerings, capabilities) = (ListDiskOfferings::new().zone_id(&zone.id), ListCapabilities::new());
+        let (offerings, limits) = futures::try_join!(client.list(&offerings), client.call(&capabilities))?;
+        let custom = limits.custom_disk_offering_min_size.unwrap_or(1)
+            ..=limits.custom_disk_offering_max_size.unwrap_or(u64::MAX);
         let named = desired.spec.cluster.data_disk_offering.as_deref();
-        disks.offerings = sizes.into_iter().map(|gib| (gib, choose(&offerings, named, gib))).collect();
+        let key = |gib| {
+            let agent =
+                desired.machines.iter().find(|wanted| desired.data_disk_gib(&wanted.node) == Some(gib));
+            desired.spec.cluster.agent_data_disk_of(agent.and_then(|agent| agent.node.group.as_deref())).0
+        };
+        let chosen = |gib| choose_within(&offerings, named, (&key(gib), gib), &custom);
+        disks.offerings = sizes.into_iter().map(|gib| (gib, chosen(gib))).collect();
     }
     Ok(disks)
+}
+
+/// Chooses an offering for the size that the key `path` gives. A custom offering counts only for the sizes in `custom`.
+fn choose_within(
+    offerings: &[DiskOffering],
+    named: Option<&str>,
+    (path, gib): (&str, u64),
+    custom: &RangeInclusive<u64>,
+) -> Result<DiskOfferingChoice, Obstacle> {
+    let choice = choose(offerings, named, gib)?;
+    if !choice.is_custom || custom.contains(&gib) {
+        return Ok(choice);
+    }
+    let fixed = offerings.iter().filter(|offering| !offering.is_customized).cloned().collect::<Vec<_>>();
+    choose(&fixed, named, gib).map_err(|_| {
+        let (least, most) = (custom.start(), custom.end());
+        let message = format!("a data disk cannot have {gib}GB: this cloud allows custom sizes from {least}GB to {most}GB");
+        let help = "choose a size in that range, or ask the cloud's administrator for a disk offering with this size";
+        Obstacle::new(path, message).with_help(help)
+    })
 }
 
 /// Returns the named offering. Without a name it chooses one with shared storage, and prefers a custom size.

@@ -15,13 +15,13 @@ use crate::cluster::{
 /// The network has the cluster's tag. A run that was interrupted before it wrote the tag leaves a network
 /// with the cluster's name and display text. Further networks of that kind are duplicates: something between
 /// client and server repeated the call.
-pub(super) fn find(desired: &Desired, networks: Vec<resource::Network>) -> Result<Observed, Error> {
+pub(super) fn find(desired: &Desired, networks: &[resource::Network]) -> Result<Observed, Error> {
     let spec = &desired.spec;
     let mut found = Observed::default();
     let mut described = Vec::new();
     for network in networks {
-        let is_left = is_left_network(&network, desired.cluster());
-        let (network, display_text) = (convert::network(&network), network.display_text);
+        let is_left = is_left_network(network, desired.cluster());
+        let (network, display_text) = (convert::network(network), network.display_text.as_str());
         if is_left {
             found
                 .removed
@@ -53,7 +53,7 @@ pub(super) fn find(desired: &Desired, networks: Vec<resource::Network>) -> Resul
             (None, _) if same_name && display_text == identity::description(desired.cluster()) => {
                 described.push(network);
             }
-            (owner, _) if same_name => {
+            (owner, _) if same_name && !spec.network.existing => {
                 if found.networks_of_same_name.is_empty() {
                     found.owner_of_same_name = owner.map(str::to_owned);
                 }

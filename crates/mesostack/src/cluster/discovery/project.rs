@@ -2,10 +2,7 @@
 
 use cloudstack::{Client, resource::ListProjects};
 
-use super::{
-    list_all,
-    names::{find_only, resource_ref},
-};
+use super::{find_only, list_all, resource_ref};
 use crate::cluster::{error::Error, state::Obstacle};
 
 /// Returns a client for the project with that name or id, or explains why there is none. One call.

@@ -1,27 +1,37 @@
-//! Checks whether a cluster can use a zone or a network offering. CloudStack lists unusable ones too, and
+//! Checks whether a cluster can use a zone, a network offering or a network. CloudStack lists unusable ones too, and
 //! refuses them only when the network is created or its first machine starts.
 
-use cloudstack::resource::{NetworkOffering, Zone};
+use cloudstack::resource::{Network, NetworkOffering, NetworkService, Zone};
 
 use crate::config::BuildAccess;
 
-/// Services that a cluster needs from its network's router: CloudStack's name and the one for messages.
-pub(crate) const CLUSTER_SERVICES: &[(&str, &str)] = &[
-    ("Dhcp", "DHCP"),
-    ("Dns", "DNS"),
-    ("UserData", "user-data"),
-    ("SourceNat", "source NAT"),
-    ("Firewall", "a firewall"),
-    ("PortForwarding", "port forwarding"),
-    ("Lb", "load balancing"),
-];
+/// Services of a network: CloudStack's name of each service, and the name for messages.
+type Services = &'static [(&'static str, &'static str)];
 
-/// Services that the build machine of an image needs.
-const IMAGE_BUILD_SERVICES: &[(&str, &str)] = CLUSTER_SERVICES.split_at(6).0;
+/// The service that a tier has instead of a firewall.
+const ACL: &str = "NetworkACL";
 
-/// Returns the services that a build needs. Only one kind of access has a port forwarding rule.
-pub(crate) fn build_services(access: BuildAccess) -> &'static [(&'static str, &'static str)] {
-    &IMAGE_BUILD_SERVICES[..IMAGE_BUILD_SERVICES.len() - usize::from(access != BuildAccess::PortForwarding)]
+/// Returns the services that a cluster needs from the router of an isolated network or of a tier.
+pub(crate) fn cluster_services(is_tier: bool) -> Services {
+    const fn with(guard: (&'static str, &'static str)) -> [(&'static str, &'static str); 7] {
+        [
+            ("Dhcp", "DHCP"),
+            ("Dns", "DNS"),
+            ("UserData", "user-data"),
+            ("SourceNat", "source NAT"),
+            guard,
+            ("PortForwarding", "port forwarding"),
+            ("Lb", "load balancing"),
+        ]
+    }
+    if is_tier { const { &with((ACL, "ACL lists")) } } else { const { &with(("Firewall", "a firewall")) } }
+}
+
+/// Returns the services that a build needs. No build has a load balancer rule, and only one kind of access has a port
+/// forwarding rule.
+pub(crate) fn build_services(access: BuildAccess, is_tier: bool) -> Services {
+    let all = cluster_services(is_tier);
+    &all[..all.len() - 1 - usize::from(access != BuildAccess::PortForwarding)]
 }
 
 /// Returns the reason if a zone has no isolated networks.
@@ -32,12 +42,9 @@ pub(crate) fn zone_problem(zone: &Zone) -> Option<&'static str> {
     zone.security_groups_enabled.then_some("has security groups and no isolated networks")
 }
 
-/// Returns the reason if an offering cannot be used. An offering without a list of services may have all of
-/// them.
-pub(crate) fn network_offering_problem(
-    offering: &NetworkOffering,
-    needed: &[(&str, &str)],
-) -> Option<String> {
+/// Returns the reason if an offering cannot be used.
+pub(crate) fn network_offering_problem(offering: &NetworkOffering, needed: Services) -> Option<String> {
+    let needs = |name: &str| needed.iter().any(|(service, _)| *service == name);
     if !offering.state.is_empty() && !offering.state.eq_ignore_ascii_case("Enabled") {
         return Some("is disabled".to_owned());
     }
@@ -45,22 +52,48 @@ pub(crate) fn network_offering_problem(
     if !kind.is_empty() && !kind.eq_ignore_ascii_case("Isolated") {
         return Some(format!("is for {kind} networks, not isolated ones"));
     }
-    if offering.for_vpc {
-        return Some("is only for tiers of VPCs".to_owned());
+    if offering.for_vpc != needs(ACL) {
+        return Some(format!("is {} for tiers of VPCs", if offering.for_vpc { "only" } else { "not" }));
     }
     if offering.specify_vlan {
         return Some("needs a VLAN, which only administrators can name".to_owned());
     }
-    let has = |name: &str| offering.service.iter().any(|service| service.name.eq_ignore_ascii_case(name));
+    if let Some(lacking) = lacking_services(&offering.service, needed) {
+        return Some(format!("lacks {lacking}"));
+    }
+    // In a tier, no rule is on the source NAT address.
+    let shares_address = needs(if offering.for_vpc { "Lb" } else { "PortForwarding" });
+    let why = "has conserve mode off, so one public address cannot serve several kinds of rules";
+    (shares_address && offering.conserve_mode == Some(false)).then(|| why.to_owned())
+}
+
+/// Returns the reason if a cluster cannot be in a network that exists.
+pub(crate) fn network_problem(network: &Network) -> Option<String> {
+    if !network.type_.eq_ignore_ascii_case("Isolated") {
+        return Some(format!("is of type {}, and neither isolated nor a tier of a VPC", network.type_));
+    }
+    if network.can_use_for_deploy == Some(false) {
+        return Some("takes no machines of this account, or has no free address".to_owned());
+    }
+    let offering = NetworkOffering {
+        for_vpc: network.vpc_id.is_some(),
+        conserve_mode: network.conserve_mode,
+        service: network.service.clone(),
+        ..NetworkOffering::default()
+    };
+    network_offering_problem(&offering, cluster_services(offering.for_vpc))
+}
+
+/// Names the needed services that are not among `present`. A resource without a list of services may have all of them.
+pub(super) fn lacking_services(present: &[NetworkService], needed: Services) -> Option<String> {
+    // An internal load balancer serves no public address.
+    let is_public = |service: &NetworkService| {
+        service.providers.is_empty() || service.providers.iter().any(|one| one.name != "InternalLbVm")
+    };
+    let has = |name: &str| present.iter().any(|one| one.name.eq_ignore_ascii_case(name) && is_public(one));
     let lacking = needed.iter().filter(|(service, _)| !has(service)).map(|(_, called)| *called);
     let lacking = lacking.collect::<Vec<_>>();
-    if !offering.service.is_empty() && !lacking.is_empty() {
-        return Some(format!("lacks {}", lacking.join(", ")));
-    }
-    let why =
-        "has conserve mode off, so the source NAT address cannot have port forwarding or load balancer rules";
-    let has_rules = needed.iter().any(|(service, _)| *service == "PortForwarding");
-    (has_rules && offering.conserve_mode == Some(false)).then(|| why.to_owned())
+    (!present.is_empty() && !lacking.is_empty()).then(|| lacking.join(", "))
 }
 
 #[cfg(test)]
@@ -69,8 +102,13 @@ mod tests {
 
     use super::*;
 
+    fn for_build() -> Services {
+        build_services(BuildAccess::PortForwarding, false)
+    }
+
     fn offering(changes: &serde_json::Value) -> NetworkOffering {
-        let services = CLUSTER_SERVICES.iter().map(|(name, _)| json!({ "name": name })).collect::<Vec<_>>();
+        let services =
+            cluster_services(false).iter().map(|(name, _)| json!({ "name": name })).collect::<Vec<_>>();
         let mut offering = json!({
             "id": "o", "name": "isolated", "state": "Enabled", "guestiptype": "Isolated", "service": services
         });
@@ -82,8 +120,9 @@ mod tests {
 
     #[test]
     fn unusable_network_offerings_are_explained() {
-        let lacks =
-            |changes| network_offering_problem(&offering(&changes), CLUSTER_SERVICES).unwrap_or_default();
+        let lacks = |changes| {
+            network_offering_problem(&offering(&changes), cluster_services(false)).unwrap_or_default()
+        };
         assert_eq!(lacks(json!({})), "");
         assert_eq!(lacks(json!({ "service": [] })), "", "a server that lists no services");
         for (changes, word) in [
@@ -104,12 +143,11 @@ mod tests {
 
     #[test]
     fn an_image_can_be_built_without_load_balancing() {
-        let services =
-            IMAGE_BUILD_SERVICES.iter().map(|(name, _)| json!({ "name": name })).collect::<Vec<_>>();
+        let services = for_build().iter().map(|(name, _)| json!({ "name": name })).collect::<Vec<_>>();
         let offering = offering(&json!({ "service": services }));
-        assert_eq!(network_offering_problem(&offering, IMAGE_BUILD_SERVICES), None);
+        assert_eq!(network_offering_problem(&offering, for_build()), None);
         assert_eq!(
-            network_offering_problem(&offering, CLUSTER_SERVICES).as_deref(),
+            network_offering_problem(&offering, cluster_services(false)).as_deref(),
             Some("lacks load balancing")
         );
     }
@@ -117,8 +155,25 @@ mod tests {
     #[test]
     fn a_build_without_a_rule_needs_no_conserve_mode() {
         let offering = offering(&json!({ "conservemode": false }));
-        assert_eq!(network_offering_problem(&offering, build_services(BuildAccess::None)), None);
-        assert!(network_offering_problem(&offering, build_services(BuildAccess::PortForwarding)).is_some());
+        assert_eq!(network_offering_problem(&offering, build_services(BuildAccess::None, false)), None);
+        assert!(network_offering_problem(&offering, for_build()).is_some());
+    }
+
+    #[test]
+    fn a_tier_needs_acl_lists_and_a_public_load_balancer() {
+        let problem = |balancer: &str| {
+            let provider =
+                |name: &str| json!([{ "name": if name == "Lb" { balancer } else { "VpcVirtualRouter" } }]);
+            let services = cluster_services(true)
+                .iter()
+                .map(|(name, _)| json!({ "name": name, "provider": provider(name) }));
+            let offering = offering(&json!({ "forvpc": true, "service": services.collect::<Vec<_>>() }));
+            network_offering_problem(&offering, cluster_services(true))
+        };
+        assert_eq!(problem("VpcVirtualRouter"), None);
+        assert_eq!(problem("InternalLbVm").as_deref(), Some("lacks load balancing"));
+        let isolated = network_offering_problem(&offering(&json!({})), cluster_services(true));
+        assert_eq!(isolated.as_deref(), Some("is not for tiers of VPCs"));
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Plan that removes the cluster.
 
-use super::{delete_duplicate_networks, empty_plan, given_address, key_pairs};
+use super::{delete_duplicate_networks, delete_protection, empty_plan, given_address, key_pairs, network};
 use crate::cluster::{
     desired::Desired,
     plan::Plan,
@@ -32,6 +32,9 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
         let name = &desired.spec.network.name;
         plan.add_unmanaged(format!("network {name}"), "not part of this cluster; kept");
     }
+    plan.obstacles.extend(
+        network::other_kind(desired, observed).into_iter().chain(network::taken_ports(observed, |_| true)),
+    );
     given_address::check_destruction(desired, observed, &mut plan.obstacles);
     if !plan.obstacles.is_empty() {
         return plan;
@@ -63,12 +66,10 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
     for name in key_pair_to_delete(desired, observed, &mut plan).into_iter().chain(earlier) {
         before.push(plan.add(DeleteKeyPair { name, tag: None }, gone.clone(), []));
     }
-    if let Some(network) = &observed.network {
-        let (name, network) = (network.reference.name.clone(), network.reference.id.clone());
-        plan.add(DeleteNetwork { name, network }, before, disbanded);
-    }
+    network::removal_steps(observed, before, disbanded, &mut plan);
     given_address::reserve_step(desired, observed, &mut plan);
     super::data_disks::insert_destruction(desired, observed, &mut plan);
+    delete_protection::refuse(observed, &mut plan);
     plan
 }
 

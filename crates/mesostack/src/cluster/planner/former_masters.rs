@@ -107,7 +107,7 @@ pub(super) fn close_ports(
     let before = (0..plan.steps.len()).collect::<Vec<_>>();
     let closed = left.iter().map(|rule| {
         let why = "no master uses it any more".to_owned();
-        let action = ClosePorts { rule: rule.id.clone(), text: rule.text.clone(), why };
+        let action = ClosePorts { rule: rule.id.clone(), text: rule.text.clone(), why, is_acl: false };
         plan.add(action, gone.to_vec(), before.clone())
     });
     let closed = closed.collect::<Vec<_>>();
@@ -117,7 +117,8 @@ pub(super) fn close_ports(
         true => Vec::new(),
         false => open_ports::missing(&[wanted_range(desired)], &kept),
     };
-    let opened = missing.into_iter().map(|opening| plan.add(OpenPorts { opening }, closed.clone(), []));
+    let opened =
+        missing.into_iter().map(|opening| plan.add(OpenPorts { opening, is_acl: false }, closed.clone(), []));
     let opened = opened.collect();
     rules::FirewallSteps { closed, opened }
 }

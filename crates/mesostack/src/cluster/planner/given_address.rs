@@ -55,8 +55,9 @@ pub(super) fn reserve_step(desired: &Desired, observed: &Observed, plan: &mut Pl
         (None, Some(GivenAddress::Free(id) | GivenAddress::InLeftNetwork { id, .. })) => id,
         _ => return,
     };
-    let deletions =
-        (0..plan.steps.len()).filter(|at| matches!(plan.steps[*at].action, Action::DeleteNetwork(_)));
+    let deletions = (0..plan.steps.len()).filter(|at| {
+        matches!(plan.steps[*at].action, Action::DeleteNetwork(_) | Action::ReleaseOwnAddress(_))
+    });
     let deletions = deletions.collect::<Vec<_>>();
     plan.add(ReserveAddress { id: id.clone(), address }, [], deletions);
 }

@@ -15,6 +15,7 @@ use crate::cluster::{
 pub(super) struct ImageBuilds<'a> {
     machines: BTreeSet<&'a Id>,
     ports: BTreeSet<u16>,
+    addresses: BTreeSet<&'a Id>,
 }
 
 impl<'a> ImageBuilds<'a> {
@@ -28,12 +29,18 @@ impl<'a> ImageBuilds<'a> {
         let mut builds = Self { machines: machines.map(|named| &named.id).collect(), ..Self::default() };
         let forwards =
             observed.port_forwarding_rules.iter().filter(|forward| builds.has_port_forwarding_rule(forward));
-        builds.ports = forwards.map(|forward| forward.public_ports.0).collect();
+        (builds.ports, builds.addresses) =
+            forwards.map(|forward| (forward.public_ports.0, &forward.address)).unzip();
         builds
     }
 
     pub(super) fn has_machine(&self, id: &Id) -> bool {
         self.machines.contains(id)
+    }
+
+    /// Returns true if a build uses the public address. In a tier, a build acquires an address of its own.
+    pub(super) fn has_address(&self, id: &Id) -> bool {
+        self.addresses.contains(id)
     }
 
     pub(super) fn has_port_forwarding_rule(&self, forward: &PortForwardingRule) -> bool {

@@ -65,13 +65,14 @@ impl Needs {
         }
         let has_address = observed.public_address().is_some()
             || observed.given_address.as_ref().is_some_and(GivenAddress::is_in_account);
+        let needs_source_nat = observed.public_address().is_none() && observed.surroundings.lacks_source_nat;
         Self {
             machines: missing.iter().filter(|wanted| gives_back(wanted).is_none()).count() as u64,
             processors,
             memory_mib,
             storage_gib,
-            networks: u64::from(observed.network.is_none()),
-            addresses: u64::from(!has_address),
+            networks: u64::from(observed.present_network().is_none()),
+            addresses: u64::from(!has_address) + u64::from(needs_source_nat),
             ..Self::default()
         }
     }

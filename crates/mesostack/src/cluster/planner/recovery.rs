@@ -40,6 +40,7 @@ pub fn plan_masters_removal(desired: &Desired, observed: &Observed, saved: Optio
     let gone = masters.map(|machine| plan.add(Destroy::of(machine), written, [])).collect::<Vec<_>>();
     let tags = observed.record().keys_of_ensemble(desired.cluster());
     plan.add(RemoveMasterTags { tags }, gone.into_iter().chain(written), []);
+    super::delete_protection::refuse(observed, &mut plan);
     plan
 }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Id;
+use ipnet::Ipv4Net;
 
 use super::{
     Prerequisites, adopted_nodes,
@@ -15,6 +16,7 @@ use super::{
 };
 use crate::cluster::{
     desired::{Desired, WantedMachine, adopted},
+    networks::Guard,
     plan::Plan,
     state::{
         EgressRule, FirewallRule, LoadBalancerRule, Observed, Obstacle, OpenPortRange, PortForwardingRule,
@@ -22,7 +24,7 @@ use crate::cluster::{
     },
     steps::{
         Action, AssignLoadBalancerRule, ClosePorts, CreateLoadBalancerRule, CreatePortForwardingRule,
-        DeletePortForwardingRule, OpenEgress, OpenPorts, RuleKind, SSH,
+        DeletePortForwardingRule, OpenEgress, OpenPorts, RuleKind, SSH, rule_name,
     },
 };
 use crate::config::Ingress;
@@ -142,15 +144,19 @@ pub(super) fn firewall_steps(
     let rules = observed.firewall_rules.iter().filter_map(|rule| Some((rule, rule.open_ports.clone()?)));
     let rules = rules.collect::<Vec<_>>();
     let present = rules.iter().map(|(_, opening)| opening.clone()).collect::<Vec<_>>();
+    let guard = observed.network_kind().guard();
+    let (wanted, is_acl) = (guard.firewall_ports(desired), guard == Guard::AclList);
     if desired.changes.only.is_some() {
         // A limited plan leaves the firewall as it is, but an extra agent is set up through a port that no node has had.
-        let missing = open_ports::missing(&desired.ports_of_extra_agents(), &present).into_iter();
-        let opened = missing.map(|opening| plan.add(OpenPorts { opening }, before.address.clone(), []));
+        let needed = if guard == Guard::FirewallRules { desired.ports_of_extra_agents() } else { wanted };
+        let missing = open_ports::missing(&needed, &present).into_iter();
+        let opened =
+            missing.map(|opening| plan.add(OpenPorts { opening, is_acl }, before.address.clone(), []));
         return FirewallSteps { opened: opened.collect(), closed: Vec::new() };
     }
     let excessive = match observed.keeps_adopted_rules() {
         true => BTreeSet::new(),
-        false => open_ports::disallowed(&desired.open_ports, &present),
+        false => open_ports::disallowed(&wanted, &present),
     };
     let not_allowed = excessive.iter().map(|at| {
         let (rule, range) = &rules[*at];
@@ -171,15 +177,16 @@ pub(super) fn firewall_steps(
     let gone = gone.collect::<BTreeSet<_>>();
     let kept = rules.iter().filter(|(rule, _)| !gone.contains(&rule.id));
     let kept = kept.map(|(_, opening)| opening.clone()).collect::<Vec<_>>();
-    let openings = open_ports::missing(&desired.open_ports, &kept);
+    let openings = open_ports::missing(&wanted, &kept);
     let close = |(rule, why): (&FirewallRule, &str)| ClosePorts {
         rule: rule.id.clone(),
         text: rule.text.clone(),
         why: why.to_owned(),
+        is_acl,
     };
     // CloudStack refuses a rule that shares a port and a source with an existing one.
     let conflicts = |rule: &FirewallRule| openings.iter().any(|opening| rule.conflicts_with(opening));
-    let (first, last) = match observed.replaces_adopted_rules {
+    let (first, last) = match observed.replaces_adopted_rules || is_acl {
         true => closing.into_iter().partition::<Vec<_>, _>(|(rule, _)| conflicts(rule)),
         false => (closing, Vec::new()),
     };
@@ -192,14 +199,15 @@ pub(super) fn firewall_steps(
     let after = after.copied().collect::<Vec<_>>();
     let opened = openings
         .iter()
-        .map(|opening| plan.add(OpenPorts { opening: opening.clone() }, after.clone(), []))
+        .map(|opening| plan.add(OpenPorts { opening: opening.clone(), is_acl }, after.clone(), []))
         .collect::<Vec<_>>();
     let after = before.network.iter().chain(&opened).copied().collect::<Vec<_>>();
     closed.extend(last.into_iter().map(|rule| plan.add(close(rule), after.clone(), [])));
 
     let allowed =
         observed.network.as_ref().map_or(observed.catalogue.egress_allowed, |network| network.egress_allowed);
-    if !allowed && !observed.is_egress_open() {
+    // A tier has no egress rules, and those of an existing network are the user's.
+    if !allowed && !observed.is_egress_open() && !observed.network_kind().has_own_address() {
         plan.add(OpenEgress { range: desired.range() }, before.network.clone(), []);
     }
     FirewallSteps { closed, opened }
@@ -214,7 +222,7 @@ pub(super) fn closed_for_a_moment(observed: &Observed, plan: &Plan) -> Option<St
         _ => None,
     };
     let reopened = plan.steps.iter().filter_map(|step| match &step.action {
-        Action::OpenPorts(OpenPorts { opening }) => step
+        Action::OpenPorts(OpenPorts { opening, .. }) => step
             .after
             .iter()
             .filter_map(closed)
@@ -241,21 +249,30 @@ pub(super) fn load_balancer_steps(
         let machines = forwards.filter_map(|forward| machine_name(observed, &forward.machine));
         machines.filter_map(|name| discarded.get(name)).copied().collect::<Vec<_>>()
     };
-    let missing = desired
-        .load_balancer_rules
-        .iter()
-        .filter(|wanted| load_balancer_rule_at(observed, wanted.public_port).is_none());
-    missing
-        .map(|wanted| {
-            let action = CreateLoadBalancerRule {
-                name: wanted.name_in_cloud(),
-                public_port: wanted.public_port,
-                private_port: wanted.private_port,
-            };
-            let after = before.address.iter().copied().chain(frees(wanted.public_port));
-            (wanted.public_port, plan.add(action, after.collect::<Vec<_>>(), []))
-        })
-        .collect()
+    let (guard, mut steps) = (observed.network_kind().guard(), BTreeMap::new());
+    for wanted in &desired.load_balancer_rules {
+        let sources = guard.balancer_sources(desired, wanted.public_port);
+        let present = load_balancer_rule_at(observed, wanted.public_port);
+        if present.is_some_and(|rule| !has_other_sources(desired, &rule.sources, sources.as_deref())) {
+            continue;
+        }
+        let action = CreateLoadBalancerRule {
+            name: wanted.name_in_cloud(),
+            public_port: wanted.public_port,
+            private_port: wanted.private_port,
+            sources: sources.unwrap_or_default(),
+            replaces: present.map(|rule| rule.id.clone()),
+        };
+        let after = before.address.iter().copied().chain(frees(wanted.public_port));
+        steps.insert(wanted.public_port, plan.add(action, after.collect::<Vec<_>>(), []));
+    }
+    steps
+}
+
+/// Returns true if a rule in a tier has to be replaced, since it accepts other sources than `wanted`. A limited plan leaves the
+/// sources as they are.
+fn has_other_sources(desired: &Desired, present: &[Ipv4Net], wanted: Option<&[Ipv4Net]>) -> bool {
+    desired.changes.only.is_none() && wanted.is_some_and(|wanted| wanted != present)
 }
 
 /// Adds steps that assign masters to the load balancer rules.
@@ -268,6 +285,7 @@ pub(super) fn member_steps(
 ) {
     for wanted in &desired.load_balancer_rules {
         let members = load_balancer_rule_at(observed, wanted.public_port)
+            .filter(|_| !made.contains_key(&wanted.public_port))
             .map_or(&[] as &[Id], |rule| rule.members.as_slice());
         let is_member = |host_name: &str| {
             !deployed.contains_key(host_name)
@@ -301,20 +319,24 @@ pub(super) fn port_forwarding_steps(
     (before, deployed): (&Prerequisites, &BTreeMap<String, usize>),
     plan: &mut Plan,
 ) -> BTreeMap<String, usize> {
-    let mut steps = BTreeMap::new();
+    let (sources, mut steps) = (observed.network_kind().guard().forward_sources(desired), BTreeMap::new());
     let included = desired.machines.iter().filter(|wanted| desired.changes.include(&wanted.node));
     for wanted in included.filter(|wanted| !blocked.contains(&wanted.host_name)) {
         let Some(public_port) = wanted.node.ssh_port else { continue };
         let deploy = deployed.get(&wanted.host_name).copied();
         let existing = port_forwarding_rule_at(observed, public_port);
-        let stale = existing.filter(|forward| is_stale(observed, wanted, forward));
+        let stale = existing.and_then(|forward| match is_stale(observed, wanted, forward) {
+            true => Some((forward, "its machine is destroyed")),
+            false => has_other_sources(desired, &forward.sources, sources.as_deref())
+                .then_some((forward, "its sources are not those of access.allow")),
+        });
         // The old machine's rule is removed with it. The step finds the rule of a reinstalled machine.
         if deploy.is_none() && existing.is_some() && stale.is_none() {
             continue;
         }
         let host_name = wanted.host_name.clone();
-        let freed = stale.map(|forward| {
-            let (rule, why) = (forward.id.clone(), "its machine is destroyed".to_owned());
+        let freed = stale.map(|(forward, why)| {
+            let (rule, why) = (forward.id.clone(), why.to_owned());
             let action = DeletePortForwardingRule { host_name: host_name.clone(), public_port, rule, why };
             plan.add(action, before.network.clone(), [])
         });
@@ -335,9 +357,11 @@ pub(super) fn add_unmanaged_rules(
     builds: &ImageBuilds<'_>,
     unmanaged: &mut Unmanaged,
 ) {
+    let guard = observed.network_kind().guard();
+    let needed_ports = guard.firewall_ports(desired);
     let among = |judge: fn(&[OpenPortRange], &[OpenPortRange]) -> BTreeSet<usize>,
                  opening: &OpenPortRange| {
-        !judge(&desired.open_ports, std::slice::from_ref(opening)).is_empty()
+        !judge(&needed_ports, std::slice::from_ref(opening)).is_empty()
     };
     // A disallowed range has its own step that closes it.
     let unasked = |opening: &OpenPortRange| {
@@ -345,7 +369,7 @@ pub(super) fn add_unmanaged_rules(
     };
     let firewall = observed.firewall_rules.iter().filter(|rule| !leftovers.has_firewall_rule(&rule.id));
     for rule in firewall.filter(|rule| rule.open_ports.as_ref().is_none_or(unasked)) {
-        let text = format!("firewall rule {}", rule.text);
+        let text = format!("{} {}", rule_name(guard == Guard::AclList), rule.text);
         match builds.has_firewall_rule(rule) {
             true => unmanaged.add_protected(text, ImageBuilds::NOTE),
             false => unmanaged.add(UnmanagedKind::Rule(RuleKind::Firewall, rule.id.clone()), text),

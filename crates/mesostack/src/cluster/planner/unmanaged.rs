@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use cloudstack::Id;
 
-use super::Prerequisites;
+use super::{Prerequisites, image_builds::ImageBuilds};
 use crate::cluster::{
     desired::Desired,
     plan::Plan,
@@ -65,15 +65,16 @@ impl Unmanaged {
     }
 
     /// Adds public addresses that the cluster does not use.
-    pub(super) fn add_addresses(&mut self, observed: &Observed) {
+    pub(super) fn add_addresses(&mut self, observed: &Observed, builds: &ImageBuilds<'_>) {
         let ours = observed.public_address().map(|address| &address.id);
         // CloudStack does not release the source NAT address.
         let unused = |address: &&PublicAddress| !address.source_nat && Some(&address.id) != ours;
         for address in observed.public_addresses.iter().filter(unused) {
-            self.add(
-                UnmanagedKind::Address(address.id.clone()),
-                format!("public address {}", address.address),
-            );
+            let text = format!("public address {}", address.address);
+            match builds.has_address(&address.id) {
+                true => self.add_protected(text, ImageBuilds::NOTE),
+                false => self.add(UnmanagedKind::Address(address.id.clone()), text),
+            }
         }
     }
 

@@ -1,5 +1,7 @@
 //! The facts that a run records as tags of the cluster's network.
 
+use std::net::Ipv4Addr;
+
 use cloudstack::Id;
 
 use super::{SetUpMark, TagKind};
@@ -36,6 +38,10 @@ pub(crate) enum Entry<'a> {
     AdoptedCluster(&'a str),
     /// The public address that leads to an adopted cluster. While the tag exists, the firewall rules that others made stay.
     AdoptedAddress(&'a Id),
+    /// The cluster's name, if the network is the user's and stays. It is written before any other tag, and removed after all others.
+    GuestCluster(&'a str),
+    /// The cluster's public address, where that is not the source NAT address. It is written before the address is acquired.
+    OwnAddress(Ipv4Addr),
     /// The number of masters in the ensemble. It is written before the first master is configured for that number, and the
     /// earlier number is removed after the last master.
     Masters(u16),
@@ -81,6 +87,8 @@ impl Entry<'_> {
             Self::Cluster(name) => (TagKind::Cluster.key(), name.to_owned()),
             Self::AdoptedCluster(name) => (TagKind::AdoptedCluster.key(), name.to_owned()),
             Self::AdoptedAddress(id) => (TagKind::AdoptedAddress.key(), id.to_string()),
+            Self::GuestCluster(name) => (TagKind::GuestCluster.key(), name.to_owned()),
+            Self::OwnAddress(address) => (TagKind::OwnAddress.key(), address.to_string()),
             Self::Masters(masters) => (TagKind::Masters.key_for(masters), flag()),
             Self::ReconfiguringMasters => (TagKind::ReconfiguringMasters.key(), flag()),
             Self::MarathonStopped => (TagKind::MarathonStopped.key(), flag()),

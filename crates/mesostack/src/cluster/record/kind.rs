@@ -13,6 +13,8 @@ pub(crate) enum TagKind {
     Cluster,
     AdoptedCluster,
     AdoptedAddress,
+    GuestCluster,
+    OwnAddress,
     KeyPair,
     FurtherKeyPair,
     Masters,
@@ -35,10 +37,12 @@ pub(crate) enum TagKind {
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 21] = [
+const KEYS: [(TagKind, &str); 23] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
+    (TagKind::GuestCluster, "existing"),
+    (TagKind::OwnAddress, "address"),
     (TagKind::KeyPair, "keypair"),
     (TagKind::FurtherKeyPair, "keypair."),
     (TagKind::Masters, "masters."),

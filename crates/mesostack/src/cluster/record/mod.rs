@@ -25,7 +25,6 @@ pub(crate) mod templates;
 mod unreadable;
 mod upgrades;
 
-pub use self::kind::host_key_tag;
 pub(crate) use self::{
     display_names::host_name_of,
     network::{Record, Tags, tags_of},
@@ -44,3 +43,4 @@ pub(super) use self::{
     roster::{NodeState, RecordedNode},
     set_up_mark::SetUpMark,
 };
+pub use self::{kind::host_key_tag, network::is_network_of};

@@ -1,6 +1,6 @@
 //! Reads the tags of a cluster's network.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use cloudstack::{Id, resource};
 
@@ -19,6 +19,12 @@ pub(crate) fn tags_of(network: &resource::Network) -> Tags {
     network.tags.iter().map(|tag| (tag.key.clone(), tag.value.clone())).collect()
 }
 
+/// Returns whether the cluster with this name is in a network, and has not adopted it.
+pub fn is_network_of(network: &resource::Network, cluster: &str) -> bool {
+    let tags = tags_of(network);
+    Record::of(&tags).cluster() == Some(cluster) && !Record::of(&tags).is_adopted()
+}
+
 /// The facts in the tags of a network. [`Entry`](super::Entry) says when each fact is written.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Record<'a> {
@@ -32,7 +38,18 @@ impl<'a> Record<'a> {
 
     /// Returns the name of the cluster that the network belongs to.
     pub(crate) fn cluster(self) -> Option<&'a str> {
-        self.value(TagKind::Cluster, "").or_else(|| self.value(TagKind::AdoptedCluster, ""))
+        let kinds = [TagKind::Cluster, TagKind::AdoptedCluster, TagKind::GuestCluster];
+        kinds.into_iter().find_map(|kind| self.value(kind, ""))
+    }
+
+    /// Returns true if the network is the user's, and the cluster is in it beside other machines.
+    pub(crate) fn is_existing(self) -> bool {
+        self.has(TagKind::GuestCluster)
+    }
+
+    /// Returns the public address that the cluster has acquired beside the source NAT address, or is about to acquire.
+    pub(crate) fn own_address(self) -> Option<Ipv4Addr> {
+        self.value(TagKind::OwnAddress, "")?.parse().ok()
     }
 
     /// Returns true if others made the network, and a cluster has adopted it.
@@ -179,6 +196,11 @@ impl Observed {
         self.network.as_ref().map_or(Record::of(&NO_TAGS), Network::record)
     }
 
+    /// Returns true if the cluster is, or will be, in a network that is the user's.
+    pub(crate) fn is_in_existing_network(&self) -> bool {
+        self.record().is_existing() || self.surroundings.network.is_some()
+    }
+
     /// Returns the value of a tag of the network.
     pub fn tag(&self, key: &str) -> Option<&str> {
         self.record().tags.get(key).map(String::as_str)
@@ -206,8 +228,11 @@ impl Observed {
     }
 
     /// Returns the address at which the cluster is reached: the network's source NAT address, or another one if the
-    /// cluster was adopted with it.
+    /// cluster has acquired it or was adopted with it.
     pub fn public_address(&self) -> Option<&PublicAddress> {
+        if let Some(own) = self.record().own_address() {
+            return self.public_addresses.iter().find(|address| address.address == own);
+        }
         let adopted = self.record().adopted_address().filter(|_| !self.replaces_adopted_rules);
         let adopted = self.public_addresses.iter().find(|address| Some(address.id.as_str()) == adopted);
         adopted.or_else(|| self.public_addresses.iter().find(|address| address.source_nat))

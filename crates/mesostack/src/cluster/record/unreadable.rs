@@ -35,7 +35,8 @@ fn is_readable(cluster: &str, key: &str, value: &str) -> bool {
     let Some((kind, subject)) = TagKind::of(key) else { return false };
     let node = node_of(cluster, subject);
     match kind {
-        Cluster | AdoptedCluster | AdoptedAddress | KeyPair | FurtherKeyPair => true,
+        Cluster | AdoptedCluster | GuestCluster | AdoptedAddress | KeyPair | FurtherKeyPair => true,
+        OwnAddress => value.parse::<std::net::Ipv4Addr>().is_ok(),
         ReconfiguringMasters | MarathonStopped | Recovering => true,
         Masters => subject.parse::<u16>().is_ok(),
         Protection => read_protection(subject, value).is_some(),

@@ -105,7 +105,12 @@ fn cloud_settings(spec: &Spec) -> Vec<(String, String)> {
         .then(|| ("cluster.anti_affinity".to_owned(), cluster.anti_affinity.name().to_owned()));
     let address =
         spec.network.public_address.map(|address| ("network.public_address".to_owned(), address.to_string()));
-    sizes.chain(placement).chain(address).collect()
+    let existing = spec.network.existing.then(|| ("network.existing".to_owned(), "true".to_owned()));
+    let vpc = spec.network.vpc.clone().map(|vpc| ("network.vpc".to_owned(), vpc));
+    let without_disks = cluster.groups.iter().filter(|group| group.has_no_data_disk);
+    let without_disks =
+        without_disks.map(|group| (AgentGroup::path_of(&group.name, "data_disk"), "none".to_owned()));
+    sizes.chain(placement).chain(address).chain(existing).chain(vpc).chain(without_disks).collect()
 }
 
 /// Returns a digest of all settings that matter to the cluster, with those that have no line of their own.

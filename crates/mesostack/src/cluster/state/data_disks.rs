@@ -19,6 +19,8 @@ pub struct DataDisks {
     pub conflicts: Vec<Obstacle>,
     /// The tags of mesostack on these disks that this version does not know, each with the name of its disk.
     pub unreadable_tags: Vec<String>,
+    /// Disks that CloudStack refuses to delete, since they have delete protection.
+    pub protected: Vec<Id>,
     /// The disk offering for each size in GiB that an agent lacks, or the reason why there is none.
     pub offerings: BTreeMap<u64, Result<DiskOfferingChoice, Obstacle>>,
 }

@@ -6,11 +6,13 @@ mod first_few;
 mod given_address;
 pub(in crate::cluster) mod identity;
 pub(in crate::cluster) mod name_index;
+pub(in crate::cluster) mod names;
 mod observed;
 mod obstacle;
 mod offered_sizes;
 pub(in crate::cluster) mod open_ports;
 pub(in crate::cluster) mod removed;
+mod surroundings;
 mod volumes;
 
 pub(in crate::cluster) use self::first_few::join_first_few;
@@ -28,5 +30,6 @@ pub use self::{
     offered_sizes::OfferedSizes,
     open_ports::OpenPortRange,
     removed::Removed,
+    surroundings::{Surroundings, Tier},
     volumes::{PersistentVolume, VolumeLoss, VolumesAtRisk},
 };

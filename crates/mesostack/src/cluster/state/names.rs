@@ -2,10 +2,8 @@
 
 use cloudstack::{Id, resource::Template};
 
-use crate::{
-    cluster::state::{Obstacle, ResourceRef},
-    config::most_similar,
-};
+use super::{Obstacle, ResourceRef};
+use crate::config::most_similar;
 
 /// Maximum number of names that a message lists.
 const MAX_LISTED_NAMES: usize = 12;

@@ -1,6 +1,9 @@
 //! Resources of the cluster as they exist in the cloud. Plain data; `discovery` reads it.
 
-use std::{collections::BTreeMap, net::Ipv4Addr};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
+};
 
 use cloudstack::{Id, is_same_name};
 use ipnet::Ipv4Net;
@@ -8,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Allowance, DataDisks, GivenAddress, HasName, NameIndex, Obstacle, OfferedSizes, OpenPortRange, Removed,
-    Size, identity,
+    Size, Surroundings, Tier, identity,
 };
 use crate::config::{Role, TaskFeatures};
 
@@ -16,6 +19,9 @@ use crate::config::{Role, TaskFeatures};
 #[derive(Clone, Debug, Default)]
 pub struct Observed {
     pub network: Option<Network>,
+    pub surroundings: Surroundings,
+    /// ACL lists that were created for the cluster's tier. The first one counts; a repeated API call has created the others.
+    pub acl_lists: Vec<Id>,
     /// True if this command replaces the rules that others made for an adopted cluster. The public address is
     /// then the source NAT address, as if the tag that names another one were gone.
     pub replaces_adopted_rules: bool,
@@ -31,7 +37,7 @@ pub struct Observed {
     pub public_addresses: Vec<PublicAddress>,
     /// The address that the file gives; none if the cluster has it, or if the file gives none.
     pub given_address: Option<GivenAddress>,
-    /// Firewall rules of the public addresses.
+    /// Firewall rules of the public addresses, or the rules of the cluster's ACL list.
     pub firewall_rules: Vec<FirewallRule>,
     pub egress_rules: Vec<EgressRule>,
     pub port_forwarding_rules: Vec<PortForwardingRule>,
@@ -40,6 +46,8 @@ pub struct Observed {
     pub load_balancer_rules: Vec<LoadBalancerRule>,
     /// Virtual machines in the network.
     pub machines: NameIndex<VirtualMachine>,
+    /// Virtual machines that CloudStack refuses to destroy, since they have delete protection.
+    pub protected_machines: BTreeSet<Id>,
     /// The remains of removed machines and clusters. They are not among the machines and their rules.
     pub removed: Removed,
     /// True if the virtual machines are simulated, or would be. What answers at the cluster's addresses is then
@@ -116,6 +124,8 @@ pub struct Network {
     pub offering: ResourceRef,
     /// True if outgoing traffic is allowed unless a rule denies it.
     pub egress_allowed: bool,
+    /// The VPC and the ACL list, if the network is a tier.
+    pub tier: Option<Tier>,
     /// The network's tags by their keys. Within this crate, only `record` reads them.
     pub tags: BTreeMap<String, String>,
 }
@@ -208,6 +218,8 @@ pub struct PortForwardingRule {
     pub private_port: u16,
     /// Id of the virtual machine.
     pub machine: Id,
+    /// The sources that the rule itself accepts; empty if they are no IPv4 ranges.
+    pub sources: Vec<Ipv4Net>,
 }
 
 /// A load balancer rule.
@@ -220,6 +232,8 @@ pub struct LoadBalancerRule {
     /// Port on the members.
     pub private_port: u16,
     pub is_tcp: bool,
+    /// The sources that the rule itself accepts; empty if they are no IPv4 ranges.
+    pub sources: Vec<Ipv4Net>,
     /// Ids of the assigned virtual machines. Requested only for public ports that the cluster uses.
     pub members: Vec<Id>,
 }
@@ -308,6 +322,11 @@ pub struct AffinityGroup {
 }
 
 impl Observed {
+    /// Returns the network that the cluster is in, or the existing network that it will join.
+    pub(crate) fn present_network(&self) -> Option<&Network> {
+        self.network.as_ref().or(self.surroundings.network.as_ref())
+    }
+
     /// Indexes the machines by id.
     pub(crate) fn machines_by_id(&self) -> BTreeMap<&Id, &VirtualMachine> {
         self.machines.iter().map(|machine| (&machine.reference.id, machine)).collect()
@@ -361,7 +380,7 @@ impl Observed {
     /// Returns true if the network has no router and no running machine. Rules can then be created in any
     /// order.
     pub(crate) fn nothing_runs(&self) -> bool {
-        let network = self.network.as_ref().is_none_or(|network| network.state == NetworkState::Allocated);
+        let network = self.present_network().is_none_or(|network| network.state == NetworkState::Allocated);
         network
             && self
                 .machines
@@ -373,6 +392,6 @@ impl Observed {
     /// the start of a machine starts the router.
     pub(crate) fn router_is_changing(&self) -> bool {
         let on_its_way = || self.machines.iter().any(|machine| machine.state == MachineState::Changing);
-        self.network.as_ref().is_some_and(|network| network.state.is_changing(on_its_way))
+        self.present_network().is_some_and(|network| network.state.is_changing(on_its_way))
     }
 }

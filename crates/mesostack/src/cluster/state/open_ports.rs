@@ -43,9 +43,13 @@ impl fmt::Display for OpenPortRange {
         if self.last != self.first {
             write!(f, "-{}", self.last)?;
         }
-        let sources = self.sources.iter().map(ToString::to_string).collect::<Vec<_>>();
-        write!(f, " from {}", sources.join(", "))
+        write!(f, " from {}", join_ranges(&self.sources))
     }
+}
+
+/// Joins ranges with commas.
+pub(crate) fn join_ranges(ranges: &[Ipv4Net]) -> String {
+    ranges.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
 /// Returns the rules to add so that all of `wanted` is open. They do not conflict with `present`.

@@ -18,6 +18,7 @@ use crate::{
     cluster::{
         desired::Desired,
         engine::{Engine, StepError},
+        networks::NetworkKind,
         record::{Recorder, SetUpMark},
         state::{MachineState, Observed, VolumeLoss},
         volumes::VolumeSearch,
@@ -98,6 +99,11 @@ impl<'a> RunContext<'a> {
 
     pub(super) fn network_id(&self) -> Result<Id, StepError> {
         self.known().network.clone().ok_or_else(|| StepError::unknown("the network"))
+    }
+
+    /// Returns the kind of the cluster's network.
+    pub(super) fn network_kind(&self) -> Box<dyn NetworkKind> {
+        self.observed.network_kind_with(self.known().acl_list.clone())
     }
 
     /// Returns the id of the public address.
@@ -186,6 +192,7 @@ impl<'a> RunContext<'a> {
 #[derive(Clone, Debug, Default)]
 pub(super) struct KnownResources {
     pub(super) network: Option<Id>,
+    pub(super) acl_list: Option<Id>,
     pub(super) address: Option<(Id, Ipv4Addr)>,
     pub(super) affinity_group: Option<Id>,
     /// Machines by host name.
@@ -212,6 +219,10 @@ pub(super) struct KnownResources {
     pub(super) healthy: BTreeSet<String>,
     /// True if the cloud refuses to expunge machines for this user.
     pub(super) cannot_expunge: bool,
+    /// True if a node has taken its configuration in this run.
+    pub(super) has_answered: bool,
+    /// True if a whole deadline has passed in which no node answered.
+    pub(super) is_silent: bool,
 }
 
 /// A machine that exists.
@@ -239,6 +250,7 @@ impl KnownResources {
         Self {
             data_disks: disks.map(|(agent, disk)| (agent.clone(), disk.reference.id.clone())).collect(),
             network: observed.network.as_ref().map(|network| network.reference.id.clone()),
+            acl_list: observed.acl_lists.first().cloned(),
             address: address.map(|address| (address.id.clone(), address.address)),
             affinity_group: observed.affinity_group.as_ref().map(|group| group.id.clone()),
             machines: machines.collect(),

@@ -28,11 +28,14 @@ mod agents {
 
 /// Steps for the network, its public addresses, the key pair and the affinity group.
 mod cloud {
+    pub(super) mod acl_list;
     pub(super) mod adopt_network;
     pub(super) mod affinity_group;
+    pub(super) mod existing_network;
     pub(super) mod given_address;
     pub(super) mod key_pair;
     pub(super) mod network;
+    pub(super) mod own_address;
     pub(super) mod public_address;
     pub(super) mod records_written;
 
@@ -93,9 +96,10 @@ use std::time::Duration;
 use serde::{Serialize, Serializer};
 
 use self::wait::{Check, Deadline};
-pub(super) use self::{context::RunContext, rules::port_forwarding::SSH};
+pub(super) use self::{context::RunContext, rules::firewall::rule_name};
 pub use self::{masters::configure_masters::Stage, rules::unmanaged_rule::RuleKind};
 use super::engine::{ConcurrencyGroup, StepError};
+pub(super) use super::networks::SSH;
 #[cfg(test)]
 use super::test_model::TestCloud;
 use crate::events::Work;
@@ -228,6 +232,10 @@ steps! {
     cloud::network => AwaitNetwork,
     cloud::network => CreateNetwork,
     cloud::network => DeleteNetwork,
+    cloud::existing_network => JoinNetwork,
+    cloud::existing_network => LeaveNetwork,
+    cloud::acl_list => ProvideAclList,
+    cloud::acl_list => DeleteAclList,
     cloud::adopt_network => AdoptNetwork,
     rules::own_rules => OwnRules,
     network_tags => WriteTags,
@@ -239,6 +247,8 @@ steps! {
     cloud::affinity_group => DeleteAffinityGroup,
     cloud::public_address => AcquireAddress,
     cloud::public_address => ReleaseAddress,
+    cloud::own_address => AcquireOwnAddress,
+    cloud::own_address => ReleaseOwnAddress,
     cloud::given_address => AcquireGivenAddress,
     cloud::given_address => ReserveAddress,
     rules::firewall => OpenPorts,

@@ -37,6 +37,7 @@ fn one_of_each() -> Vec<Action> {
             gateway: desired.gateway(),
             offering: named("offering"),
             zone: named("zone"),
+            vpc: None,
         }),
         Action::WriteTags(WriteTags {
             set: tags.clone(),
@@ -48,13 +49,20 @@ fn one_of_each() -> Vec<Action> {
         Action::AcquireAddress(AcquireAddress),
         Action::AcquireGivenAddress(AcquireGivenAddress { address: [198, 18, 0, 7].into() }),
         Action::ReserveAddress(ReserveAddress { id: id("1"), address: [198, 18, 0, 7].into() }),
-        Action::ClosePorts(ClosePorts { rule: id("1"), text: text("tcp 80"), why: text("not needed") }),
-        Action::OpenPorts(OpenPorts { opening: desired.open_ports[0].clone() }),
+        Action::ClosePorts(ClosePorts {
+            rule: id("1"),
+            text: text("tcp 80"),
+            why: text("not needed"),
+            is_acl: false,
+        }),
+        Action::OpenPorts(OpenPorts { opening: desired.open_ports[0].clone(), is_acl: false }),
         Action::OpenEgress(OpenEgress { range: desired.range() }),
         Action::CreateLoadBalancerRule(CreateLoadBalancerRule {
             name: text("mesos"),
             public_port: 5050,
             private_port: 15050,
+            sources: Vec::new(),
+            replaces: None,
         }),
         Action::AssignLoadBalancerRule(AssignLoadBalancerRule {
             public_port: 5050,
@@ -157,6 +165,21 @@ fn one_of_each() -> Vec<Action> {
         Action::DeleteKeyPair(DeleteKeyPair { name: text("key"), tag: None }),
         Action::DeleteKeyPair(DeleteKeyPair { name: text("key"), tag: Some(text("old")) }),
         Action::DeleteNetwork(DeleteNetwork { name: text("mesos"), network: id("1") }),
+        Action::JoinNetwork(JoinNetwork { network: named("office") }),
+        Action::LeaveNetwork(LeaveNetwork { network: named("office") }),
+        Action::ProvideAclList(ProvideAclList { vpc: named("vpc"), tier: None }),
+        Action::ProvideAclList(ProvideAclList { vpc: named("vpc"), tier: Some(named("mesos")) }),
+        Action::DeleteAclList(DeleteAclList { list: id("1") }),
+        Action::AcquireOwnAddress(AcquireOwnAddress { address: None }),
+        Action::ReleaseOwnAddress(ReleaseOwnAddress { id: id("1"), address: [198, 18, 0, 7].into() }),
+        Action::OpenPorts(OpenPorts { opening: desired.open_ports[0].clone(), is_acl: true }),
+        Action::CreateLoadBalancerRule(CreateLoadBalancerRule {
+            name: text("mesos"),
+            public_port: 5050,
+            private_port: 15050,
+            sources: desired.spec.access.allow.clone(),
+            replaces: Some(id("1")),
+        }),
     ]
 }
 

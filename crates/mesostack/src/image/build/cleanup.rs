@@ -47,7 +47,7 @@ impl Build<'_> {
         let client = self.run.client;
         let site = &finished.site;
         // Before the machine is destroyed: its description records which ports were opened.
-        if let Some(entrance) = site.public_ports.as_ref().filter(|_| !site.is_temporary) {
+        if let Some(entrance) = site.ports_to_close() {
             let (build, first_port) = (&self.options.build, entrance.first_port);
             leftover::close_ports(client, build, entrance.address, first_port, deadline).await?;
         }

@@ -48,6 +48,7 @@ pub(super) async fn deploy(
         .user_data(order.user_data.clone())
         .details(place.size.details())
         .start_vm(order.start);
+    command.ip_address = site.addresses.get(usize::from(*order.template != place.base.id)).copied();
     // The test machine's template has the size already.
     command.root_disk_size =
         (place.disk.is_requested && *order.template == place.base.id).then_some(place.disk.gib);
@@ -68,13 +69,15 @@ pub(super) async fn forward_ssh(
 ) -> Result<()> {
     let Some(entrance) = &site.public_ports else { return Ok(()) };
     let command = CreatePortForwardingRule::new(
-        &entrance.id,
+        entrance.acquired(run).await?,
         Protocol::Tcp,
         entrance.first_port + offset,
         machine,
         22u16,
     )
-    .open_firewall(false);
+    .open_firewall(false)
+    .network_id(&site.network)
+    .cidr_list(&entrance.sources);
     site.create_rule(run, "forward a public port to the machine's SSH port", &command, work).await
 }
 

@@ -9,8 +9,11 @@
 //! Therefore the machine is created first, then the port forwarding rule, then the firewall rule. The router
 //! of an existing network may be starting or stopping. It refuses rules during that time, so the build waits
 //! for it.
+//!
+//! In a tier, a build has a public address of its own, and its port forwarding rules have the list of sources. A free address is
+//! chosen and recorded in the machine's description before it is acquired, so that a killed build leaves no unknown address.
 
-use std::{net::Ipv4Addr, time::Duration};
+use std::{net::Ipv4Addr, sync::OnceLock, time::Duration};
 
 use cloudstack::{
     AsyncCommand, Id, JobLength,
@@ -29,11 +32,12 @@ use super::{
     temporary::{BuildId, Purpose},
 };
 use crate::{
-    cluster::{MachineState, NetworkState},
+    cluster::{MachineState, NetworkState, networks::cidr_list},
     config::{BuildAccess, Spec},
     image::{
+        build_network::BuildNetwork,
         error::{Error, Result},
-        lookup::{BuildInputs, BuildNetwork},
+        lookup::BuildInputs,
     },
 };
 
@@ -54,14 +58,34 @@ pub(super) struct Site {
     /// True if the network was created for this build.
     pub(super) is_temporary: bool,
     pub(super) public_ports: Option<PublicPorts>,
+    /// Addresses for the build machine and the test machine. CloudStack chooses those that are missing.
+    pub(super) addresses: Vec<Ipv4Addr>,
 }
 
 /// Public address with two free ports: one for the build machine, one for the test machine.
 #[derive(Clone, Debug)]
 pub(super) struct PublicPorts {
-    pub(super) id: Id,
+    /// Id of the address, once the account has it.
+    id: OnceLock<Id>,
     pub(super) address: Ipv4Addr,
     pub(super) first_port: u16,
+    /// The VPC for which the address is acquired, if the network is a tier.
+    vpc: Option<Id>,
+    /// The parameter `cidrlist` of the port forwarding rules.
+    pub(super) sources: Vec<String>,
+}
+
+impl PublicPorts {
+    /// Returns the id of the address. In a tier, the first call acquires the address.
+    pub(super) async fn acquired(&self, run: &Run<'_>) -> Result<&Id> {
+        if let Some(id) = self.id.get() {
+            return Ok(id);
+        }
+        let mut command = AssociateIpAddress::new().ip_address(self.address);
+        command.vpc_id.clone_from(&self.vpc);
+        let acquired = run.run_job("acquire a public address", &command, JobLength::Short).await?;
+        Ok(self.id.get_or_init(|| acquired.id))
+    }
 }
 
 impl Site {
@@ -75,53 +99,68 @@ impl Site {
         work: &str,
     ) -> Result<Self> {
         match &place.network {
-            BuildNetwork::Temporary { offering } => {
-                let (gateway, netmask) = (first_host(spec.network.range), spec.network.range.netmask());
-                let command = CreateNetwork::new(build.name(), offering, &place.zone.id)
+            BuildNetwork::Temporary { offering, range, tier } => {
+                let mut command = CreateNetwork::new(build.name(), offering, &place.zone.id)
                     .display_text(purpose.to_string())
-                    .gateway(gateway)
-                    .netmask(netmask);
+                    .gateway(first_host(*range))
+                    .netmask(range.netmask());
+                (command.vpc_id, command.acl_id) = tier.clone().map(|tier| (tier.vpc, tier.acl_list)).unzip();
                 let network = run.call("make the temporary network", &command).await?;
-                let entrance = match spec.image.access {
-                    BuildAccess::PortForwarding => Some(acquire_address(run, &network.id).await?),
-                    BuildAccess::GuestAddress | BuildAccess::None => None,
+                let entrance = match (spec.image.access, tier) {
+                    (BuildAccess::PortForwarding, None) => Some(acquire_address(run, &network.id).await?),
+                    (BuildAccess::PortForwarding, Some(tier)) => {
+                        Some(choose_address(run, spec, place, (build, &tier.vpc)).await?)
+                    }
+                    (BuildAccess::GuestAddress | BuildAccess::None, _) => None,
                 };
                 // The default egress policy of the offering decides what a rule does: if traffic is allowed
-                // by default, a rule denies it.
-                if network.egress_default_policy != Some(true) {
+                // by default, a rule denies it. A tier has no egress rules.
+                if network.egress_default_policy != Some(true) && tier.is_none() {
                     let rule = CreateEgressFirewallRule::new(&network.id, Protocol::All);
                     run.run_job("allow outgoing traffic of the build machine", &rule, JobLength::Short)
                         .await?;
                 }
-                Ok(Self { network: network.id, is_temporary: true, public_ports: entrance })
+                Ok(Self {
+                    network: network.id,
+                    is_temporary: true,
+                    public_ports: entrance,
+                    addresses: Vec::new(),
+                })
             }
-            BuildNetwork::Existing { id: network } => {
-                let entrance = match spec.image.access {
-                    BuildAccess::PortForwarding => {
+            BuildNetwork::Existing { id: network, vpc, spare_addresses } => {
+                let entrance = match (spec.image.access, vpc) {
+                    (BuildAccess::PortForwarding, None) => {
                         wait_for_router(run, network, work).await?;
                         Some(find_public_ports(run, network, build).await?)
                     }
-                    BuildAccess::GuestAddress | BuildAccess::None => None,
+                    (BuildAccess::PortForwarding, Some(vpc)) => {
+                        Some(choose_address(run, spec, place, (build, vpc)).await?)
+                    }
+                    (BuildAccess::GuestAddress | BuildAccess::None, _) => None,
                 };
-                Ok(Self { network: network.clone(), is_temporary: false, public_ports: entrance })
+                let addresses = spare_addresses.clone();
+                Ok(Self { network: network.clone(), is_temporary: false, public_ports: entrance, addresses })
             }
         }
     }
 
+    /// Returns the public ports unless the deletion of a temporary network removes them. An address of a VPC outlives its tier.
+    pub(super) fn ports_to_close(&self) -> Option<&PublicPorts> {
+        self.public_ports.as_ref().filter(|entrance| !self.is_temporary || entrance.vpc.is_some())
+    }
+
     /// Description for this site's machines and templates.
     pub(super) fn purpose(&self, purpose: &Purpose) -> Purpose {
-        let opened = self
-            .public_ports
-            .as_ref()
-            .filter(|_| !self.is_temporary)
-            .map(|entrance| (entrance.address, entrance.first_port));
+        let opened = self.ports_to_close().map(|entrance| (entrance.address, entrance.first_port));
         Purpose { opened, ..purpose.clone() }
     }
 
-    /// Opens the two ports to the operator's networks only.
+    /// Opens the two ports to the operator's networks only. A tier has no firewall rules.
     pub(super) async fn open_firewall(&self, run: &Run<'_>, allow: &[Ipv4Net], work: &str) -> Result<()> {
-        let Some(entrance) = &self.public_ports else { return Ok(()) };
-        let rule = CreateFirewallRule::new(&entrance.id, Protocol::Tcp)
+        let Some(entrance) = self.public_ports.as_ref().filter(|entrance| entrance.vpc.is_none()) else {
+            return Ok(());
+        };
+        let rule = CreateFirewallRule::new(entrance.acquired(run).await?, Protocol::Tcp)
             .start_port(entrance.first_port)
             .end_port(entrance.first_port + 1)
             .cidr_list(allow.iter().map(ToString::to_string));
@@ -186,6 +225,32 @@ async fn acquire_address(run: &Run<'_>, network: &Id) -> Result<PublicPorts> {
     public_ports(&address, 2201)
 }
 
+/// Chooses a free address for a build in a tier. The choice depends on the build's id, so that two builds rarely choose the same.
+async fn choose_address(
+    run: &Run<'_>,
+    spec: &Spec,
+    place: &BuildInputs,
+    (build, vpc): (&BuildId, &Id),
+) -> Result<PublicPorts> {
+    let command = ListPublicIpAddresses::new().allocated_only(false).state("Free").zone_id(&place.zone.id);
+    let mut free = run.list("find a free public address", &command).await?;
+    free.retain(|address| address.ip_address != spec.network.public_address);
+    let address =
+        free.get(usize::from(build.first_port() / 2) % free.len().max(1)).ok_or_else(|| Error::Invalid {
+            problems: vec![
+                "the zone has no free public address for the build; ask the cloud's administrator for more"
+                    .to_owned(),
+            ],
+        })?;
+    let sources = cidr_list(&spec.access.allow);
+    Ok(PublicPorts {
+        id: OnceLock::new(),
+        vpc: Some(vpc.clone()),
+        sources,
+        ..public_ports(address, build.first_port())?
+    })
+}
+
 /// Finds free ports on the existing network's source NAT address. A network that was never implemented has no
 /// address yet. It gets the one that its first machine would acquire anyway, and keeps it.
 async fn find_public_ports(run: &Run<'_>, network: &Id, build: &BuildId) -> Result<PublicPorts> {
@@ -214,7 +279,13 @@ fn public_ports(address: &PublicIpAddress, first_port: u16) -> Result<PublicPort
     let parsed = address.ip_address.ok_or_else(|| Error::Invalid {
         problems: vec!["the cloud returned a public address without an IP address".to_owned()],
     })?;
-    Ok(PublicPorts { id: address.id.clone(), address: parsed, first_port })
+    Ok(PublicPorts {
+        id: address.id.clone().into(),
+        address: parsed,
+        first_port,
+        vpc: None,
+        sources: Vec::new(),
+    })
 }
 
 /// First free pair of ports at or after `first`. The search wraps around once.

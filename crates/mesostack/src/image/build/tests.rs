@@ -18,6 +18,7 @@ use tokio::{
 };
 
 mod existing_network;
+mod tiers;
 mod without_user_expunge;
 
 use self::existing_network::network_in_use;

@@ -6,7 +6,8 @@ use cloudstack::{
     Client, Id, JobLength,
     resource::{
         DeleteFirewallRule, DeleteNetwork, DeletePortForwardingRule, DeleteTemplate, DestroyVirtualMachine,
-        ListCapabilities, ListFirewallRules, ListPortForwardingRules, ListPublicIpAddresses,
+        DisassociateIpAddress, ListCapabilities, ListFirewallRules, ListLoadBalancerRules,
+        ListPortForwardingRules, ListPublicIpAddresses, PortForwardingRule,
     },
 };
 use futures::future::{join, join_all};
@@ -210,6 +211,8 @@ async fn close_all_ports(
 ///
 /// A build creates the port forwarding rule before it opens the ports. If the ports lead to another machine,
 /// they do not belong to the build and stay.
+///
+/// An address of a VPC was acquired for the build. It is released, unless it serves something else by now.
 pub(in crate::image) async fn close_ports(
     client: &Client,
     build: &BuildId,
@@ -219,10 +222,23 @@ pub(in crate::image) async fn close_ports(
 ) -> Result<(), cloudstack::Error> {
     for address in client.list(&ListPublicIpAddresses::new().ip_address(address)).await? {
         let forwards = client.list(&ListPortForwardingRules::new().ip_address_id(&address.id)).await?;
+        let is_of_build = |forward: &PortForwardingRule| {
+            BuildId::from_name(&forward.virtual_machine_name).as_ref() == Some(build)
+        };
+        let is_own = address.vpc_id.is_some()
+            && !address.is_source_nat
+            && !address.is_static_nat
+            && forwards.iter().all(is_of_build);
+        if is_own && client.list(&ListLoadBalancerRules::new().public_ip_id(&address.id)).await?.is_empty() {
+            ignore_not_found(
+                client.run(&DisassociateIpAddress::new(&address.id), JobLength::Short, deadline).await,
+            )?;
+            continue;
+        }
         let (ours, others): (Vec<_>, Vec<_>) = forwards
             .into_iter()
             .filter(|forward| (first_port..=first_port + 1).contains(&forward.public_port))
-            .partition(|forward| BuildId::from_name(&forward.virtual_machine_name).as_ref() == Some(build));
+            .partition(is_of_build);
         if ours.is_empty() && !others.is_empty() {
             continue;
         }

@@ -5,13 +5,14 @@ use hcl::{Map, Value};
 use super::instances::{instances, seen};
 use crate::import::{evaluation::Record, expression::Context, syntax::Block};
 
-const KINDS: [&str; 7] = [
+const KINDS: [&str; 8] = [
     "cloudstack_disk_offering",
     "cloudstack_network_offering",
     "cloudstack_project",
     "cloudstack_service_offering",
     "cloudstack_ssh_keypair",
     "cloudstack_template",
+    "cloudstack_vpc",
     "cloudstack_zone",
 ];
 

@@ -1,4 +1,4 @@
-//! Firewall rules: who could use SSH on the cluster's machines.
+//! Firewall rules and ACL rules: who could use SSH on the cluster's machines.
 
 use std::ops::RangeInclusive;
 
@@ -39,6 +39,33 @@ pub(super) fn propose(evaluated: &Evaluated, addresses: &Addresses, ssh: &[i64],
     }
 }
 
+/// Proposes `access.allow` from the rules of the ACL list `list` that let SSH in. Such a rule has the machine's port.
+pub(super) fn propose_of_acl(evaluated: &Evaluated, list: &Setting, proposal: &mut Proposal) {
+    let records = evaluated.resources.iter().flat_map(|resource| &resource.instances);
+    let of_list = records.filter(|record| {
+        ["cloudstack_network_acl_rule", "cloudstack_network_acl_ruleset"].contains(&record.kind.as_str())
+            && record
+                .setting(&["acl_id", "aclid"])
+                .is_some_and(|own| own.reference().is_some() && own.reference() == list.reference())
+    });
+    let mut allowed = Vec::new();
+    for rule in of_list.flat_map(|record| record.all_blocks("rule")) {
+        let is = |name: &str, default: &str| {
+            rule.text(&[name]).is_none_or(|text| text.eq_ignore_ascii_case(default))
+        };
+        let is_for_all =
+            rule.text(&["protocol"]).is_some_and(|protocol| protocol.eq_ignore_ascii_case("all"));
+        match is("action", "allow") && is("traffic_type", "ingress") && (is_for_all || opens(rule, &[22])) {
+            true => allowed.extend(networks(rule)),
+            false => proposal.remark(
+                Some(&rule.place),
+                "rule: the cluster's ACL list lets only SSH in, so this rule is not carried over",
+            ),
+        }
+    }
+    propose_ranges(&allowed, proposal);
+}
+
 fn networks(rule: &Record) -> Option<&Setting> {
     rule.setting(&["cidr_list", "source_cidr"])
 }
@@ -70,7 +97,7 @@ fn opens(rule: &Record, ports: &[i64]) -> bool {
     if !rule.setting(&["protocol"]).is_none_or(is_tcp) {
         return false;
     }
-    let Some(setting) = rule.setting(&["ports"]).filter(|ports| !ports.is_off()) else { return true };
+    let Some(setting) = rule.setting(&["ports", "port"]).filter(|ports| !ports.is_off()) else { return true };
     let texts = setting.texts();
     let ranges = texts.iter().filter_map(|text| port_range(text)).collect::<Vec<_>>();
     ports.iter().any(|port| ranges.iter().any(|range| range.contains(port)))

@@ -2,7 +2,7 @@
 
 use ipnet::Ipv4Net;
 
-use super::{machines::Machines, module::Evaluated};
+use super::{firewall, machines::Machines, module::Evaluated};
 use crate::import::{
     evaluation::{Record, Setting},
     explain::{explain_missing, propose_text},
@@ -34,7 +34,10 @@ pub(super) fn propose(evaluated: &Evaluated, machines: &Machines<'_>, proposal: 
         proposal.remark(Some(&other.place), text);
     }
     match (network, named) {
-        (Some(network), _) => propose_values(network, proposal),
+        (Some(network), _) => {
+            propose_values(network, proposal);
+            propose_tier(evaluated, network, proposal);
+        }
         (None, Some(named)) => {
             let reason = "no network of the files is known to be that of the machines";
             explain_missing(named, "network.name", reason, proposal);
@@ -43,10 +46,29 @@ pub(super) fn propose(evaluated: &Evaluated, machines: &Machines<'_>, proposal: 
     }
 }
 
-/// Returns whether a machine's attribute has the id or the name of a network.
+/// Returns whether an attribute has the id or the name of a network or of a VPC.
 fn is_named(network: &Record, named: &Setting) -> bool {
     let names = ["id", "name"].map(|name| network.setting(&[name]).and_then(Setting::reference));
     named.reference().is_some_and(|named| names.contains(&Some(named)))
+}
+
+/// Proposes the VPC of a tier, and `access.allow` from the tier's ACL list.
+fn propose_tier(evaluated: &Evaluated, network: &Record, proposal: &mut Proposal) {
+    let Some(named) = network.setting(&["vpc_id", "vpc"]).filter(|vpc| !vpc.is_off()) else { return };
+    let mut records = evaluated.resources.iter().flat_map(|resource| &resource.instances);
+    match records.find(|record| record.kind == "cloudstack_vpc" && is_named(record, named)) {
+        Some(vpc) => {
+            vpc.setting(&["name"]).inspect(|name| propose_text(name, "network.vpc", proposal));
+            proposal.remark(
+                Some(&vpc.place),
+                "cloudstack_vpc: mesostack creates only the tier; keep the VPC in Terraform",
+            );
+        }
+        None => propose_text(named, "network.vpc", proposal),
+    }
+    if let Some(list) = network.setting(&["acl_id", "aclid"]) {
+        firewall::propose_of_acl(evaluated, list, proposal);
+    }
 }
 
 fn propose_values(network: &Record, proposal: &mut Proposal) {

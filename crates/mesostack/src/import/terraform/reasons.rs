@@ -39,15 +39,22 @@ const MACHINE_REASONS: &[(&str, &str)] = &[
     ("user_data", "mesostack writes the user-data of the nodes itself"),
 ];
 
-const NETWORK: &[&str] =
-    &["cidr", "display_text", "gateway", "name", "network_offering", "project", "source_nat_ip", "zone"];
-const NETWORK_REASONS: &[(&str, &str)] = &[
-    ("acl_id", "an isolated network has firewall rules instead: `access.allow`"),
-    ("endip", RANGE),
-    ("startip", RANGE),
-    ("tags", "mesostack has its own tags on what it makes"),
-    ("vpc_id", "the cluster has an isolated network of its own, not a tier of a VPC"),
+const NETWORK: &[&str] = &[
+    "acl_id",
+    "aclid",
+    "cidr",
+    "display_text",
+    "gateway",
+    "name",
+    "network_offering",
+    "project",
+    "source_nat_ip",
+    "vpc",
+    "vpc_id",
+    "zone",
 ];
+const NETWORK_REASONS: &[(&str, &str)] =
+    &[("endip", RANGE), ("startip", RANGE), ("tags", "mesostack has its own tags on what it makes")];
 const RANGE: &str = "`cluster.first_master` and `cluster.first_agent` set the addresses";
 
 /// Resources that mesostack makes itself.
@@ -57,7 +64,11 @@ const COVERED: &[&str] = &[
     "cloudstack_disk",
     "cloudstack_egress_firewall",
     "cloudstack_firewall",
+    "cloudstack_network_acl",
+    "cloudstack_network_acl_rule",
+    "cloudstack_network_acl_ruleset",
     "cloudstack_port_forward",
+    "cloudstack_vpc",
     "cloudstack_ssh_keypair",
 ];
 

@@ -3,7 +3,7 @@
 mod at_every_poll;
 mod at_random;
 mod data_disks;
-mod kill;
+pub(crate) mod kill;
 mod logins;
 pub(crate) mod operations;
 mod scenario;

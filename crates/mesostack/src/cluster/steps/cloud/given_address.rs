@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use cloudstack::{
     Id,
-    resource::{AssociateIpAddress, ListPublicIpAddresses, ReleaseIpAddress, ReserveIpAddress},
+    resource::{ListPublicIpAddresses, PublicIpAddress, ReleaseIpAddress, ReserveIpAddress},
 };
 use serde::Serialize;
 
@@ -25,23 +25,6 @@ pub struct AcquireGivenAddress {
     pub address: Ipv4Addr,
 }
 
-impl AcquireGivenAddress {
-    /// Returns an address that this step has released to the account. Warns if that fails.
-    async fn reserve_again(&self, run: &RunContext<'_>) {
-        if let Some(GivenAddress::Reserved(id) | GivenAddress::InLeftNetwork { id, .. }) =
-            &run.observed.given_address
-            && let Err(error) = run.engine.client.call(&ReserveIpAddress::new(id)).await
-        {
-            let message = format!(
-                "the public address {} is free for other accounts, since it could not be reserved again: {error}. Run the \
-                 command again soon",
-                self.address
-            );
-            run.engine.emit(Event::Warning { message });
-        }
-    }
-}
-
 impl StepKind for AcquireGivenAddress {
     const KIND: &'static str = "acquire_given_address";
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
@@ -55,36 +38,7 @@ impl StepKind for AcquireGivenAddress {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let (engine, network) = (&run.engine, run.network_id()?);
-        // CloudStack gives a network only a free address.
-        match &run.observed.given_address {
-            Some(GivenAddress::Reserved(id)) => {
-                let release = async || engine.client.call(&ReleaseIpAddress::new(id)).await;
-                engine.create_once(work, async || Ok(None), release).await?;
-            }
-            Some(GivenAddress::InLeftNetwork { id, .. }) => run.release_address(work, id).await?,
-            _ => {}
-        }
-        let find = async || {
-            Ok(run.addresses(&network).await?.into_iter().find(|own| own.ip_address == Some(self.address)))
-        };
-        let command = AssociateIpAddress::new().network_id(&network).ip_address(self.address);
-        let acquire = async || engine.run_network_job(&command).await;
-        let acquired = match engine
-            .create_once_if(work, async || Ok(()), (OnDuplicate::Created, &find), acquire)
-            .await
-        {
-            Ok(acquired) => acquired,
-            // A repeated call is refused for lack of capacity.
-            Err(error) => {
-                let Some(acquired) = engine.find(work, &retry_policy::LOOKUP_DELAYS[..1], &find).await?
-                else {
-                    self.reserve_again(run).await;
-                    return Err(error);
-                };
-                acquired
-            }
-        };
+        let acquired = run.acquire_given_address(work, self.address).await?;
         if !acquired.is_source_nat {
             let problem =
                 "it has another source NAT address; destroy the cluster, and apply again".to_owned();
@@ -137,5 +91,57 @@ impl StepKind for ReserveAddress {
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
         cloud.observed.given_address = Some(GivenAddress::Reserved(self.id.clone()));
+    }
+}
+
+impl RunContext<'_> {
+    /// Acquires the address that the file gives. If that fails, the account keeps the address that it had.
+    pub(super) async fn acquire_given_address(
+        &self,
+        work: &Work,
+        address: Ipv4Addr,
+    ) -> Result<PublicIpAddress, StepError> {
+        let engine = &self.engine;
+        // CloudStack gives a network only a free address.
+        let released = match &self.observed.given_address {
+            Some(GivenAddress::Reserved(id)) => {
+                let release = async || engine.client.call(&ReleaseIpAddress::new(id)).await;
+                engine.create_once(work, async || Ok(None), release).await.map(|_| Some(id))?
+            }
+            Some(GivenAddress::InLeftNetwork { id, .. }) => {
+                self.release_address(work, id).await.map(|()| Some(id))?
+            }
+            _ => None,
+        };
+        let acquired = self.acquire_exactly(work, address).await;
+        if let Some(id) = released.filter(|_| acquired.is_err())
+            && let Err(error) = engine.client.call(&ReserveIpAddress::new(id)).await
+        {
+            let message = format!(
+                "the public address {address} is free for other accounts, since it could not be reserved again: {error}. Run the \
+                 command again soon"
+            );
+            engine.emit(Event::Warning { message });
+        }
+        acquired
+    }
+
+    /// Acquires this free address for the network.
+    pub(super) async fn acquire_exactly(
+        &self,
+        work: &Work,
+        address: Ipv4Addr,
+    ) -> Result<PublicIpAddress, StepError> {
+        let (engine, network) = (&self.engine, self.network_id()?);
+        let find = async || {
+            Ok(self.addresses(&network).await?.into_iter().find(|own| own.ip_address == Some(address)))
+        };
+        let command = self.network_kind().acquire_address(&network).ip_address(address);
+        let acquire = async || engine.run_network_job(&command).await;
+        match engine.create_once_if(work, async || Ok(()), (OnDuplicate::Created, &find), acquire).await {
+            // A repeated call is refused for lack of capacity.
+            Err(error) => engine.find(work, &retry_policy::LOOKUP_DELAYS[..1], &find).await?.ok_or(error),
+            acquired => acquired,
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! The cluster's isolated network.
+//! The cluster's own network: an isolated network, or a tier of a VPC.
 
 use std::{net::Ipv4Addr, time::Duration};
 
@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::cluster::{
-    state::{Network, Observed},
+    state::{Network, Observed, Tier},
     test_model::{TestCloud, named},
 };
 use crate::{
@@ -50,7 +50,7 @@ impl StepKind for AwaitNetwork {
     }
 }
 
-/// Creates the isolated network.
+/// Creates the isolated network, or the tier with the cluster's ACL list.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct CreateNetwork {
     pub name: String,
@@ -58,6 +58,8 @@ pub struct CreateNetwork {
     pub gateway: Ipv4Addr,
     pub offering: ResourceRef,
     pub zone: ResourceRef,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub vpc: Option<ResourceRef>,
 }
 
 impl StepKind for CreateNetwork {
@@ -69,19 +71,22 @@ impl StepKind for CreateNetwork {
     }
 
     fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Add, format!("network {} {}", self.name, self.range)))
+        let tier = self.vpc.as_ref().map(|vpc| format!(", a tier of VPC {}", vpc.name)).unwrap_or_default();
+        Some((Sign::Add, format!("network {} {}{tier}", self.name, self.range)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let Self { name, range, gateway, offering, zone } = self;
+        let Self { name, range, gateway, offering, zone, vpc } = self;
         let client = &run.engine.client;
         // The display text names the cluster from the moment the network exists. Names of networks may repeat, and the first
         // tag is written by a later call.
         let display_text = identity::description(run.desired.cluster());
-        let command = resource::CreateNetwork::new(name, &offering.id, &zone.id)
+        let mut command = resource::CreateNetwork::new(name, &offering.id, &zone.id)
             .display_text(&display_text)
             .gateway(*gateway)
             .netmask(range.netmask());
+        command.vpc_id = vpc.as_ref().map(|vpc| vpc.id.clone());
+        command.acl_id.clone_from(&run.known().acl_list);
         let find = async || {
             let networks = client.list(&ListNetworks::new().zone_id(&zone.id)).await?;
             let is_ours =
@@ -105,6 +110,10 @@ impl StepKind for CreateNetwork {
             zone: self.zone.clone(),
             offering: self.offering.clone(),
             egress_allowed: false,
+            tier: self
+                .vpc
+                .clone()
+                .map(|vpc| Tier { vpc, acl_list: cloud.observed.acl_lists.first().cloned() }),
             tags: Default::default(),
         });
     }
@@ -215,9 +224,11 @@ impl DeleteNetwork {
             let keys = run.record.read(|record| record.own_keys().collect::<Vec<_>>());
             run.update_tags(work, &[], &keys).await?;
         }
+        let with =
+            if run.network_kind().has_own_address() { "its range in the VPC" } else { "its public address" };
         let message = format!(
             "the cloud keeps the destroyed machines with their root disks, by default for one or two days, since this account \
-             may not expunge them. So the network {id} and its public address stay. Delete that network afterwards: in \
+             may not expunge them. So the network {id} and {with} stay. Delete that network afterwards: in \
              CloudStack, or with `mesostack destroy`, which would also destroy a new cluster of this name"
         );
         engine.emit(Event::Warning { message });

@@ -98,7 +98,8 @@ impl StepKind for ReleaseAddress {
 
 impl RunContext<'_> {
     pub(super) async fn addresses(&self, network: &Id) -> Result<Vec<PublicIpAddress>, cloudstack::Error> {
-        self.engine.client.list(&ListPublicIpAddresses::new().associated_network_id(network)).await
+        let command = self.network_kind().list_addresses(network);
+        self.engine.client.list(&command).await
     }
 
     /// Returns the network's source NAT address, and releases the others that this run has acquired: a call whose reply was

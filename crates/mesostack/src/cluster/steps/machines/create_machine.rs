@@ -363,7 +363,7 @@ impl RunContext<'_> {
         Ok(command.affinity_group_ids([group]))
     }
 
-    fn zone_id(&self) -> Result<Id, StepError> {
+    pub(in crate::cluster::steps) fn zone_id(&self) -> Result<Id, StepError> {
         let zone = self.observed.catalogue.zone.as_ref().map(|zone| zone.id.clone());
         zone.ok_or_else(|| StepError::unknown("the zone"))
     }

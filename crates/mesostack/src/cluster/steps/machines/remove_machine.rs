@@ -94,10 +94,11 @@ impl StepKind for Destroy {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        if !run.desired.changes.recovers {
+        // An existing network stays, so its machines give up their addresses and names where users may not expunge.
+        if !run.desired.changes.recovers && !run.observed.is_in_existing_network() {
             return run.destroy(work, &self.machine).await.map(|()| None);
         }
-        let is_kept = run.is_kept_for_reinstall(&self.host_name);
+        let is_kept = run.desired.changes.recovers && run.is_kept_for_reinstall(&self.host_name);
         run.remove_machine_if(work, (&self.host_name, &self.machine), is_kept, async || Ok(())).await
     }
 

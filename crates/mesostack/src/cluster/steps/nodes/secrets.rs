@@ -46,8 +46,18 @@ impl RunContext<'_> {
     ) -> Result<Configuration, StepError> {
         configuration.add_substitutes(&self.substitute_lines());
         if let Some(protection) = self.protection.filter(|_| configuration.needs_secrets()) {
-            let secrets =
-                self.secrets.get_or_try_init(|| self.find_or_make_secrets(work, protection)).await?;
+            // After a failure, the next step that waits here tries again.
+            let secrets = self.secrets.get_or_try_init(|| async {
+                if self.known().is_silent {
+                    let why = "no master has answered over SSH; apply again when a master does";
+                    return Err(StepError::Secrets(why.to_owned()));
+                }
+                let began = Instant::now();
+                let secrets = self.find_or_make_secrets(work, protection).await;
+                self.note_answer(secrets.is_ok(), began);
+                secrets
+            });
+            let secrets = secrets.await?;
             configuration = configuration
                 .with_secrets(secrets, Zoned::now().date())
                 .map_err(|error| StepError::Secrets(error.to_string()))?;

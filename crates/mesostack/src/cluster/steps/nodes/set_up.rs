@@ -18,6 +18,9 @@ use crate::{
 /// The time after which a set-up is slow: usually it takes less, counted from the machine's start.
 const SLOW_SET_UP: Duration = Duration::from_secs(60);
 
+/// Time that a node has to answer after a whole deadline in which no node has answered.
+const LAST_CHANCE: Duration = Duration::from_secs(10);
+
 /// Delivers a node's configuration and starts its services.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct SetUp {
@@ -62,6 +65,31 @@ impl StepKind for SetUp {
 }
 
 impl RunContext<'_> {
+    /// Gives a node its configuration as soon as it answers. After a whole deadline in which no node has answered, the node has to
+    /// answer at once.
+    pub(crate) async fn deliver(
+        &self,
+        at: &node::NodeEndpoint,
+        configuration: &node::Configuration,
+    ) -> Result<node::SetUp, StepError> {
+        if self.known().is_silent {
+            self.nodes()?.wait_until_reachable(at, Instant::now() + LAST_CHANCE).await?;
+        }
+        let began = Instant::now();
+        let done = self.nodes()?.set_up(at, configuration, began + self.engine.limits.set_up).await;
+        self.note_answer(done.is_ok(), began);
+        Ok(done?)
+    }
+
+    /// Notes whether nodes have answered a request that was first sent at `began`.
+    pub(super) fn note_answer(&self, has_answered: bool, began: Instant) {
+        let mut known = self.known();
+        known.has_answered |= has_answered;
+        // A wait ends before its deadline if no time is left for another attempt.
+        let is_late = began.elapsed() >= self.engine.limits.set_up.mul_f32(0.8);
+        known.is_silent = !known.has_answered && (known.is_silent || is_late);
+    }
+
     /// Waits until a node is reachable, and delivers its configuration.
     pub(crate) async fn set_up(&self, work: &Work, host_name: &str, node: &Node) -> StepResult {
         let at = self.endpoint(node)?;
@@ -76,8 +104,7 @@ impl RunContext<'_> {
             // An agent on a new machine has no id yet.
             let new_id = self.state_before(host_name).is_some()
                 && self.drain_if_id_changes(work, &at, &configuration).await?;
-            let deadline = Instant::now() + self.engine.limits.set_up;
-            let done = self.nodes()?.set_up(&at, &configuration, deadline).await?;
+            let done = self.deliver(&at, &configuration).await?;
             Ok::<_, StepError>((done, new_id))
         });
         let (done, new_id) = match timeout(SLOW_SET_UP, &mut set_up).await {

@@ -1,4 +1,4 @@
-//! Firewall rules of the public address, and egress rules of the network.
+//! Firewall rules of the public address, the ACL rules that a tier has instead, and egress rules of the network.
 
 use cloudstack::{Id, resource::*};
 use ipnet::Ipv4Net;
@@ -11,14 +11,26 @@ use crate::cluster::{
     test_model::TestCloud,
 };
 use crate::{
-    cluster::{convert, engine::ConcurrencyGroup, state::OpenPortRange},
+    cluster::{
+        convert,
+        engine::{ConcurrencyGroup, StepError, accept_not_found},
+        state::OpenPortRange,
+    },
     events::Work,
 };
 
-/// Creates a firewall rule that opens ports of the public address.
+/// Returns the name of a rule in plans.
+pub(in crate::cluster) fn rule_name(is_acl: bool) -> &'static str {
+    if is_acl { "ACL rule" } else { "firewall rule" }
+}
+
+/// Creates a firewall rule that opens ports of the public address, or an ACL rule that opens ports of the tier's machines.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct OpenPorts {
     pub opening: OpenPortRange,
+    /// True for a rule of the tier's ACL list.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_acl: bool,
 }
 
 impl StepKind for OpenPorts {
@@ -30,27 +42,26 @@ impl StepKind for OpenPorts {
     }
 
     fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Add, format!("firewall rule {}", self.opening)))
+        Some((Sign::Add, format!("{} {}", rule_name(self.is_acl), self.opening)))
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let opening = &self.opening;
-        let (address, network) = (run.address_id()?, run.network_id()?);
-        let command = CreateFirewallRule::new(&address, Protocol::Tcp)
-            .start_port(opening.first)
-            .end_port(opening.last)
-            .cidr_list(opening.sources.iter().map(ToString::to_string));
+        let (address, network, kind) = (run.address_id()?, run.network_id()?, run.network_kind());
         let find = async || {
-            let rules = run.engine.client.list(&ListFirewallRules::new().network_id(&network)).await?;
-            let covers = |rule: FirewallRule| {
-                let rule = convert::firewall_rule(rule, Some(&address)).open_ports?;
+            let rules = kind.firewall_rules(&run.engine.client, &network).await?.into_iter();
+            let mut open = rules
+                .filter(|rule| !rule.is_being_removed)
+                .filter_map(|rule| rule.for_address(Some(&address)).open_ports);
+            let covers = |rule: OpenPortRange| {
                 let has_ports = rule.first <= opening.first && opening.last <= rule.last;
                 let allows = |source: &Ipv4Net| rule.sources.iter().any(|open| open.contains(source));
-                (has_ports && opening.sources.iter().all(allows)).then_some(())
+                // A wider ACL rule is removed only after this step.
+                if self.is_acl { rule == *opening } else { has_ports && opening.sources.iter().all(allows) }
             };
-            Ok(rules.into_iter().filter(|rule| !convert::is_being_removed(&rule.state)).find_map(covers))
+            Ok(open.any(covers).then_some(()))
         };
-        let create = async || run.engine.run_network_job(&command).await.map(drop);
+        let create = async || kind.open_ports(&run.engine, &address, opening).await;
         run.engine.create_once(work, find, create).await.map(|()| None)
     }
 
@@ -66,12 +77,15 @@ impl StepKind for OpenPorts {
     }
 }
 
-/// Deletes a firewall rule.
+/// Deletes a firewall rule or an ACL rule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct ClosePorts {
     pub rule: Id,
     pub text: String,
     pub why: String,
+    /// True for a rule of the tier's ACL list.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_acl: bool,
 }
 
 impl StepKind for ClosePorts {
@@ -83,7 +97,7 @@ impl StepKind for ClosePorts {
     }
 
     fn line(&self) -> Option<(Sign, String)> {
-        Some((Sign::Remove, format!("firewall rule {} ({})", self.text, self.why)))
+        Some((Sign::Remove, format!("{} {} ({})", rule_name(self.is_acl), self.text, self.why)))
     }
 
     fn reason(&self) -> Option<&str> {
@@ -91,8 +105,7 @@ impl StepKind for ClosePorts {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let listed = ListFirewallRules::new().id(&self.rule);
-        run.engine.delete_once(work, &listed, &DeleteFirewallRule::new(&self.rule)).await.map(|()| None)
+        run.close_ports(work, &self.rule).await.map(|()| None)
     }
 
     #[cfg(test)]
@@ -137,5 +150,18 @@ impl StepKind for OpenEgress {
         let rule =
             EgressRule { id: Id::from("egress"), allows_all: true, open_protocol: None, text: String::new() };
         cloud.observed.egress_rules.push(rule);
+    }
+}
+
+impl RunContext<'_> {
+    /// Deletes a firewall rule or an ACL rule.
+    pub(super) async fn close_ports(&self, work: &Work, rule: &Id) -> Result<(), StepError> {
+        let (network, kind) = (self.network_id()?, self.network_kind());
+        let find = async || {
+            let mut rules = kind.firewall_rules(&self.engine.client, &network).await?.into_iter();
+            Ok(rules.all(|listed| listed.for_address(None).id != *rule).then_some(()))
+        };
+        let delete = async || accept_not_found(kind.close_ports(&self.engine, rule).await);
+        self.engine.create_once(work, find, delete).await
     }
 }

@@ -3,10 +3,11 @@
 use cloudstack::{
     Id,
     resource::{
-        self, Algorithm, AssignToLoadBalancerRule, ListLoadBalancerRuleInstances, ListLoadBalancerRules,
-        RemoveFromLoadBalancerRule,
+        self, Algorithm, AssignToLoadBalancerRule, DeleteLoadBalancerRule, ListLoadBalancerRuleInstances,
+        ListLoadBalancerRules, RemoveFromLoadBalancerRule,
     },
 };
+use ipnet::Ipv4Net;
 use serde::Serialize;
 
 use super::{RunContext, Sign, StepKind, StepResult};
@@ -16,7 +17,11 @@ use crate::cluster::{
     test_model::{TestCloud, named},
 };
 use crate::{
-    cluster::engine::{ConcurrencyGroup, StepError, absent_as_found, accept_not_found},
+    cluster::{
+        engine::{ConcurrencyGroup, StepError, absent_as_found, accept_not_found},
+        networks::cidr_list,
+        state::open_ports::join_ranges,
+    },
     events::Work,
 };
 
@@ -26,6 +31,12 @@ pub struct CreateLoadBalancerRule {
     pub name: String,
     pub public_port: u16,
     pub private_port: u16,
+    /// The sources that the rule accepts; empty where a firewall rule decides.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub sources: Vec<Ipv4Net>,
+    /// A rule with other sources, which is deleted first. Only CloudStack 4.22 and later can change the sources of a rule.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replaces: Option<Id>,
 }
 
 impl StepKind for CreateLoadBalancerRule {
@@ -37,15 +48,26 @@ impl StepKind for CreateLoadBalancerRule {
     }
 
     fn line(&self) -> Option<(Sign, String)> {
-        let Self { name, public_port, private_port } = self;
-        Some((Sign::Add, format!("load balancer rule {name} {public_port} → {private_port} on the masters")))
+        let Self { name, public_port, private_port, sources, replaces } = self;
+        let from =
+            if sources.is_empty() { String::new() } else { format!(", from {}", join_ranges(sources)) };
+        let line = format!("load balancer rule {name} {public_port} → {private_port} on the masters{from}");
+        Some(match replaces {
+            None => (Sign::Add, line),
+            Some(_) => (Sign::Change, format!("{line} (new connections are refused for some seconds)")),
+        })
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let Self { name, public_port, private_port } = self;
+        let Self { name, public_port, private_port, sources, replaces } = self;
+        if let Some(old) = replaces {
+            run.engine
+                .delete_once(work, &ListLoadBalancerRules::new().id(old), &DeleteLoadBalancerRule::new(old))
+                .await?;
+        }
         let (address, network) = (run.address_id()?, run.network_id()?);
-        // HAProxy on each master leads to the leader, so any algorithm serves. Firewall rules of their own open the port, for the
-        // operator's networks only.
+        // HAProxy on each master leads to the leader, so any algorithm serves. Outside of a VPC, firewall rules of their own open
+        // the port, for the operator's networks only.
         let command = resource::CreateLoadBalancerRule::new(
             name,
             &address,
@@ -55,10 +77,11 @@ impl StepKind for CreateLoadBalancerRule {
         )
         .network_id(&network)
         .protocol("tcp")
-        .open_firewall(false);
+        .open_firewall(false)
+        .cidr_list(cidr_list(sources));
         let find = async || {
             let rules = run.engine.client.list(&ListLoadBalancerRules::new().network_id(&network)).await?;
-            let mut rules = rules.into_iter();
+            let mut rules = rules.into_iter().filter(|rule| Some(&rule.id) != replaces.as_ref());
             match rules.find(|rule| rule.public_ip_id == address && rule.public_port == *public_port) {
                 Some(rule) if rule.private_port != *private_port => Err(StepError::Conflict {
                     what: format!("a load balancer rule on port {public_port}"),
@@ -75,12 +98,14 @@ impl StepKind for CreateLoadBalancerRule {
 
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
+        cloud.observed.load_balancer_rules.retain(|rule| Some(&rule.id) != self.replaces.as_ref());
         cloud.observed.load_balancer_rules.push(LoadBalancerRule {
             id: named(&self.name).id,
             address: Id::from("address"),
             public_port: self.public_port,
             private_port: self.private_port,
             is_tcp: true,
+            sources: self.sources.clone(),
             members: Vec::new(),
         });
     }
@@ -211,11 +236,14 @@ impl RunContext<'_> {
             self.engine.run_network_job(&command).await.map(drop)
         };
         let create = async || match assign(machines.clone()).await {
-            // The call assigns all machines or none, and some of them are members already.
-            Err(error) if error.is_conflict() => match unassigned().await? {
-                rest if rest.is_empty() => Ok(()),
-                rest => assign(rest).await,
-            },
+            // The call assigns all machines or none. CloudStack 4.22 does not say that some of them are members already.
+            Err(error) if error.is_conflict() || matches!(error, cloudstack::Error::Job { .. }) => {
+                match unassigned().await? {
+                    rest if rest.is_empty() => Ok(()),
+                    rest if rest.len() == machines.len() && !error.is_conflict() => Err(error),
+                    rest => assign(rest).await,
+                }
+            }
             other => other,
         };
         self.engine.create_once(work, find, create).await

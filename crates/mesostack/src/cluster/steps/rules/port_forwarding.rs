@@ -13,13 +13,11 @@ use crate::{
     cluster::{
         convert,
         engine::{ConcurrencyGroup, StepError},
+        networks::{SSH, cidr_list},
         state::PortForwardingRule,
     },
     events::Work,
 };
-
-/// The port of SSH on every node.
-pub(in crate::cluster) const SSH: u16 = 22;
 
 /// Forwards a port of the public address to a machine's port.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -67,6 +65,8 @@ impl StepKind for CreatePortForwardingRule {
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
         let machine = cloud.machine(&self.host_name).reference.id.clone();
+        let sources =
+            cloud.observed.network_kind().guard().forward_sources(cloud.desired).unwrap_or_default();
         let rules = &mut cloud.observed.port_forwarding_rules;
         let port = self.public_port;
         assert!(rules.iter().all(|rule| rule.public_ports.0 != port), "{port} is forwarded already");
@@ -77,6 +77,7 @@ impl StepKind for CreatePortForwardingRule {
             public_ports: (port, port),
             private_port: self.private_port,
             machine,
+            sources,
         });
     }
 }
@@ -134,8 +135,11 @@ impl RunContext<'_> {
         let (address, network) = (self.address_id()?, self.network_id()?);
         let machine = self.machine_id(host_name)?;
         let (tcp, new) = (Protocol::Tcp, resource::CreatePortForwardingRule::new);
-        let command =
-            new(&address, tcp, public_port, &machine, private_port).open_firewall(false).network_id(&network);
+        let sources = self.network_kind().guard().forward_sources(&self.desired);
+        let command = new(&address, tcp, public_port, &machine, private_port)
+            .open_firewall(false)
+            .network_id(&network)
+            .cidr_list(cidr_list(sources.as_deref().unwrap_or_default()));
         let find = async || {
             let rules = self.engine.client.list(&ListPortForwardingRules::new().network_id(&network)).await?;
             let rules = rules.into_iter().filter(|rule| !convert::is_being_removed(&rule.state));
@@ -157,6 +161,7 @@ impl RunContext<'_> {
         // A reinstalled machine has kept its rule.
         let is_kept = |rule: &PortForwardingRule| {
             (&rule.machine, &rule.address, rule.public_ports.0) == (&machine, &address, public_port)
+                && sources.as_ref().is_none_or(|wanted| *wanted == rule.sources)
         };
         if self.known().created.contains_key(host_name)
             && self.observed.port_forwarding_rules.iter().any(is_kept)

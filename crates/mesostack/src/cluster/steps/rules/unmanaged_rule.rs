@@ -20,7 +20,7 @@ pub struct RemoveRule {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RuleKind {
-    /// A firewall rule of a public address.
+    /// A firewall rule of a public address, or a rule of the cluster's ACL list.
     Firewall,
     /// An egress rule of the network.
     Egress,
@@ -47,10 +47,7 @@ impl StepKind for RemoveRule {
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let (id, engine) = (&self.id, &run.engine);
         let deleted = match self.rule {
-            RuleKind::Firewall => {
-                let listed = ListFirewallRules::new().id(id);
-                engine.delete_once(work, &listed, &DeleteFirewallRule::new(id)).await
-            }
+            RuleKind::Firewall => run.close_ports(work, id).await,
             RuleKind::Egress => {
                 let listed = ListEgressFirewallRules::new().id(id);
                 engine.delete_once(work, &listed, &DeleteEgressFirewallRule::new(id)).await

@@ -126,6 +126,7 @@ impl<C: Command> Rounds<'_, C> {
         let later =
             replaced.iter().map(|name| node::host_name_of(&self.desired.spec, *name)).collect::<Vec<_>>();
         plan.obstacles.extend(cluster::root_disk_obstacles(self.desired, &observed, &later));
+        plan.obstacles.extend(cluster::protection_obstacle(&observed, &later));
         let inspecting = self.command.inspect(&mut plan, (self.desired, &observed), &replaced);
         self.command.read(deadline, inspecting).await?;
         self.command.check(&observed, &plan)?;

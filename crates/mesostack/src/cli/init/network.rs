@@ -1,0 +1,143 @@
+//! Chooses the cluster's network: a new isolated network, a new tier in one of the account's VPCs, or an existing network.
+
+use cloudstack::resource::{Network, NetworkOffering, Vpc};
+use ipnet::Ipv4Net;
+use mesostack::{
+    config,
+    import::{
+        Question, existing_networks, is_network_of, network_offerings, tier_offerings, tier_range, vpcs,
+    },
+};
+
+use super::{interview::Interview, printable};
+
+const NAME: &str = "network.name";
+const EXISTING: &str = "network.existing";
+const VPC: &str = "network.vpc";
+const RANGE: &str = "network.range";
+
+/// What the account has.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Account<'a> {
+    pub(super) networks: &'a [Network],
+    pub(super) vpcs: &'a [Vpc],
+    pub(super) offerings: &'a [NetworkOffering],
+}
+
+/// Completes the keys of `[network]`.
+pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) -> miette::Result<()> {
+    let zone = interview.proposal.text("cloud.zone").unwrap_or_default().to_owned();
+    let cluster = interview.proposal.text("cluster.name").unwrap_or("mesos").to_owned();
+    let (networks, in_zone) =
+        (existing_networks(account.networks, &zone, &cluster), vpcs(account.vpcs, &zone));
+    if [NAME, EXISTING, VPC].iter().all(|key| interview.proposal.get(key).is_none()) {
+        offer(interview, &networks, &in_zone).await?;
+    }
+    let vpc = match interview.proposal.get(VPC) {
+        Some(_) => interview.choose(&in_zone).await?.map(|(vpc, _)| vpc),
+        None => None,
+    };
+    if interview.proposal.get(EXISTING).is_some_and(|given| given.value.as_bool() == Some(true)) {
+        if let Some((network, _)) = interview.choose(&networks).await? {
+            set_range(interview, &network.details);
+        }
+        return Ok(());
+    }
+    if let Some(range) =
+        vpc.as_ref().and_then(|vpc| tier_range(vpc, account.vpcs, account.networks, &cluster))
+        && interview.proposal.get(RANGE).is_none()
+    {
+        interview.chosen.push(format!("{RANGE} = \"{range}\": no other tier of the VPC has it"));
+        set_range(interview, &range);
+    }
+    let offerings =
+        if vpc.is_some() { tier_offerings(account.offerings) } else { network_offerings(account.offerings) };
+    let has_default = offerings.find(config::Network::default_offering(vpc.is_some())).is_some();
+    if !has_default || interview.proposal.get("network.offering").is_some() {
+        interview.choose(&offerings).await?;
+    }
+    choose_name(interview, account.networks, &cluster);
+    Ok(())
+}
+
+/// Offers the account's VPCs and networks. Without a terminal, it names them and the options that choose one.
+async fn offer(interview: &mut Interview<'_>, networks: &Question, vpcs: &Question) -> miette::Result<()> {
+    let names = |question: &Question| {
+        question.choices.iter().map(|one| printable(&one.name)).collect::<Vec<_>>().join(", ")
+    };
+    let mut kinds = vec![("a new isolated network".to_owned(), "")];
+    if !vpcs.choices.is_empty() {
+        kinds.push((format!("a new tier in a VPC: {}", names(vpcs)), VPC));
+    }
+    if !networks.choices.is_empty() {
+        kinds.push((
+            format!("an existing network or tier, beside its machines: {}", names(networks)),
+            EXISTING,
+        ));
+    }
+    if !interview.is_interactive || kinds.len() == 1 {
+        for (kind, key) in &kinds[1..] {
+            let options = if *key == VPC {
+                format!("--set {VPC}=NAME")
+            } else {
+                format!("--set {EXISTING}=true --set {NAME}=NAME")
+            };
+            interview.chosen.push(format!("network: {options} chooses {kind}"));
+        }
+        return Ok(());
+    }
+    let lines =
+        (1..).zip(&kinds).map(|(number, (kind, _))| format!("  {number:2}  {kind}\n")).collect::<String>();
+    let mut question = format!("\nnetwork of the cluster:\n{lines}Number [1]: ");
+    let key = loop {
+        let answer = interview.ask(&question).await?;
+        let number = if answer.is_empty() { Some(1) } else { answer.parse::<usize>().ok() };
+        match number.and_then(|number| kinds.get(number.checked_sub(1)?)) {
+            Some((_, key)) => break *key,
+            None => question = format!("\"{}\" is not in the list. Number [1]: ", printable(&answer)),
+        }
+    };
+    match key {
+        VPC => drop(interview.choose(vpcs).await?),
+        EXISTING => interview.proposal.set(EXISTING, true),
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Sets the range. A small range has no room for the default addresses of the nodes, so they move to its start.
+fn set_range(interview: &mut Interview<'_>, range: &str) {
+    if interview.is_fixed(RANGE) {
+        return;
+    }
+    interview.proposal.set(RANGE, range);
+    let prefix = range.parse::<Ipv4Net>().map_or(24, |range| range.prefix_len());
+    let (first_master, first_agent) = if prefix < 28 { (4, 14) } else { (3, 8) };
+    for (key, offset) in [("cluster.first_master", first_master), ("cluster.first_agent", first_agent)] {
+        if prefix > 24 && interview.proposal.get(key).is_none() {
+            interview.proposal.set(key, offset);
+        }
+    }
+}
+
+/// Chooses a name that no network has but this cluster's own. A name from a file or from the user stays.
+fn choose_name(interview: &mut Interview<'_>, existing: &[Network], cluster: &str) {
+    let is_taken =
+        |name: &str| existing.iter().any(|network| network.name == name && !is_network_of(network, cluster));
+    let name = interview.proposal.text(NAME).unwrap_or("subnet01").to_owned();
+    if !is_taken(&name) {
+        return;
+    }
+    if interview.proposal.get(NAME).is_some() {
+        let text = format!(
+            "{NAME}: the cloud has a network {name} already; --set {NAME}=… chooses another name, and --set {EXISTING}=true uses \
+             that network"
+        );
+        interview.chosen.push(text);
+        return;
+    }
+    let free =
+        (2..).map(|number| format!("subnet{number:02}")).find(|name| !is_taken(name)).unwrap_or_default();
+    interview.chosen.push(format!("{NAME} = \"{free}\": the cloud has a network {name} already"));
+    interview.proposal.set(NAME, free);
+}

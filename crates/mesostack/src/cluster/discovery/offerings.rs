@@ -1,0 +1,85 @@
+//! Service offerings that the file names, and those that would fit a node.
+
+use cloudstack::resource::ServiceOffering;
+
+use super::{find_only, resource_ref};
+use crate::{
+    cluster::state::{Obstacle, ResourceRef},
+    config::DEFAULT_OFFERING,
+    counted,
+};
+
+/// Memory in MiB that ZooKeeper, Mesos and Marathon need together.
+const ENOUGH_MEMORY: u64 = 2048;
+/// Number of offerings that an error proposes.
+const PROPOSALS: usize = 3;
+
+/// Finds the offering with this name or id. If the cloud lacks the default offering, the error proposes fitting ones.
+pub(crate) fn find_offering(
+    path: &str,
+    wanted: &str,
+    offerings: &[ServiceOffering],
+) -> Result<ResourceRef, Obstacle> {
+    let names =
+        offerings.iter().map(|offering| resource_ref(&offering.id, &offering.name)).collect::<Vec<_>>();
+    find_only(path, "service offering", wanted, &names).map_err(|problem| {
+        let fitting = fitting_offerings(offerings);
+        let is_missing_default = wanted == DEFAULT_OFFERING && !names.iter().any(|name| name.matches(wanted));
+        let (Some(best), Some((section, key))) =
+            (fitting.first().filter(|_| is_missing_default), path.rsplit_once('.'))
+        else {
+            return problem;
+        };
+        let proposals =
+            fitting.iter().take(PROPOSALS).map(|one| format!("{} ({})", one.name, offering_size(one)));
+        problem.with_help(format!(
+            "write `{key} = {}` into [{section}]. These offerings fit best: {}",
+            toml::Value::from(best.name.as_str()),
+            proposals.collect::<Vec<_>>().join("; ")
+        ))
+    })
+}
+
+/// Lists the offerings with a fixed size. The best is the default offering, or else the smallest that is enough.
+pub(crate) fn fitting_offerings(offerings: &[ServiceOffering]) -> Vec<&ServiceOffering> {
+    let mut fixed = offerings.iter().filter(|offering| !offering.is_customized).collect::<Vec<_>>();
+    fixed.sort_by_key(|offering| {
+        let memory = offering.memory.unwrap_or_default();
+        let is_small = memory < ENOUGH_MEMORY;
+        // Of those that are too small, the largest is the best.
+        let size = if is_small { u64::MAX - memory } else { memory };
+        (!offering.name.eq_ignore_ascii_case(DEFAULT_OFFERING), is_small, size, offering.cpu_number)
+    });
+    fixed
+}
+
+/// Describes an offering's processors and memory.
+pub(crate) fn offering_size(offering: &ServiceOffering) -> String {
+    let processors = counted(offering.cpu_number.unwrap_or_default(), "processor");
+    format!("{processors}, {} MiB", offering.memory.unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_cloud_without_the_default_offering_gets_a_line_for_the_file() {
+        let stock: Vec<ServiceOffering> = serde_json::from_value(json!([
+            { "id": "1", "name": "Small Instance", "cpunumber": 1, "memory": 512 },
+            { "id": "2", "name": "Medium Instance", "cpunumber": 1, "memory": 1024 },
+            { "id": "3", "name": "Custom", "iscustomized": true },
+        ]))
+        .unwrap();
+        let help =
+            |wanted| find_offering("cluster.master_offering", wanted, &stock).unwrap_err().help.unwrap();
+        assert_eq!(
+            help(DEFAULT_OFFERING),
+            "write `master_offering = \"Medium Instance\"` into [cluster]. These offerings fit best: Medium Instance \
+             (1 processor, 1024 MiB); Small Instance (1 processor, 512 MiB)"
+        );
+        assert!(help("Smal Instance").starts_with("did you mean Small Instance?"));
+    }
+}

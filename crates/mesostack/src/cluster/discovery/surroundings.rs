@@ -1,0 +1,83 @@
+//! Finds the VPC and the existing network that the file names.
+
+use cloudstack::{
+    Client, Error,
+    resource::{ListNetworkAclLists, ListVpcs, Network, NetworkAclList, Vpc},
+};
+use futures::try_join;
+
+use super::{list_all, resource_ref};
+use crate::cluster::{
+    convert,
+    desired::Desired,
+    networks::{existing, tier},
+    state::{Observed, Obstacle, identity},
+};
+
+/// The account's VPCs and ACL lists.
+#[derive(Debug, Default)]
+pub(super) struct Vpcs {
+    all: Vec<Vpc>,
+    acl_lists: Vec<NetworkAclList>,
+}
+
+impl Vpcs {
+    /// Lists both in 2 calls. Makes none unless the file names a VPC.
+    pub(super) async fn read(client: &Client, desired: &Desired) -> Result<Self, Error> {
+        if desired.spec.network.vpc.is_none() {
+            return Ok(Self::default());
+        }
+        let (all, acl_lists) =
+            try_join!(list_all(client, ListVpcs::new()), list_all(client, ListNetworkAclLists::new()))?;
+        Ok(Self { all, acl_lists })
+    }
+}
+
+impl Observed {
+    /// Adds the VPC with the cluster's ACL lists, and the existing network that the cluster is not in yet.
+    pub(super) fn with_surroundings(mut self, desired: &Desired, networks: &[Network], vpcs: &Vpcs) -> Self {
+        if let Err(problem) = self.find_surroundings(desired, networks, vpcs) {
+            self.surroundings.problems.push(problem);
+        }
+        if let Some(network) = self.present_network().filter(|_| self.is_in_existing_network()) {
+            let listed = networks.iter().find(|listed| listed.id == network.reference.id);
+            let router = listed.and_then(|listed| listed.gateway);
+            self.surroundings
+                .taken_addresses
+                .extend(router.map(|address| (address, "the router".to_owned())));
+        }
+        self
+    }
+
+    fn find_surroundings(
+        &mut self,
+        desired: &Desired,
+        networks: &[Network],
+        vpcs: &Vpcs,
+    ) -> Result<(), Obstacle> {
+        let spec = &desired.spec;
+        let vpc =
+            spec.network.vpc.as_ref().map(|wanted| tier::find_vpc(spec, wanted, &vpcs.all)).transpose()?;
+        self.surroundings.vpc = vpc.map(|vpc| resource_ref(&vpc.id, &vpc.name));
+        match (vpc, spec.network.existing) {
+            (_, true) if self.network.is_none() => {
+                self.surroundings.network = Some(convert::network(existing::choose(spec, vpc, networks)?));
+            }
+            (Some(vpc), false) => {
+                let description = identity::description(desired.cluster());
+                let lists = vpcs.acl_lists.iter();
+                let own = lists
+                    .filter(|list| list.vpc_id.as_ref() == Some(&vpc.id) && list.description == description);
+                self.acl_lists = own.map(|list| list.id.clone()).collect();
+                let in_use =
+                    self.network.as_ref().and_then(|network| network.tier.as_ref()?.acl_list.clone());
+                self.acl_lists.sort_by_key(|list| (Some(list) != in_use.as_ref(), list.clone()));
+                if self.network.is_none() && self.networks_of_same_name.is_empty() {
+                    self.surroundings.problems.extend(tier::obstacles_to_new(spec, vpc, networks));
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+}

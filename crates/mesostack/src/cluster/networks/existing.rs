@@ -1,0 +1,109 @@
+//! A network or a tier that the user has already. The cluster is in it beside other machines, and leaves only its tags there.
+//!
+//! Everything of others is taken out of [`Observed`] here, so that no plan can remove it.
+
+use cloudstack::{
+    Id,
+    resource::{Network, PortForwardingRule, VirtualMachine, Vpc},
+};
+
+use super::suitable::network_problem;
+use crate::{
+    cluster::{
+        record::{self, Record},
+        state::{
+            Observed, Obstacle, identity,
+            names::{find_only, resource_ref, unsuitable},
+        },
+    },
+    config::Spec,
+};
+
+/// Finds the network that the file names, among those of its zone and of its VPC.
+///
+/// # Errors
+/// There is no such network, no cluster can use it, or another cluster is in it.
+pub(crate) fn choose<'a>(
+    spec: &Spec,
+    vpc: Option<&Vpc>,
+    networks: &'a [Network],
+) -> Result<&'a Network, Obstacle> {
+    const KEY: &str = "network.name";
+    let wanted = &spec.network.name;
+    let is_here = |network: &&Network| {
+        resource_ref(&network.zone_id, &network.zone_name).matches(&spec.cloud.zone)
+            && vpc.is_none_or(|vpc| network.vpc_id.as_ref() == Some(&vpc.id))
+    };
+    let here = || networks.iter().filter(is_here);
+    let reference = |network: &Network| resource_ref(&network.id, &network.name);
+    let found = find_only(KEY, "network", wanted, &here().map(reference).collect::<Vec<_>>())?;
+    let problem = |network: &Network| {
+        let tags = record::tags_of(network);
+        let other = Record::of(&tags).cluster().filter(|cluster| *cluster != spec.cluster.name);
+        let other =
+            other.map(|other| format!("has the cluster {other}, and a network can have only one cluster"));
+        other.or_else(|| network_problem(network))
+    };
+    let network = here().find(|network| network.id == found.id);
+    let why = network.and_then(problem);
+    network.filter(|_| why.is_none()).ok_or_else(|| {
+        let suitable = here().filter(|network| problem(network).is_none()).map(reference);
+        unsuitable(KEY, "network", wanted, &why.unwrap_or_default(), &suitable.collect::<Vec<_>>())
+    })
+}
+
+impl Observed {
+    /// Takes the machines and the port forwarding rules of others out of these lists, and notes what they occupy.
+    ///
+    /// A machine is the cluster's if it has a node's name and a recorded host key. The tag is written before the machine is
+    /// created, and removed after the machine is gone or retired.
+    pub(in crate::cluster) fn separate_others(
+        &mut self,
+        network: &Id,
+        machines: &mut Vec<VirtualMachine>,
+        forwards: &mut Vec<PortForwardingRule>,
+    ) {
+        let is_ours = |machine: &VirtualMachine| {
+            let (record, name) = (self.record(), record::host_name_of(machine));
+            record.cluster().is_some_and(|cluster| identity::is_node_name(cluster, name))
+                && (record.host_key(name).is_some() || record::is_retired(machine))
+        };
+        let others = machines.extract_if(.., |machine| !is_ours(machine)).collect::<Vec<_>>();
+        let address = self.public_address().map(|address| address.id.clone());
+        let found = &mut self.surroundings;
+        for machine in &others {
+            found.machine_names.insert(machine.name.to_lowercase());
+            for nic in machine.nic.iter().filter(|nic| nic.network_id == *network) {
+                let further = nic.secondary_ips.iter().filter_map(|further| further.ip_address.parse().ok());
+                let addresses = nic.ip_address.into_iter().chain(further);
+                found.taken_addresses.extend(addresses.map(|address| (address, machine.name.clone())));
+            }
+        }
+        forwards.retain(|rule| {
+            let is_on_ours = Some(&rule.ip_address_id) == address.as_ref();
+            let leads_to =
+                |machines: &[VirtualMachine]| machines.iter().any(|one| one.id == rule.virtual_machine_id);
+            if is_on_ours && leads_to(&others) {
+                found.taken_ports.insert(rule.public_port, rule.virtual_machine_name.clone());
+                return false;
+            }
+            // Users do not see a destroyed machine. A rule that still leads to it shows the address that it keeps.
+            if let Some(kept) = rule.vm_guest_ip.filter(|_| !is_on_ours && !leads_to(machines)) {
+                found.taken_addresses.entry(kept).or_insert_with(|| rule.virtual_machine_name.clone());
+            }
+            is_on_ours
+        });
+    }
+
+    /// Takes the egress rules out, which are the user's. Adds a remark if they do not let all traffic out.
+    pub(in crate::cluster) fn separate_egress_rules(&mut self) {
+        let is_open = match self.present_network().is_some_and(|network| network.egress_allowed) {
+            true => self.egress_rules.is_empty(),
+            false => self.is_egress_open(),
+        };
+        self.egress_rules.clear();
+        let remark = "the network's egress rules do not let all traffic out, and mesostack does not change them. Nodes need a time \
+                      server, and tasks need the servers from which they fetch files and images";
+        self.surroundings.remarks.extend((!is_open).then(|| remark.to_owned()));
+    }
+}

@@ -1,0 +1,84 @@
+//! The tags by which a cluster is in a network of the user's. Nothing else of that network is changed.
+
+use cloudstack::resource::ListNetworks;
+use serde::Serialize;
+
+use super::{Phase, RunContext, Sign, StepKind, StepResult};
+#[cfg(test)]
+use crate::cluster::test_model::TestCloud;
+use crate::{
+    cluster::{
+        engine::StepError,
+        record::{Entry, Record, TagKind, tags_of},
+        state::ResourceRef,
+    },
+    events::Work,
+};
+
+/// Writes the tag that says which cluster is in the network.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct JoinNetwork {
+    pub network: ResourceRef,
+}
+
+impl StepKind for JoinNetwork {
+    const KIND: &'static str = "join_network";
+
+    fn name(&self) -> String {
+        format!("join network {}", self.network.name)
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        Some((Sign::Change, format!("tags of the existing network {}", self.network.name)))
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        // A lease is for one cluster, so another cluster may have joined the network while this plan was shown.
+        for network in run.engine.client.list(&ListNetworks::new().id(&self.network.id)).await? {
+            let tags = tags_of(&network);
+            if let Some(other) = Record::of(&tags).cluster().filter(|other| *other != run.desired.cluster()) {
+                let problem = format!("the cluster {other} is in it by now; choose another network");
+                return Err(StepError::Conflict { what: format!("the network {}", network.name), problem });
+            }
+        }
+        run.known().network = Some(self.network.id.clone());
+        run.update_tags(work, &[Entry::GuestCluster(run.desired.cluster()).tag()], &[]).await.map(|()| None)
+    }
+
+    #[cfg(test)]
+    fn simulate(&self, cloud: &mut TestCloud<'_>) {
+        cloud.observed.network = cloud.observed.surroundings.network.take();
+        cloud.update_tags(&[Entry::GuestCluster(cloud.desired.cluster()).tag()], &[]);
+    }
+}
+
+/// Removes all tags of the cluster from the network.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct LeaveNetwork {
+    pub network: ResourceRef,
+}
+
+impl StepKind for LeaveNetwork {
+    const KIND: &'static str = "leave_network";
+    const PHASE: Phase = Phase::Destruction;
+
+    fn name(&self) -> String {
+        format!("leave network {}", self.network.name)
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        Some((
+            Sign::Remove,
+            format!("the cluster's tags of network {}; the network stays", self.network.name),
+        ))
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        // The last tag lets a later run find the others.
+        let last = TagKind::GuestCluster.key();
+        let others =
+            run.record.read(|record| record.own_keys().filter(|key| *key != last).collect::<Vec<_>>());
+        run.update_tags(work, &[], &others).await?;
+        run.update_tags(work, &[], &[last]).await.map(|()| None)
+    }
+}

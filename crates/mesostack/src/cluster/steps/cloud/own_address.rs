@@ -1,0 +1,131 @@
+//! The public address of a cluster in a VPC or in an existing network, where other addresses are the user's.
+//!
+//! An address has no name, and a tag needs a second call. So a free address is chosen and recorded first, and then exactly that
+//! address is acquired. After a kill at any moment, the next run knows which address is the cluster's.
+
+use std::net::Ipv4Addr;
+
+use cloudstack::{
+    Id,
+    resource::{ListPublicIpAddresses, PublicIpAddress},
+};
+use serde::Serialize;
+
+use super::{Phase, RunContext, Sign, StepKind, StepResult};
+#[cfg(test)]
+use crate::cluster::{state::PublicAddress, test_model::TestCloud};
+use crate::{
+    cluster::{
+        engine::{ConcurrencyGroup, StepError},
+        record::{Entry, TagKind},
+    },
+    events::Work,
+};
+
+/// The number of free addresses that are tried. Another account can take one between the list and the call.
+const MAX_ATTEMPTS: usize = 3;
+
+/// Acquires the cluster's address. A network or a VPC without a source NAT address gets that address first.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct AcquireOwnAddress {
+    /// The address that the file gives; none for any free address.
+    pub address: Option<Ipv4Addr>,
+}
+
+impl StepKind for AcquireOwnAddress {
+    const KIND: &'static str = "acquire_own_address";
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
+
+    fn name(&self) -> String {
+        "acquire the cluster's public address".to_owned()
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        let which = self.address.map_or_else(|| "of the cluster".to_owned(), |address| address.to_string());
+        Some((Sign::Add, format!("public address {which}")))
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        // The first address becomes the source NAT address, which cannot be released.
+        if !run.addresses(&run.network_id()?).await?.iter().any(|address| address.is_source_nat) {
+            run.acquire_free_address(work, false).await?;
+        }
+        let acquired = match self.address {
+            Some(given) => {
+                run.update_tags(work, &[Entry::OwnAddress(given).tag()], &[]).await?;
+                run.acquire_given_address(work, given).await?
+            }
+            None => run.acquire_free_address(work, true).await?,
+        };
+        let address = acquired.ip_address.ok_or_else(|| StepError::unknown("the public address"))?;
+        run.known().address = Some((acquired.id, address));
+        Ok(Some(address.to_string()))
+    }
+
+    #[cfg(test)]
+    fn simulate(&self, cloud: &mut TestCloud<'_>) {
+        let address = self.address.unwrap_or(Ipv4Addr::new(198, 18, 0, 11));
+        cloud.update_tags(&[Entry::OwnAddress(address).tag()], &[]);
+        cloud.observed.public_addresses.push(PublicAddress {
+            id: Id::from("address"),
+            address,
+            source_nat: false,
+        });
+    }
+}
+
+/// Releases the cluster's address, and with it all its rules.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct ReleaseOwnAddress {
+    pub id: Id,
+    pub address: Ipv4Addr,
+}
+
+impl StepKind for ReleaseOwnAddress {
+    const KIND: &'static str = "release_own_address";
+    const PHASE: Phase = Phase::Destruction;
+
+    fn name(&self) -> String {
+        format!("release public address {}", self.address)
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        Some((Sign::Remove, format!("public address {}, with its rules", self.address)))
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        run.release_address(work, &self.id).await?;
+        run.update_tags(work, &[], &[TagKind::OwnAddress.key()]).await.map(|()| None)
+    }
+}
+
+impl RunContext<'_> {
+    /// Acquires one of the zone's free addresses. With `is_own`, records it as the cluster's beforehand.
+    async fn acquire_free_address(&self, work: &Work, is_own: bool) -> Result<PublicIpAddress, StepError> {
+        let command =
+            ListPublicIpAddresses::new().allocated_only(false).state("Free").zone_id(self.zone_id()?);
+        let free =
+            self.engine.client.list(&command).await?.into_iter().filter_map(|address| address.ip_address);
+        let mut free = free
+            .filter(|address| Some(*address) != self.desired.spec.network.public_address)
+            .collect::<Vec<_>>();
+        // The call of an interrupted run may still arrive. CloudStack gives others the lowest addresses first.
+        let recorded = self.observed.record().own_address();
+        free.sort_by_key(|address| (is_own != (Some(*address) == recorded), std::cmp::Reverse(*address)));
+        let problem =
+            "the zone shows no free public address; ask the cloud's administrator for more".to_owned();
+        let mut last = StepError::Conflict { what: "the public address".to_owned(), problem };
+        for address in free.into_iter().take(MAX_ATTEMPTS) {
+            if is_own {
+                self.update_tags(work, &[Entry::OwnAddress(address).tag()], &[]).await?;
+            }
+            match self.acquire_exactly(work, address).await {
+                Err(StepError::Cloud(error)) if matches!(error.code(), Some(431 | 530 | 533)) => {
+                    last = StepError::Cloud(error)
+                }
+                ended => return ended,
+            }
+        }
+        Err(last)
+    }
+}

@@ -1,0 +1,193 @@
+//! Chooses the network of a build.
+//!
+//! `image.network` decides. Without it, a build uses the cluster's tier or existing network if the build machine can reach the
+//! package sources from there. Otherwise the build gets a temporary network: a tier in the file's VPC, or an isolated network.
+
+use std::net::Ipv4Addr;
+
+use cloudstack::{
+    Client, Id,
+    resource::{
+        ListCapabilities, ListEgressFirewallRules, ListNetworkAclLists, ListNetworkOfferings, ListNetworks,
+        ListVirtualMachines, ListVpcs, Network, NetworkOffering, Protocol, Vpc,
+    },
+};
+use ipnet::Ipv4Net;
+
+use crate::{
+    cluster::{
+        Desired, Obstacle, build_services, find_only, network_offering_problem,
+        networks::{existing, tier},
+        resource_ref, unsuitable,
+    },
+    config::{BuildAccess, Spec},
+};
+
+/// Prefix length of a temporary tier. It has room for the VPC's routers and the two machines.
+const TIER_PREFIX: u8 = 28;
+
+/// Network of the build machine.
+#[derive(Clone, Debug)]
+pub(super) enum BuildNetwork {
+    /// A temporary network for this build.
+    Temporary { offering: Id, range: Ipv4Net, tier: Option<TemporaryTier> },
+    /// A network that exists and stays.
+    Existing {
+        id: Id,
+        vpc: Option<Id>,
+        /// Addresses for the two machines that no node needs; empty unless the network is the cluster's.
+        spare_addresses: Vec<Ipv4Addr>,
+    },
+}
+
+/// The place of a temporary tier.
+#[derive(Clone, Debug)]
+pub(super) struct TemporaryTier {
+    pub(super) vpc: Id,
+    /// CloudStack's list `default_allow`. The port forwarding rules have the sources, so that no ACL list can be left over.
+    pub(super) acl_list: Id,
+}
+
+/// The result of the calls, and then that of the choice.
+type Chosen = Result<Result<BuildNetwork, Obstacle>, cloudstack::Error>;
+
+/// Chooses the network. Makes one call, and up to five more for a cluster in a VPC or in an existing network.
+pub(super) async fn choose(client: &Client, spec: &Spec) -> Chosen {
+    let wanted = &spec.network;
+    if spec.image.network.is_none() && !wanted.existing && wanted.vpc.is_none() {
+        return temporary(client, spec, None).await;
+    }
+    let networks = client.list(&ListNetworks::new()).await?;
+    if let Some(name) = &spec.image.network {
+        return match named(spec, name, &networks) {
+            Ok(network) => in_existing(client, spec, network).await,
+            Err(problem) => Ok(Err(problem)),
+        };
+    }
+    let vpcs = if wanted.vpc.is_some() { client.list(&ListVpcs::new()).await? } else { Vec::new() };
+    let vpc = match wanted.vpc.as_ref().map(|name| tier::find_vpc(spec, name, &vpcs)).transpose() {
+        Ok(vpc) => vpc,
+        Err(problem) => return Ok(Err(problem)),
+    };
+    match existing::choose(spec, vpc, &networks) {
+        Ok(network) if network.vpc_id.is_none() && !lets_traffic_out(client, network).await? => {
+            let help = "add an egress rule to the network, or name another network in `image.network`";
+            let message = |problem: Obstacle| {
+                format!(
+                    "the network {} lets no traffic out, and a temporary network is not possible: {}",
+                    network.name, problem.message
+                )
+            };
+            let chosen = temporary(client, spec, None).await?;
+            Ok(chosen.map_err(|problem| Obstacle::new("network.name", message(problem)).with_help(help)))
+        }
+        Ok(network) if wanted.existing || crate::cluster::is_network_of(network, &spec.cluster.name) => {
+            in_existing(client, spec, network).await
+        }
+        Err(problem) if wanted.existing => Ok(Err(problem)),
+        _ => temporary(client, spec, vpc.map(|vpc| (vpc, networks.as_slice()))).await,
+    }
+}
+
+/// Finds the network of `image.network`.
+fn named<'a>(spec: &Spec, wanted: &str, networks: &'a [Network]) -> Result<&'a Network, Obstacle> {
+    let is_here = |it: &&Network| {
+        it.zone_id.is_empty() || resource_ref(&it.zone_id, &it.zone_name).matches(&spec.cloud.zone)
+    };
+    let names = networks.iter().filter(is_here).map(|it| resource_ref(&it.id, &it.name)).collect::<Vec<_>>();
+    let found = find_only("image.network", "network", wanted, &names)?;
+    let network = networks.iter().find(|network| network.id == found.id);
+    network.ok_or_else(|| Obstacle::new("image.network", format!("there is no network {wanted}")))
+}
+
+/// Returns true if the egress rules of an isolated network let TCP out.
+async fn lets_traffic_out(client: &Client, network: &Network) -> Result<bool, cloudstack::Error> {
+    let rules = client.list(&ListEgressFirewallRules::new().network_id(&network.id)).await?;
+    let mut rules = rules.iter().filter(|rule| matches!(rule.protocol, Protocol::All | Protocol::Tcp));
+    // Where traffic is allowed by default, a rule denies it.
+    Ok(match network.egress_default_policy == Some(true) {
+        true => rules.next().is_none(),
+        false => rules.any(|rule| {
+            let is_for_all = rule.cidr_list.iter().all(|from| *from == network.cidr || from == "0.0.0.0/0");
+            is_for_all
+                && rule.start_port.is_none_or(|first| first <= 80)
+                && rule.end_port.is_none_or(|last| last >= 443)
+        }),
+    })
+}
+
+async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen {
+    if network.vpc_id.is_some() && spec.image.access == BuildAccess::PortForwarding {
+        let rules = tier::acl_rules(client, network.acl_id.as_ref()).await?;
+        if let Some(problem) =
+            tier::check_ssh(&rules, &spec.access.allow).err().or(old_server(client, spec).await?)
+        {
+            return Ok(Err(problem));
+        }
+    }
+    // CloudStack would choose any address, and a destroyed machine keeps its address where users may not expunge.
+    let mut spare_addresses = Vec::new();
+    if (spec.network.existing || spec.network.vpc.is_some()) && network.cidr.parse() == Ok(spec.network.range)
+    {
+        let machines = client.list(&ListVirtualMachines::new().network_id(&network.id)).await?;
+        let taken = machines.iter().flat_map(|machine| &machine.nic).filter_map(|nic| nic.ip_address);
+        let mut taken = taken.chain(network.gateway).collect::<std::collections::BTreeSet<_>>();
+        spare_addresses = Desired::of(spec, None).spare_addresses(&uuid::Uuid::new_v4().to_string());
+        spare_addresses.retain(|address| taken.insert(*address));
+    }
+    Ok(Ok(BuildNetwork::Existing { id: network.id.clone(), vpc: network.vpc_id.clone(), spare_addresses }))
+}
+
+/// Returns an obstacle if the server cannot limit the build's port forwarding rules in a tier to `access.allow`.
+async fn old_server(client: &Client, spec: &Spec) -> Result<Option<Obstacle>, cloudstack::Error> {
+    let version = client.call(&ListCapabilities::new()).await?.cloudstack_version;
+    let help = "build with `image.access = \"none\"`, or name an isolated network in `image.network`";
+    Ok(tier::forwards_obstacle(&version, spec).map(|problem| problem.with_help(help)))
+}
+
+/// Chooses a temporary isolated network, or a temporary tier of a VPC beside the account's `networks`.
+async fn temporary(client: &Client, spec: &Spec, vpc: Option<(&Vpc, &[Network])>) -> Chosen {
+    let offerings = client.list(&ListNetworkOfferings::new().state("Enabled")).await?;
+    let offering = match find_offering(spec, &offerings, vpc.is_some()) {
+        Ok(offering) => offering,
+        Err(problem) => return Ok(Err(problem)),
+    };
+    let Some((vpc, networks)) = vpc else {
+        return Ok(Ok(BuildNetwork::Temporary { offering, range: spec.network.range, tier: None }));
+    };
+    if spec.image.access == BuildAccess::PortForwarding
+        && let Some(problem) = old_server(client, spec).await?
+    {
+        return Ok(Err(problem));
+    }
+    let lists = client.list(&ListNetworkAclLists::new()).await?;
+    let list = lists.into_iter().find(|list| list.name == "default_allow" && list.vpc_id.is_none());
+    // Users take their ranges from the start of the VPC's range.
+    let range = tier::free_ranges(vpc, networks, TIER_PREFIX, Some(spec.network.range)).last();
+    let lacking = if range.is_none() { "free range" } else { "ACL list default_allow" };
+    let chosen = range.zip(list).map(|(range, list)| {
+        let tier = Some(TemporaryTier { vpc: vpc.id.clone(), acl_list: list.id });
+        BuildNetwork::Temporary { offering, range, tier }
+    });
+    Ok(chosen.ok_or_else(|| {
+        let message = format!("the VPC {} has no {lacking} for the temporary tier of a build", vpc.name);
+        Obstacle::new("network.vpc", message).with_help("name an existing network or tier in `image.network`")
+    }))
+}
+
+/// Finds the offering of a temporary network. The build machine is reached through the router, which also provides its user-data.
+fn find_offering(spec: &Spec, offerings: &[NetworkOffering], is_tier: bool) -> Result<Id, Obstacle> {
+    const KEY: &str = "network.offering";
+    let wanted = &spec.network.offering;
+    let problem = |offering: &NetworkOffering| {
+        network_offering_problem(offering, build_services(spec.image.access, is_tier))
+    };
+    let reference = |offering: &NetworkOffering| resource_ref(&offering.id, &offering.name);
+    let found =
+        find_only(KEY, "network offering", wanted, &offerings.iter().map(reference).collect::<Vec<_>>())?;
+    let Some(why) = offerings.iter().find(|offering| offering.id == found.id).and_then(problem) else {
+        return Ok(found.id);
+    };
+    let suitable = offerings.iter().filter(|offering| problem(offering).is_none()).map(reference);
+    Err(unsuitable(KEY, "network offering", wanted, &why, &suitable.collect::<Vec<_>>()))
+}

@@ -1,0 +1,161 @@
+//! The cloud's side of a cluster's life in each kind of network: on devcloud, and with `make test-cloud` on any CloudStack.
+
+use std::time::Duration;
+
+use cloudstack::{Client, Credentials, Effect, Id, resource::*};
+use devcloud::ZoneConfig;
+use mesostack::cluster::{Observed, OperatorKey, RequestedChanges};
+use remote::Identity;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::{
+    account::{ALLOW, Account, Place},
+    test_cluster::{TestCluster, stock_settings},
+};
+
+/// The times after which the runs of a series are killed, in seconds.
+const KILLS: [f32; 4] = [0.7, 1.5, 3.0, 6.0];
+/// The time between a kill and the next run. The lease of a killed run lasts longer.
+const RESTART: Duration = Duration::from_secs(10);
+
+/// Kills a run several times, and then lets it end.
+async fn with_kills<T>(run: impl AsyncFn() -> T) -> T {
+    for seconds in KILLS {
+        if let Ok(ended) = timeout(Duration::from_secs_f32(seconds), Box::pin(run())).await {
+            return ended;
+        }
+        sleep(RESTART).await;
+    }
+    Box::pin(run()).await
+}
+
+/// Lists the sources that reach a public port of the cluster, as the cloud's own rules say.
+async fn sources(account: &Account, observed: &Observed, place: Place, port: u16) -> Vec<String> {
+    let (client, address) = (&account.client, &observed.public_address().expect("an address").id);
+    let lists: Vec<_> = if !place.is_tier() {
+        let rules = client.list(&ListFirewallRules::new().ip_address_id(address)).await.expect("rules");
+        rules
+            .into_iter()
+            .filter(|rule| (rule.start_port..=rule.end_port).contains(&Some(port)))
+            .map(|rule| rule.cidr_list)
+            .collect()
+    } else if [5050, 443].contains(&port) {
+        let rules = client.list(&ListLoadBalancerRules::new().public_ip_id(address)).await.expect("rules");
+        rules.into_iter().filter(|rule| rule.public_port == port).map(|rule| rule.cidr_list).collect()
+    } else if place.is_existing() {
+        let rules = client.list(&ListPortForwardingRules::new().ip_address_id(address)).await.expect("rules");
+        rules.into_iter().filter(|rule| rule.public_port == port).map(|rule| rule.cidr_list).collect()
+    } else {
+        let list = observed
+            .network
+            .as_ref()
+            .and_then(|network| network.tier.clone()?.acl_list)
+            .expect("an ACL list");
+        let rules = client.list(&ListNetworkAcls::new().acl_id(list)).await.expect("rules");
+        rules.into_iter().map(|rule| rule.cidr_list).collect()
+    };
+    let mut sources = lists.iter().flat_map(|list| list.iter().cloned()).collect::<Vec<_>>();
+    sources.sort();
+    sources
+}
+
+async fn assert_guarded(account: &Account, observed: &Observed, place: Place, operators: &[&str]) {
+    for port in [1222, 2222, 5050] {
+        assert_eq!(sources(account, observed, place, port).await, operators, "port {port}");
+    }
+    assert_eq!(sources(account, observed, place, 443).await, ["203.0.113.0/24"]);
+}
+
+async fn root_disk(client: &Client, machine: &Id) -> Id {
+    let wanted = [("virtualmachineid", machine.as_str()), ("type", "ROOT")];
+    let found = client.raw("listVolumes", Effect::Read, &wanted).await.expect("a list");
+    Id::from(found["volume"][0]["id"].as_str().expect("a root disk"))
+}
+
+/// Takes a cluster through its life in a place. Calls `passed` after each stage.
+async fn live(account: &Account, place: Place, mut passed: impl FnMut(&str)) {
+    let (file, nothing) = (|agents| account.file(place, agents), RequestedChanges::default);
+    let id = |observed: &Observed, name: &str| observed.machine(name).expect(name).reference.id.clone();
+    account.prepare(place).await;
+    let before = account.resources().await;
+    passed("the user's own resources");
+
+    let observed = with_kills(async || account.apply(&file(2), nothing()).await).await;
+    assert_guarded(account, &observed, place, &["192.0.2.0/24", "198.18.0.1/32"]).await;
+    passed("first apply, killed four times");
+    account.apply(&file(4), nothing()).await;
+    passed("growth");
+    account.apply(&file(2), RequestedChanges { prune: true, ..nothing() }).await;
+    passed("shrinking, with --prune");
+
+    let file = file(2).replace(ALLOW, "allow = ['192.0.2.0/25']");
+    let observed = account.apply(&file, nothing()).await;
+    assert_guarded(account, &observed, place, &["192.0.2.0/25"]).await;
+    passed("another access.allow");
+
+    account.run(DestroyVirtualMachine::new(id(&observed, "mesos-agent-2"))).await;
+    let observed = account.apply(&file, nothing()).await;
+    passed("a lost machine");
+    let old_disk = root_disk(&account.client, &id(&observed, "mesos-agent-1")).await;
+    let replace = ["agent-1".parse().expect("a name")].into();
+    let observed = account.apply(&file, RequestedChanges { replace, ..nothing() }).await;
+    assert_ne!(root_disk(&account.client, &id(&observed, "mesos-agent-1")).await, old_disk);
+    assert_guarded(account, &observed, place, &["192.0.2.0/25"]).await;
+    passed("a replaced or reinstalled machine");
+
+    with_kills(async || account.destroy(&file).await).await;
+    let after = account.resources().await;
+    assert_eq!(
+        before.iter().filter(|one| !after.contains(one)).collect::<Vec<_>>(),
+        [] as [&String; 0],
+        "changed or removed"
+    );
+    // The cluster's own network stays until the cloud has expunged the destroyed machines.
+    let is_left = after.iter().any(|one| one.contains("office-destroyed"));
+    let may_stay = |one: &str| is_left && (!place.is_tier() || one.starts_with("listNetwork"));
+    assert_eq!(
+        after.iter().filter(|one| !before.contains(one) && !may_stay(one)).collect::<Vec<_>>(),
+        [] as [&String; 0],
+        "left"
+    );
+    passed("destroy, killed four times");
+}
+
+async fn live_on_devcloud(config: ZoneConfig) {
+    for place in Place::ALL {
+        let zone = TestCluster::with(config.clone()).await;
+        Box::pin(live(&Account::open(zone.client(), zone.key.clone(), |_| None).await, place, |_| {})).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cluster_lives_in_each_kind_of_network_of_a_stock_account() {
+    live_on_devcloud(stock_settings()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cluster_lives_in_each_kind_of_network_where_users_may_expunge() {
+    live_on_devcloud(ZoneConfig::simulated_time()).await;
+}
+
+/// Runs in the empty account that tests/cloud/in_new_accounts.py has created.
+#[tokio::test]
+#[ignore = "needs a CloudStack: make test-cloud"]
+async fn on_the_cloud_of_the_environment() {
+    let variable = |name: &str| std::env::var(format!("CLOUDSTACK_{name}")).ok();
+    let needed = |name: &str| variable(name).unwrap_or_else(|| panic!("CLOUDSTACK_{name} is not set"));
+    let place =
+        Place::ALL.into_iter().find(|place| format!("{place:?}") == needed("PLACE")).expect("a place");
+    let credentials =
+        Credentials { api_key: needed("API_KEY").into(), secret_key: needed("SECRET_KEY").into() };
+    let client = Client::builder(needed("API_URL").parse().expect("an address"), credentials)
+        .build()
+        .expect("a client");
+    let account = Account::open(client, OperatorKey::of(&Identity::generate()), variable).await;
+    let mut since = Instant::now();
+    let passed = |stage: &str| {
+        println!("passed: {stage} ({} s)", since.elapsed().as_secs());
+        since = Instant::now();
+    };
+    Box::pin(live(&account, place, passed)).await;
+}

@@ -1,0 +1,61 @@
+//! States and limits of the cloud that stop a plan, and not the middle of a run.
+
+use std::time::Duration;
+
+use cloudstack::Effect;
+use mesostack::cluster::{Observed, plan_destruction};
+use tokio::time::Instant;
+
+use crate::test_cluster::{Request, TestCluster, file};
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_with_delete_protection_stops_each_plan_that_would_remove_it() {
+    let (cluster, present) = (TestCluster::with_expunge().await, file(1, 2));
+    cluster.apply(&present).await;
+    let (client, machine) = (cluster.client(), cluster.machine("mesos-agent-2").await);
+    let protect = [("id", machine.as_str()), ("deleteprotection", "true")];
+    client.raw("updateVirtualMachine", Effect::Write, &protect).await.expect("protected");
+    let desired = cluster.desired(&present);
+    let destruction =
+        plan_destruction(&desired, &Observed::read_existing(&client, &desired).await.expect("lists"));
+    let shrinking = cluster.plan(&client, file(1, 1)).await.0;
+    let replacement = cluster.plan(&client, Request::replacing(present.clone(), "agent-2")).await.0;
+    for plan in [destruction, shrinking, replacement] {
+        assert!(
+            plan.steps.is_empty() && plan.obstacles[0].message.ends_with("delete protection: mesos-agent-2"),
+            "{plan}"
+        );
+    }
+    cluster.apply(Request::replacing(present, "agent-1")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_data_disk_above_the_largest_custom_size_stops_the_plan() {
+    let cluster = TestCluster::new().await;
+    let obstacles = async |size| {
+        cluster.plan(&cluster.client(), format!("{}agent_data_disk = '{size}'", file(1, 1))).await.0.obstacles
+    };
+    let is_about_size = |one: &mesostack::cluster::Obstacle| {
+        one.path == "cluster.agent_data_disk" && one.message.contains("to 1024GB")
+    };
+    assert!(obstacles("2TB").await.iter().any(is_about_size));
+    assert!(!obstacles("1TB").await.iter().any(is_about_size));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_run_in_which_no_node_answers_ends_after_one_deadline() {
+    let cluster = TestCluster::new().await;
+    let present = format!("{}[deadlines]\nset_up = '20m'\nhealth = '1m'\n", file(3, 3));
+    cluster.apply(&present).await;
+    let names = ["master", "agent"]
+        .into_iter()
+        .flat_map(|role| (1..=3).map(move |number| format!("{role}-{number}")));
+    cluster.nodes.unreachable.lock().expect("no panic").extend(names);
+    let began = Instant::now();
+    cluster
+        .apply_over(cluster.client(), format!("{present}[logs]\nsyslog = 'tcp://192.0.2.1:514'\n"))
+        .await
+        .expect_err("no answer");
+    let took = began.elapsed();
+    assert!((Duration::from_secs(20 * 60)..Duration::from_secs(30 * 60)).contains(&took), "{took:?}");
+}
