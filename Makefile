@@ -4,6 +4,8 @@
 # make test-long  the same with many more repetitions, and third-party clients on machines
 # make test-real PACKAGES=DIR
 #                 applications and day-two commands with real Mesos and Marathon: docs/reference/real-programs.md
+# make test-cloud the cloud's side of a cluster's life, on the CloudStack whose keys are in the environment:
+#                 docs/reference/real-cloudstack.md
 # make check      formatting, lints and unit tests: quick, for every change
 # make bench      what the work takes in calls, time and memory: the tables of bench/README.md
 # make build      the programs, in target/debug
@@ -15,7 +17,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 # One selection of packages for everything: another one would have other features, and compile the dependencies again.
 WORKSPACE := --locked --workspace
 
-.PHONY: demo demo-down test test-long test-real check bench build package setup setup-test
+.PHONY: demo demo-down test test-long test-real test-cloud check bench build package setup setup-test
 
 demo: setup build
 	scripts/demo.sh
@@ -42,6 +44,9 @@ test-long: setup-test
 test-real: build
 	scripts/host-setup.sh real
 	tests/real/run.sh "$(PACKAGES)" $(PARTS)
+
+test-cloud: build
+	python3 -B tests/cloud/in_new_accounts.py $(PARTS)
 
 bench:
 	CARGO_PROFILE_DEV_OPT_LEVEL=2 cargo build $(WORKSPACE) --bins --example bench --example numbers

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks every script of the repository: shell with shellcheck, Lua with luacheck, and awk by parsing it.
-# The Python of the ingress and of the test of faults is checked with ruff and mypy, as pyproject.toml says.
+# The Python that pyproject.toml names is checked with ruff and mypy.
 #
 # An exception has its reason beside it: in the script, in a .shellcheckrc in the script's folder, or in .luacheckrc.
 set -euo pipefail
@@ -43,4 +43,4 @@ if [ "$failed" = 1 ]; then
     echo "scripts have problems: correct the lines above, or add an exception with its reason" >&2
     exit 1
 fi
-echo "checked ${#shell[@]} shell, ${#lua[@]} Lua and ${#awk[@]} awk files, and the Python of the ingress and of the test of faults"
+echo "checked ${#shell[@]} shell, ${#lua[@]} Lua and ${#awk[@]} awk files, and the Python of pyproject.toml"

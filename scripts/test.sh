@@ -144,5 +144,6 @@ quick) left_out "integration tests, tests on machines and third-party clients (m
 all) left_out "long repetitions, and third-party clients on machines (make test-long)" ;;
 esac
 left_out "real Mesos and Marathon (make test-real PACKAGES=DIR); these tests use stand-ins"
+left_out "a real CloudStack (make test-cloud); these tests use devcloud"
 left_out "the licenses and sources of dependencies (make package)"
 print_summary

@@ -1,0 +1,155 @@
+"""Runs the conformance suite and a cluster's life on a CloudStack: in_new_accounts.py [PART…]
+
+Each part gets an account of its own, which is deleted afterwards with everything in it.
+docs/reference/real-cloudstack.md describes the parts and the variables.
+"""
+
+import base64
+import hashlib
+import hmac
+import json
+import os
+import secrets
+import signal
+import subprocess
+import sys
+import time
+import urllib.error
+import urllib.parse
+import urllib.request
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+ROOT = Path(__file__).resolve().parents[2]
+# The parts with a cluster, and the names of their kinds of network in the test.
+PLACES = {"isolated": "Isolated", "existing-network": "ExistingNetwork", "vpc": "Vpc", "existing-tier": "ExistingTier"}
+PARTS = ["conformance", *PLACES]
+CALL_TIMEOUT = 60
+DELETION_TIMEOUT = 30 * 60
+PART_TIMEOUT = 120 * 60
+# The account types of CloudStack.
+USER, ROOT_ADMIN = 0, 1
+
+
+class CloudError(Exception):
+    """A call or a job that the server has refused."""
+
+
+@dataclass(frozen=True, repr=False)
+class Keys:
+    api_key: str
+    secret_key: str
+
+    def variables(self, role: str = "") -> dict[str, str]:
+        return {f"CLOUDSTACK_{role}API_KEY": self.api_key, f"CLOUDSTACK_{role}SECRET_KEY": self.secret_key}
+
+
+def call(keys: Keys, command: str, **parameters: str) -> dict[str, Any]:
+    named = sorted({**parameters, "command": command, "response": "json", "apikey": keys.api_key}.items())
+    form = urllib.parse.urlencode(named, safe="*", quote_via=urllib.parse.quote)
+    signature = base64.b64encode(hmac.new(keys.secret_key.encode(), form.lower().encode(), hashlib.sha1).digest())
+    body = f"{form}&signature={urllib.parse.quote(signature, safe='')}".encode()
+    try:
+        with urllib.request.urlopen(os.environ["CLOUDSTACK_API_URL"], body, CALL_TIMEOUT) as reply:
+            answer: dict[str, Any] = next(iter(json.load(reply).values()))
+            return answer
+    except urllib.error.HTTPError as error:
+        raise CloudError(f"{command}: {error.code} {error.headers.get('X-Description', error.reason)}") from None
+    except (OSError, ValueError) as error:
+        raise CloudError(f"{command}: {error}") from None
+
+
+def delete_account(admin: Keys, account: str) -> None:
+    job = call(admin, "deleteAccount", id=account)["jobid"]
+    deadline = time.monotonic() + DELETION_TIMEOUT
+    while (result := call(admin, "queryAsyncJobResult", jobid=job))["jobstatus"] == 0 and time.monotonic() < deadline:
+        time.sleep(1)
+    if result["jobstatus"] != 1:
+        raise CloudError(f"the account {account} was not deleted: {result.get('jobresult', 'its job still runs')}")
+
+
+@contextmanager
+def new_account(admin: Keys, password: str) -> Iterator[tuple[dict[str, Any], Keys]]:
+    """Creates an ordinary user's account in the administrator's domain. Yields its user and the user's keys."""
+    name = f"mesostack-test-{secrets.token_hex(4)}"
+    person = {"firstname": "mesostack", "lastname": "test", "email": "test@example.org"}
+    account = call(admin, "createAccount", accounttype=str(USER), username=name, password=password, **person)["account"]
+    try:
+        user = account["user"][0]
+        keys = call(admin, "registerUserKeys", id=user["id"])["userkeys"]
+        yield user, Keys(keys["apikey"], keys["secretkey"])
+    finally:
+        delete_account(admin, account["id"])
+
+
+def run(command: list[str], variables: dict[str, str]) -> tuple[bool, list[str]]:
+    """Runs a program and shows its output. Returns whether it has succeeded, and the lines of the output."""
+    limited = ["timeout", "--foreground", str(PART_TIMEOUT), *command]
+    with subprocess.Popen(limited, cwd=ROOT, env=os.environ | variables, stdout=subprocess.PIPE, text=True) as process:
+        lines = []
+        try:
+            for line in process.stdout or []:
+                print(line, end="", flush=True)
+                lines.append(line.rstrip())
+        except BaseException:
+            process.terminate()
+            raise
+    return process.returncode == 0, lines
+
+
+def check_conformance(admin: Keys, is_root: bool) -> tuple[bool, list[str]]:
+    password = f"Aa1-{secrets.token_hex(12)}"
+    with ExitStack() as accounts:
+        (user, keys), (_, other) = (accounts.enter_context(new_account(admin, password)) for _ in range(2))
+        variables = keys.variables() | other.variables("OTHER_") | {"CLOUDSTACK_PASSWORD": password}
+        variables |= admin.variables("ADMIN_") if is_root else {}
+        command = [str(ROOT / "target/debug/conformance")]
+        command += ["--user", user["username"]] if is_root else []
+        for name in ["zone", "offering", "template"]:
+            command += [f"--{name}={value}"] if (value := os.environ.get(f"CLOUDSTACK_{name.upper()}")) else []
+        passed, lines = run(command, variables)
+    return passed, lines[-1:]
+
+
+def check_life(admin: Keys, place: str) -> tuple[bool, list[str]]:
+    test = ["cargo", "test", "--locked", "--workspace", "--quiet", "--test", "simulated_cluster", "--"]
+    test += ["--ignored", "--exact", "--nocapture", "life::on_the_cloud_of_the_environment"]
+    with new_account(admin, f"Aa1-{secrets.token_hex(12)}") as (_, keys):
+        passed, lines = run(test, keys.variables() | {"CLOUDSTACK_PLACE": place})
+    stages = [line for line in lines if line.startswith("passed: ")]
+    return passed and bool(stages), stages
+
+
+def main(parts: list[str]) -> int:
+    missing = [name for name in ["API_URL", "API_KEY", "SECRET_KEY"] if not os.environ.get(f"CLOUDSTACK_{name}")]
+    if missing or not set(parts) <= set(PARTS):
+        print("set CLOUDSTACK_API_URL, CLOUDSTACK_API_KEY and CLOUDSTACK_SECRET_KEY to an administrator's keys", file=sys.stderr)
+        print(f"the parts are: {' '.join(PARTS)}", file=sys.stderr)
+        return 64
+    # The accounts are deleted after SIGTERM too.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    admin = Keys(os.environ["CLOUDSTACK_API_KEY"], os.environ["CLOUDSTACK_SECRET_KEY"])
+    summary, has_failed = [], False
+    try:
+        summary.append(f"CloudStack {call(admin, 'listCapabilities')['capability']['cloudstackversion']}")
+        types = {account["accounttype"] for account in call(admin, "listAccounts").get("account", [])}
+        if types <= {USER}:
+            raise CloudError("these keys cannot create the test's accounts: use those of a domain admin or of a root admin")
+        for part in parts or PARTS:
+            began = time.monotonic()
+            passed, lines = check_life(admin, PLACES[part]) if part in PLACES else check_conformance(admin, ROOT_ADMIN in types)
+            has_failed |= not passed
+            summary.append(f"{part:18} {time.monotonic() - began:5.0f} s  {'passed' if passed else 'FAILED'}")
+            summary.extend(f"    {line}" for line in lines)
+    except (CloudError, KeyboardInterrupt) as error:
+        summary.append(f"FAILED: {error or 'interrupted'}. An account whose name starts with mesostack-test- can be deleted")
+        has_failed = True
+    print("\n== summary", *summary, sep="\n")
+    return int(has_failed)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
