@@ -44,6 +44,8 @@ cd "$work"
 . "$here/faults.sh"
 # shellcheck source=tests/real/absent_nodes.sh
 . "$here/absent_nodes.sh"
+# shellcheck source=tests/real/networks.sh
+. "$here/networks.sh"
 
 finish() {
     local status=$?

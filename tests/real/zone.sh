@@ -13,11 +13,11 @@ start_zone() {
     mesostack zone up --name "$zone" --port $((8800 + number)) --public-range "198.18.$number.0/24" "$@"
 }
 
-# cloud COMMAND [NAME=VALUE…]: calls the zone's API. The values need no escapes.
+# cloud COMMAND [NAME=VALUE…]: calls the zone's API. Of the characters that need escapes, the values may have only slashes.
 cloud() {
     local keys query signature
     keys=$(mesostack zone credentials --name "$zone" --json)
-    query=$(printf '%s\n' "apikey=$(jq -r .api_key <<<"$keys")" response=json "command=$1" "${@:2}" | LC_ALL=C sort | paste -sd'&')
+    query=$(printf '%s\n' "apikey=$(jq -r .api_key <<<"$keys")" response=json "command=$1" "${@:2}" | LC_ALL=C sort | paste -sd'&' | sed 's|/|%2F|g')
     signature=$(printf %s "${query,,}" | openssl dgst -sha1 -hmac "$(jq -r .secret_key <<<"$keys")" -binary | base64)
     curl --noproxy '*' -fsS --max-time 30 --get --data "$query" --data-urlencode "signature=$signature" "$(jq -r .api_url <<<"$keys")"
 }
