@@ -48,7 +48,7 @@ use super::{
     error::Error,
     record::templates::is_simulator,
     state::{
-        AffinityGroup, Catalogue, LoadBalancerRule, Observed, RulesBeingRemoved, identity,
+        AffinityGroup, Catalogue, LoadBalancerRule, Observed, OpenPortRange, RulesBeingRemoved, identity,
         names::{find_newest, find_only, resource_ref, unsuitable},
     },
 };
@@ -76,20 +76,22 @@ impl Observed {
         let mut observed = Self::read_network_and_key_pair(client, desired).await?;
         if let Some(id) = observed.network.as_ref().map(|network| network.reference.id.clone()) {
             // In an existing network, the cluster's address is released alone, and others may have rules on it.
-            let forwards = async {
-                match observed.is_in_existing_network() {
-                    true => list_all(client, ListPortForwardingRules::new().network_id(&id)).await,
-                    false => Ok(Vec::new()),
+            let rules = async {
+                if !observed.is_in_existing_network() {
+                    return Ok((Vec::new(), Vec::new()));
                 }
+                let forwards = list_all(client, ListPortForwardingRules::new().network_id(&id));
+                try_join!(forwards, list_all(client, ListLoadBalancerRules::new().network_id(&id)))
             };
-            let (machines, addresses, mut forwards) = try_join!(
+            let (machines, addresses, (mut forwards, balancers)) = try_join!(
                 list_all(client, ListVirtualMachines::new().network_id(&id)),
                 list_all(client, observed.network_kind().list_addresses(&id)),
-                forwards,
+                rules,
             )?;
             observed.affinity_group = find_affinity_group(client, desired, &machines).await?;
             observed.add_addresses(addresses);
             observed.add_machines(machines, &mut forwards);
+            observed.separate_load_balancer_rules(&balancers);
         } else {
             // Another network of the account may have named the zone.
             let zones = list_zones_unless(client, observed.catalogue.zone.is_some());
@@ -120,15 +122,19 @@ impl Observed {
         if self.network_kind().has_own_address() {
             self.surroundings.lacks_source_nat = !addresses.iter().any(|address| address.is_source_nat);
             let own = self.record().own_address();
-            let own_tier = self.network.as_ref().filter(|_| !self.is_in_existing_network());
+            let network = self.network.as_ref().map(|network| &network.reference.id);
             let is_of_own_tier = |address: &PublicIpAddress| {
-                own_tier
-                    .is_some_and(|tier| address.associated_network_id.as_ref() == Some(&tier.reference.id))
+                !self.is_in_existing_network()
+                    && network.is_some()
+                    && address.associated_network_id.as_ref() == network
             };
-            addresses.retain(|address| {
-                own.is_some() && address.ip_address == own
-                    || !address.is_source_nat && is_of_own_tier(address)
-            });
+            // A run can be killed after it has recorded an address, and somebody else can acquire that address afterwards.
+            let is_own = |address: &PublicIpAddress| {
+                let serves_others =
+                    address.associated_network_id.as_ref().is_some_and(|other| Some(other) != network);
+                own.is_some() && address.ip_address == own && !address.is_static_nat && !serves_others
+            };
+            addresses.retain(|address| is_own(address) || !address.is_source_nat && is_of_own_tier(address));
         }
         self.public_addresses = addresses.into_iter().filter_map(convert::address).collect();
     }
@@ -224,8 +230,10 @@ impl Observed {
         id: &Id,
         balancers: Vec<resource::LoadBalancerRule>,
     ) -> Result<(), Error> {
-        let balancers = balancers.into_iter().filter(|rule| rule.network_id == *id);
-        let balancers = future::try_join_all(balancers.map(|rule| load_balancer_rule(client, desired, rule)));
+        let listed = balancers.into_iter().filter(|rule| rule.network_id == *id).collect::<Vec<_>>();
+        let balancers = future::try_join_all(
+            listed.iter().cloned().map(|rule| load_balancer_rule(client, desired, rule)),
+        );
         let forwards = desired.machines.iter().filter(|machine| machine.node.ssh_port.is_some()).count();
         let (on_network, forwarded) =
             (ListVirtualMachines::new().network_id(id), ListPortForwardingRules::new().network_id(id));
@@ -249,7 +257,7 @@ impl Observed {
         self.egress_rules = egress.unwrap_or_default();
         if self.is_in_existing_network() {
             firewall.retain(|rule| rule.is_for(ours.as_ref()));
-            self.load_balancer_rules.retain(|rule| Some(&rule.address) == ours.as_ref());
+            self.separate_load_balancer_rules(&listed);
             if has_egress_rules {
                 self.separate_egress_rules();
             }
@@ -263,6 +271,12 @@ impl Observed {
             port_forwarding_rules: going_forwards.into_iter().map(convert::port_forwarding_rule).collect(),
         };
         self.firewall_rules = firewall.into_iter().map(|rule| rule.for_address(ours.as_ref())).collect();
+        // A firewall rule that opens only ports of the user's rules is the user's too.
+        let is_taken = |open: &OpenPortRange| {
+            self.surroundings.taken_ports.range(open.first..=open.last).next().is_some()
+                && !desired.open_ports.iter().any(|wanted| wanted.overlaps(open))
+        };
+        self.firewall_rules.retain(|rule| !rule.open_ports.as_ref().is_some_and(is_taken));
         self.port_forwarding_rules = forwards.into_iter().map(convert::port_forwarding_rule).collect();
         Ok(())
     }

@@ -285,8 +285,9 @@ fn tag_and_key_steps(
         .collect::<BTreeSet<_>>();
     let (set, drop) = (Vec::from_iter(set), Vec::from_iter(drop));
     let tags = (!set.is_empty() || !host_keys.is_empty() || !drop.is_empty()).then(|| {
-        // The host key tag is needed as long as the old machine exists.
-        let replaced = machines.replaced.keys().filter_map(|name| discarded.get(*name));
+        // The host key tag is needed as long as the old machine exists. In an existing network, it also says whose machine that is.
+        let failed = machines.failed.keys().filter(|_| observed.is_in_existing_network());
+        let replaced = machines.replaced.keys().chain(failed).filter_map(|name| discarded.get(*name));
         let after = before.network.iter().chain(replaced).copied().collect::<Vec<_>>();
         plan.add(WriteTags { set, host_keys, drop }, after, [])
     });

@@ -87,7 +87,14 @@ impl Export {
         let masters = output.masters.iter().map(|endpoint| node(endpoint, true));
         let nodes = masters.chain(output.agents.iter().map(|endpoint| node(endpoint, false))).collect();
         let mut resources = Vec::new();
-        if let Some(network) = &observed.network {
+        resources.extend(
+            observed
+                .acl_lists
+                .iter()
+                .take(1)
+                .map(|list| ("cloudstack_network_acl", desired.cluster().to_owned(), list.clone())),
+        );
+        if let Some(network) = observed.network.as_ref().filter(|_| !observed.is_in_existing_network()) {
             resources.push((
                 "cloudstack_network",
                 network.reference.name.clone(),

@@ -150,9 +150,12 @@ async fn a_second_cluster_and_a_rule_of_others_at_the_clusters_address_are_refus
                 .open_firewall(false),
         )
         .await;
+    account.run(CreateLoadBalancerRule::new("shop", address, 98_u16, 80_u16, Algorithm::RoundRobin)).await;
+    let before = account.resources().await;
     account.apply(&file, RequestedChanges { prune: true, ..RequestedChanges::default() }).await;
+    assert_eq!(account.resources().await, before);
     let (plan, ..) = account.plan_destruction(&file).await;
-    assert_has(&plan.obstacles[0].message, &["99 → neighbour"]);
+    assert_has(&plan.obstacles[0].message, &["98 → load balancer rule shop, 99 → neighbour"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -235,4 +238,34 @@ async fn runs_that_are_killed_at_any_time_leave_no_address_and_no_acl_list() {
             assert_eq!(account.resources().await, before, "{place:?}, killed after {polls} polls");
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_recorded_address_that_serves_another_tier_is_not_the_clusters() {
+    let (_zone, account) = prepared(ZoneConfig::simulated_time(), Place::ExistingTier).await;
+    let file = account.file(Place::Vpc, 0).replace("'office'", "'mesos'").replace(RANGE, "10.9.2.0/24");
+    let own = account
+        .apply(&file, RequestedChanges::default())
+        .await
+        .public_address()
+        .cloned()
+        .expect("an address");
+    // A run that was killed before it acquired the address leaves the same tag.
+    account.run(DisassociateIpAddress::new(own.id)).await;
+    let neighbour =
+        account.client.list(&ListVirtualMachines::new().name("neighbour")).await.expect("a list").remove(0);
+    let vpc = account.client.list(&ListVpcs::new()).await.expect("a list").remove(0).id;
+    let theirs = account.run(AssociateIpAddress::new().vpc_id(vpc).ip_address(own.address)).await.id;
+    let rule = CreatePortForwardingRule::new(&theirs, Protocol::Tcp, 99_u16, &neighbour.id, 22_u16);
+    account.run(rule.network_id(&neighbour.nic[0].network_id)).await;
+    account.destroy(&file).await;
+    assert_eq!(
+        account
+            .client
+            .list(&ListPortForwardingRules::new().ip_address_id(theirs))
+            .await
+            .expect("a list")
+            .len(),
+        1
+    );
 }

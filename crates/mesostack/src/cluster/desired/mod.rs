@@ -76,6 +76,12 @@ impl WantedLoadBalancerRule {
         self.name != Self::INGRESS
     }
 
+    /// Returns true if a cluster's rule for this port has this name.
+    pub(in crate::cluster) fn is_name(name: &str, port: u16) -> bool {
+        [("mesos", config::MESOS_PORT), ("marathon", config::MARATHON_PORT)].contains(&(name, port))
+            || name == format!("{}-{port}", Self::INGRESS)
+    }
+
     /// Returns the name, with the port if several rules share it.
     pub(crate) fn name_in_cloud(self) -> String {
         match self.name {

@@ -4,12 +4,13 @@
 
 use cloudstack::{
     Id,
-    resource::{Network, PortForwardingRule, VirtualMachine, Vpc},
+    resource::{LoadBalancerRule, Network, PortForwardingRule, VirtualMachine, Vpc},
 };
 
 use super::suitable::network_problem;
 use crate::{
     cluster::{
+        desired::WantedLoadBalancerRule,
         record::{self, Record},
         state::{
             Observed, Obstacle, identity,
@@ -93,6 +94,19 @@ impl Observed {
             }
             is_on_ours
         });
+    }
+
+    /// Takes the load balancer rules of others out: those of other addresses, and those whose names mesostack does not give.
+    pub(in crate::cluster) fn separate_load_balancer_rules(&mut self, listed: &[LoadBalancerRule]) {
+        let address = self.public_address().map(|address| address.id.clone());
+        let others = listed.iter().filter(|rule| {
+            Some(&rule.public_ip_id) == address.as_ref()
+                && !WantedLoadBalancerRule::is_name(&rule.name, rule.public_port)
+        });
+        let taken = &mut self.surroundings.taken_ports;
+        taken.extend(others.map(|rule| (rule.public_port, format!("load balancer rule {}", rule.name))));
+        self.load_balancer_rules
+            .retain(|rule| Some(&rule.address) == address.as_ref() && !taken.contains_key(&rule.public_port));
     }
 
     /// Takes the egress rules out, which are the user's. Adds a remark if they do not let all traffic out.

@@ -120,12 +120,11 @@ pub(super) fn check_taken(
     obstacles.extend(taken_ports(observed, is_needed));
 }
 
-/// Reports the rules on these ports of the cluster's address that lead to machines of others.
+/// Reports the rules on these ports of the cluster's address that others have created.
 pub(super) fn taken_ports(observed: &Observed, is_needed: impl Fn(&u16) -> bool) -> Option<Obstacle> {
     let taken = observed.surroundings.taken_ports.iter().filter(|(port, _)| is_needed(port));
     let rules = join_first_few(taken.map(|(port, machine)| format!("{port} → {machine}")));
-    let message =
-        format!("the cluster's public address has port forwarding rules to other machines: {rules}");
+    let message = format!("the cluster's public address has rules that are not the cluster's: {rules}");
     (!rules.is_empty())
         .then(|| Obstacle::new("network.name", message).with_help("move these rules to another address"))
 }

@@ -321,7 +321,7 @@ pub(super) fn port_forwarding_steps(
 ) -> BTreeMap<String, usize> {
     let (sources, mut steps) = (observed.network_kind().guard().forward_sources(desired), BTreeMap::new());
     let included = desired.machines.iter().filter(|wanted| desired.changes.include(&wanted.node));
-    for wanted in included.filter(|wanted| !blocked.contains(&wanted.host_name)) {
+    for wanted in included {
         let Some(public_port) = wanted.node.ssh_port else { continue };
         let deploy = deployed.get(&wanted.host_name).copied();
         let existing = port_forwarding_rule_at(observed, public_port);
@@ -330,6 +330,12 @@ pub(super) fn port_forwarding_steps(
             false => has_other_sources(desired, &forward.sources, sources.as_deref())
                 .then_some((forward, "its sources are not those of access.allow")),
         });
+        // `access.allow` holds for a blocked node too.
+        if blocked.contains(&wanted.host_name)
+            && stale.is_none_or(|(forward, _)| is_stale(observed, wanted, forward))
+        {
+            continue;
+        }
         // The old machine's rule is removed with it. The step finds the rule of a reinstalled machine.
         if deploy.is_none() && existing.is_some() && stale.is_none() {
             continue;

@@ -22,7 +22,7 @@ pub struct Surroundings {
     pub taken_addresses: BTreeMap<Ipv4Addr, String>,
     /// The names of the machines of others in the network, in lower case.
     pub machine_names: BTreeSet<String>,
-    /// The public ports of the cluster's address that lead to machines of others, each with the name of its machine.
+    /// The public ports of the cluster's address on which others have rules, each with the rule's machine or name.
     pub taken_ports: BTreeMap<u16, String>,
     /// The reasons why the cluster cannot be there.
     pub problems: Vec<Obstacle>,

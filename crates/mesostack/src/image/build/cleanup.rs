@@ -49,7 +49,7 @@ impl Build<'_> {
         // Before the machine is destroyed: its description records which ports were opened.
         if let Some(entrance) = site.ports_to_close() {
             let (build, first_port) = (&self.options.build, entrance.first_port);
-            leftover::close_ports(client, build, entrance.address, first_port, deadline).await?;
+            leftover::close_ports(client, (build, None), entrance.address, first_port, deadline).await?;
         }
         let tried_on = leftover::destroy_machine(client, &finished.test_machine, deadline).await?;
         if site.is_temporary {

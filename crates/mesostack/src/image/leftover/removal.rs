@@ -11,6 +11,7 @@ use cloudstack::{
     },
 };
 use futures::future::{join, join_all};
+use jiff::{SignedDuration, Timestamp};
 use tokio::time::{Instant, sleep};
 
 use super::{Kind, LeftoverResource, Leftovers, find};
@@ -21,6 +22,8 @@ use crate::image::{
 
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+/// Longest time from the creation of a build's first resource until the build acquires its address in a VPC.
+const ACQUISITION_TIME: SignedDuration = SignedDuration::from_mins(5);
 
 /// Result of removing a build's resources.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,7 +84,7 @@ pub async fn remove(
             Ok(all) => match all.into_iter().find(|left| left.build == *build) {
                 None => {
                     still_there.clear();
-                    match close_all_ports(client, build, &ports, deadline).await {
+                    match close_all_ports(client, (build, None), &ports, deadline).await {
                         Ok(()) if seen_empty => return Ok(RemovalOutcome::Complete),
                         Ok(()) => seen_empty = true,
                         Err(error) => reason = error.to_string(),
@@ -129,7 +132,7 @@ async fn remove_once(
     deadline: Instant,
 ) -> Result<Vec<LeftoverResource>, cloudstack::Error> {
     let of = |kind: Kind| left.things.iter().filter(move |thing| thing.kind == kind);
-    close_all_ports(client, &left.build, ports, deadline).await?;
+    close_all_ports(client, (&left.build, left.since), ports, deadline).await?;
     let destroyed =
         join_all(of(Kind::Machine).map(|machine| destroy_machine(client, &machine.id, deadline))).await;
     // All machines are tried before the first failure is returned.
@@ -195,7 +198,7 @@ async fn delete_template(client: &Client, template: &Id, deadline: Instant) -> R
 
 async fn close_all_ports(
     client: &Client,
-    build: &BuildId,
+    build: (&BuildId, Option<Timestamp>),
     ports: &BTreeSet<(Ipv4Addr, u16)>,
     deadline: Instant,
 ) -> Result<(), cloudstack::Error> {
@@ -212,10 +215,11 @@ async fn close_all_ports(
 /// A build creates the port forwarding rule before it opens the ports. If the ports lead to another machine,
 /// they do not belong to the build and stay.
 ///
-/// An address of a VPC was acquired for the build. It is released, unless it serves something else by now.
+/// An address of a VPC was acquired for the build, and is released unless it serves something else. Without a rule of the build, the
+/// address counts only if it was acquired right after the build `began`: a killed build may never have acquired it.
 pub(in crate::image) async fn close_ports(
     client: &Client,
-    build: &BuildId,
+    (build, began): (&BuildId, Option<Timestamp>),
     address: Ipv4Addr,
     first_port: u16,
     deadline: Instant,
@@ -225,7 +229,11 @@ pub(in crate::image) async fn close_ports(
         let is_of_build = |forward: &PortForwardingRule| {
             BuildId::from_name(&forward.virtual_machine_name).as_ref() == Some(build)
         };
-        let is_own = address.vpc_id.is_some()
+        let is_in_time = address.allocated.zip(began).is_some_and(|(allocated, began)| {
+            (SignedDuration::ZERO..=ACQUISITION_TIME).contains(&allocated.duration_since(began))
+        });
+        let is_own = (is_in_time || !forwards.is_empty())
+            && address.vpc_id.is_some()
             && !address.is_source_nat
             && !address.is_static_nat
             && forwards.iter().all(is_of_build);

@@ -134,7 +134,10 @@ impl RunContext<'_> {
     ) -> Result<PublicIpAddress, StepError> {
         let (engine, network) = (&self.engine, self.network_id()?);
         let find = async || {
-            Ok(self.addresses(&network).await?.into_iter().find(|own| own.ip_address == Some(address)))
+            Ok(self.addresses(&network).await?.into_iter().find(|own| {
+                own.ip_address == Some(address)
+                    && own.associated_network_id.as_ref().is_none_or(|id| *id == network)
+            }))
         };
         let command = self.network_kind().acquire_address(&network).ip_address(address);
         let acquire = async || engine.run_network_job(&command).await;

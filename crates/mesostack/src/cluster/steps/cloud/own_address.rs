@@ -109,9 +109,15 @@ impl RunContext<'_> {
         let mut free = free
             .filter(|address| Some(*address) != self.desired.spec.network.public_address)
             .collect::<Vec<_>>();
-        // The call of an interrupted run may still arrive. CloudStack gives others the lowest addresses first.
+        // Each cluster starts at another address. The call of an interrupted run may still arrive, so its address comes first.
+        let start = self
+            .desired
+            .cluster()
+            .bytes()
+            .fold(0, |sum, byte| (sum * 31 + usize::from(byte)) % free.len().max(1));
+        free.rotate_left(start);
         let recorded = self.observed.record().own_address();
-        free.sort_by_key(|address| (is_own != (Some(*address) == recorded), std::cmp::Reverse(*address)));
+        free.sort_by_key(|address| is_own != (Some(*address) == recorded));
         let problem =
             "the zone shows no free public address; ask the cloud's administrator for more".to_owned();
         let mut last = StepError::Conflict { what: "the public address".to_owned(), problem };
