@@ -320,9 +320,12 @@ impl Error {
     }
 
     /// Returns true when another resource still uses this one (536; 431 for a template that virtual machines use).
+    ///
+    /// Versions up to 4.22 use another error text for a template than later ones.
     #[must_use]
     pub fn is_in_use(&self) -> bool {
-        self.code() == Some(536) || (self.code() == Some(431) && self.text_contains(&["instances using it"]))
+        self.code() == Some(536)
+            || (self.code() == Some(431) && self.text_contains(&["instances using it", "are using it"]))
     }
 
     /// Returns true when a read may succeed later: the connection failed or broke, there were too many calls (429),

@@ -75,11 +75,13 @@ async fn refusals_are_classified_by_code_and_text() {
     }
     assert!(!refused(530, "Failed to expunge the machine").await.is_expunge_refused());
     assert!(!refused(531, "no").await.is_expunge_refused());
-    assert!(
-        refused(431, "Unable to delete template [t] because there are [1] VM instances using it.")
-            .await
-            .is_in_use()
-    );
+    for text in [
+        "Unable to delete template [t] because there are [1] VM instances using it.",
+        "Unable to delete template: Template {} because VM instances: [VM instance {}] are using it.",
+    ] {
+        assert!(refused(431, text).await.is_in_use(), "{text}");
+    }
+    assert!(!refused(530, "Failed to assign load balancer rule").await.is_conflict());
     assert!(!refused(431, "Not all specified keypairs exist").await.is_conflict());
     for code in [401, 431, 530, 537] {
         assert!(!refused(code, "x").await.is_outcome_unknown(), "a refusal of the API is an outcome");
