@@ -1,5 +1,5 @@
 //! Deletes what the suite has created: by the recorded ids, and by the name prefix after a killed run. Addresses and
-//! rules are deleted with their network.
+//! rules are deleted with their network, and ACL lists with their VPC.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -21,6 +21,7 @@ pub(crate) enum ResourceKind {
     Template,
     Volume,
     Network,
+    Vpc,
     NetworkOffering,
     AffinityGroup,
     KeyPair,
@@ -47,12 +48,13 @@ pub(crate) struct Remover {
 }
 
 impl ResourceKind {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
         Self::VirtualMachine,
         Self::Snapshot,
         Self::Template,
         Self::Volume,
         Self::Network,
+        Self::Vpc,
         Self::NetworkOffering,
         Self::AffinityGroup,
         Self::KeyPair,
@@ -66,6 +68,7 @@ impl ResourceKind {
             Self::Template => ("listTemplates", "template", Some(("templatefilter", "self"))),
             Self::Volume => ("listVolumes", "volume", Some(("type", "DATADISK"))),
             Self::Network => ("listNetworks", "network", None),
+            Self::Vpc => ("listVPCs", "vpc", None),
             Self::NetworkOffering => ("listNetworkOfferings", "networkoffering", None),
             Self::AffinityGroup => ("listAffinityGroups", "affinitygroup", None),
             Self::KeyPair => ("listSSHKeyPairs", "sshkeypair", None),
@@ -79,6 +82,7 @@ impl ResourceKind {
             Self::Template => "template",
             Self::Volume => "volume",
             Self::Network => "network",
+            Self::Vpc => "VPC",
             Self::NetworkOffering => "network offering",
             Self::AffinityGroup => "affinity group",
             Self::KeyPair => "key pair",
@@ -161,6 +165,7 @@ impl Remover {
             ResourceKind::Network => {
                 self.ignore_missing(self.caller.run("deleteNetwork", &[("id", id)]).await)
             }
+            ResourceKind::Vpc => self.ignore_missing(self.caller.run("deleteVPC", &[("id", id)]).await),
             ResourceKind::NetworkOffering => match &self.admin {
                 Some(admin) => self.ignore_missing(admin.call("deleteNetworkOffering", &[("id", id)]).await),
                 None => Ok(()),
@@ -195,6 +200,7 @@ impl Remover {
             Err(Finding::Differs { actual, .. })
                 if actual.contains("entity does not exist")
                     || actual.contains("does not exist for account")
+                    || actual.contains("doesn't exist")
                     || actual.contains("unable to find") =>
             {
                 Ok(())

@@ -5,6 +5,7 @@
 //! Repeated calls do no harm, and a restart works like a first start. There are two drivers: `machines`
 //! (systemd-nspawn, QEMU, nftables, dnsmasq, HAProxy) and `simulator` (records only).
 
+mod acl;
 mod checked_text;
 mod tuning;
 
@@ -17,6 +18,7 @@ use ipnet::Ipv4Net;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+pub use self::acl::{Acl, AclRule};
 pub use self::checked_text::{CookieName, HostName, InvalidText, MacAddress, NetworkDomain};
 pub use self::tuning::{Capacity, Latencies};
 
@@ -92,6 +94,9 @@ pub struct Network {
     pub egress_default: EgressDefault,
     /// Exceptions from `egress_default`.
     pub egress: Vec<EgressRule>,
+    /// Rules of a tier of a VPC. A tier ignores `ingress`: its public addresses have no firewall.
+    #[serde(default)]
+    pub acl: Option<Acl>,
     /// Port forwarding rules.
     pub forwards: Vec<PortForwardingRule>,
     /// Static NAT: public address, guest address.

@@ -37,6 +37,12 @@ pub(crate) struct Differences {
     pub(crate) host_name_scopes: bool,
     /// True if a restore takes `rootdisksize`, and makes a disk at least as large as its template.
     pub(crate) restore_resizes: bool,
+    /// True if a port forwarding rule takes a `cidrlist`. Releases before 4.19.2 and 4.20.1 refuse the parameter.
+    pub(crate) forwards_have_sources: bool,
+    /// True if `updateLoadBalancerRule` takes a `cidrlist` instead of ignoring it.
+    pub(crate) updates_balancer_sources: bool,
+    /// True if the stock offering for tiers lets a public address have several purposes.
+    pub(crate) tiers_conserve: bool,
 }
 
 impl CloudStackVersion {
@@ -60,6 +66,9 @@ impl CloudStackVersion {
                 finds_networks_by_name: false,
                 host_name_scopes: false,
                 restore_resizes: false,
+                forwards_have_sources: false,
+                updates_balancer_sources: false,
+                tiers_conserve: false,
             },
             Self::V4_20 => &Differences {
                 name: "4.20",
@@ -69,6 +78,9 @@ impl CloudStackVersion {
                 finds_networks_by_name: false,
                 host_name_scopes: false,
                 restore_resizes: true,
+                forwards_have_sources: false,
+                updates_balancer_sources: false,
+                tiers_conserve: false,
             },
             Self::V4_22 => &Differences {
                 name: "4.22",
@@ -78,6 +90,9 @@ impl CloudStackVersion {
                 finds_networks_by_name: true,
                 host_name_scopes: true,
                 restore_resizes: true,
+                forwards_have_sources: true,
+                updates_balancer_sources: true,
+                tiers_conserve: true,
             },
         }
     }

@@ -54,14 +54,22 @@ async fn event_descriptions(fixture: &Fixture) -> Verdict {
     let named = fixture.user.list_one("listVirtualMachines", "virtualmachine", &[("id", machine)]).await?;
     let filter = [("type", "VM.STOP"), ("page", "1"), ("pagesize", "20")];
     let events = fixture.user.list("listEvents", "event", &filter).await?;
+    // The words of 4.22 and of 4.23.
     for (state, words) in [
-        ("Scheduled", "Stopping User Instance with ID: "),
-        ("Started", "Stopping Vm. Instance ID: "),
-        ("Completed", "Successfully completed stopping Vm. Instance ID: "),
+        ("Scheduled", ["stopping user vm: ", "Stopping User Instance with ID: "]),
+        ("Started", ["Stopping Vm. Vm Id: ", "Stopping Vm. Instance ID: "]),
+        (
+            "Completed",
+            [
+                "Successfully completed stopping Vm. Vm Id: ",
+                "Successfully completed stopping Vm. Instance ID: ",
+            ],
+        ),
     ] {
-        let words = format!("{words}{machine}");
-        let found = events.iter().find(|event| event["state"] == state && event["description"] == *words);
-        let found = found.ok_or_else(|| differs(format!("{state}: {words:?}"), shown(&events)))?;
+        let words = words.map(|words| format!("{words}{machine}"));
+        let described = |event: &serde_json::Value| words.iter().any(|words| event["description"] == **words);
+        let found = events.iter().find(|event| event["state"] == state && described(event));
+        let found = found.ok_or_else(|| differs(format!("{state}: one of {words:?}"), shown(&events)))?;
         is(found, "resourcetype", "VirtualMachine")?;
         is(found, "resourceid", machine.as_str())?;
         is(found, "resourcename", text(&named, "name")?)?;

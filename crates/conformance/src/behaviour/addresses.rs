@@ -74,7 +74,8 @@ async fn source_nat_not_released(fixture: &Fixture) -> Verdict {
     let implemented = fixture.implemented_network().await?;
     let filter = [("associatednetworkid", implemented.network.as_str()), ("issourcenat", "true")];
     let address = fixture.user.list_one("listPublicIpAddresses", "publicipaddress", &filter).await?;
-    let wanted = "IP address is used for source nat purposes and can not be disassociated.";
+    // 4.22 begins the text with `ip`, and 4.23 with `IP`.
+    let wanted = " address is used for source nat purposes and can not be disassociated.";
     fixture.user.fails("disassociateIpAddress", &[("id", text(&address, "id")?)], 530, wanted).await.map(drop)
 }
 

@@ -243,7 +243,8 @@ async fn network_ambiguous(fixture: &Fixture) -> Verdict {
     // The account needs at least two networks.
     fixture.allocated_network().await?;
     fixture.create_network(&[], Lifetime::Behaviour).await?;
-    let wanted = refusal(431, 4350, "More than 1 default Isolated networks are found for Account");
+    // 4.22 continues with `account`, and 4.23 with `Account`.
+    let wanted = refusal(431, 4350, "More than 1 default Isolated networks are found for ");
     expect_refusal(fixture, &[], "networkids", wanted).await.map(drop)
 }
 

@@ -13,7 +13,7 @@ behaviours! { "load-balancers":
         Recorded("createLoadBalancerRule; listLoadBalancerRules, before assign"), ["createLoadBalancerRule"];
     members "Members are listed like virtual machines; without members the list is empty",
         Recorded("listLoadBalancerRuleInstances; empty; after removal"), ["assignToLoadBalancerRule", "removeFromLoadBalancerRule"];
-    member_assigned_twice "A virtual machine cannot be assigned twice: the job fails with the reason",
+    member_assigned_twice "A virtual machine cannot be assigned twice: the job fails, before 4.23 without a reason",
         Recorded("error: assignToLoadBalancerRule, again"), ["assignToLoadBalancerRule"];
     member_addresses "Members are listed with their addresses if `lbvmips` is set",
         Recorded("listLoadBalancerRuleInstances, lbvmips"), ["listLoadBalancerRuleInstances"];
@@ -115,10 +115,10 @@ async fn member_assigned_twice(fixture: &Fixture) -> Verdict {
     let rule = create_rule(fixture, "3003").await?;
     assign(fixture, &rule).await?;
     let again = [("id", text(&rule, "id")?), ("virtualmachineids", allocated.machine.as_str())];
-    let wanted = "is already mapped to load balancer.";
+    let wanted = "Failed to assign load balancer rule";
     let message = fixture.user.fails("assignToLoadBalancerRule", &again, 530, wanted).await?;
-    let begins = "Failed to assign load balancer rule due to: VM ";
-    ensure(message.starts_with(begins), begins, message)?;
+    let right = message == wanted || message.ends_with("is already mapped to load balancer.");
+    ensure(right, "no reason, or that the virtual machine is already mapped", message)?;
     delete_rule(fixture, &rule).await
 }
 

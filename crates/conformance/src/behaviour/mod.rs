@@ -14,6 +14,7 @@ mod rules;
 mod sessions;
 mod storage;
 mod virtual_machines;
+mod vpcs;
 
 pub use self::definition::{Behaviour, Source};
 
@@ -28,6 +29,7 @@ pub fn all() -> impl Iterator<Item = &'static Behaviour> {
         addresses::BEHAVIOURS,
         rules::BEHAVIOURS,
         load_balancers::BEHAVIOURS,
+        vpcs::BEHAVIOURS,
         deployments::BEHAVIOURS,
         virtual_machines::BEHAVIOURS,
         keys_groups_tags::BEHAVIOURS,

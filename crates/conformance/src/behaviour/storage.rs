@@ -20,7 +20,7 @@ behaviours! { "storage":
         Recorded("createTemplate, duplicate name"), ["createTemplate", "listVolumes"];
     template_deployed "A virtual machine can be deployed from the user's own template",
         Recorded("deployVirtualMachine, own template"), ["createTemplate", "listVolumes"];
-    template_in_use "A template in use can be deleted only with `forced`: otherwise the job fails and says how many use it",
+    template_in_use "A template in use can be deleted only with `forced`: otherwise the job fails and says that virtual machines use it",
         Recorded("error: deleteTemplate, in use; deleteTemplate, forced"), ["createTemplate", "deleteTemplate"];
     template_deleted "A deleted template is no longer listed",
         Recorded("deleteTemplate; listTemplates, after delete"), ["createTemplate", "deleteTemplate"];
@@ -156,8 +156,10 @@ async fn template_in_use(fixture: &Fixture) -> Verdict {
     parameters.extend([("templateid", id), ("startvm", "false")]);
     let started = fixture.start_deployment(&name, &parameters).await?;
     fixture.user.wait_for_job(&started.job_id).await?;
-    let wanted = "because there are [1] VM instances using it.";
-    fixture.user.fails("deleteTemplate", &[("id", id)], 431, wanted).await?;
+    let message = fixture.user.fails("deleteTemplate", &[("id", id)], 431, "Unable to delete ").await?;
+    // The ends of the texts of 4.22 and of 4.23.
+    let ends = ["] are using it.", "because there are [1] VM instances using it."];
+    ensure(ends.iter().any(|end| message.ends_with(end)), format!("one of the ends {ends:?}"), message)?;
     is(&fixture.user.run("deleteTemplate", &[("id", id), ("forced", "true")]).await?, "success", true)
 }
 

@@ -371,6 +371,7 @@ pub(super) fn resource_counts(
         ("template", Resource::Templates),
         ("project", Resource::Projects),
         ("network", Resource::Networks),
+        ("vpc", Resource::Vpcs),
         ("cpu", Resource::Processors),
         ("memory", Resource::Memory),
         ("primarystorage", Resource::PrimaryStorage),
@@ -379,14 +380,9 @@ pub(super) fn resource_counts(
         let used = accounts.iter().map(|account| view.usage(*account, resource)).sum();
         count(prefix, used, limit(resource.number()));
     }
-    for (prefix, number) in [
-        ("vpc", 7),
-        ("backup", 12),
-        ("backupstorage", 13),
-        ("bucket", 14),
-        ("objectstorage", 15),
-        ("gpu", 16),
-    ] {
+    for (prefix, number) in
+        [("backup", 12), ("backupstorage", 13), ("bucket", 14), ("objectstorage", 15), ("gpu", 16)]
+    {
         count(prefix, 0, limit(number));
     }
     counts

@@ -180,6 +180,7 @@ impl Command {
             "resetSSHKeyForVirtualMachine" => "resetSSHKeyforvirtualmachineresponse".to_owned(),
             "createLBStickinessPolicy" => "createLBStickinessPolicy".to_owned(),
             "deleteLBStickinessPolicy" => "deleteLBstickinessrruleresponse".to_owned(),
+            "updateNetworkACLItem" => "createnetworkaclresponse".to_owned(),
             "addIpToNic" => "addiptovmnicresponse".to_owned(),
             "listIsoPermissions" => "listtemplatepermissionsresponse".to_owned(),
             name => format!("{}response", name.to_lowercase()),

@@ -60,6 +60,13 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let id = call.arguments.required_id("networkid")?;
     let network =
         call.model.networks.get(id).ok_or_else(|| ApiError::invalid("Unable to find network by id"))?;
+    if network.vpc.is_some() {
+        return Err(ApiError::invalid(format!(
+            "Unable to create firewall rule for the network id=[{}] as firewall egress rule can be created only for non \
+             VPC networks.",
+            network.number
+        )));
+    }
     let guests = network.range;
     let matcher = matcher(call.arguments)?;
     let sources = parse_ranges(call.arguments, "cidrlist")?.unwrap_or_else(|| vec![guests]);

@@ -7,10 +7,6 @@ use super::{Call, Command, CommonParameters, Entity, Listing, Parameter};
 use crate::error::ApiError;
 
 pub(super) const COMMANDS: &[Command] = &[
-    Command::list("listVPCs", "Lists VPCs; this zone has none", &[Parameter::text("name")], |call| {
-        answer_empty(call, "vpc")
-    })
-    .with_response(&NO_FIELDS),
     Command::list(
         "listAutoScaleVmGroups",
         "Lists autoscale groups; this zone has none",
@@ -45,48 +41,6 @@ pub(super) const COMMANDS: &[Command] = &[
     )
     .with_response(&NO_FIELDS),
     Command::list(
-        "listNetworkACLs",
-        "Lists rules of network ACLs; this zone has none",
-        &[
-            Parameter::id("id", Entity::Nothing),
-            Parameter::id("aclid", Entity::Nothing),
-            Parameter::id("networkid", Entity::Network),
-            Parameter::text("traffictype"),
-            Parameter::text("protocol"),
-            Parameter::text("action"),
-        ],
-        |call| answer_empty(call, "networkacl"),
-    )
-    .with_response(&NO_FIELDS),
-    Command::list(
-        "listNetworkACLLists",
-        "Lists network ACLs; this zone has none",
-        &[
-            Parameter::id("id", Entity::Nothing),
-            Parameter::text("name"),
-            Parameter::id("networkid", Entity::Network),
-            Parameter::id("vpcid", Entity::Nothing),
-        ],
-        |call| answer_empty(call, "networkacllist"),
-    )
-    .with_response(&NO_FIELDS)
-    .with_common_parameters(CommonParameters::AccountOrProject),
-    Command::list(
-        "listVPCOfferings",
-        "Lists VPC offerings; this zone has none",
-        &[
-            Parameter::id("id", Entity::Nothing),
-            Parameter::text("name"),
-            Parameter::text("displaytext"),
-            Parameter::text("state"),
-            Parameter::boolean("isdefault"),
-            Parameter::id("zoneid", Entity::Zone),
-        ],
-        |call| answer_empty(call, "vpcoffering"),
-    )
-    .with_response(&NO_FIELDS)
-    .with_common_parameters(CommonParameters::Paged),
-    Command::list(
         "listSnapshotPolicies",
         "Lists schedules of snapshots; this zone has none",
         &[Parameter::id("id", Entity::Nothing), Parameter::id("volumeid", Entity::Volume)],
@@ -110,7 +64,7 @@ pub(super) const COMMANDS: &[Command] = &[
     Command::list(
         "listVpnGateways",
         "Lists VPN gateways of VPCs; this zone has none",
-        &[Parameter::id("id", Entity::Nothing), Parameter::id("vpcid", Entity::Nothing)],
+        &[Parameter::id("id", Entity::Nothing), Parameter::id("vpcid", Entity::Vpc)],
         |call| answer_empty(call, "vpngateway"),
     )
     .with_response(&NO_FIELDS)
@@ -118,7 +72,7 @@ pub(super) const COMMANDS: &[Command] = &[
     Command::list(
         "listVpnConnections",
         "Lists VPN connections of VPCs; this zone has none",
-        &[Parameter::id("id", Entity::Nothing), Parameter::id("vpcid", Entity::Nothing)],
+        &[Parameter::id("id", Entity::Nothing), Parameter::id("vpcid", Entity::Vpc)],
         |call| answer_empty(call, "vpnconnection"),
     )
     .with_response(&NO_FIELDS)

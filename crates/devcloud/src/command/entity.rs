@@ -9,6 +9,8 @@ use crate::zone_core::Settings;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Entity {
     Account,
+    AclList,
+    AclRule,
     AffinityGroup,
     DiskOffering,
     Domain,
@@ -39,8 +41,10 @@ pub(crate) enum Entity {
     UserData,
     VirtualMachine,
     Volume,
+    Vpc,
+    VpcOffering,
     Zone,
-    /// A resource that this zone does not support, such as VPCs and backup offerings.
+    /// A resource that this zone does not support, such as security groups and backup offerings.
     Nothing,
 }
 
@@ -59,6 +63,8 @@ impl Entity {
     pub(super) fn listed_by(self) -> &'static str {
         match self {
             Self::Account => "listAccounts",
+            Self::AclList => "listNetworkACLLists",
+            Self::AclRule => "listNetworkACLs",
             Self::AffinityGroup => "listAffinityGroups",
             Self::DiskOffering => "listDiskOfferings",
             Self::Event => "listEvents",
@@ -84,6 +90,8 @@ impl Entity {
             Self::User => "listUsers",
             Self::VirtualMachine => "listVirtualMachines",
             Self::Volume => "listVolumes",
+            Self::Vpc => "listVPCs",
+            Self::VpcOffering => "listVPCOfferings",
             Self::Zone => "listZones",
             Self::Domain => "listDomains",
             Self::Project => "listProjects",
@@ -103,6 +111,7 @@ impl Entity {
                 | Self::Template
                 | Self::VirtualMachine
                 | Self::Volume
+                | Self::Vpc
         )
     }
 
@@ -116,6 +125,7 @@ impl Entity {
             Self::Template => "template",
             Self::VirtualMachine => "virtual machine",
             Self::Volume => "volume",
+            Self::Vpc => "VPC",
             _ => "resource",
         }
     }
@@ -130,6 +140,7 @@ impl Entity {
             Self::Template => Some("Template"),
             Self::VirtualMachine => Some("VirtualMachine"),
             Self::Volume => Some("Volume"),
+            Self::Vpc => Some("Vpc"),
             _ => None,
         }
     }
@@ -178,6 +189,12 @@ impl Entity {
                 exists: true,
                 number: 0,
             }),
+            Self::AclList => kept!(acl_lists: model::AclList, |_| None)
+                .map(|list| Resolved { owner: model.owner_of_acl_list(list.id), ..list }),
+            Self::AclRule => kept!(acl_rules: model::AclRule, |_| None).map(|found| {
+                let owner = model.acl_rules.get(found.id).and_then(|rule| model.owner_of_acl_list(rule.list));
+                Resolved { owner, ..found }
+            }),
             Self::AffinityGroup => kept!(affinity_groups: model::AffinityGroup, |group| Some(group.account)),
             Self::Event => kept!(events: model::Event, |event| Some(event.account)),
             Self::FirewallRule => kept!(firewall_rules: model::FirewallRule, |rule| Some(rule.account)),
@@ -225,13 +242,17 @@ impl Entity {
                 kept!(port_forwarding_rules: model::PortForwardingRule, |rule| Some(rule.account))
             }
             Self::PublicIpAddress => {
-                kept!(public_ip_addresses: model::PublicIpAddress, |address| address.account)
+                let found = kept!(public_ip_addresses: model::PublicIpAddress, |address| address.account)?;
+                let address = model.public_ip_addresses.get(found.id);
+                address.is_none_or(|address| !address.is_hidden()).then_some(found)
             }
             Self::Template => kept!(templates: model::Template, |template| template.account),
             Self::VirtualMachine => {
                 kept!(virtual_machines: model::VirtualMachine, |machine| Some(machine.account))
             }
             Self::Volume => kept!(volumes: model::Volume, |volume| Some(volume.account)),
+            Self::Vpc => kept!(vpcs: model::Vpc, |vpc| Some(vpc.account)),
+            Self::VpcOffering => fixed(Box::new(std::iter::once(super::vpc::offering_id(catalogue)))),
             Self::Zone => fixed(Box::new(std::iter::once(catalogue.zone_id))),
             Self::Domain => fixed(Box::new(std::iter::once(catalogue.domain_id)))
                 .or_else(|| kept!(domains: model::Domain, |_| None)),

@@ -94,8 +94,7 @@ impl EventRecorder {
     ) {
         // The missing space is in CloudStack's text too.
         let text = format!(
-            "Successfully created entity for creating ROOT volume. Volume Type: ROOTVolume ID: {volume} Instance ID: \
-             {machine}"
+            "Successfully created entity for creating ROOT volume. Volume Type: ROOTVolume Id: {volume} Vm Id: {machine}"
         );
         let event_type = EventType::of("createVolume");
         if let Some(history) = Self::new(model, event_type, caller, Some("Volume"), Some(volume)) {

@@ -1,6 +1,6 @@
 //! Event types and texts of every command that changes something. A command without a row in the table does not
-//! compile. Types and texts are those of CloudStack 4.23. The events of machines, their root volumes and affinity
-//! groups were recorded; the others come from its source, as far as it could be read.
+//! compile. The texts for the life cycle of machines, for root volumes and for VPCs follow CloudStack 4.22. The others
+//! follow 4.23, which words many of them differently.
 
 use uuid::Uuid;
 
@@ -19,7 +19,7 @@ pub(crate) struct EventType {
     created_text: Option<&'static str>,
     /// Operation in the other events, such as `starting Vm`.
     operation: &'static str,
-    /// Text after the operation, such as `Instance ID: {}`.
+    /// Text after the operation, such as `Vm Id: {}`.
     details: &'static str,
     /// Enables the `Started` event, which only some jobs have.
     pub(crate) reports_start: bool,
@@ -146,7 +146,7 @@ const fn equal_texts(one: &str, other: &str) -> bool {
 }
 
 const VM: &str = "VirtualMachine";
-const INSTANCE: &str = "Instance ID: {}";
+const INSTANCE: &str = "Vm Id: {}";
 const VOLUME: &str = "Volume ID: {}";
 const RULE: &str = "Rule ID: {}";
 const LOAD_BALANCER: &str = "Load balancer ID: {}";
@@ -154,14 +154,14 @@ const LOAD_BALANCER: &str = "Load balancer ID: {}";
 #[rustfmt::skip] // A row a line, as far as it goes: it is read as a table.
 const EVENT_TYPES: &[EventType] = &[
     // Virtual machines.
-    EventType::job("deployVirtualMachine", "VM.CREATE", "Starting Instance with ID: {}", "deploying Vm").reporting_start().with_details(INSTANCE),
-    EventType::job("startVirtualMachine", "VM.START", "Starting User Instance with ID: {}", "starting Vm").reporting_start().with_details(INSTANCE),
-    EventType::job("stopVirtualMachine", "VM.STOP", "Stopping User Instance with ID: {}", "stopping Vm").reporting_start().with_details(INSTANCE),
-    EventType::job("rebootVirtualMachine", "VM.REBOOT", "Rebooting User Instance with ID: {}", "rebooting Vm").reporting_start().with_details(INSTANCE),
-    EventType::job("destroyVirtualMachine", "VM.DESTROY", "Destroying Instance with ID: {}", "destroying Vm").reporting_start().with_details(INSTANCE),
+    EventType::job("deployVirtualMachine", "VM.CREATE", "starting Vm. Vm Id: {}", "deploying Vm").reporting_start().with_details(INSTANCE),
+    EventType::job("startVirtualMachine", "VM.START", "starting user vm: {}", "starting Vm").reporting_start().with_details(INSTANCE),
+    EventType::job("stopVirtualMachine", "VM.STOP", "stopping user vm: {}", "stopping Vm").reporting_start().with_details(INSTANCE),
+    EventType::job("rebootVirtualMachine", "VM.REBOOT", "rebooting user vm: {}", "rebooting Vm").reporting_start().with_details(INSTANCE),
+    EventType::job("destroyVirtualMachine", "VM.DESTROY", "destroying vm: {}", "destroying Vm").reporting_start().with_details(INSTANCE),
     EventType::job("expungeVirtualMachine", "VM.EXPUNGE", "Expunging Instance with ID: {}", "expunging Vm").reporting_start().with_details(INSTANCE),
     EventType::synchronous("recoverVirtualMachine", "VM.RECOVER", VM, "recovering Vm").with_details(INSTANCE),
-    EventType::job("restoreVirtualMachine", "VM.RESTORE", "Restoring Instance with ID: {}", "restoring Vm").reporting_start().with_details(INSTANCE),
+    EventType::job("restoreVirtualMachine", "VM.RESTORE", "Restore a VM to original template or specific snapshot", "restoring Vm").reporting_start().with_details(INSTANCE),
     EventType::synchronous("updateVirtualMachine", "VM.UPDATE", VM, "updating Vm").with_details(INSTANCE),
     EventType::synchronous("changeServiceForVirtualMachine", "VM.UPGRADE", VM, "upgrading Vm").with_details(INSTANCE),
     EventType::job("scaleVirtualMachine", "VM.UPGRADE", "Upgrading Instance with ID: {}", "scaling Vm").reporting_start().with_details(INSTANCE),
@@ -220,6 +220,18 @@ const EVENT_TYPES: &[EventType] = &[
     EventType::job("createLBHealthCheckPolicy", "LB.HEALTHCHECKPOLICY.CREATE", "Creating a load balancer health check policy with ID: {}", "Apply HealthCheckPolicy to load balancer").reporting_start(),
     EventType::job("updateLBHealthCheckPolicy", "LB.HEALTHCHECKPOLICY.UPDATE", "Updating load balancer health check policy", "updating lb healthcheckpolicy").reporting_start(),
     EventType::job("deleteLBHealthCheckPolicy", "LB.HEALTHCHECKPOLICY.DELETE", "Deleting load balancer health check policy with ID: {}", "revoking LB HealthCheck policy").reporting_start(),
+    // VPCs and ACL lists.
+    EventType::job("createVPC", "VPC.CREATE", "creating VPC. Id: {}", "creating vpc").with_created_text("creating vpc").reporting_start(),
+    EventType::job("updateVPC", "VPC.UPDATE", "updating VPC id={}", "updating vpc"),
+    EventType::job("restartVPC", "VPC.RESTART", "restarting VPC id={}", "restarting vpc"),
+    EventType::job("deleteVPC", "VPC.DELETE", "Deleting VPC id={}", "deleting VPC"),
+    EventType::job("createNetworkACLList", "NETWORK.ACL.CREATE", "Creating Network ACL with ID: {}", "creating network acl list").reporting_start(),
+    EventType::job("updateNetworkACLList", "NETWORK.ACL.UPDATE", "Updating network ACL list ID={}", "Updating Network ACL").reporting_start(),
+    EventType::job("replaceNetworkACLList", "NETWORK.ACL.REPLACE", "Associating network ACL with network", "replacing network ACL"),
+    EventType::job("deleteNetworkACLList", "NETWORK.ACL.DELETE", "Deleting network ACL ID={}", "Deleting Network ACL List").reporting_start(),
+    EventType::job("createNetworkACL", "NETWORK.ACL.ITEM.CREATE", "Creating Network ACL Item", "Applying Network ACL Item").with_created_text("creating network ACL Item").reporting_start().with_details(RULE),
+    EventType::job("updateNetworkACLItem", "NETWORK.ACL.ITEM.UPDATE", "Updating network ACL item", "Updating network ACL item"),
+    EventType::job("deleteNetworkACL", "NETWORK.ACL.ITEM.DELETE", "Deleting Network ACL ID={}", "Deleting Network ACL Item").reporting_start(),
     // Templates.
     EventType::job("createTemplate", "TEMPLATE.CREATE", "Creating Template with ID: {}", "creating template").with_created_text("creating template").reporting_start(),
     EventType::synchronous("registerTemplate", "TEMPLATE.CREATE", "Template", "creating template"),
@@ -300,17 +312,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn event_texts_match_the_recorded_ones() {
+    fn event_texts_match_those_of_cloudstack() {
         let id = Some(Uuid::nil());
         let starting = EventType::of("startVirtualMachine");
-        assert_eq!(
-            starting.scheduled(id),
-            "Starting User Instance with ID: 00000000-0000-0000-0000-000000000000"
-        );
-        assert_eq!(starting.started(id), "Starting Vm. Instance ID: 00000000-0000-0000-0000-000000000000");
+        assert_eq!(starting.scheduled(id), "starting user vm: 00000000-0000-0000-0000-000000000000");
+        assert_eq!(starting.started(id), "Starting Vm. Vm Id: 00000000-0000-0000-0000-000000000000");
         assert_eq!(
             starting.ended(id, true),
-            "Successfully completed starting Vm. Instance ID: 00000000-0000-0000-0000-000000000000"
+            "Successfully completed starting Vm. Vm Id: 00000000-0000-0000-0000-000000000000"
         );
         let deleting = EventType::of("deleteAffinityGroup");
         assert_eq!(deleting.scheduled(id), "Deleting Affinity Group with ID: null");

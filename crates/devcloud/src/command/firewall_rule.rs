@@ -11,7 +11,7 @@ use super::response_fields::ResponseFields;
 use super::rule_lifecycle::{self, Rule, rule_accessors};
 use super::{AcceptedJob, Arguments, Call, Command, Entity, JobContext, JobKind, Listing, Parameter};
 use crate::error::ApiError;
-use crate::model::{Direction, FirewallRule, Matcher, Model, PortRange, RuleConflict, RuleState};
+use crate::model::{Direction, FirewallRule, Matcher, Model, PortRange, RuleConflict, RuleState, Service};
 use crate::queues::OperationQueue;
 
 pub(super) const COMMANDS: &[Command] = &[
@@ -73,6 +73,9 @@ pub(super) const RULE: ResponseFields = ResponseFields::of(&[
 fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let address = call.arguments.required_id("ipaddressid")?;
     let network = super::public_ip_address::network_of(call, address)?;
+    if call.model.vpc_of(network).is_some() {
+        super::network_offering::check_serves(call, network, address, Service::Firewall)?;
+    }
     let matcher = matcher(call.arguments)?;
     if matcher == Matcher::All {
         return Err(ApiError::invalid("Protocol all is not supported in zone 1"));
@@ -294,10 +297,7 @@ fn view(view: View<'_>, rule: &FirewallRule) -> Value {
         "state": rule.state.name(),
         "cidrlist": join_ranges(&rule.sources),
         "destcidrlist": join_ranges(&rule.destinations),
-        "traffictype": match rule.direction {
-            Direction::Ingress => "Ingress",
-            Direction::Egress => "Egress",
-        },
+        "traffictype": rule.direction.name(),
         "tags": view.tags(rule.id),
         "fordisplay": view.root_admin.then_some(true),
     })])

@@ -117,7 +117,7 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::id("podid", Entity::Infrastructure),
             Parameter::id("clusterid", Entity::Infrastructure),
             Parameter::boolean("forvpc"),
-            Parameter::id("vpcid", Entity::Nothing),
+            Parameter::id("vpcid", Entity::Vpc),
             Parameter::id("zoneid", Entity::Zone),
         ],
         list_routers,
@@ -359,7 +359,8 @@ fn list_routers(call: &Call<'_>) -> Result<Listing, ApiError> {
             && arguments.id("hostid").is_none()
             && matches_only_instance(call, "podid", "pod")
             && matches_only_instance(call, "clusterid", "cluster")
-            && arguments.boolean("forvpc") != Some(true)
+            && arguments.boolean("forvpc").is_none_or(|wanted| wanted == network.vpc.is_some())
+            && arguments.id("vpcid").is_none_or(|vpc| network.vpc == Some(vpc))
             && call.text_matches("version", call.settings.differences().release)
             && call.text_matches("state", state(network))
     });

@@ -80,7 +80,7 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         )));
     }
     let id = call.model.next_id();
-    let opens = arguments.boolean("openfirewall").unwrap_or(true);
+    let opens = super::vpc_address::opens_firewall(call, address)?;
     if opens {
         let allowed = parse_ranges(arguments, "cidrlist")?.unwrap_or_else(|| vec![anywhere()]);
         open_firewall_for(call, id, (network, address), matcher(protocol, ports), allowed)?;

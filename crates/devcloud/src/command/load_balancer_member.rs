@@ -112,33 +112,28 @@ fn assign(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let id = call.arguments.required_id("id")?;
     let machines = requested_machines(call)?;
     let network = network_of(call, id)?;
-    const FAILURE: &str = "Failed to assign load balancer rule due to";
     Ok(AcceptedJob::new(None, OperationQueue::Network(network), move |job| async move {
-        let failed = |why: String| ApiError::internal(format!("{FAILURE}: {why}"));
-        change_rule(&job, id, network, FAILURE, |model| {
-            for machine in &machines {
-                let not_found = || ApiError::invalid("Invalid virtual machine");
-                let machine = model.virtual_machines.get(*machine).ok_or_else(not_found)?;
-                let nic = machine.nic_in(network).ok_or_else(|| {
-                    ApiError::invalid(format!(
-                        "VM {} cannot be added because it doesn't belong in the network of the rule",
-                        machine.id
-                    ))
-                })?;
-                let (id_of, number, guest) = (machine.id, machine.number, nic.address);
-                let rule = model.load_balancer_rules.edit(id);
-                let rule = rule.ok_or_else(|| failed("the rule is gone".to_owned()))?;
-                if rule.members.iter().any(|member| member.virtual_machine == id_of) {
-                    return Err(failed(format!(
-                        "VM {number} with {guest} is already mapped to load balancer."
-                    )));
+        // CloudStack 4.22 reports every failure of this job with the same code and text.
+        const FAILURE: &str = "Failed to assign load balancer rule";
+        let failed = || ApiError::internal(FAILURE);
+        let assigned = change_rule(&job, id, network, FAILURE, |model| {
+            for &virtual_machine in &machines {
+                let nic =
+                    model.virtual_machines.get(virtual_machine).and_then(|machine| machine.nic_in(network));
+                let guest = nic.ok_or_else(failed)?.address;
+                let rule = model.load_balancer_rules.edit(id).ok_or_else(failed)?;
+                if rule.members.iter().any(|member| member.virtual_machine == virtual_machine) {
+                    return Err(failed());
                 }
-                rule.members.push(Member { virtual_machine: id_of, guest });
+                rule.members.push(Member { virtual_machine, guest });
                 rule.assigned = true;
             }
             Ok(())
-        })
-        .await?;
+        });
+        assigned
+            .await
+            .inspect_err(|error| tracing::info!(%error, rule = %id, "no member was assigned"))
+            .map_err(|_| failed())?;
         Ok(json!({ "success": true }))
     }))
 }

@@ -10,6 +10,7 @@ use super::firewall_rule::{anywhere, network_owner, open_firewall_for, parse_ran
 use super::port_forwarding_rule::conflict;
 use super::response_fields::{OWNER_FIELDS, ResponseFields, ZONE_FIELDS};
 use super::rule_lifecycle::{self, Rule, rule_accessors};
+use super::vpc_address::{network_for_rule, opens_firewall};
 use super::{AcceptedJob, Arguments, Call, Command, Entity, JobContext, JobKind, Listing, Parameter};
 use crate::driver::{Algorithm, Protocol};
 use crate::error::ApiError;
@@ -31,8 +32,9 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::id("zoneid", Entity::Zone),
             Parameter::text("protocol"),
             Parameter::text("description").length(4096),
-            Parameter::boolean("openfirewall")
-                .with_description("also opens the firewall for the public port (the default)"),
+            Parameter::boolean("openfirewall").with_description(
+                "also opens the firewall for the public port (the default outside of VPCs)",
+            ),
             Parameter::texts("cidrlist"),
             Parameter::text("account"),
             Parameter::id("domainid", Entity::Domain),
@@ -128,7 +130,8 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
             "publicipid is required: this zone does not allocate addresses for load balancers automatically",
         ));
     };
-    let network = super::public_ip_address::network_of(call, address)?;
+    let opens = opens_firewall(call, address)?;
+    let network = network_for_rule(call, address, "load balancer rule")?;
     super::network_offering::check_serves(call, network, address, Service::Lb)?;
     if call.model.public_ip_addresses.get(address).is_some_and(|address| address.static_nat.is_some()) {
         return Err(ApiError::invalid("Can't use ip with static nat enabled for load balancing"));
@@ -143,7 +146,6 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     }
     let id = call.model.next_id();
     let allowed = parse_ranges(arguments, "cidrlist")?;
-    let opens = arguments.boolean("openfirewall").unwrap_or(true);
     if opens {
         let allowed = allowed.unwrap_or_else(|| vec![anywhere()]);
         open_firewall_for(call, id, (network, address), Matcher::Tcp(Some(wanted)), allowed)?;
@@ -271,7 +273,7 @@ fn update(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let named_protocol = text("protocol").map(|name| name.to_lowercase());
     let protocol = named_protocol.as_deref().map(load_balancer_protocol).transpose()?;
     parse_ranges(arguments, "cidrlist")?;
-    let allowed = source_list(arguments);
+    let allowed = source_list(arguments).filter(|_| call.settings.differences().updates_balancer_sources);
     Ok(AcceptedJob::changing_rule(id, network, move |job| async move {
         change_rule(&job, id, network, "Failed to update load balancer rule", |model| {
             let not_found = || ApiError::invalid(format!("Unable to find load balancer rule: {id}"));

@@ -32,6 +32,8 @@ mod load_balancer_member;
 mod load_balancer_policy;
 mod load_balancer_rule;
 mod network;
+mod network_acl_list;
+mod network_acl_rule;
 mod network_change;
 mod network_domain;
 mod network_offering;
@@ -51,9 +53,12 @@ mod static_nat;
 mod tag;
 mod template;
 mod template_sharing;
+mod tier;
 mod user;
 mod virtual_machine;
 mod volume;
+mod vpc;
+mod vpc_address;
 
 pub(crate) use self::accepted_job::{AcceptedJob, JobContext, JobKind, ReportedInstance, Work};
 pub use self::api::apis;
@@ -95,6 +100,8 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Command> {
         empty_lists::COMMANDS,
         offering::COMMANDS,
         network::COMMANDS,
+        network_acl_list::COMMANDS,
+        network_acl_rule::COMMANDS,
         network_change::COMMANDS,
         network_offering::COMMANDS,
         port_forwarding_rule::COMMANDS,
@@ -115,6 +122,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Command> {
         virtual_machine::moving::COMMANDS,
         virtual_machine::nic::COMMANDS,
         volume::COMMANDS,
+        vpc::COMMANDS,
     ]
     .into_iter()
     .flatten()

@@ -30,7 +30,8 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::text("endip"),
             Parameter::text("vlan"),
             Parameter::text("networkdomain"),
-            Parameter::id("vpcid", Entity::Nothing),
+            Parameter::id("vpcid", Entity::Vpc),
+            Parameter::id("aclid", Entity::AclList).with_description("ACL list of a tier"),
             Parameter::text("acltype").with_description("Account"),
             Parameter::id("physicalnetworkid", Entity::Infrastructure),
             Parameter::text("account"),
@@ -42,7 +43,6 @@ pub(super) const COMMANDS: &[Command] = &[
     .refusing_parameters(&[
         "dns1",
         "dns2",
-        "aclid",
         "associatednetworkid",
         "cidrsize",
         "externalid",
@@ -78,7 +78,7 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::text("acltype"),
             Parameter::text("vlan"),
             Parameter::id("physicalnetworkid", Entity::Infrastructure),
-            Parameter::id("vpcid", Entity::Nothing),
+            Parameter::id("vpcid", Entity::Vpc),
             Parameter::texts("supportedservices"),
             Parameter::boolean("displaynetwork"),
             Parameter::text("networkfilter")
@@ -120,12 +120,13 @@ fn create(call: &mut Call<'_>) -> Result<Value, ApiError> {
     if !call.text_matches("acltype", "Account") {
         return Err(ApiError::invalid("AclType should be Account for network of type Isolated"));
     }
-    super::network_offering::check_usable(call, offering)?;
+    super::network_offering::check_usable(call, offering, call.arguments.id("vpcid").is_some())?;
     let (gateway, range) = chosen_range(call)?;
     let display_text = call.arguments.text("displaytext").unwrap_or(&name).to_owned();
     let domain = call.arguments.network_domain()?;
-    let network =
-        insert_network(call, account, NewNetwork { name, display_text, offering, gateway, range, domain })?;
+    let vpc = call.arguments.id("vpcid");
+    let wanted = NewNetwork { name, display_text, offering, gateway, range, domain, vpc };
+    let network = insert_network(call, account, wanted)?;
     let network =
         call.model.networks.get(network).ok_or_else(|| ApiError::internal("The network is gone"))?;
     Ok(json!({ "network": view(call.view(), network) }))
@@ -138,10 +139,11 @@ struct NewNetwork {
     gateway: Ipv4Addr,
     range: Ipv4Net,
     domain: Option<NetworkDomain>,
+    vpc: Option<Uuid>,
 }
 
 /// Checks that the zone has isolated networks.
-fn has_isolated_networks(networking: Networking) -> Result<(), ApiError> {
+pub(super) fn has_isolated_networks(networking: Networking) -> Result<(), ApiError> {
     match networking {
         Networking::Advanced => Ok(()),
         Networking::SecurityGroups => Err(ApiError::invalid(
@@ -156,13 +158,14 @@ fn has_isolated_networks(networking: Networking) -> Result<(), ApiError> {
 fn insert_network(call: &mut Call<'_>, account: Uuid, wanted: NewNetwork) -> Result<Uuid, ApiError> {
     has_isolated_networks(call.settings.config.networking)?;
     call.check_limit(account, Resource::Networks, 1)?;
-    let domain = match wanted.domain {
+    let vpc = wanted.vpc.and_then(|vpc| call.model.vpcs.get(vpc)).cloned();
+    let domain = match wanted.domain.or_else(|| Some(vpc.as_ref()?.domain.clone())) {
         Some(domain) => domain,
         None => default_domain(call, account)?,
     };
     let id = call.model.next_id();
     let number = call.model.next_number();
-    call.model.networks.insert(Network {
+    let network = Network {
         number,
         id,
         account,
@@ -175,12 +178,18 @@ fn insert_network(call: &mut Call<'_>, account: Uuid, wanted: NewNetwork) -> Res
         state: NetworkState::Allocated,
         created: call.now,
         revision: 0,
-    });
+        vpc: wanted.vpc,
+        acl: wanted.vpc.and(call.arguments.id("aclid")),
+    };
+    if let Some(vpc) = &vpc {
+        super::tier::check_new(call, vpc, &network)?;
+    }
+    call.model.networks.insert(network);
     Ok(id)
 }
 
 /// Returns the network domain of the account or its domain, or one derived from the account's number.
-fn default_domain(call: &Call<'_>, account: Uuid) -> Result<NetworkDomain, ApiError> {
+pub(super) fn default_domain(call: &Call<'_>, account: Uuid) -> Result<NetworkDomain, ApiError> {
     if let Some(domain) = call.model.network_domain_of(account) {
         return Ok(domain.clone());
     }
@@ -217,7 +226,15 @@ pub(super) fn default_network(call: &mut Call<'_>, account: Uuid) -> Result<Uuid
             insert_network(
                 call,
                 account,
-                NewNetwork { display_text: name.clone(), name, offering, gateway, range, domain: None },
+                NewNetwork {
+                    display_text: name.clone(),
+                    name,
+                    offering,
+                    gateway,
+                    range,
+                    domain: None,
+                    vpc: None,
+                },
             )
         }
         _ => {
@@ -225,7 +242,7 @@ pub(super) fn default_network(call: &mut Call<'_>, account: Uuid) -> Result<Uuid
             let (name, number) = owner.map_or(("", 0), |owner| (owner.name.as_str(), owner.number));
             let shown = json!({ "accountName": name, "id": number, "uuid": account });
             Err(ApiError::invalid(format!(
-                "More than 1 default Isolated networks are found for Account Account [{shown}]; please specify networkIds"
+                "More than 1 default Isolated networks are found for account Account [{shown}]; please specify networkIds"
             )))
         }
     }
@@ -267,7 +284,7 @@ fn chosen_range(call: &Call<'_>) -> Result<(Ipv4Addr, Ipv4Net), ApiError> {
     Ok((gateway, range))
 }
 
-fn is_private(range: Ipv4Net) -> bool {
+pub(super) fn is_private(range: Ipv4Net) -> bool {
     [
         (Ipv4Addr::new(10, 0, 0, 0), 8),
         (Ipv4Addr::new(172, 16, 0, 0), 12),
@@ -293,7 +310,8 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
             && arguments.id("networkofferingid").is_none_or(|offering| offering == network.offering)
             && arguments.boolean("issystem") != Some(true)
             && arguments.boolean("restartrequired") != Some(true)
-            && arguments.boolean("forvpc") != Some(true)
+            && arguments.boolean("forvpc").is_none_or(|wanted| wanted == network.vpc.is_some())
+            && arguments.id("vpcid").is_none_or(|vpc| network.vpc == Some(vpc))
             && arguments.boolean("specifyipranges") != Some(true)
             && call.text_matches("acltype", "Account")
             && arguments.boolean("displaynetwork") != Some(false)

@@ -139,12 +139,16 @@ fn check_unsupported_changes(arguments: &Arguments) -> Result<(), ApiError> {
 /// Checks that a network can change to another offering. The offering has to be enabled, and to have all services that
 /// the network uses.
 fn check_offering_change(model: &Model, network: Uuid, before: Uuid, wanted: Uuid) -> Result<(), ApiError> {
-    let offering =
-        model.network_offerings.get(wanted).filter(|offering| offering.enabled && !offering.for_vpc);
+    let vpc = model.vpc_of(network);
+    let offering = model.network_offerings.get(wanted);
+    let offering = offering.filter(|offering| offering.enabled && offering.for_vpc == vpc.is_some());
     let Some(offering) = offering else {
         let text = "Network offering is not in Enabled state, can't upgrade to it";
         return Err(ApiError::invalid(text).with_resource(wanted, "networkOfferingId"));
     };
+    if let Some(vpc) = vpc {
+        super::tier::check_offering(model, vpc, network, offering)?;
+    }
     if used_services(model, network).all(|service| offering.services.contains(&service)) {
         return Ok(());
     }

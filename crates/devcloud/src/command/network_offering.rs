@@ -1,4 +1,4 @@
-//! Network offerings. All are for isolated networks with a virtual router.
+//! Network offerings. All are for isolated networks or tiers of VPCs, with a virtual router.
 
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -47,10 +47,10 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::text("traffictype").required().with_description("Guest"),
             Parameter::text("displaytext").length(4096),
             Parameter::texts("supportedservices").with_description(
-                "any of Dhcp, Dns, UserData, SourceNat, Firewall, Lb, PortForwarding, StaticNat, Vpn; machines can only \
-                 start in networks with the first five",
+                "any of Dhcp, Dns, UserData, SourceNat, Firewall, Lb, PortForwarding, StaticNat, Vpn, NetworkACL; machines \
+                 can only start in networks with the first five, or in tiers with the first four",
             ),
-            Parameter::map("serviceproviderlist").with_description("provider of each service: VirtualRouter"),
+            Parameter::map("serviceproviderlist").with_description("provider of each service: VirtualRouter or VpcVirtualRouter"),
             Parameter::text("availability"),
             Parameter::boolean("conservemode").with_description("false: a public address is used for one service only"),
             Parameter::boolean("egressdefaultpolicy").with_description("allows egress traffic by default"),
@@ -58,7 +58,7 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::boolean("ispersistent"),
             Parameter::boolean("specifyvlan"),
             Parameter::boolean("specifyipranges"),
-            Parameter::boolean("forvpc").with_description("only for networks of VPCs, which this zone does not support"),
+            Parameter::boolean("forvpc").with_description("only for tiers of VPCs"),
         ],
         create,
     )
@@ -104,7 +104,7 @@ const NETWORK_OFFERING: ResponseFields = ResponseFields::of(&[
 ])
 .with_nested(&[("service", &super::network_view::SERVICE)]);
 
-/// Services that the routers of this zone provide in every network.
+/// Services that the routers of this zone provide in every network. A tier has no firewall.
 const REQUIRED_SERVICES: [Service; 5] =
     [Service::Dhcp, Service::Dns, Service::UserData, Service::SourceNat, Service::Firewall];
 
@@ -140,7 +140,10 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
 fn can_become(call: &Call<'_>, network: Uuid, offering: &NetworkOffering) -> bool {
     let network = call.model.networks.get(network);
     network.is_some_and(|network| {
-        call.may_use(network.account) && offering.enabled && network.offering != offering.id
+        call.may_use(network.account)
+            && offering.enabled
+            && network.offering != offering.id
+            && offering.for_vpc == network.vpc.is_some()
     })
 }
 
@@ -255,11 +258,12 @@ fn requested_services(call: &Call<'_>) -> Result<Vec<Service>, ApiError> {
                 text("service")
             ))
         })?;
-        if !text("provider").eq_ignore_ascii_case("VirtualRouter") {
+        let in_vpc = text("provider").eq_ignore_ascii_case("VpcVirtualRouter");
+        if !in_vpc && !text("provider").eq_ignore_ascii_case("VirtualRouter") {
             return Err(ApiError::invalid(format!("Invalid service provider: {}", text("provider"))));
         }
-        // Port forwarding and static NAT imply the firewall service.
-        if matches!(service, Service::PortForwarding | Service::StaticNat) {
+        // Port forwarding and static NAT imply the firewall service, except in a VPC.
+        if !in_vpc && matches!(service, Service::PortForwarding | Service::StaticNat) {
             wanted.push(Service::Firewall);
         }
     }
@@ -331,11 +335,14 @@ fn delete(call: &mut Call<'_>) -> Result<Value, ApiError> {
     Ok(json!({ "success": true }))
 }
 
-/// Checks that new networks can use this offering.
-pub(super) fn check_usable(call: &Call<'_>, id: Uuid) -> Result<(), ApiError> {
+/// Checks that new networks, or with `for_tier` new tiers, can use this offering.
+pub(super) fn check_usable(call: &Call<'_>, id: Uuid, for_tier: bool) -> Result<(), ApiError> {
     let offering = call.model.network_offerings.get(id);
-    if offering.is_some_and(|offering| offering.for_vpc) {
-        return Err(ApiError::invalid("Network offering can be used for VPC networks only"));
+    if offering.is_some_and(|offering| offering.for_vpc != for_tier) {
+        return Err(ApiError::invalid(match for_tier {
+            true => "Network offering can't be used for VPC networks",
+            false => "Network offering can be used for VPC networks only",
+        }));
     }
     if offering.is_some_and(|offering| offering.enabled) {
         return Ok(());
@@ -350,6 +357,7 @@ pub(super) fn check_takes_machines(call: &Call<'_>, network: Uuid) -> Result<(),
     let Some(offering) = call.model.offering_of(network) else { return Ok(()) };
     let missing: Vec<&str> = REQUIRED_SERVICES
         .iter()
+        .filter(|service| !offering.for_vpc || super::vpc::has_service(**service))
         .filter(|service| !offering.services.contains(service))
         .map(|service| service.name())
         .collect();

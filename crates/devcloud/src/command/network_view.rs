@@ -22,6 +22,7 @@ pub(super) const NETWORK: ResponseFields = ResponseFields::of(&[
     &["ispersistent", "tags:list", "strechedl2subnet", "redundantrouter", "supportsvmautoscaling", "created"],
     &["receivedbytes", "sentbytes", "displaynetwork", "egressdefaultpolicy", "publicmtu", "privatemtu"],
     &["hasannotations", "details", "specifyvlan", "vlan", "broadcasturi", "keepmacaddressonpublicnic"],
+    &["vpcid", "vpcname", "aclid", "aclname"],
 ])
 .with_nested(&[("service", &SERVICE), ("tags", &super::tag::TAG)]);
 
@@ -52,6 +53,7 @@ fn capabilities(service: Service) -> &'static [(&'static str, &'static str)] {
         ],
         Service::PortForwarding => &[("SupportedProtocols", "tcp,udp")],
         Service::StaticNat => &[("ElasticIp", "false"), ("AssociatePublicIP", "true")],
+        Service::NetworkAcl => &[("SupportedProtocols", "tcp,udp,icmp")],
         Service::Dhcp => &[("DhcpAccrossMultipleSubnets", "true")],
         // These services have no capabilities.
         Service::Vpn | Service::UserData | Service::Gateway => &[],
@@ -79,7 +81,7 @@ pub(super) fn chosen_services(offering: &NetworkOffering) -> Value {
             let chosen: Vec<Value> =
                 chosen_capabilities(service).iter().map(|choice| capability(*choice, false)).collect();
             merge_objects([
-                service_fields(service),
+                service_fields(service, offering.for_vpc),
                 json!({ "capability": (!chosen.is_empty()).then_some(chosen) }),
             ])
         })
@@ -94,7 +96,10 @@ pub(super) fn services(offering: &NetworkOffering) -> Value {
                 let to_choose = service == Service::SourceNat || ability.0 == "SupportedLBIsolation";
                 capability(*ability, to_choose)
             });
-            merge_objects([service_fields(service), json!({ "capability": can.collect::<Vec<_>>() })])
+            merge_objects([
+                service_fields(service, offering.for_vpc),
+                json!({ "capability": can.collect::<Vec<_>>() }),
+            ])
         })
         .collect()
 }
@@ -103,8 +108,10 @@ fn reported_services(offering: &NetworkOffering) -> impl Iterator<Item = Service
     offering.services.iter().copied().filter(|service| *service != Service::Gateway)
 }
 
-fn service_fields(service: Service) -> Value {
-    json!({ "name": service.name(), "provider": [{ "name": "VirtualRouter" }] })
+/// Renders a service with its provider.
+pub(super) fn service_fields(service: Service, in_vpc: bool) -> Value {
+    let provider = if in_vpc { "VpcVirtualRouter" } else { "VirtualRouter" };
+    json!({ "name": service.name(), "provider": [{ "name": provider }] })
 }
 
 fn capability((name, value): (&str, &str), to_choose: bool) -> Value {
@@ -166,10 +173,14 @@ pub(super) fn view(view: View<'_>, network: &Network) -> Value {
             "vlan": vlan.filter(|_| view.root_admin).map(|vlan| vlan.to_string()),
             "broadcasturi": vlan.filter(|_| view.root_admin).map(|vlan| format!("vlan://{vlan}")),
             "keepmacaddressonpublicnic": true,
-            "egressdefaultpolicy": offering.is_some_and(|offering| offering.egress_allowed),
+            "egressdefaultpolicy": network.vpc.is_none().then(|| offering.is_some_and(|offering| offering.egress_allowed)),
             "publicmtu": 1500,
             "privatemtu": 1500,
             "hasannotations": false,
+            "vpcid": network.vpc,
+            "vpcname": view.model.vpc_of(network.id).map(|vpc| &vpc.name),
+            "aclid": network.acl,
+            "aclname": network.acl.and_then(|list| view.model.acl_lists.get(list)).map(|list| &list.name),
         }),
         view.zone(),
         view.ownership(network.account),

@@ -9,6 +9,7 @@ use super::call::{View, merge_objects};
 use super::firewall_rule::{anywhere, join_ranges, network_owner, open_firewall_for, parse_ranges};
 use super::response_fields::ResponseFields;
 use super::rule_lifecycle::{self, Rule, rule_accessors};
+use super::vpc_address::{network_for_rule, opens_firewall};
 use super::{AcceptedJob, Call, Command, Entity, JobContext, JobKind, Listing, Parameter};
 use crate::driver::Protocol;
 use crate::error::ApiError;
@@ -31,8 +32,9 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::id("networkid", Entity::Network),
             Parameter::text("vmguestip"),
             Parameter::texts("cidrlist"),
-            Parameter::boolean("openfirewall")
-                .with_description("also opens the firewall for the public ports (the default)"),
+            Parameter::boolean("openfirewall").with_description(
+                "also opens the firewall for the public ports (the default outside of VPCs)",
+            ),
             Parameter::boolean("fordisplay"),
         ],
         create,
@@ -87,7 +89,14 @@ pub(super) const RULE: ResponseFields = ResponseFields::of(&[
 fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let arguments = call.arguments;
     let address = arguments.required_id("ipaddressid")?;
-    let network = super::public_ip_address::network_of(call, address)?;
+    if arguments.texts("cidrlist").is_some() && !call.settings.differences().forwards_have_sources {
+        return Err(ApiError::invalid(
+            "Parameter cidrList is deprecated; if you need to open firewall rule for the specific cidr, please refer to \
+             createFirewallRule command",
+        ));
+    }
+    let opens = opens_firewall(call, address)?;
+    let network = network_for_rule(call, address, "port forwarding rule")?;
     super::network_offering::check_serves(call, network, address, Service::PortForwarding)?;
     if call.model.public_ip_addresses.get(address).is_some_and(|address| address.static_nat.is_some()) {
         return Err(ApiError::invalid("Unable to create port forwarding rule; ip has static nat enabled"));
@@ -117,7 +126,6 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         return Err(conflict(call, network, public, &holder));
     }
     let id = call.model.next_id();
-    let opens = arguments.boolean("openfirewall").unwrap_or(true);
     if opens {
         let matcher = matcher(protocol, public);
         open_firewall_for(
@@ -271,7 +279,9 @@ fn update(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         changed.virtual_machine = machine.id;
         changed.guest = guest_address(machine, before.network, arguments.text("vmguestip"))?;
     }
-    if let Some(sources) = parse_ranges(arguments, "cidrlist")? {
+    if call.settings.differences().forwards_have_sources
+        && let Some(sources) = parse_ranges(arguments, "cidrlist")?
+    {
         changed.sources = sources;
     }
     let network = before.network;

@@ -5,7 +5,7 @@ use uuid::Uuid;
 
 use super::call::{View, format_time, merge_objects};
 use super::response_fields::{OWNER_FIELDS, ResponseFields, ZONE_FIELDS};
-use super::{AcceptedJob, Call, Command, Entity, JobKind, Listing, Parameter};
+use super::{AcceptedJob, Call, Command, Entity, JobKind, Listing, Parameter, vpc_address};
 use crate::error::ApiError;
 use crate::fault_rules::check_must_not_fail;
 use crate::model::{AddressState, NetworkState, PublicIpAddress, Resource, Service};
@@ -14,13 +14,13 @@ use crate::queues::OperationQueue;
 pub(super) const COMMANDS: &[Command] = &[
     Command::job(
         "associateIpAddress",
-        "Allocates a public address; the first one in a network is its source NAT address",
+        "Allocates a public address; the first one in a network or VPC is its source NAT address",
         JobKind::new("user.address.AssociateIPAddrCmd")
             .with_admin_class("admin.address.AssociateIPAddrCmdByAdmin"),
         &[
             Parameter::id("networkid", Entity::Network),
             Parameter::id("zoneid", Entity::Zone),
-            Parameter::id("vpcid", Entity::Nothing),
+            Parameter::id("vpcid", Entity::Vpc),
             Parameter::text("ipaddress"),
             Parameter::text("account"),
             Parameter::id("domainid", Entity::Domain),
@@ -65,7 +65,7 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::text("ipaddress"),
             Parameter::id("associatednetworkid", Entity::Network),
             Parameter::id("networkid", Entity::Nothing),
-            Parameter::id("vpcid", Entity::Nothing),
+            Parameter::id("vpcid", Entity::Vpc),
             Parameter::id("zoneid", Entity::Zone),
             Parameter::boolean("allocatedonly"),
             Parameter::boolean("issourcenat"),
@@ -98,13 +98,30 @@ const ADDRESS: ResponseFields = ResponseFields::of(&[
         "forprovider",
         "vlanid",
         "vlanname",
+        "vpcid",
+        "vpcname",
     ],
 ])
 .with_nested(&[("tags", &super::tag::TAG)]);
 
+pub(super) fn no_free_address() -> ApiError {
+    ApiError::capacity(4320, "Unable to find available public IP addresses: Insufficient address capacity")
+}
+
 fn associate(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let arguments = call.arguments;
     let account = call.owner()?;
+    let wanted = match arguments.text("ipaddress") {
+        None => None,
+        Some(text) => {
+            let address =
+                text.parse().map_err(|_| ApiError::invalid(format!("Invalid IP address {text}")))?;
+            Some(address)
+        }
+    };
+    if let Some(vpc) = arguments.id("vpcid") {
+        return vpc_address::associate(call, vpc, wanted, false);
+    }
     let network = match (arguments.id("networkid"), arguments.id("zoneid")) {
         (Some(network), _) => network,
         (None, Some(_)) => {
@@ -123,14 +140,9 @@ fn associate(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
             ));
         }
     };
-    let wanted = match arguments.text("ipaddress") {
-        None => None,
-        Some(text) => {
-            let address =
-                text.parse().map_err(|_| ApiError::invalid(format!("Invalid IP address {text}")))?;
-            Some(address)
-        }
-    };
+    if let Some(vpc) = call.model.vpc_of(network).map(|vpc| vpc.id) {
+        return vpc_address::associate(call, vpc, wanted, true);
+    }
     let offering = call.model.offering_of(network);
     if offering.is_some_and(|offering| !offering.services.contains(&Service::SourceNat)) {
         return Err(ApiError::invalid(
@@ -140,12 +152,7 @@ fn associate(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let owner = call.model.networks.get(network).map_or(account, |network| network.account);
     call.check_limit(owner, Resource::PublicAddresses, 1)?;
     let taken = call.model.take_address(owner, Some(network), wanted, call.now);
-    let id = taken.ok_or_else(|| {
-        ApiError::capacity(
-            4320,
-            "Unable to find available public IP addresses: Insufficient address capacity",
-        )
-    })?;
+    let id = taken.ok_or_else(no_free_address)?;
     Ok(AcceptedJob::creating(id, "IpAddress", OperationQueue::Network(network), move |job| async move {
         let settings = job.core.settings();
         let (admin, account) = (job.caller.root_admin, job.caller.account);
@@ -210,24 +217,26 @@ fn disassociate(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     if address.state == AddressState::Free {
         return Err(ApiError::internal("The address is not allocated"));
     }
-    let (network, account) = (address.network, address.account);
+    let (network, vpc, account) = (address.network, address.vpc, address.account);
     let queue = network.map_or(OperationQueue::Unqueued, OperationQueue::Network);
     Ok(AcceptedJob::new(Some(("IpAddress", Some(id))), queue, move |job| async move {
         check_must_not_fail()?;
-        job.core
+        let network = job
+            .core
             .change(|model, _| {
                 // The address may have been released while this job was queued, and allocated to another network.
                 let address = model.public_ip_addresses.get(id).filter(|address| {
                     address.state != AddressState::Free
-                        && address.network == network
+                        && address.vpc == vpc
+                        && (vpc.is_some() || address.network == network)
                         && address.account == account
                 });
                 let address = address.ok_or_else(|| ApiError::internal("The address is not allocated"))?;
                 let network = address.network.and_then(|network| model.networks.get(network));
                 let raised = network.is_some_and(|network| network.state != NetworkState::Allocated);
-                if address.source_nat && raised {
+                if address.source_nat && (raised || vpc.is_some()) {
                     return Err(ApiError::internal(
-                        "IP address is used for source nat purposes and can not be disassociated.",
+                        "ip address is used for source nat purposes and can not be disassociated.",
                     ));
                 }
                 let network = address.network;
@@ -235,7 +244,7 @@ fn disassociate(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
                 if let Some(network) = network {
                     model.router_changed(network);
                 }
-                Ok(())
+                Ok(network)
             })
             .await?;
         if let Some(network) = network {
@@ -277,7 +286,7 @@ fn reserve(call: &mut Call<'_>) -> Result<Value, ApiError> {
 fn release_reserved(call: &mut Call<'_>) -> Result<Value, ApiError> {
     let id = call.arguments.required_id("id")?;
     let address = address_by_id(call, id)?;
-    if address.network.is_some() {
+    if address.network.or(address.vpc).is_some() {
         return Err(ApiError::invalid(
             "Unable to release a public IP in Allocated state, please use disassociateIpAddress instead",
         ));
@@ -304,7 +313,7 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
         let seen = match address.account {
             Some(_) if address.state == AddressState::Reserved && allocated_only && state.is_none() => false,
             Some(owner) => scope.includes(owner),
-            None => !allocated_only,
+            None => !allocated_only && !address.is_hidden(),
         };
         let balanced = || call.model.load_balancer_rules.iter().any(|rule| rule.address == address.id);
         seen && call.id_matches(address.id)
@@ -312,6 +321,7 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
             && call.keyword_matches(&[&address.address.to_string()])
             && arguments.text("ipaddress").is_none_or(|wanted| wanted == address.address.to_string())
             && arguments.id("associatednetworkid").is_none_or(|network| address.network == Some(network))
+            && arguments.id("vpcid").is_none_or(|vpc| address.vpc == Some(vpc))
             && arguments.boolean("issourcenat").is_none_or(|wanted| wanted == address.source_nat)
             && arguments.boolean("isstaticnat").is_none_or(|wanted| wanted == address.static_nat.is_some())
             && arguments.boolean("forloadbalancing").is_none_or(|wanted| wanted == balanced())
@@ -333,8 +343,6 @@ pub(super) fn view(view: View<'_>, address: &PublicIpAddress) -> Value {
         .static_nat
         .as_ref()
         .and_then(|nat| Some((nat, view.model.virtual_machines.get(nat.virtual_machine)?)));
-    let has_rules = view.model.port_forwarding_rules.iter().any(|rule| rule.address == address.id)
-        || view.model.load_balancer_rules.iter().any(|rule| rule.address == address.id);
     merge_objects([
         json!({
             "id": address.id,
@@ -351,7 +359,9 @@ pub(super) fn view(view: View<'_>, address: &PublicIpAddress) -> Value {
             "physicalnetworkid": catalogue.physical_network,
             "tags": view.tags(address.id),
             "isportable": false,
-            "hasrules": has_rules,
+            "hasrules": view.model.has_rules(address.id),
+            "vpcid": address.vpc,
+            "vpcname": address.vpc.and_then(|vpc| view.model.vpcs.get(vpc)).map(|vpc| &vpc.name),
             "forsystemvms": false,
             "forprovider": false,
             "fordisplay": view.root_admin.then_some(true),

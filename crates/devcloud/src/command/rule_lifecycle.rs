@@ -71,10 +71,26 @@ fn advance<R: Rule>(model: &mut Model, id: Uuid, from: RuleState, to: RuleState)
     matches
 }
 
-fn remove<R: Rule>(model: &mut Model, id: Uuid) {
-    R::table(model).remove(id);
-    model.tags.remove(id);
-    update_opened_rules(model, id, None);
+/// Removes a rule. If it was the last rule of a VPC's address, takes the address from the tier's router.
+async fn remove<R: Rule>(
+    job: &JobContext,
+    id: Uuid,
+    network: Uuid,
+    changes_router: bool,
+) -> Result<(), ApiError> {
+    let remove = |model: &mut Model, _| {
+        R::table(model).remove(id);
+        model.tags.remove(id);
+        update_opened_rules(model, id, None);
+        if changes_router {
+            model.router_changed(network);
+        }
+        Ok(model.detach_unused_addresses(network))
+    };
+    if job.core.change(remove).await? {
+        job.core.try_refresh_router(network).await;
+    }
+    Ok(())
 }
 
 /// Applies a new rule, or removes it if the router refuses it. Returns whether the rule is active afterwards: it may have
@@ -92,12 +108,7 @@ pub(super) async fn apply<R: Rule>(job: &JobContext, id: Uuid, network: Uuid) ->
     .await?;
     if let Err(error) = core.apply_rules(network).await {
         tracing::info!(%error, kind = R::KIND, rule = %id, "a rule was not applied");
-        core.change(|model, _| {
-            remove::<R>(model, id);
-            model.router_changed(network);
-            Ok(())
-        })
-        .await?;
+        remove::<R>(job, id, network, true).await?;
         return Err(ApiError::internal(R::REFUSED));
     }
     core.change(|model, _| Ok(advance::<R>(model, id, RuleState::Adding, RuleState::Active))).await
@@ -120,11 +131,7 @@ pub(super) fn delete<R: Rule>(call: &mut Call<'_>, rule: R) -> AcceptedJob {
             .await?;
             return Err(ApiError::internal(R::not_deleted(&error)));
         }
-        core.change(|model, _| {
-            remove::<R>(model, id);
-            Ok(())
-        })
-        .await?;
+        remove::<R>(&job, id, network, false).await?;
         Ok(json!({ "success": true }))
     })
 }

@@ -31,7 +31,7 @@ pub(super) const COMMANDS: &[Command] = &[
 fn enable(call: &mut Call<'_>) -> Result<Value, ApiError> {
     let address_id = call.arguments.required_id("ipaddressid")?;
     let machine_id = call.arguments.required_id("virtualmachineid")?;
-    let network = super::public_ip_address::network_of(call, address_id)?;
+    let network = super::vpc_address::network_for_rule(call, address_id, "static nat")?;
     let not_found = || ApiError::invalid("Unable to find ip address by id");
     let address = call.model.public_ip_addresses.get(address_id).ok_or_else(not_found)?;
     if address.source_nat {
@@ -97,6 +97,7 @@ fn disable(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         job.core
             .change(|model, _| {
                 model.end_static_nat(id);
+                model.detach_unused_addresses(network);
                 model.router_changed(network);
                 Ok(())
             })

@@ -103,6 +103,8 @@ pub(super) fn owner(model: &Model, kind: TaggedKind, id: Uuid) -> Option<Uuid> {
         }
         TaggedKind::Volume => model.volumes.get(id).map(|volume| volume.account),
         TaggedKind::Network => model.networks.get(id).map(|network| network.account),
+        TaggedKind::Vpc => model.vpcs.get(id).map(|vpc| vpc.account),
+        TaggedKind::NetworkAcl => model.owner_of_acl_list(model.acl_rules.get(id)?.list),
         TaggedKind::LoadBalancer => model.load_balancer_rules.get(id).map(|rule| rule.account),
         TaggedKind::PortForwardingRule => model.port_forwarding_rules.get(id).map(|rule| rule.account),
         TaggedKind::FirewallRule => model.firewall_rules.get(id).map(|rule| rule.account),

@@ -399,7 +399,9 @@ pub(super) fn delete(call: &mut Call<'_>, instance: &'static str) -> Result<Acce
                 let not_found = || ApiError::invalid(format!("Unable to find template with id {id}"));
                 let template = model.templates.get(id).ok_or_else(not_found)?;
                 let users = model.virtual_machines.iter();
-                let users = users.filter(|machine| machine.template == id || machine.isos.contains(&id)).count();
+                let users = users.filter(|machine| machine.template == id || machine.isos.contains(&id));
+                let described: Vec<String> = users.map(|machine| model.describe_machine(machine.id)).collect();
+                let users = described.len();
                 if users > 0 && template.format == Format::Iso {
                     return Err(ApiError::invalid(format!(
                         "Unable to delete ISO, as it's used by other instances: {users} of them"
@@ -407,9 +409,9 @@ pub(super) fn delete(call: &mut Call<'_>, instance: &'static str) -> Result<Acce
                 }
                 if users > 0 && !forced {
                     return Err(ApiError::invalid(format!(
-                        "Unable to delete template [Template {{\"format\":\"{}\",\"id\":{},\"name\":\"{}\",\"uuid\":\"{}\"}}] \
-                         because there are [{users}] VM instances using it.",
-                        template.format.name(), template.number, template.name, template.id
+                        "Unable to delete template: Template {{\"format\":\"{}\",\"id\":{},\"name\":\"{}\",\"uuid\":\"{}\"}} \
+                         because VM instances: [{}] are using it.",
+                        template.format.name(), template.number, template.name, template.id, described.join(",")
                     )));
                 }
                 let owner = template.account;

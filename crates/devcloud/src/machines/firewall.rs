@@ -3,13 +3,18 @@
 //! As on a CloudStack router, traffic to a public address is checked before it is translated. The check uses
 //! the original address and port and applies to every sender. A guest that connects to its own network's
 //! public address therefore needs the same firewall rule as anyone else.
+//!
+//! A tier of a VPC has no such firewall. Its ACL list checks incoming traffic after the translation, so the list never sees
+//! the connections of the load balancer.
 
 use std::fmt::{self, Write};
 use std::net::Ipv4Addr;
 
 use ipnet::Ipv4Net;
 
-use crate::driver::{EgressDefault, EgressRule, IngressRule, Network, PortForwardingRule, Ports, Protocol};
+use crate::driver::{
+    AclRule, EgressDefault, EgressRule, IngressRule, Network, PortForwardingRule, Ports, Protocol,
+};
 
 /// Interface of the router in the zone's public range.
 pub(crate) const PUBLIC: &str = "public";
@@ -31,6 +36,13 @@ fn write_script(out: &mut String, network: &Network) -> fmt::Result {
     let public: Vec<_> = network.addresses.iter().map(|held| held.address).collect();
 
     chain(out, "ingress", "type filter hook prerouting priority mangle; policy accept;", |out| {
+        if network.acl.is_some() {
+            let range = network.range.trunc();
+            writeln!(
+                out,
+                "iifname {GUESTS} ct state new ip saddr {range} ip daddr != {range} jump acl_egress"
+            )?;
+        }
         if !public.is_empty() {
             writeln!(out, "ip daddr {} jump to_public", set(&public))?;
         }
@@ -45,8 +57,15 @@ fn write_script(out: &mut String, network: &Network) -> fmt::Result {
                 writeln!(out, "ip daddr {} {}{protocol} accept", rule.address, sources(&rule.sources))?;
             }
         }
-        writeln!(out, "drop")
+        writeln!(out, "{}", if network.acl.is_some() { "accept" } else { "drop" })
     })?;
+    if let Some(acl) = &network.acl {
+        chain(out, "acl_ingress", "", |out| {
+            write_acl(out, &acl.ingress, sources)?;
+            writeln!(out, "drop")
+        })?;
+        chain(out, "acl_egress", "", |out| write_acl(out, &acl.egress, destinations))?;
+    }
 
     chain(out, "input", "type filter hook input priority filter; policy drop;", |out| {
         writeln!(out, "iifname lo accept")?;
@@ -63,7 +82,10 @@ fn write_script(out: &mut String, network: &Network) -> fmt::Result {
     chain(out, "forward", "type filter hook forward priority filter; policy drop;", |out| {
         writeln!(out, "ct state established,related accept")?;
         writeln!(out, "ct state invalid drop")?;
-        writeln!(out, "iifname {PUBLIC} oifname {GUESTS} ct status dnat accept")?;
+        match network.acl {
+            Some(_) => writeln!(out, "oifname {GUESTS} ct status dnat jump acl_ingress")?,
+            None => writeln!(out, "iifname {PUBLIC} oifname {GUESTS} ct status dnat accept")?,
+        }
         // For connections to guests by a public address, and between guests if the kernel passes bridged
         // packets to nftables.
         writeln!(out, "iifname {GUESTS} oifname {GUESTS} accept")?;
@@ -117,6 +139,20 @@ fn chain(
     writeln!(out, "chain {name} {{ {hook}")?;
     rules(out)?;
     out.push_str("}\n");
+    Ok(())
+}
+
+/// Writes the rules of one direction of an ACL list. `peers` returns the match for a rule's ranges.
+fn write_acl(out: &mut String, rules: &[AclRule], peers: fn(&[Ipv4Net]) -> String) -> fmt::Result {
+    for rule in rules {
+        let traffic = match (rule.protocol, rule.ports) {
+            (None, _) => String::new(),
+            (Some(1), _) => protocol_matches(Protocol::Icmp, None, rule.icmp).concat(),
+            (Some(number), None) => format!("meta l4proto {number}"),
+            (Some(number), Some(range)) => format!("meta l4proto {number} th dport {}", ports(range)),
+        };
+        writeln!(out, "{}{traffic} {}", peers(&rule.peers), if rule.allows { "accept" } else { "drop" })?;
+    }
     Ok(())
 }
 
@@ -292,6 +328,7 @@ pub(super) mod tests {
             }],
             egress_default: EgressDefault::Deny,
             egress: Vec::new(),
+            acl: None,
             forwards: Vec::new(),
             static_nats: Vec::new(),
             balancers: vec![LoadBalancerRule {

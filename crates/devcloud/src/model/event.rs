@@ -85,6 +85,13 @@ impl super::Model {
                 Some(ResourceInfo { name: None, owner: address.account })
             }
             "Network" => self.networks.get(id).map(|network| of(&network.name, network.account)),
+            "NetworkAcl" => {
+                let list = self.acl_lists.get(id)?;
+                Some(ResourceInfo { name: Some(list.name.clone()), owner: self.owner_of_acl_list(id) })
+            }
+            "NetworkAclItem" => {
+                Some(ResourceInfo { name: None, owner: self.owner_of_acl_list(self.acl_rules.get(id)?.list) })
+            }
             "NetworkOffering" => {
                 let offering = self.network_offerings.get(id);
                 offering.map(|offering| ResourceInfo { name: Some(offering.name.clone()), owner: None })
@@ -106,6 +113,7 @@ impl super::Model {
                 self.virtual_machines.get(id).map(|machine| of(&machine.name, machine.account))
             }
             "Volume" => self.volumes.get(id).map(|volume| of(&volume.name, volume.account)),
+            "Vpc" => self.vpcs.get(id).map(|vpc| of(&vpc.name, vpc.account)),
             _ => None,
         }
     }

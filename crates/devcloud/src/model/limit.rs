@@ -15,6 +15,7 @@ pub(crate) enum Resource {
     Templates = 4,
     Projects = 5,
     Networks = 6,
+    Vpcs = 7,
     Processors = 8,
     Memory = 9,
     /// GiB of volumes.
@@ -23,7 +24,7 @@ pub(crate) enum Resource {
     SecondaryStorage = 11,
 }
 
-/// All resource types of the API: number, name, and the limit of the types that this zone does not support.
+/// All resource types of the API: number, name, and the limit of the types that a zone's configuration lacks.
 pub(crate) const RESOURCE_TYPES: [(u8, &str, i64); 17] = [
     (0, "user_vm", 20),
     (1, "public_ip", 20),
@@ -45,7 +46,7 @@ pub(crate) const RESOURCE_TYPES: [(u8, &str, i64); 17] = [
 ];
 
 impl Resource {
-    pub(crate) const ALL: [Self; 11] = [
+    pub(crate) const ALL: [Self; 12] = [
         Self::Machines,
         Self::PublicAddresses,
         Self::Volumes,
@@ -53,6 +54,7 @@ impl Resource {
         Self::Templates,
         Self::Projects,
         Self::Networks,
+        Self::Vpcs,
         Self::Processors,
         Self::Memory,
         Self::PrimaryStorage,
@@ -76,6 +78,7 @@ impl Resource {
             Self::Templates => limits.templates,
             Self::Projects => limits.projects,
             Self::Networks => limits.networks,
+            Self::Vpcs => RESOURCE_TYPES[usize::from(self.number())].2,
             Self::Processors => limits.processors,
             Self::Memory => limits.memory_mib,
             Self::PrimaryStorage => limits.primary_storage_gib,
@@ -157,6 +160,7 @@ impl Model {
             Resource::Networks => {
                 count(self.networks.iter().filter(|network| network.account == account).count())
             }
+            Resource::Vpcs => count(self.vpcs.iter().filter(|vpc| vpc.account == account).count()),
             Resource::Processors => {
                 machines().map(|machine| i64::from(self.size_of(machine).processors)).sum()
             }

@@ -17,6 +17,7 @@ mod key_pair;
 mod limit;
 mod load_balancer_rule;
 mod network;
+mod network_acl;
 mod network_offering;
 mod offering;
 mod placement;
@@ -35,6 +36,7 @@ mod template;
 mod user_data;
 mod virtual_machine;
 mod volume;
+mod vpc;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -60,6 +62,7 @@ pub(crate) use self::key_pair::KeyPair;
 pub(crate) use self::limit::{RESOURCE_TYPES, Resource};
 pub(crate) use self::load_balancer_rule::{LoadBalancerRule, Member, StickinessPolicy};
 pub(crate) use self::network::{Network, NetworkState};
+pub(crate) use self::network_acl::{AclList, AclRule};
 pub(crate) use self::network_offering::{NetworkOffering, Service};
 pub(crate) use self::offering::{DiskOffering, QEMU_HOST_TAG, ServiceOffering, Size, SizeBounds};
 pub(crate) use self::placement::choose_host;
@@ -78,6 +81,7 @@ pub(crate) use self::template::{Format, Template, TemplateKind};
 pub(crate) use self::user_data::UserData;
 pub(crate) use self::virtual_machine::{MachineState, Nic, VirtualMachine};
 pub(crate) use self::volume::{Volume, VolumeKind};
+pub(crate) use self::vpc::Vpc;
 use crate::driver::{LayerId, Password};
 use crate::records::{RecordsError, Row, StoredRow};
 
@@ -167,6 +171,8 @@ macro_rules! tables {
 
 tables! {
     accounts: Account,
+    acl_lists: AclList,
+    acl_rules: AclRule,
     affinity_groups: AffinityGroup,
     disk_offerings: DiskOffering,
     domains: Domain,
@@ -192,6 +198,7 @@ tables! {
     user_data: UserData,
     virtual_machines: VirtualMachine,
     volumes: Volume,
+    vpcs: Vpc,
 }
 
 impl std::fmt::Debug for Model {
@@ -381,12 +388,24 @@ impl Model {
         }
     }
 
-    /// Removes every rule of a public address and frees the address.
-    pub(crate) fn release(&mut self, address: Uuid) {
+    /// Returns true if a public address has a port forwarding rule or a load balancer rule.
+    pub(crate) fn has_rules(&self, address: Uuid) -> bool {
+        self.port_forwarding_rules.iter().any(|rule| rule.address == address)
+            || self.load_balancer_rules.iter().any(|rule| rule.address == address)
+    }
+
+    /// Removes every rule of a public address, and its static NAT.
+    pub(crate) fn remove_rules_of_address(&mut self, address: Uuid) {
         self.end_static_nat(address);
         let forwards = self.port_forwarding_rules.remove_all(|rule| rule.address == address);
         let balancers = self.load_balancer_rules.remove_all(|rule| rule.address == address);
-        self.untag(forwards.into_iter().chain(balancers).chain([address]));
+        self.untag(forwards.into_iter().chain(balancers));
+    }
+
+    /// Removes every rule of a public address and frees the address.
+    pub(crate) fn release(&mut self, address: Uuid) {
+        self.remove_rules_of_address(address);
+        self.tags.remove(address);
         if let Some(address) = self.public_ip_addresses.edit(address) {
             address.make_free();
         }
@@ -423,9 +442,23 @@ impl Model {
         Some(id)
     }
 
-    /// Returns the source NAT address of a network.
+    /// Allocates the source NAT addresses that a network's router needs and lacks. Returns `None` if too few are free.
+    pub(crate) fn take_source_nat(&mut self, network: Uuid, now: Timestamp) -> Option<()> {
+        if self.source_nat_of(network).is_some() {
+            return Some(());
+        }
+        let &Network { account, vpc, .. } = self.networks.get(network)?;
+        let id = match vpc {
+            Some(vpc) => self.start_vpc(vpc, now).and_then(|()| self.take_router_address(network))?,
+            None => self.take_address(account, Some(network), None, now)?,
+        };
+        self.public_ip_addresses.edit(id)?.state = AddressState::Allocated;
+        Some(())
+    }
+
+    /// Returns the address from which a network's router connects to the outside.
     pub(crate) fn source_nat_of(&self, network: Uuid) -> Option<&PublicIpAddress> {
-        self.addresses_of(network).find(|address| address.source_nat)
+        self.addresses_of(network).find(|address| address.is_router_source())
     }
 
     /// Returns the public addresses of a network.

@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::entity;
 use crate::driver::NetworkDomain;
 
-/// An isolated network.
+/// An isolated network, or a tier of a VPC.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Network {
     pub(crate) number: u64,
@@ -30,6 +30,12 @@ pub(crate) struct Network {
     /// Number that increases with every change of the router's configuration. The router is programmed only
     /// if it has an older one.
     pub(crate) revision: u64,
+    /// Id of the VPC, for a tier.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) vpc: Option<Uuid>,
+    /// Id of a tier's ACL list.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) acl: Option<Uuid>,
 }
 
 /// State of a network, with CloudStack's names.

@@ -20,7 +20,7 @@ pub(crate) struct NetworkOffering {
     pub(crate) required: bool,
     /// True if a public address can have several purposes at once.
     pub(crate) conserve_mode: bool,
-    /// True if the offering is for networks of a VPC, which this zone does not support.
+    /// True if the offering is for networks of a VPC.
     #[serde(default)]
     pub(crate) for_vpc: bool,
     /// Services, in the order of the answer.
@@ -44,13 +44,14 @@ pub(crate) enum Service {
     UserData,
     PortForwarding,
     StaticNat,
+    NetworkAcl,
     /// Not in answers, since every router is a gateway.
     Gateway,
 }
 
 impl Service {
     /// All services, in the order of the answer.
-    pub(crate) const ALL: [Self; 10] = [
+    pub(crate) const ALL: [Self; 11] = [
         Self::SourceNat,
         Self::Dns,
         Self::Firewall,
@@ -60,6 +61,7 @@ impl Service {
         Self::UserData,
         Self::PortForwarding,
         Self::StaticNat,
+        Self::NetworkAcl,
         Self::Gateway,
     ];
 
@@ -74,6 +76,7 @@ impl Service {
             Self::UserData => "UserData",
             Self::PortForwarding => "PortForwarding",
             Self::StaticNat => "StaticNat",
+            Self::NetworkAcl => "NetworkACL",
             Self::Gateway => "Gateway",
         }
     }

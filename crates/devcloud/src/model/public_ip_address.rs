@@ -17,6 +17,9 @@ pub(crate) struct PublicIpAddress {
     pub(crate) state: AddressState,
     pub(crate) account: Option<Uuid>,
     pub(crate) network: Option<Uuid>,
+    /// Id of the VPC that has the address. `network` is then the tier that the rules of the address lead to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) vpc: Option<Uuid>,
     pub(crate) source_nat: bool,
     pub(crate) static_nat: Option<StaticNat>,
     pub(crate) allocated: Option<Timestamp>,
@@ -51,10 +54,21 @@ impl AddressState {
 }
 
 impl PublicIpAddress {
+    /// Returns true if a router connects to the outside from this address. No router uses a VPC's address for that.
+    pub(super) fn is_router_source(&self) -> bool {
+        self.source_nat && self.vpc.is_none()
+    }
+
+    /// Returns true for the own address of a tier's router, which the API does not show.
+    pub(crate) fn is_hidden(&self) -> bool {
+        self.account.is_none() && self.network.is_some()
+    }
+
     pub(super) fn make_free(&mut self) {
         self.state = AddressState::Free;
         self.account = None;
         self.network = None;
+        self.vpc = None;
         self.source_nat = false;
         self.static_nat = None;
         self.allocated = None;

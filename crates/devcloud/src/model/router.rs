@@ -42,6 +42,7 @@ impl Model {
             |id: Uuid| addresses.iter().find(|address| address.id == id).map(|address| address.address);
         let egress_default = match self.network_offerings.get(network.offering) {
             Some(offering) if offering.egress_allowed => driver::EgressDefault::Allow,
+            _ if network.vpc.is_some() => driver::EgressDefault::Allow,
             _ => driver::EgressDefault::Deny,
         };
         Some(driver::Network {
@@ -53,7 +54,7 @@ impl Model {
                 .iter()
                 .map(|address| driver::PublicAddress {
                     address: address.address,
-                    source_nat: address.source_nat,
+                    source_nat: address.is_router_source(),
                 })
                 .collect(),
             guests: self.guests(network, &addresses, catalogue, programmed),
@@ -82,6 +83,7 @@ impl Model {
                     destinations: rule.destinations.clone(),
                 })
                 .collect(),
+            acl: network.vpc.map(|_| self.driver_acl(network.acl)),
             forwards: self.forwards(network.id),
             static_nats: addresses
                 .iter()
@@ -147,7 +149,7 @@ impl Model {
             .iter()
             .filter_map(|address| Some((address.static_nat.as_ref()?.virtual_machine, address.address)))
             .collect();
-        let source_nat = addresses.iter().find(|address| address.source_nat).map(|address| address.address);
+        let source_nat = self.source_nat_of(network.id).map(|address| address.address);
         let mut guests = Vec::new();
         for machine in self.virtual_machines.versions_with_key(Key::of(network.id)) {
             let public = translated.get(&machine.id).copied().or(source_nat);

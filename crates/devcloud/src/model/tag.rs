@@ -35,10 +35,12 @@ pub(crate) enum TaggedKind {
     Project,
     Account,
     User,
+    Vpc,
+    NetworkAcl,
 }
 
 impl TaggedKind {
-    const ALL: [Self; 14] = [
+    const ALL: [Self; 16] = [
         Self::UserVm,
         Self::Template,
         Self::Iso,
@@ -53,6 +55,8 @@ impl TaggedKind {
         Self::Project,
         Self::Account,
         Self::User,
+        Self::Vpc,
+        Self::NetworkAcl,
     ];
 
     /// Returns the name in the API.
@@ -72,6 +76,8 @@ impl TaggedKind {
             Self::Project => "Project",
             Self::Account => "Account",
             Self::User => "User",
+            Self::Vpc => "Vpc",
+            Self::NetworkAcl => "NetworkACL",
         }
     }
 

@@ -10,10 +10,11 @@ use crate::queues::OperationQueue;
 use crate::zone_core::Core;
 
 impl Model {
-    /// Returns true if an account has machines, networks, addresses, volumes, templates or snapshots.
+    /// Returns true if an account has machines, networks, VPCs, addresses, volumes, templates or snapshots.
     pub(crate) fn owns_anything(&self, account: Uuid) -> bool {
         self.virtual_machines.iter().any(|machine| machine.account == account)
             || self.networks.iter().any(|network| network.account == account)
+            || self.vpcs.iter().any(|vpc| vpc.account == account)
             || self.public_ip_addresses.iter().any(|address| address.account == Some(account))
             || self.volumes.iter().any(|volume| volume.account == account)
             || self.templates.iter().any(|template| template.account == Some(account))
@@ -71,6 +72,10 @@ impl Model {
         remove!(affinity_groups, instance_groups, key_pairs, snapshots, user_data, volumes);
         for template in self.templates.remove_all(|template| template.account == Some(account)) {
             self.tags.remove(template);
+        }
+        let vpcs = self.vpcs.iter().filter(|vpc| vpc.account == account);
+        for vpc in vpcs.map(|vpc| vpc.id).collect::<Vec<_>>() {
+            self.remove_vpc(vpc);
         }
         let addresses = self.public_ip_addresses.iter().filter(|address| address.account == Some(account));
         for address in addresses.map(|address| address.id).collect::<Vec<_>>() {

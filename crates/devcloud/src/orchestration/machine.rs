@@ -292,6 +292,7 @@ impl Core {
                     }
                 }
                 for network in &networks {
+                    model.detach_unused_addresses(*network);
                     model.router_changed(*network);
                 }
                 Ok(layers.into_iter().filter(|layer| !model.layer_in_use(layer)).collect())

@@ -181,9 +181,14 @@ fn settle_unfinished_rules(model: &mut Model) {
         model.firewall_rules.remove_all(|rule| unfinished(rule.state)),
         model.port_forwarding_rules.remove_all(|rule| unfinished(rule.state)),
         model.load_balancer_rules.remove_all(|rule| unfinished(rule.state)),
+        model.acl_rules.remove_all(|rule| unfinished(rule.state)),
     ];
     for rule in removed.into_iter().flatten() {
         model.tags.remove(rule);
+    }
+    let tiers = model.networks.iter().filter(|network| network.vpc.is_some());
+    for tier in tiers.map(|tier| tier.id).collect::<Vec<_>>() {
+        model.detach_unused_addresses(tier);
     }
     let taken = model.public_ip_addresses.iter().filter(|address| address.state == AddressState::Allocating);
     for id in taken.map(|address| address.id).collect::<Vec<_>>() {

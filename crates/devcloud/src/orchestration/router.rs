@@ -8,7 +8,7 @@ use uuid::Uuid;
 use crate::driver::{self, DriverError};
 use crate::error::ApiError;
 use crate::fault_rules::must_fail;
-use crate::model::{AddressState, Entity, Model, Network, NetworkState};
+use crate::model::{Entity, Model, Network, NetworkState};
 use crate::zone_core::{Core, Programmed};
 
 /// Returns the error of a job that a fault rule makes fail.
@@ -78,6 +78,24 @@ impl Core {
         Ok(())
     }
 
+    /// Applies a changed ACL list to tiers. Waits for a router that is being started.
+    pub(crate) async fn apply_acl(&self, tiers: &[Uuid]) -> Result<(), DriverError> {
+        if must_fail() {
+            return Err(injected_failure());
+        }
+        for tier in tiers {
+            self.refresh_router(*tier).await?;
+        }
+        Ok(())
+    }
+
+    /// Updates a network's router like [`Core::refresh_router`], but only logs a failure. The next change tries again.
+    pub(crate) async fn try_refresh_router(&self, network: Uuid) {
+        if let Err(error) = self.refresh_router(network).await {
+            tracing::warn!(%network, %error, "a router could not be updated");
+        }
+    }
+
     /// Updates a network's router, if it runs.
     pub(crate) async fn refresh_router(&self, network: Uuid) -> Result<(), DriverError> {
         let router = self.routers().of(network);
@@ -101,20 +119,9 @@ impl Core {
         if state != NetworkState::Implemented {
             let revision = self
                 .change(|model, now| {
-                    if model.source_nat_of(network).is_none() {
-                        let owner =
-                            model.networks.get(network).map(|network| network.account).unwrap_or_default();
-                        let taken = model.take_address(owner, Some(network), None, now);
-                        let taken = taken.ok_or_else(|| {
-                            ApiError::capacity(
-                                4320,
-                                "Unable to implement network: Insufficient address capacity",
-                            )
-                        })?;
-                        if let Some(address) = model.public_ip_addresses.edit(taken) {
-                            address.state = AddressState::Allocated;
-                        }
-                    }
+                    model.take_source_nat(network, now).ok_or_else(|| {
+                        ApiError::capacity(4320, "Unable to implement network: Insufficient address capacity")
+                    })?;
                     model.router_changed(network);
                     let network = model.networks.edit(network);
                     let network = network.ok_or_else(|| ApiError::invalid("The network no longer exists"))?;
@@ -212,8 +219,12 @@ impl Core {
 }
 
 impl Model {
-    /// Removes the records of a network, its addresses and its rules.
+    /// Removes the records of a network, its addresses and its rules. A VPC keeps the addresses that its tier used.
     fn remove_network_records(&mut self, id: Uuid) {
+        for address in self.addresses_of(id).map(|address| address.id).collect::<Vec<_>>() {
+            self.remove_rules_of_address(address);
+        }
+        self.detach_unused_addresses(id);
         for address in self.addresses_of(id).map(|address| address.id).collect::<Vec<_>>() {
             self.release(address);
         }

@@ -1,4 +1,4 @@
-//! Seed data that every zone has from its first opening: accounts, offerings and public addresses.
+//! Seed data that every zone has from its first opening: accounts, offerings, ACL lists and public addresses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -9,8 +9,8 @@ use uuid::Uuid;
 
 use crate::error::ApiError;
 use crate::model::{
-    Account, AccountState, AddressState, DiskOffering, Model, NetworkOffering, PublicIpAddress, Service,
-    ServiceOffering, Size, User,
+    Account, AccountState, AclList, AclRule, AddressState, Direction, DiskOffering, Model, NetworkOffering,
+    PublicIpAddress, Service, ServiceOffering, Size, User,
 };
 use crate::zone_core::Core;
 
@@ -47,12 +47,15 @@ impl Core {
                     state: AddressState::Free,
                     account: None,
                     network: None,
+                    vpc: None,
                     source_nat: false,
                     static_nat: None,
                     allocated: None,
                 };
                 model.public_ip_addresses.insert(address);
             }
+            seed_tier_offerings(model, now, settings.differences().tiers_conserve, own_id);
+            seed_acl_lists(model, |kind, name| settings.catalogue.built_in_id(kind, name));
             Ok(())
         })
         .await
@@ -151,7 +154,7 @@ fn seed_network_offerings(model: &mut Model, now: Timestamp, own_id: impl Fn(&st
     }
 }
 
-/// Returns a default network offering with all services. Its number is set when it is added.
+/// Returns a default network offering with all services of an isolated network. Its number is set when it is added.
 fn network_offering(id: Uuid, name: &str, now: Timestamp) -> NetworkOffering {
     NetworkOffering {
         number: 0,
@@ -162,7 +165,7 @@ fn network_offering(id: Uuid, name: &str, now: Timestamp) -> NetworkOffering {
         required: false,
         conserve_mode: true,
         for_vpc: false,
-        services: Service::ALL.to_vec(),
+        services: services_except(&[Service::NetworkAcl]),
         enabled: true,
         default: true,
         created: now,
@@ -178,12 +181,10 @@ fn add_network_offering(model: &mut Model, offering: NetworkOffering) {
     model.network_offerings.insert(NetworkOffering { number, ..offering });
 }
 
-/// Network offerings of a stock CloudStack without all services: name, whether it is for VPCs, and missing
-/// services.
-const UNSUITABLE: [(&str, bool, &[Service]); 4] = [
+/// Network offerings of a stock CloudStack without all services: name and missing services.
+const UNSUITABLE: [(&str, &[Service]); 2] = [
     (
         "DefaultIsolatedNetworkOffering",
-        false,
         &[
             Service::SourceNat,
             Service::Firewall,
@@ -194,11 +195,8 @@ const UNSUITABLE: [(&str, bool, &[Service]); 4] = [
             Service::Gateway,
         ],
     ),
-    ("DefaultIsolatedNetworkOfferingForVpcNetworks", true, &[Service::Firewall]),
-    ("DefaultIsolatedNetworkOfferingForVpcNetworksNoLB", true, &[Service::Firewall, Service::Lb]),
     (
         "DefaultRoutedNSXNetworkOffering",
-        false,
         &[
             Service::SourceNat,
             Service::Lb,
@@ -211,14 +209,57 @@ const UNSUITABLE: [(&str, bool, &[Service]); 4] = [
 ];
 
 fn seed_unsuitable_offerings(model: &mut Model, now: Timestamp, own_id: impl Fn(&str) -> Uuid) {
-    for (name, for_vpc, lacking) in UNSUITABLE {
+    for (name, lacking) in UNSUITABLE {
+        let mut offering = network_offering(own_id(name), name, now);
+        offering.services.retain(|service| !lacking.contains(service));
+        add_network_offering(model, offering);
+    }
+}
+
+fn services_except(lacking: &[Service]) -> Vec<Service> {
+    Service::ALL.into_iter().filter(|service| !lacking.contains(service)).collect()
+}
+
+/// Creates the stock offerings for tiers of VPCs. `conserves` is the conserve mode of the offering with load balancing.
+fn seed_tier_offerings(model: &mut Model, now: Timestamp, conserves: bool, own_id: impl Fn(&str) -> Uuid) {
+    for (name_end, text_end, conserve_mode, lacking) in [
+        ("", "", conserves, [Service::Firewall].as_slice()),
+        ("NoLB", " and LB service disabled", false, &[Service::Firewall, Service::Lb]),
+    ] {
+        let name = format!("DefaultIsolatedNetworkOfferingForVpcNetworks{name_end}");
         let offering = NetworkOffering {
-            egress_allowed: !for_vpc,
-            for_vpc,
-            services: Service::ALL.into_iter().filter(|service| !lacking.contains(service)).collect(),
-            ..network_offering(own_id(name), name, now)
+            display_text: format!(
+                "Offering for Isolated VPC networks with Source Nat service enabled{text_end}"
+            ),
+            egress_allowed: false,
+            conserve_mode,
+            for_vpc: true,
+            services: services_except(lacking),
+            ..network_offering(own_id(&name), &name, now)
         };
         add_network_offering(model, offering);
+    }
+}
+
+/// Creates the two ACL lists that all VPCs can use, each with one rule for each direction.
+fn seed_acl_lists(model: &mut Model, own_id: impl Fn(&str, &str) -> Uuid) {
+    for (name, action, allows) in [("default_deny", "Deny", false), ("default_allow", "Allow", true)] {
+        let list = own_id("network acl list", name);
+        if model.acl_lists.contains(list) {
+            continue;
+        }
+        let (number, description) = (model.next_number(), Some(format!("Default Network ACL {action} All")));
+        model.acl_lists.insert(AclList { number, id: list, vpc: None, name: name.to_owned(), description });
+        for (place, direction) in [(1, Direction::Ingress), (2, Direction::Egress)] {
+            let id = own_id("network acl rule", &format!("{name} {place}"));
+            let rule = AclRule::allowing_all(model.next_number(), id, list, place);
+            model.acl_rules.insert(AclRule {
+                allows,
+                direction,
+                ranges: vec!["0.0.0.0/0".to_owned()],
+                ..rule
+            });
+        }
     }
 }
 

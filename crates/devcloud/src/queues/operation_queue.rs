@@ -13,6 +13,8 @@ pub(crate) enum OperationQueue {
     Unqueued,
     /// Jobs of one network.
     Network(Uuid),
+    /// Jobs of one VPC and its ACL lists.
+    Vpc(Uuid),
     /// Jobs of one machine.
     Machine(Uuid),
     /// Jobs of one disk, whichever machine has it.

@@ -11,3 +11,4 @@ mod host;
 mod keeping;
 mod rehearsal;
 mod rules;
+mod tiers;

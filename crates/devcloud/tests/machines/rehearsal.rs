@@ -164,6 +164,7 @@ pub(crate) fn network(number: u128, public: Ipv4Addr) -> Network {
         ingress: Vec::new(),
         egress_default: EgressDefault::Deny,
         egress: Vec::new(),
+        acl: None,
         forwards: Vec::new(),
         static_nats: Vec::new(),
         balancers: Vec::new(),

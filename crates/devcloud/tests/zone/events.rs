@@ -29,16 +29,16 @@ async fn machine_events_have_the_recorded_texts() {
     assert_eq!(
         events_of_type(&user, "VM.STOP").await,
         [
-            line("Scheduled", "INFO", format!("Stopping User Instance with ID: {machine}")),
-            line("Started", "INFO", format!("Stopping Vm. Instance ID: {machine}")),
-            line("Completed", "INFO", format!("Successfully completed stopping Vm. Instance ID: {machine}")),
+            line("Scheduled", "INFO", format!("stopping user vm: {machine}")),
+            line("Started", "INFO", format!("Stopping Vm. Vm Id: {machine}")),
+            line("Completed", "INFO", format!("Successfully completed stopping Vm. Vm Id: {machine}")),
         ]
     );
     user.run("startVirtualMachine", &id).await;
     assert_eq!(user.fails("startVirtualMachine", &id).await.0, 431);
     let failed = user.call("listEvents", &[("type", "VM.START"), ("level", "ERROR")]).await;
     let failed = &failed["event"][0];
-    assert_eq!(failed["description"], json!(format!("Error while starting Vm. Instance ID: {machine}")));
+    assert_eq!(failed["description"], json!(format!("Error while starting Vm. Vm Id: {machine}")));
     assert_eq!(failed["resourcetype"], json!("VirtualMachine"));
     assert_eq!((&failed["resourceid"], &failed["resourcename"]), (&json!(machine), &json!("m")));
     assert!(failed["parentid"].is_string() && failed.get("archived").is_none(), "{failed}");
@@ -55,12 +55,12 @@ async fn deploying_without_start_reports_only_the_accepted_event() {
     let machine = user.deploy(&network, "m", &[("startvm", "false")]).await;
     let volume = text(&user.only("listVolumes", "volume", &[]).await["id"]);
     let made = format!(
-        "Successfully created entity for creating ROOT volume. Volume Type: ROOTVolume ID: {volume} Instance ID: {machine}"
+        "Successfully created entity for creating ROOT volume. Volume Type: ROOTVolume Id: {volume} Vm Id: {machine}"
     );
     assert_eq!(events_of_type(&user, "VOLUME.CREATE").await, [line("Created", "INFO", made)]);
     assert_eq!(
         events_of_type(&user, "VM.CREATE").await,
-        [line("Scheduled", "INFO", format!("Starting Instance with ID: {machine}"))]
+        [line("Scheduled", "INFO", format!("starting Vm. Vm Id: {machine}"))]
     );
 }
 

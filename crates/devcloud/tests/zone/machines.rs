@@ -84,7 +84,7 @@ async fn an_internally_refused_deployment_leaves_a_machine_in_error() {
     let template = user.template_id().await;
     let (code, why) = admin.fails("deleteTemplate", &[("id", &template)]).await;
     assert_eq!(code, 431, "{why}");
-    assert!(why.contains("[1] VM instances using it"), "{why}");
+    assert!(why.matches("VM instance {").count() == 1, "{why}");
     user.run("deleteNetwork", &[("id", &network)]).await;
     user.run("destroyVirtualMachine", &[("id", &id)]).await;
     assert_eq!(admin.call("listVirtualMachines", &[("listall", "true")]).await, json!({}));
@@ -312,7 +312,7 @@ async fn deployment_refuses_missing_resources() {
     );
     user.network("n2").await;
     let (_, _, why) = user.refused("deployVirtualMachine", &without("networkids")).await;
-    assert!(why.starts_with("More than 1 default Isolated networks are found for Account"), "{why}");
+    assert!(why.starts_with("More than 1 default Isolated networks are found for account"), "{why}");
 }
 
 #[tokio::test(start_paused = true)]

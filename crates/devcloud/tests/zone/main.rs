@@ -43,3 +43,4 @@ mod storage;
 mod templates;
 mod unsupported_networks;
 mod versions;
+mod vpcs;

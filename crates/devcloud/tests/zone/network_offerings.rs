@@ -194,7 +194,7 @@ async fn unsupported_offerings_and_calls_of_users_are_refused() {
         assert!(why.starts_with(expected), "{name}={value}: {why}");
     }
     let all = admin.call("listNetworkOfferings", &[]).await;
-    assert_eq!(all["count"], json!(2), "nothing was made");
+    assert_eq!(all["count"], json!(4), "nothing was made");
 }
 
 #[tokio::test(start_paused = true)]
@@ -217,6 +217,6 @@ async fn offerings_and_their_deletion_survive_a_restart() {
         .iter()
         .filter_map(|o| o["id"].as_str())
         .collect();
-    assert_eq!(ids.len(), 2);
+    assert_eq!(ids.len(), 4);
     assert!(ids.contains(&id.as_str()) && !ids.contains(&own.as_str()));
 }

@@ -69,7 +69,7 @@ async fn the_first_machine_start_allocates_the_source_nat_address() {
     let (code, why) = user.fails("disassociateIpAddress", &[("id", &text(&first["id"]))]).await;
     assert_eq!(
         (code, why.as_str()),
-        (530, "IP address is used for source nat purposes and can not be disassociated.")
+        (530, "ip address is used for source nat purposes and can not be disassociated.")
     );
     let second = text(&made["ipaddress"]["id"]);
     user.run("disassociateIpAddress", &[("id", &second)]).await;

@@ -64,8 +64,11 @@ fn fits(kind: &str, value: &Value) -> bool {
 
 /// Commands whose response has more fields than `listApis` shows, as in CloudStack. Another command with the same
 /// response is used for the comparison.
-const SAME_RESPONSE_AS: [(&str, &str); 2] =
-    [("scaleVirtualMachine", "startVirtualMachine"), ("registerUserData", "listUserData")];
+const SAME_RESPONSE_AS: [(&str, &str); 3] = [
+    ("scaleVirtualMachine", "startVirtualMachine"),
+    ("registerUserData", "listUserData"),
+    ("updateNetworkACLList", "listNetworkACLLists"),
+];
 
 /// Fields of CloudStack's responses that `listApis` does not show.
 const UNDOCUMENTED_FIELDS: [(&str, &str); 7] = [

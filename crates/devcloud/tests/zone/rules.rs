@@ -245,12 +245,7 @@ async fn a_load_balancer_rule_is_active_once_it_has_a_member() {
     user.run("assignToLoadBalancerRule", &members).await;
     assert_eq!(state().await, json!("Active"));
     let (code, why) = user.fails("assignToLoadBalancerRule", &members).await;
-    assert_eq!(code, 530);
-    assert!(
-        why.starts_with("Failed to assign load balancer rule due to: VM ")
-            && why.ends_with("is already mapped to load balancer."),
-        "{why}"
-    );
+    assert_eq!((code, why.as_str()), (530, "Failed to assign load balancer rule"));
     let found =
         user.only("listLoadBalancerRuleInstances", "loadbalancerruleinstance", &[("id", &rule)]).await;
     assert_eq!(found["id"], json!(place.machine));

@@ -212,9 +212,6 @@ async fn lists_of_unsupported_resources_are_empty() {
     for caller in [world.user(), world.admin()] {
         for command in [
             "listSecurityGroups",
-            "listNetworkACLs",
-            "listNetworkACLLists",
-            "listVPCOfferings",
             "listSnapshotPolicies",
             "listSslCerts",
             "listVpnGateways",

@@ -66,7 +66,7 @@ async fn a_template_can_be_created_from_a_stopped_machine() {
     assert_eq!(machine.layers.len(), 2);
     let (code, why) = user.fails("deleteTemplate", &[("id", &id)]).await;
     assert_eq!(code, 431);
-    assert!(why.ends_with("because there are [1] VM instances using it."), "{why}");
+    assert!(why.contains(&node) && why.ends_with("] are using it."), "{why}");
     user.run("deleteTemplate", &[("id", &id), ("forced", "true")]).await;
     assert_eq!(world.driver.layers().len(), 1, "a layer stays while a machine uses it");
     user.run("destroyVirtualMachine", &[("id", &node), ("expunge", "true")]).await;

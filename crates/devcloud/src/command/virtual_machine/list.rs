@@ -58,6 +58,8 @@ const NIC_FIELDS: &[&str] = &[
     "id",
     "networkid",
     "networkname",
+    "vpcid",
+    "vpcname",
     "netmask",
     "gateway",
     "ipaddress",
@@ -110,6 +112,9 @@ pub(super) fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
                 ]))
             && call.tags_match(machine.id)
             && arguments.id("networkid").is_none_or(|network| machine.nic_in(network).is_some())
+            && arguments
+                .id("vpcid")
+                .is_none_or(|vpc| call.model.tiers_of(vpc).any(|tier| machine.nic_in(tier.id).is_some()))
             && arguments.id("templateid").is_none_or(|template| machine.template == template)
             && arguments.id("serviceofferingid").is_none_or(|offering| machine.offering == offering)
             && arguments.id("affinitygroupid").is_none_or(|group| machine.affinity_groups.contains(&group))
@@ -180,6 +185,8 @@ pub(super) fn nic_view(view: View<'_>, machine: &VirtualMachine, number: usize, 
         "id": nic.id,
         "networkid": nic.network,
         "networkname": network.map(|network| &network.name),
+        "vpcid": network.and_then(|network| network.vpc),
+        "vpcname": view.model.vpc_of(nic.network).map(|vpc| &vpc.name),
         "netmask": network.map(|network| network.range.netmask().to_string()),
         "gateway": network.map(|network| network.gateway.to_string()),
         "ipaddress": nic.address.to_string(),

@@ -42,7 +42,7 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::id("userdataid", Entity::UserData),
             Parameter::id("affinitygroupid", Entity::AffinityGroup),
             Parameter::id("zoneid", Entity::Zone),
-            Parameter::id("vpcid", Entity::Nothing),
+            Parameter::id("vpcid", Entity::Vpc),
             Parameter::text("keypair"),
             Parameter::text("hypervisor"),
             Parameter::texts("details"),

@@ -425,6 +425,10 @@ const OTHER_WORDS: &[&str] = &[
     "deleteTemplate.featured-of-other",
     "deleteTemplate.forced-not",
     "deleteTemplate.in-use",
+    // The zone has the texts of 4.22, which the recorded version has changed.
+    "assignToLoadBalancerRule.again",
+    "deployVirtualMachine.no-network",
+    "disassociateIpAddress.sourcenat",
     // The texts also contain the error of the driver.
     "async.deployVirtualMachine.start-fails",
     "async.startVirtualMachine",
