@@ -114,6 +114,15 @@ pub(super) const COMMANDS: &[Command] = &[
         ],
         create_disk_offering,
     )
+    .refusing_parameters(&[
+        "customizediops",
+        "disksizestrictness",
+        "domainid",
+        "encrypt",
+        "maxiops",
+        "miniops",
+        "tags",
+    ])
     .with_response(&DISK_OFFERING)
     .for_root_admin(),
     Command::change(

@@ -228,3 +228,13 @@ async fn an_attached_iso_cannot_be_deleted() {
     user.run("deleteIso", &both[..1]).await;
     assert_eq!(user.call("listIsos", &[("isofilter", "self")]).await, json!({}));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_disk_offering_is_refused_with_an_option_that_the_zone_would_forget() {
+    let world = kit::world().await;
+    for option in [("customizediops", "true"), ("encrypt", "true"), ("tags", "ssd")] {
+        let (status, _, text) =
+            world.admin().refused("createDiskOffering", &[("name", "fast"), ("disksize", "3"), option]).await;
+        assert!(status == 431 && text.contains(option.0), "{text}");
+    }
+}

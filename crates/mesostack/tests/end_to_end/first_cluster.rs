@@ -27,7 +27,10 @@ impl Examples {
     pub(crate) fn file(&self) -> String {
         let files = blocks(PAGE, "toml");
         assert_eq!(files.len(), 1, "the page has one file");
-        format!("{}\n[image]\npackages = \"standin\"\nfiles = {IMAGE_FILES}\n", self.fill_in(&files[0]))
+        // The tests add keys at the end. They use the zone's default offering, which has two processors.
+        let lines = files[0].lines().filter(|line| !line.contains("Medium Instance") && *line != "[image]");
+        let file = lines.collect::<Vec<_>>().join("\n");
+        format!("{}\n\n[image]\npackages = \"standin\"\nfiles = {IMAGE_FILES}\n", self.fill_in(&file))
     }
 
     pub(crate) fn fill_in(&self, text: &str) -> String {

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use cloudstack::Effect;
-use mesostack::cluster::{Observed, plan_destruction};
+use mesostack::cluster::{Observed, plan_destruction, validate};
 use tokio::time::Instant;
 
-use crate::test_cluster::{Request, TestCluster, file};
+use crate::test_cluster::{Request, TestCluster, file, stock_settings};
 
 #[tokio::test(start_paused = true)]
 async fn a_machine_with_delete_protection_stops_each_plan_that_would_remove_it() {
@@ -58,4 +58,26 @@ async fn a_run_in_which_no_node_answers_ends_after_one_deadline() {
         .expect_err("no answer");
     let took = began.elapsed();
     assert!((Duration::from_secs(20 * 60)..Duration::from_secs(30 * 60)).contains(&took), "{took:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_files_of_the_readme_and_of_the_tutorial_name_only_what_a_stock_cloud_has() {
+    let mut stock = stock_settings();
+    stock.service_offerings.retain(|offering| offering.name.ends_with(" Instance"));
+    let cluster = TestCluster::with(stock).await;
+    let wrong_keys = async |file: &str| {
+        let problems = validate(&cluster.client(), &cluster.desired(file)).await.expect("lists").problems;
+        problems.into_iter().map(|problem| problem.path).collect::<Vec<_>>()
+    };
+    assert!(wrong_keys(&file(1, 1)).await.contains(&"cluster.master_offering".to_owned()));
+    for page in
+        [include_str!("../../../../README.md"), include_str!("../../../../docs/start/first-cluster.md")]
+    {
+        let block = page.split("```toml").nth(1).and_then(|rest| rest.split("```").next()).expect("a file");
+        assert_eq!(
+            wrong_keys(&block.replace("zone-1", "devcloud")).await,
+            ["image.name"],
+            "only the image is missing"
+        );
+    }
 }
