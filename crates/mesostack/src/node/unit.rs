@@ -53,10 +53,11 @@ pub(crate) fn image_files(features: TaskFeatures) -> Vec<File> {
 }
 
 /// Keeps needrestart from restarting the services. Ubuntu runs it after its daily upgrades, on all masters at about the same
-/// time and without regard to the quorum.
+/// time and without regard to the quorum. The names of all other services begin with `mesostack-`.
 pub(super) fn needrestart_config() -> File {
     let names = Unit::ALL.map(Unit::name).into_iter().chain(["docker.service", "containerd.service"]);
-    let lines = names.map(|name| format!("$nrconf{{override_rc}}{{qr(^\\Q{name}\\E$)}} = 0;\n"));
+    let patterns = names.map(|name| format!("\\Q{name}\\E$")).chain(["mesostack-".to_owned()]);
+    let lines = patterns.map(|pattern| format!("$nrconf{{override_rc}}{{qr(^{pattern})}} = 0;\n"));
     let text = format!("# Written by mesostack\n{}", lines.collect::<String>());
     File::public("/etc/needrestart/conf.d/mesostack.conf", text, &[])
 }

@@ -27,6 +27,18 @@ fn every_unit_of_a_node_or_an_image_belongs_to_one_service() {
 }
 
 #[test]
+fn needrestart_spares_every_service_and_no_other() {
+    let [master, _] = with_every_service();
+    let file = master.files.iter().find(|file| file.path.contains("/needrestart/")).unwrap();
+    let print_restarted =
+        "for $unit (@ARGV) { print $unit unless grep { $unit =~ $_ } keys %{$nrconf{override_rc}} }";
+    let mut perl = std::process::Command::new("perl");
+    perl.args(["-e", &format!("{}{print_restarted}", file.contents), "ssh.service"]);
+    let output = perl.args(Service::all().flat_map(|service| service.units)).output().unwrap();
+    assert_eq!(String::from_utf8(output.stdout).unwrap(), "ssh.service");
+}
+
+#[test]
 fn every_service_has_its_own_name() {
     let names = Service::all().map(|service| service.name).collect::<BTreeSet<_>>();
     assert_eq!(names.len(), Service::all().count());
