@@ -34,8 +34,8 @@ select_tests() {
     need haproxy "no HAProxy; $setup" 'binary(=gateway)' test -x /usr/sbin/haproxy
     need zookeeper "no Java or no ZooKeeper; $setup" 'binary(=zookeeper) or binary(=rehearsal)' has_zookeeper
     need python "no Python; $setup" 'test(/ingress/) or test(/^lifecycle::cluster_lifecycle/)' has python3
-    need gpg "no gpg; $setup" 'test(/^image::recipe::tests::(clusterd::|only_a_single_valid_key)/)' has gpg
-    need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^image::recipe::tests::(clusterd|tasks)::/)' has_sandbox
+    need gpg "no gpg; $setup" 'test(/^image::recipe::tests::(clusterd::|only_a_single_valid_key)/) or test(/^image::package_source::/)' has gpg
+    need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^image::recipe::tests::(clusterd|seal|tasks)::/)' has_sandbox
     need podman "no podman; $setup" 'test(/::a_missing_container_image_is_reported_with_advice$/)' has podman
     need shells "no zsh or no fish; $setup" 'test(=help::each_shell_accepts_its_completions)' has zsh fish
     need node "no Node.js; $setup" 'test(/::web_interface::agents_pages_/)' has node

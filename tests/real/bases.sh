@@ -29,6 +29,20 @@ PINS
 END
 }
 
+# CloudStack's manual has the makers of templates name the default user so, and lets its sudo ask for a password.
+base_cloud_user() {
+    cat <<'END'
+userdel --remove debian
+rm /etc/sudoers.d/90-cloud-init-users
+cat >/etc/cloud/cloud.cfg.d/80-user.cfg <<SETTINGS
+system_info:
+  default_user: { name: cloud-user, lock_passwd: false, sudo: ["ALL=(ALL) ALL"] }
+disable_root: false
+ssh_pwauth: true
+SETTINGS
+END
+}
+
 # first_id FILTER COMMAND [NAME=VALUE…]: prints the id of the first listed resource that passes a filter of jq.
 first_id() { cloud "${@:2}" | jq -er "first(.[] | .[] | arrays[] | select($1)) | .id"; }
 

@@ -39,6 +39,10 @@ is_clusterd() { compgen -G "$packages/aventer-mesos*.deb" >/dev/null; }
 start_servers() {
     local bridge
     stop_servers
+    # mesostack checks the archive and the registry from this host.
+    if [ -n "${HTTP_PROXY:-}${http_proxy:-}${HTTPS_PROXY:-}${https_proxy:-}${ALL_PROXY:-}${all_proxy:-}" ]; then
+        export NO_PROXY=$servers,${NO_PROXY:-${no_proxy:-}}
+    fi
     bridge=$(ip -o address show to "198.18.$number.1" | awk '{ print $2 }')
     ip netns add "$namespace"
     ip link add "servers$number" master "$bridge" up type veth peer name eth0 netns "$namespace"

@@ -94,6 +94,8 @@ reply_struct! {
         "hostid" host_id: Option<Id>,
         /// Name of the host; for administrators.
         "hostname" host_name: Option<String>,
+        /// State of the host, which users see too: `Enabled`, `Disabled`, `Offline`, `Maintenance` or `Unknown`.
+        "hostcontrolstate" host_control_state: Option<String>,
         /// Password, only in the result of a deployment from a template with passwords.
         "password" password: Option<Secret>,
         /// True when the server refuses to destroy the virtual machine.

@@ -35,6 +35,14 @@ pub enum Error {
     #[error("the image cannot be built as described:\n{}", list(&obstacles.iter().map(in_a_line).collect::<Vec<_>>()))]
     Obstacles { obstacles: Vec<Obstacle> },
 
+    /// The archive, its key or Marathon's container image is not as the build needs it.
+    #[error("the source of the packages cannot be used:\n{}", list(problems))]
+    PackageSource { problems: Vec<String> },
+
+    /// A machine of a build without access has stopped, but not by itself.
+    #[error("the machine {machine} did not finish its work: {reason}. Build the image again")]
+    StoppedFromOutside { machine: String, reason: String },
+
     /// The cloud or the machine returned an unusable answer.
     #[error("the image cannot be built:\n{}", list(problems))]
     Invalid { problems: Vec<String> },

@@ -16,6 +16,7 @@ mod error;
 pub mod leftover;
 mod lookup;
 pub mod manifest;
+pub mod package_source;
 pub mod recipe;
 mod release;
 pub mod validate;

@@ -1,6 +1,8 @@
 //! Shared test helpers: a simulated zone in this process, fake machines, and a transport that fails at a
 //! chosen call.
 
+pub(crate) mod file_server;
+
 use std::{
     path::{Path, PathBuf},
     sync::{Arc, Mutex},
@@ -56,8 +58,17 @@ impl SimulatedCloud {
             .await
     }
 
+    /// Zone whose machines count as real ones.
+    pub(crate) async fn with_hypervisor(name: &'static str) -> Self {
+        Self::with_simulator(ZoneConfig::simulated_time(), Simulator::default().with_hypervisor(name)).await
+    }
+
     async fn with(config: ZoneConfig) -> Self {
-        let simulator = Arc::new(Simulator::new(Latencies::default(), Capacity::default()));
+        Self::with_simulator(config, Simulator::new(Latencies::default(), Capacity::default())).await
+    }
+
+    async fn with_simulator(config: ZoneConfig, simulator: Simulator) -> Self {
+        let simulator = Arc::new(simulator);
         let records = Records::memory(MemoryRecords::default());
         let zone = Zone::open(config, simulator.clone(), records).await.unwrap();
         let transport = Arc::new(RecordingTransport {
@@ -116,6 +127,10 @@ pub(crate) enum CallFault {
     None,
     /// The call with this number is refused before it reaches the zone.
     Refused(usize),
+    /// The account's role lacks this command.
+    Forbidden(&'static str),
+    /// Every machine's host has this state.
+    HostsAre(&'static str),
     /// The call with this number succeeds, but its reply is lost.
     Lost(usize),
     /// Notifies a test before the call with this number is sent.
@@ -157,13 +172,13 @@ impl Transport for RecordingTransport {
         };
         let trouble = self.fault.lock().unwrap().clone();
         match trouble {
-            CallFault::Refused(at) if at == number => {
-                let body = format!(
-                    "{{\"{}response\":{{\"uuidList\":[],\"errorcode\":431,\"errortext\":\"fake failure\"}}}}",
-                    command.to_lowercase()
-                );
-                let content_type = Some("application/json; charset=UTF-8".to_owned());
-                return Ok(RawReply { status: 431, content_type, body: body.into_bytes() });
+            CallFault::Refused(at) if at == number => return Ok(refusal(&command, 431)),
+            CallFault::Forbidden(name) if name == command => return Ok(refusal(&command, 432)),
+            CallFault::HostsAre(state) => {
+                let reply = self.zone.send(request).await?;
+                let [usual, wanted] = ["Enabled", state].map(|it| format!("\"hostcontrolstate\":\"{it}\""));
+                let body = String::from_utf8_lossy(&reply.body).replace(&usual, &wanted).into_bytes();
+                return Ok(RawReply { body, ..reply });
             }
             CallFault::Lost(at) if at == number => {
                 let _ = self.zone.send(request).await;
@@ -175,6 +190,15 @@ impl Transport for RecordingTransport {
         }
         self.zone.send(request).await
     }
+}
+
+fn refusal(command: &str, status: u16) -> RawReply {
+    let body = format!(
+        "{{\"{}response\":{{\"uuidList\":[],\"errorcode\":{status},\"errortext\":\"fake failure\"}}}}",
+        command.to_lowercase()
+    );
+    let content_type = Some("application/json; charset=UTF-8".to_owned());
+    RawReply { status, content_type, body: body.into_bytes() }
 }
 
 /// Machines that only record what they are asked to do.

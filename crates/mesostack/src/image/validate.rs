@@ -6,7 +6,8 @@ use cloudstack::Client;
 use super::{
     build,
     error::{Error, Result},
-    lookup::look_up,
+    lookup::{BuildInputs, look_up},
+    package_source::{self, Findings},
     recipe::Recipe,
     release::Release,
 };
@@ -63,8 +64,28 @@ pub async fn against_cloud(client: &Client, spec: &Spec, of: &Recipe) -> Result<
 /// # Errors
 /// Those of [`against_cloud`].
 pub async fn against_zone(client: &Client, spec: &Spec, of: &Recipe) -> Result<Option<Obstacle>> {
+    Ok(inputs(client, spec, of).await?.simulation_obstacle())
+}
+
+/// Runs [`against_zone`], and then checks the source of the packages, unless the zone is simulated.
+///
+/// # Errors
+/// Those of [`against_cloud`], or [`Error::PackageSource`].
+pub async fn with_package_source(
+    client: &Client,
+    spec: &Spec,
+    of: &Recipe,
+) -> Result<(Option<Obstacle>, Findings)> {
+    let inputs = inputs(client, spec, of).await?;
+    Ok(match inputs.simulation_obstacle() {
+        Some(simulated) => (Some(simulated), Findings::default()),
+        None => (None, package_source::check(&spec.image.packages, &inputs.base.name).await.accept()?),
+    })
+}
+
+async fn inputs(client: &Client, spec: &Spec, of: &Recipe) -> Result<BuildInputs> {
     let offline = recipe(spec, of);
-    let online = look_up(client, spec).await.map(|inputs| inputs.simulation_obstacle());
+    let online = look_up(client, spec).await;
     match (offline, online) {
         (Err(Error::Obstacles { obstacles: mut all }), Err(Error::Obstacles { obstacles })) => {
             all.extend(obstacles);

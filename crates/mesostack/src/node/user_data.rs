@@ -1,4 +1,4 @@
-//! User-data of a node's machine: always its host key, and its configuration if nodes are configured at boot.
+//! User-data of a node's machine: always its host key and its login, and its configuration if nodes are configured at boot.
 //!
 //! The text is JSON, which is valid YAML, so that values need no other escapes. cloud-init 22.4 and later can
 //! read it.
@@ -15,7 +15,21 @@ use super::{Configuration, DataDiskMount, Facts, File, Script, ports, quote, ren
 use crate::config::{Bootstrap, Node, Spec};
 
 /// Largest text for CloudStack's default limit of 32 KiB in base64. A larger configuration goes over SSH.
-const MAX_LENGTH: usize = 24_200;
+const MAX_LENGTH: usize = 24_300;
+
+/// Rule that lets a login use sudo without a password.
+pub(crate) const SUDO_RULE: &str = "ALL=(ALL) NOPASSWD:ALL";
+
+/// Returns the key and value of user-data with which `user` can log in and become root, whichever user the template has.
+///
+/// cloud-init gives the key pair's key only to its default user. `user` replaces that user's name and sudo rule, and keeps
+/// the template's other settings for it.
+pub(crate) fn login(user: &str, sudo_rule: &str) -> (&'static str, Value) {
+    match user {
+        "root" => ("disable_root", json!(false)),
+        _ => ("user", json!({ "name": user, "sudo": sudo_rule })),
+    }
+}
 
 /// Creates the user-data of a node's machine.
 ///
@@ -46,6 +60,8 @@ pub(crate) fn user_data_with_disk(
     // template.
     config.insert("ssh_deletekeys".to_owned(), json!(true));
     config.insert("ssh_pwauth".to_owned(), json!(false));
+    let (key, value) = login(&spec.access.user, SUDO_RULE);
+    config.insert(key.to_owned(), value);
     // The machine can have another name in the cloud. mesostack writes /etc/hosts.
     config.insert("hostname".to_owned(), json!(ports::host_name(spec, node)));
     config.insert("preserve_hostname".to_owned(), json!(false));

@@ -66,10 +66,12 @@ pub(super) async fn build_with_fallback(
     Ok(PackagesUsed { packages, fallback_reason: Some(reason) })
 }
 
-/// Returns the error of a failed recipe step. Returns `None` for other errors.
+/// Returns the error of a failed recipe step, or of the package source. Returns `None` for other errors.
 fn failed_step(failure: &miette::Report) -> Option<String> {
     let of_the_image = failure.chain().find_map(|cause| cause.downcast_ref::<Error>());
-    of_the_image.filter(|error| matches!(error, Error::Step { .. })).map(ToString::to_string)
+    of_the_image
+        .filter(|error| matches!(error, Error::Step { .. } | Error::PackageSource { .. }))
+        .map(ToString::to_string)
 }
 
 /// Returns whether a web server has a file.
@@ -129,6 +131,13 @@ mod tests {
         assert_eq!(used.packages, DemoPackages::Standin);
         assert!(used.fallback_reason.unwrap().contains("expired on 2026-11-01"));
         assert!(remarks.contains("expired on 2026-11-01") && remarks.contains("stand-ins"), "{remarks}");
+    }
+
+    #[tokio::test]
+    async fn stand_ins_replace_a_source_that_is_refused_before_the_build() {
+        let refused = || Error::PackageSource { problems: vec!["the key expired".into()] };
+        let (used, ..) = built(DemoPackages::Clusterd, false, refused).await;
+        assert_eq!(used.unwrap().packages, DemoPackages::Standin);
     }
 
     #[tokio::test]

@@ -1,6 +1,7 @@
 //! `mesostack doctor`: checks this machine, the cloud and the cluster. It changes nothing.
 
 mod check;
+mod packages;
 
 use std::{fmt::Write, net::IpAddr, sync::OnceLock, time::Duration};
 
@@ -36,7 +37,7 @@ const NODES_TIMEOUT: Duration = Duration::from_secs(15);
 const CONCURRENT_NODES: usize = 64;
 
 /// Checks that need an answer of the API.
-const NEED_API: [&str; 4] = ["permissions", "names and limits", "nodes", "access.allow"];
+const NEED_API: [&str; 5] = ["permissions", "names and limits", "packages", "nodes", "access.allow"];
 
 pub(super) async fn doctor(run: &Run) -> miette::Result<Exit> {
     let longest = KEYS_TIMEOUT + SERVER_TIMEOUT + LIST_TIMEOUT + NODES_TIMEOUT;
@@ -216,7 +217,12 @@ async fn examine_cloud(cluster: &Cluster) -> Vec<Check> {
     match validated {
         Ok(Ok(validation)) => {
             checks.extend(check::names(&validation));
-            checks.extend(examine_nodes(cluster, &validation.observed).await);
+            let (packages, nodes) = tokio::join!(
+                packages::examine(&cluster.spec().image, &validation),
+                examine_nodes(cluster, &validation.observed),
+            );
+            checks.push(packages);
+            checks.extend(nodes);
         }
         Ok(Err(error)) => {
             let cause = cause::<cloudstack::Error>(&error);

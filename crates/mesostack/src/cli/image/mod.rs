@@ -49,10 +49,17 @@ async fn validate_image(run: &Run) -> miette::Result<Exit> {
         let recipe = Recipe::of_spec(spec, None).await.context("the build recipe cannot be created")?;
         recipe.warning().inspect(|message| run.warn(message));
         let client = connect(run, &document).await?;
-        let checked = validate::against_zone(&client, spec, &recipe).await;
-        let simulated =
+        let checked = validate::with_package_source(&client, spec, &recipe).await;
+        let (simulated, source) =
             build::locate_obstacles(checked, &document.source)?.context("the image could not be checked")?;
-        run.print_answer(&json!({ "image": spec.image.name, "recipe": recipe.digest() }), || {
+        source.offered().iter().chain(&source.remarks).for_each(|remark| run.print_note(remark));
+        let answer = json!({
+            "image": spec.image.name,
+            "recipe": recipe.digest(),
+            "offers": source.offers,
+            "remarks": source.remarks,
+        });
+        run.print_answer(&answer, || {
             let (name, digest) = (&spec.image.name, recipe.digest());
             match simulated {
                 Some(obstacle) => format!("image {name} is valid, but {}; recipe {digest}", obstacle.message),

@@ -25,7 +25,8 @@ pub trait MachineAccess: Send + Sync + Debug {
         deadline: Instant,
     ) -> Result<Box<dyn Shell>, Failure>;
 
-    /// Returns true if only machines that run can be reached, so that a simulated zone builds no image.
+    /// Returns true if only machines that run can be reached, so that a simulated zone builds no image. Only such
+    /// machines download packages, so only then is their source checked.
     fn needs_real_machines(&self) -> bool {
         false
     }

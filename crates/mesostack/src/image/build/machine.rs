@@ -1,25 +1,18 @@
 //! The two machines of a build: the build machine, and the test machine made from the new template.
 
-use std::time::Duration;
-
 use cloudstack::{
     Id, JobLength, Started, UserData,
     resource::{
-        CreatePortForwardingRule, DeployVirtualMachine, ListVirtualMachines, Protocol, StartVirtualMachine,
-        VirtualMachine, VirtualMachineState as State,
+        CreatePortForwardingRule, DeployVirtualMachine, Protocol, StartVirtualMachine, VirtualMachine,
     },
 };
 use remote::{HostKey, Target};
-use tokio::time::sleep;
 
 use super::{run::Run, site::Site};
 use crate::image::{
     error::{Error, Result},
     lookup::BuildInputs,
 };
-
-/// Interval for polling a machine that cannot be reached.
-const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Parameters of a machine to create.
 #[derive(Clone, Copy, Debug)]
@@ -104,25 +97,4 @@ pub(super) fn target(
         }
     };
     Ok(Target { host, port, user: user.to_owned(), host_key: host_key.clone() })
-}
-
-/// Waits until the machine has powered itself off. Nothing else can be observed of a machine without access.
-/// A machine whose recipe fails stays on until the deadline.
-pub(super) async fn wait_for_power_off(run: &Run<'_>, machine: &Id, doing: &str) -> Result<()> {
-    loop {
-        let found = run.list(doing, &ListVirtualMachines::new().id(machine)).await?;
-        match found.first().map(|machine| &machine.state) {
-            Some(State::Stopped) => return Ok(()),
-            Some(State::Running | State::Starting | State::Stopping | State::Migrating) => {}
-            state => {
-                let state = state.map_or("gone", State::as_str);
-                return Err(Error::Step {
-                    step: doing.to_owned(),
-                    status: format!("the machine is {state}"),
-                    said: "it stopped before the recipe finished".to_owned(),
-                });
-            }
-        }
-        run.until_stopped(doing, sleep(POLL_INTERVAL)).await?;
-    }
 }

@@ -15,6 +15,7 @@ mod cleanup;
 mod graph;
 mod machine;
 mod options;
+mod power_off;
 mod root_file_system;
 mod run;
 mod site;
@@ -52,6 +53,7 @@ use super::{
     leftover::{self, Deletion},
     lookup::{BuildInputs, look_up},
     manifest::{Head, Label, Manifest},
+    package_source,
     recipe::Recipe,
     validate,
 };
@@ -143,10 +145,16 @@ impl Builder {
             .step("look up", async {
                 let place =
                     run.until_stopped("look up the names in the file", look_up(&self.client, spec)).await??;
-                if let Some(obstacle) =
-                    place.simulation_obstacle().filter(|_| self.access.needs_real_machines())
-                {
-                    return Err(Error::Obstacles { obstacles: vec![obstacle] });
+                if self.access.needs_real_machines() {
+                    if let Some(obstacle) = place.simulation_obstacle() {
+                        return Err(Error::Obstacles { obstacles: vec![obstacle] });
+                    }
+                    let check = package_source::check(&spec.image.packages, &place.base.name);
+                    for message in
+                        run.until_stopped("check the package source", check).await?.accept()?.remarks
+                    {
+                        self.listener.on_event(Event::Warning { message });
+                    }
                 }
                 let base = place.base.name.clone();
                 Ok((place, Some(format!("base {base}"))))

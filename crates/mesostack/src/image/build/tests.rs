@@ -18,6 +18,7 @@ use tokio::{
 };
 
 mod existing_network;
+mod stops;
 mod tiers;
 mod without_user_expunge;
 

@@ -1,9 +1,9 @@
 //! The build without access to the machine: user-data runs the recipe.
 //!
-//! Only the state of the machine is visible from outside. The build machine powers itself off when the recipe
-//! has succeeded. It could also have stopped for another reason, so a test machine made from the template has
-//! to confirm the result. It powers itself off only after it has found the recipe's manifest and every
-//! program. If a step fails, the machine keeps running until the deadline.
+//! The build machine powers itself off when the recipe has succeeded. The API shows most other reasons for a stop,
+//! but not all (see `power_off.rs`), so a test machine made from the template has to confirm the result. The test
+//! machine powers itself off only after it has found the recipe's manifest and every program.
+//! If a step fails, the machine keeps running until the deadline.
 
 use std::time::Duration;
 
@@ -11,7 +11,8 @@ use cloudstack::{Id, JobLength, UserData, resource::VirtualMachine};
 use jiff::Timestamp;
 
 use super::{
-    Build, Finished, machine, machine::NewMachine, site::Site, template, user_data, user_data::TooLong,
+    Build, Finished, machine, machine::NewMachine, power_off, site::Site, template, user_data,
+    user_data::TooLong,
 };
 use crate::image::{
     error::{Error, Result},
@@ -36,7 +37,7 @@ pub(in crate::image) fn check_user_data(image: &str, recipe: &Recipe) -> Result<
         tasks: recipe.tasks(),
     };
     let steps = recipe.steps(&BuildContext { head, build_key: None });
-    user_data::unattended(recipe.files(), &steps, Duration::from_secs(3600)).map(drop)
+    user_data::unattended(recipe.files(), &steps, &unknown(), Duration::from_secs(3600)).map(drop)
 }
 
 impl Build<'_> {
@@ -45,7 +46,8 @@ impl Build<'_> {
         let circumstances = BuildContext { head: self.head(), build_key: None };
         let steps = self.recipe.steps(&circumstances);
         let work =
-            user_data::unattended(self.recipe.files(), &steps, self.options.lifetime).map_err(too_long)?;
+            user_data::unattended(self.recipe.files(), &steps, &self.spec.image.user, self.options.lifetime)
+                .map_err(too_long)?;
         let name = self.options.build.test_machine_name();
         let check = user_data::unattended_check(&self.recipe.smoke_check(&name), self.options.lifetime)
             .map_err(too_long)?;
@@ -95,7 +97,7 @@ impl Build<'_> {
             let _: VirtualMachine =
                 run.wait_for_job(&format!("start the machine {name}"), &started, JobLength::Long).await?;
             run.report_waiting(work, waits_for);
-            machine::wait_for_power_off(run, &machine, waits_for).await?;
+            power_off::wait(run, &machine, waits_for).await?;
             Ok((machine, None))
         })
         .await

@@ -16,8 +16,8 @@ use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
 use crate::{
-    image::recipe::{File, Step},
-    node::Script,
+    image::recipe::{File, SUDO_MARK, Step},
+    node::{self, Script},
 };
 
 /// Size limit of CloudStack by default, in bytes.
@@ -50,7 +50,7 @@ pub(super) fn attended(
             "ed25519_public": host_key.public.to_string(),
         },
         "ssh_authorized_keys": [authorized_key],
-        "disable_root": user != "root",
+        "disable_root": true,
         "ssh_pwauth": false,
         "package_update": false,
         "package_upgrade": false,
@@ -58,11 +58,25 @@ pub(super) fn attended(
         "resize_rootfs": true,
         "runcmd": [power_off_timer(lifetime)],
     });
-    encode(&config)
+    encode(&with_login(config, user))
+}
+
+/// Defines the build's login. Sealing finds the login by the mark on its sudo rule.
+fn with_login(mut config: Value, user: &str) -> Value {
+    let (key, value) = node::login(user, &format!("{} {SUDO_MARK}", node::SUDO_RULE));
+    config[key] = value;
+    config
 }
 
 /// User-data of a machine that runs the recipe itself. It powers itself off only if every step succeeds.
-pub(super) fn unattended(files: &[File], steps: &[Step], lifetime: Duration) -> Result<Packed, TooLong> {
+///
+/// Nobody logs in. Without `user`, the template's default user would keep its sudo rule and this machine's password in the image.
+pub(super) fn unattended(
+    files: &[File],
+    steps: &[Step],
+    user: &str,
+    lifetime: Duration,
+) -> Result<Packed, TooLong> {
     let mut write_files: Vec<Value> =
         files.iter().map(|file| write_file(&file.path, file.mode, &file.contents)).collect();
     write_files.extend(steps.iter().enumerate().map(|(at, step)| {
@@ -75,7 +89,7 @@ pub(super) fn unattended(files: &[File], steps: &[Step], lifetime: Duration) -> 
         .text(include_str!("scripts/run-steps.sh"))
         .into_text();
     write_files.push(write_file(&format!("{BUILD_DIRECTORY}/run.sh"), 0o600, run.as_bytes()));
-    encode(&json!({
+    let config = json!({
         "ssh_pwauth": false,
         "package_update": false,
         "package_upgrade": false,
@@ -83,7 +97,8 @@ pub(super) fn unattended(files: &[File], steps: &[Step], lifetime: Duration) -> 
         "resize_rootfs": true,
         "write_files": write_files,
         "runcmd": [power_off_timer(lifetime), after_boot("mesostack-build", &format!("{BUILD_DIRECTORY}/run.sh"))],
-    }))
+    });
+    encode(&with_login(config, user))
 }
 
 /// User-data of a machine that powers itself off only if `check` succeeds.
@@ -176,10 +191,20 @@ mod tests {
     }
 
     #[test]
+    fn a_build_defines_its_login_with_a_sudo_rule_that_sealing_finds() {
+        let (pair, lifetime) = (HostKeyPair::generate(), Duration::from_secs(60));
+        let login = json!({ "name": "ops", "sudo": "ALL=(ALL) NOPASSWD:ALL # mesostack-build" });
+        assert_eq!(read(&attended(&pair, "key", "ops", lifetime).unwrap())["user"], login);
+        assert_eq!(read(&unattended(&[], &[], "ops", lifetime).unwrap())["user"], login);
+        let of_root = read(&attended(&pair, "key", "root", lifetime).unwrap());
+        assert_eq!((of_root.get("user"), &of_root["disable_root"]), (None, &json!(false)));
+    }
+
+    #[test]
     fn an_unattended_build_carries_every_step_in_order_and_ends_with_power_off() {
         let steps: Vec<Step> =
             (0..12).map(|at| Step { name: "step", kind: "step", script: format!("echo {at}") }).collect();
-        let config = read(&unattended(&[], &steps, Duration::from_secs(60)).unwrap());
+        let config = read(&unattended(&[], &steps, "debian", Duration::from_secs(60)).unwrap());
         let files = config["write_files"].as_array().unwrap();
         let paths: Vec<_> = files.iter().map(|file| file["path"].as_str().unwrap()).collect();
         let mut sorted = paths[..12].to_vec();
@@ -192,10 +217,10 @@ mod tests {
     #[test]
     fn large_user_data_is_compressed_and_refused_when_still_too_large() {
         let file = |contents: Vec<u8>| File { path: "/x".into(), mode: 0o644, contents: contents.into() };
-        let long = unattended(&[file(vec![b'x'; 60_000])], &[], Duration::from_secs(60)).unwrap();
+        let long = unattended(&[file(vec![b'x'; 60_000])], &[], "debian", Duration::from_secs(60)).unwrap();
         assert!(long.len() < 2_000);
         assert_eq!(read(&long)["write_files"][0]["path"], "/x");
         let noise: Vec<u8> = (0..2_000u32).flat_map(|at| Sha256::digest(at.to_be_bytes())).collect();
-        assert!(unattended(&[file(noise)], &[], Duration::from_secs(60)).is_err());
+        assert!(unattended(&[file(noise)], &[], "debian", Duration::from_secs(60)).is_err());
     }
 }

@@ -19,7 +19,9 @@ pub use additions::Additions;
 use digest::digest;
 use packages::Source;
 pub use packages::{ResolvedPackages, STANDIN_VARIABLE};
-use sources::{add_sources, added_lists, base_packages, check_version, cluster_packages, install, uploaded};
+use sources::{
+    add_sources, added_lists, base_packages, cluster_packages, download_clusterd, install, uploaded,
+};
 
 use super::manifest::Head;
 use crate::{
@@ -247,7 +249,11 @@ impl Recipe {
                 &[WRITE_MANIFEST],
             ),
         });
-        steps.push(Step { name: SEAL, kind: SEAL, script: script(&[("BUILD_KEY", key)], SEAL_SCRIPTS) });
+        steps.push(Step {
+            name: SEAL,
+            kind: SEAL,
+            script: script(&[("BUILD_KEY", key), ("SUDO_MARK", SUDO_MARK)], SEAL_SCRIPTS),
+        });
         steps
     }
 
@@ -273,6 +279,9 @@ const MANIFEST_KIND: &str = "write_manifest";
 
 /// Prefix of the lines with which a step reports a warning.
 pub(super) const WARNING: &str = "mesostack: warning: ";
+
+/// Comment at the end of the sudo rule of the build's login.
+pub(super) const SUDO_MARK: &str = "# mesostack-build";
 
 /// Name and kind of the step that removes the build's own files and data.
 const SEAL: &str = "seal";
@@ -338,7 +347,7 @@ fn steps(
     steps.push(Step {
         name: "install Mesos and Marathon",
         kind: "install_mesos_and_marathon",
-        script: script(&[instead], &[&check_version(material), &install(&cluster_packages(material))]),
+        script: script(&[instead], &[&download_clusterd(material), &install(&cluster_packages(material))]),
     });
     if !marathon.1.is_empty() {
         steps.push(Step {

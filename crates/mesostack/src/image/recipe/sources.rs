@@ -47,24 +47,23 @@ pub(super) fn cluster_packages(material: &ResolvedPackages) -> Vec<String> {
     let mut words = Vec::new();
     for (at, source) in material.sources.iter().enumerate() {
         match source {
-            // The distribution's name follows the version.
-            Source::ClusterD { version, .. } => words.push(quote(&format!("aventer-mesos={version}*"))),
             Source::MarathonImage(_) => {}
             Source::Local(file) => words.push(quote(&uploaded(file))),
-            Source::Url { .. } => words.push(quote(&fetched(at))),
+            Source::ClusterD { .. } | Source::Url { .. } => words.push(quote(&fetched(at))),
             Source::Apt { install, .. } => words.extend(install.iter().map(|name| quote(name))),
         }
     }
     words
 }
 
-/// Script that checks that ClusterD's archive has the pinned version. Empty for other sources.
-pub(super) fn check_version(material: &ResolvedPackages) -> String {
-    let scripts = material.sources.iter().filter_map(|source| match source {
+/// Script that downloads the pinned version from ClusterD's archive, and removes the archive. Empty for other sources.
+pub(super) fn download_clusterd(material: &ResolvedPackages) -> String {
+    let scripts = material.sources.iter().enumerate().filter_map(|(at, source)| match source {
         Source::ClusterD { version, .. } => Some(format!(
-            "CLUSTERD_VERSION={}\n{}",
+            "CLUSTERD_VERSION={}\nCLUSTERD_PACKAGE={}\n{}",
             quote(version),
-            include_str!("scripts/clusterd_version.sh")
+            quote(&fetched(at)),
+            include_str!("scripts/clusterd_package.sh")
         )),
         _ => None,
     });

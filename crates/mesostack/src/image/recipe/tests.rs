@@ -9,7 +9,7 @@ mod check;
 mod clusterd;
 mod ingress;
 mod sandbox;
-mod server;
+mod seal;
 mod tasks;
 mod web_interface;
 
@@ -121,8 +121,8 @@ fn clusterd_is_used_only_after_its_pinned_key_was_verified() {
     let at = |needle: &str| text.find(needle).unwrap_or_else(|| panic!("{needle} is missing"));
     assert!(text.contains(CLUSTERD_KEY_FINGERPRINT));
     assert!(at("trust clusterd") < at("/etc/apt/sources.list.d/clusterd.list"));
-    assert!(at("/etc/apt/sources.list.d/clusterd.list") < at("install -- 'aventer-mesos=1.11.0-0.9.*'"));
-    assert!(at("libsasl2-modules") < at("install -- 'aventer-mesos=1.11.0-0.9.*'"));
+    assert!(at("/etc/apt/sources.list.d/clusterd.list") < at("CLUSTERD_VERSION=1.11.0-0.9.\n"));
+    assert!(at("libsasl2-modules") < at("CLUSTERD_VERSION=1.11.0-0.9.\n"));
     assert!(text.contains("signed-by=/etc/apt/keyrings/clusterd.gpg"));
 }
 

@@ -40,6 +40,22 @@ fn a_machine_gets_the_host_key_made_for_it_and_no_other() {
 }
 
 #[test]
+fn a_machine_defines_its_login_and_the_login_is_no_part_of_the_digest() {
+    let mut spec = spec(3, 1);
+    let mut for_login = |user: &str| {
+        spec.access.user = user.to_owned();
+        let node = &spec.masters()[0];
+        let text = user_data(&spec, node, None, &HostKeyPair::generate());
+        (parsed(text.expose_secret()), render(&spec, node, &facts()).digest)
+    };
+    let ((named, digest), (root, digest_of_root)) = (for_login("ops"), for_login("root"));
+    assert_eq!(named["user"], serde_json::json!({ "name": "ops", "sudo": "ALL=(ALL) NOPASSWD:ALL" }));
+    assert!(named.get("disable_root").is_none() && root.get("user").is_none());
+    assert_eq!(root["disable_root"], false);
+    assert_eq!(digest, digest_of_root);
+}
+
+#[test]
 fn a_node_configured_over_ssh_gets_nothing_but_its_host_key() {
     let spec = spec(3, 1);
     let text = user_data(&spec, &spec.masters()[0], Some(&facts()), &HostKeyPair::generate());
@@ -85,7 +101,8 @@ fn the_script_of_the_user_data_writes_each_text_with_its_permissions() {
 fn the_user_data_of_a_large_ensemble_fits_the_smallest_clouds_limit() {
     let mut with_logs = by_user_data(3);
     with_logs.logs.syslog = Some(SyslogServer { protocol: "tcp", host: "192.0.2.5".to_owned(), port: 514 });
-    for spec in [by_user_data(9), with_logs] {
+    for mut spec in [by_user_data(9), with_logs] {
+        spec.access.user = "x".repeat(32);
         for node in spec.masters().iter().chain(&spec.agents()) {
             let text = user_data(&spec, node, Some(&facts()), &HostKeyPair::generate());
             let size = text.expose_secret().len();

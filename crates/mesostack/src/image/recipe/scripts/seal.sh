@@ -41,6 +41,13 @@ done
 rm -rf /root/.cache /root/.gnupg /home/*/.cache /var/lib/sudo/ts /var/lib/sudo/lectured
 rm -f /etc/ssh/ssh_host_* /etc/ssl/private/ssl-cert-snakeoil.key /etc/ssl/certs/ssl-cert-snakeoil.pem
 
+# The build's login loses its sudo rule, and the password that CloudStack may have given it. Each node defines its own login.
+rules=/etc/sudoers.d/90-cloud-init-users
+if [ -e "$rules" ]; then
+    sed -n "s/ .*$SUDO_MARK\$//p" "$rules" | xargs -r -n 1 usermod --password '!'
+    sed -i "/$SUDO_MARK\$/d" "$rules"
+fi
+
 # cloud-init begins anew, on whatever interface the next machine has.
 cloud-init clean --logs --seed >/dev/null 2>&1 || true
 find /var/lib/cloud -mindepth 1 -delete 2>/dev/null || true

@@ -5,10 +5,10 @@ use std::{path::Path, process::Command};
 use sha2::{Digest as _, Sha256};
 use tempfile::TempDir;
 
-use super::{Recipe, Step, circumstances, sandbox, server::Server};
-use crate::config::Spec;
+use super::{Recipe, Step, circumstances, sandbox};
+use crate::{config::Spec, image::testing::file_server::Server};
 
-/// Creates `$1/Debian` with one package, signed by a new key. `$2` is the key's expiry. The other arguments
+/// Creates `$1/Debian` with Mesos and an entry of another package, signed by a new key. `$2` is the key's expiry. The other arguments
 /// are the paths of the daemons.
 const ARCHIVE: &str = r#"
 set -e
@@ -29,6 +29,7 @@ list=main/binary-$(dpkg --print-architecture)/Packages
     cat "$root/package/DEBIAN/control"
     printf 'Filename: mesos.deb\nSize: %s\nSHA256: %s\n' "$(stat -c %s "$root/Debian/mesos.deb")" \
         "$(sha256sum "$root/Debian/mesos.deb" | cut -d' ' -f1)"
+    printf '\nPackage: other-of-clusterd\nVersion: 1\nArchitecture: all\nFilename: other.deb\nSize: 1\n'
 } >"$list"
 printf 'Suite: bookworm\nCodename: bookworm\nArchitectures: %s\nComponents: main\nDate: %s\nSHA256:\n %s %s %s\n' \
     "$(dpkg --print-architecture)" "$(date -u -R)" "$(sha256sum "$list" | cut -d' ' -f1)" "$(stat -c %s "$list")" "$list" >Release
@@ -85,10 +86,15 @@ impl Archive {
     /// Runs the recipe's steps until the daemons are found, except those that need a distribution or a
     /// registry.
     async fn install_from(&self, settings: &str) -> Result<String, String> {
+        self.install_and_run(settings, "").await
+    }
+
+    async fn install_and_run(&self, settings: &str, script: &str) -> Result<String, String> {
         let mut steps = steps(settings).await;
         let end = steps.iter().position(|step| step.name == "find the daemons").unwrap();
         steps.truncate(end + 1);
         steps.retain(|step| !step.name.contains("ZooKeeper") && !step.name.contains("pull"));
+        steps.push(Step { name: "afterwards", kind: "afterwards", script: script.to_owned() });
         sandbox::run("", &steps)
     }
 }
@@ -148,6 +154,13 @@ async fn only_the_pinned_release_is_installed() {
     let said =
         archive.install_from(&format!("{}version = '1.11.0-0.8.'", archive.settings())).await.unwrap_err();
     assert!(said.contains("has no version 1.11.0-0.8.…, only 1.11.0-0.9.0.debian12"), "{said}");
+}
+
+#[tokio::test]
+async fn the_archive_supplies_nothing_after_mesos() {
+    let archive = Archive::new("never", &DAEMONS);
+    let script = "dpkg -s aventer-mesos && apt-get -q update && ! apt-cache show other-of-clusterd";
+    archive.install_and_run(&archive.settings(), script).await.unwrap_or_else(|error| panic!("{error}"));
 }
 
 #[tokio::test]

@@ -1,4 +1,6 @@
 //! A file server on loopback. It serves as package archive and as container registry.
+//!
+//! A file that begins with `HTTP/` is the whole reply. A request with `Authorization: Bearer …` gets the file `PATH for Bearer …`.
 
 use std::{
     io::{BufRead as _, BufReader, Write as _},
@@ -13,14 +15,14 @@ use std::{
 };
 
 /// Serves the files below a directory until it is dropped.
-pub(super) struct Server {
+pub(crate) struct Server {
     address: SocketAddr,
     ended: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
 impl Server {
-    pub(super) fn of(root: &Path) -> Self {
+    pub(crate) fn of(root: &Path) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let (address, ended) = (listener.local_addr().unwrap(), Arc::new(AtomicBool::new(false)));
         let (root, over) = (root.to_owned(), ended.clone());
@@ -36,7 +38,7 @@ impl Server {
         Self { address, ended, thread: Some(thread) }
     }
 
-    pub(super) fn address(&self) -> SocketAddr {
+    pub(crate) fn address(&self) -> SocketAddr {
         self.address
     }
 }
@@ -51,14 +53,20 @@ impl Drop for Server {
 }
 
 fn answer(connection: &TcpStream, root: &Path) -> std::io::Result<()> {
+    // A client on a busy host sends its request late.
+    connection.set_read_timeout(Some(Duration::from_secs(30)))?;
+    connection.peek(&mut [0])?;
     // A client that tries TLS first gets a plain answer soon, and then tries without TLS.
     connection.set_read_timeout(Some(Duration::from_millis(500)))?;
     let mut lines = BufReader::new(connection).lines().map_while(Result::ok);
     let request = lines.next().unwrap_or_default();
-    lines.take_while(|line| !line.is_empty()).for_each(drop);
+    let headers: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
+    let token = headers.iter().find_map(|line| line.strip_prefix("authorization: Bearer "));
+    let token = token.map(|token| format!(" for Bearer {token}")).unwrap_or_default();
     let mut words = request.split(' ');
     let (method, path) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
-    let (status, body) = match std::fs::read(file(root, path)) {
+    let (status, body) = match std::fs::read(file(root, &format!("{path}{token}"))) {
+        Ok(reply) if reply.starts_with(b"HTTP/") => return (&mut &*connection).write_all(&reply),
         Ok(body) => ("200 OK", body),
         // A registry identifies itself by this path.
         Err(_) if path == "/v2/" => ("200 OK", b"{}".to_vec()),

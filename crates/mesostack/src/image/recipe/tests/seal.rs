@@ -1,0 +1,29 @@
+//! Sealing, with the real scripts.
+
+use super::*;
+
+/// A machine on which cloud-init has made the build's login. The template has a login of its own.
+const MACHINE: &str = r#"
+printf '#!/bin/sh\necho mesostack-build-0\n' >/usr/bin/hostname
+# Sealing would take long to empty these folders of the host.
+for folder in /root /home /tmp /var/tmp /var/log; do mount -t tmpfs tmpfs "$folder"; done
+id zookeeper || useradd --system --user-group zookeeper
+install -d /etc/sudoers.d
+for user in builder provider; do useradd --create-home --password "hash-of-$user" "$user"; done
+install -D /dev/stdin ~builder/.ssh/authorized_keys <<<'ssh-ed25519 AAAAC3Nza-of-the-build'
+printf '%s\n' 'provider ALL=(ALL) ALL' "builder ALL=(ALL) NOPASSWD:ALL $SUDO_MARK" >/etc/sudoers.d/90-cloud-init-users
+"#;
+
+#[test]
+fn the_login_of_the_build_keeps_no_key_password_or_sudo_rule() {
+    let context = BuildContext { build_key: None, ..circumstances() };
+    let seal = Recipe::new(&material(Vec::new()), &[]).steps(&context).pop().unwrap();
+    let script =
+        "ls -A ~builder/.ssh; cat /etc/sudoers.d/90-*; getent shadow builder provider | cut -d: -f1,2";
+    let show = Step { name: "show", kind: "show", script: script.to_owned() };
+    let said = sandbox::run(&format!("SUDO_MARK='{SUDO_MARK}'{MACHINE}"), &[seal, show]).unwrap();
+    assert!(
+        said.ends_with("sealed\nprovider ALL=(ALL) ALL\nbuilder:!\nprovider:hash-of-provider\n"),
+        "{said}"
+    );
+}
