@@ -150,7 +150,7 @@ async fn only_unused_non_default_offerings_can_be_deleted() {
         json!({}),
         "the id of a removed offering is still known"
     );
-    let default = [("isdefault", "true")];
+    let default = [("isdefault", "true"), ("forvpc", "false")];
     let default = text(&user.only("listNetworkOfferings", "networkoffering", &default).await["id"]);
     let (code, _, why) = admin.refused("deleteNetworkOffering", &[("id", &default)]).await;
     assert_eq!((code, why.as_str()), (431, "Default network offering can't be deleted"));

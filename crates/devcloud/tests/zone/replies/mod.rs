@@ -194,6 +194,8 @@ impl PreparedZone {
         let network = [
             ("name", "net1"),
             ("displaytext", "net1"),
+            // The default has the account's number in hexadecimal, and its letters would change the digests of texts.
+            ("networkdomain", "cs4cloud.internal"),
             ("zoneid", "{zone}"),
             ("networkofferingid", "{networkoffering}"),
             ("gateway", "10.1.5.1"),
