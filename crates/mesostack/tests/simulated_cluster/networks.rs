@@ -1,15 +1,16 @@
 //! Clusters in a VPC and in an existing network: what is refused beforehand, and what stays the user's.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use cloudstack::{Id, resource::*};
-use devcloud::{CloudStackVersion, ZoneConfig};
+use devcloud::{InProcess, ZoneConfig};
 use mesostack::cluster::RequestedChanges;
 use tokio::time::sleep;
 
 use crate::{
     account::{ALLOW, Account, Place, RANGE},
     crashes::kill::kill_after_polls,
+    rewritten_replies::RewrittenReplies,
     test_cluster::{TestCluster, stock_settings},
 };
 
@@ -203,8 +204,12 @@ async fn the_clusters_tier_gets_its_acl_list_back() {
 
 #[tokio::test(start_paused = true)]
 async fn an_older_server_is_refused_only_where_it_cannot_enforce_the_list() {
-    let old = || ZoneConfig { cloudstack: CloudStackVersion::ALL[0], ..ZoneConfig::simulated_time() };
-    let (_zone, account) = prepared(old(), Place::ExistingTier).await;
+    // devcloud's older versions have no offering for tiers with conserve mode.
+    let (zone, mut account) = prepared(ZoneConfig::simulated_time(), Place::ExistingTier).await;
+    let words = ("\"cloudstackversion\":\"4.22", "\"cloudstackversion\":\"4.18");
+    let old =
+        RewrittenReplies { zone: InProcess::new(Arc::clone(&zone.zone)), command: "listCapabilities", words };
+    account.client = zone.client_over(Arc::new(old));
     let file = account.file(Place::ExistingTier, 0);
     assert_has(&refusal(&account, &file).await, &["cannot enforce `access.allow`", "4.19.2"]);
     assert!(

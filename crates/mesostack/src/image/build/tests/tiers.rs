@@ -13,7 +13,7 @@ async fn create_vpc(cloud: &SimulatedCloud) -> Id {
     let wanted =
         [("name", "shop"), ("cidr", "172.16.0.0/16"), ("zoneid", zone.as_str()), ("vpcofferingid", offering)];
     let started = client.raw("createVPC", Effect::Write, &wanted).await.unwrap();
-    tokio::time::sleep(Duration::from_secs(120)).await;
+    sleep(Duration::from_secs(120)).await;
     Id::from(started["id"].as_str().unwrap())
 }
 
@@ -71,7 +71,7 @@ async fn a_build_in_an_existing_tier_lets_only_the_operators_in_and_takes_no_add
     client.run(&CreateNetworkAcl::new(list, Protocol::All), JobLength::Short, in_a_while()).await.unwrap();
     let seen = async {
         loop {
-            tokio::time::sleep(Duration::from_millis(200)).await;
+            sleep(Duration::from_millis(200)).await;
             if let Some(rule) = client.list(&ListPortForwardingRules::new()).await.unwrap().pop() {
                 return rule;
             }
