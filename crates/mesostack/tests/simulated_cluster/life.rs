@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cloudstack::{Client, Credentials, Effect, Id, resource::*};
+use cloudstack::{Client, Credentials, Effect, Id, JobLength, resource::*};
 use devcloud::ZoneConfig;
 use mesostack::cluster::{Observed, OperatorKey, RequestedChanges};
 use remote::Identity;
@@ -93,7 +93,14 @@ async fn live(account: &Account, place: Place, mut passed: impl FnMut(&str)) {
     assert_guarded(account, &observed, place, &["192.0.2.0/25"]).await;
     passed("another access.allow");
 
-    account.run(DestroyVirtualMachine::new(id(&observed, "mesos-agent-2"))).await;
+    let may_expunge =
+        account.client.call(&ListCapabilities::new()).await.expect("a reply").allow_user_expunge_recover_vm;
+    let lose = DestroyVirtualMachine::new(id(&observed, "mesos-agent-2")).expunge(may_expunge);
+    match account.client.run(&lose, JobLength::Long, Instant::now() + Duration::from_secs(900)).await {
+        // The result for an expunged machine has no machine in it.
+        Ok(_) | Err(cloudstack::Error::Decode { .. }) => {}
+        Err(error) => panic!("{error}"),
+    }
     let observed = account.apply(&file, nothing()).await;
     passed("a lost machine");
     let old_disk = root_disk(&account.client, &id(&observed, "mesos-agent-1")).await;

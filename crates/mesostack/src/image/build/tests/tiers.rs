@@ -30,10 +30,7 @@ async fn build_cleanly(cloud: &SimulatedCloud, spec: &Spec) -> Vec<String> {
     cloud.builder(&FakeMachines::default()).build(spec, &recipe().await, &options()).await.unwrap();
     let calls = cloud.transport.calls().split_off(earlier_calls);
     let new = cloud.contents().await.into_iter().filter(|one| !before.contains(one)).collect::<Vec<_>>();
-    assert!(
-        matches!(&new[..], [only] if only.contains("mesos") && !only.contains("mesostack-build")),
-        "{new:?}"
-    );
+    assert_eq!(new, [] as [String; 0]);
     calls
 }
 
