@@ -27,7 +27,7 @@ async fn offerings_that_cannot_carry_the_rules_are_refused_and_the_right_ones_na
     for (name, services, conserves, why) in [
         ("plain", all.replace("Lb,", ""), "true", "lacks load balancing"),
         ("nameless", all.replace("Dns,", ""), "true", "lacks DNS"),
-        ("separate", all.to_owned(), "false", "has conserve mode off, so the source NAT address cannot have"),
+        ("separate", all.to_owned(), "false", "has conserve mode off, so one public address cannot serve"),
     ] {
         let offering = [
             ("name", name),
