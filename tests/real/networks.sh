@@ -22,7 +22,9 @@ users_resources() {
     local command
     for command in listNetworks listPublicIpAddresses listFirewallRules listEgressFirewallRules listPortForwardingRules \
         listLoadBalancerRules listNetworkACLLists listTags; do
-        cloud "$command" | jq -r --arg command "$command" '.[] | .[] | arrays[] | "\($command) \(.id // .key)"'
+        # The images stay, with their tags.
+        cloud "$command" |
+            jq -r --arg command "$command" '.[] | .[] | arrays[] | select(.resourcetype != "Template") | "\($command) \(.id // .key)"'
     done | sort
 }
 has_only() { diff <(echo "$1") <(users_resources); }
