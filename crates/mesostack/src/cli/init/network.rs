@@ -16,7 +16,7 @@ const EXISTING: &str = "network.existing";
 const VPC: &str = "network.vpc";
 const RANGE: &str = "network.range";
 
-/// What the account has.
+/// The networks, VPCs and network offerings of the account.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Account<'a> {
     pub(super) networks: &'a [Network],

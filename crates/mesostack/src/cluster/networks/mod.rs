@@ -31,7 +31,7 @@ use crate::config::Spec;
 /// The port of SSH on every node.
 pub(in crate::cluster) const SSH: u16 = 22;
 
-/// What differs between the kinds of networks. The steps repeat the calls that fail.
+/// The calls and rules that differ between the kinds of networks. The steps repeat the calls that fail.
 #[async_trait]
 pub(in crate::cluster) trait NetworkKind: Send + Sync {
     /// Returns what enforces `access.allow` and `ingress.allow`.

@@ -1,4 +1,4 @@
-//! What the user has around a cluster that is in a VPC or in an existing network. No plan changes any of it.
+//! The resources of the user around a cluster that is in a VPC or in an existing network. No plan changes them.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

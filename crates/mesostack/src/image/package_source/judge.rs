@@ -16,7 +16,7 @@ use crate::{
 /// Number of versions that are named for each base.
 const MAX_VERSIONS: usize = 5;
 
-/// What the file asks for.
+/// The values that the file asks for.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Wanted<'a> {
     pub(super) archive: &'a Archive,

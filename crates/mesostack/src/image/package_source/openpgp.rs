@@ -1,4 +1,4 @@
-//! What OpenPGP keys and signatures of version 4 say about themselves (RFC 4880). No signature is verified: apt does that in
+//! The fields of OpenPGP keys and signatures of version 4 (RFC 4880). No signature is verified: apt does that in
 //! the build machine.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
