@@ -7,7 +7,8 @@ use devcloud::{Reply, Request};
 use secrecy::ExposeSecret;
 
 use super::facts::{Facts, Refused, digest};
-use super::refusals::{DEPLOY, refusal_of};
+use super::provoked::DEPLOY;
+use super::refusals::refusal_of;
 use super::{FETCHED, PreparedZone};
 use crate::kit::{Caller, borrowed, inside, signed, text};
 

@@ -7,6 +7,7 @@
 mod by_hand;
 mod changes;
 mod facts;
+mod provoked;
 mod refusals;
 
 use std::path::Path;
