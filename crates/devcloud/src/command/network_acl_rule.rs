@@ -11,16 +11,11 @@ use super::{AcceptedJob, Arguments, Call, Command, Entity, JobContext, JobKind, 
 use crate::error::ApiError;
 use crate::model::{AclRule, Direction, Model, PortRange, RuleState};
 
-pub(super) const COMMANDS: &[Command] = &[
-    Command::job(
-        "createNetworkACL",
-        "Adds a rule to an ACL list",
-        JobKind::new("user.network.CreateNetworkACLCmd"),
+/// Lists the parameters of a command, and then those that describe a rule.
+macro_rules! with_rule_parameters {
+    ($($own:expr),+ $(,)?) => {
         &[
-            Parameter::text("protocol").required(),
-            Parameter::id("aclid", Entity::AclList),
-            Parameter::id("networkid", Entity::Network).with_description("a tier, instead of its list"),
-            Parameter::integer("number").with_description("after the last rule by default"),
+            $($own,)+
             Parameter::text("action"),
             Parameter::text("traffictype"),
             Parameter::integer("startport"),
@@ -30,6 +25,20 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::texts("cidrlist"),
             Parameter::text("reason"),
             Parameter::boolean("fordisplay"),
+        ]
+    };
+}
+
+pub(super) const COMMANDS: &[Command] = &[
+    Command::job(
+        "createNetworkACL",
+        "Adds a rule to an ACL list",
+        JobKind::new("user.network.CreateNetworkACLCmd"),
+        with_rule_parameters![
+            Parameter::text("protocol").required(),
+            Parameter::id("aclid", Entity::AclList),
+            Parameter::id("networkid", Entity::Network).with_description("a tier, instead of its list"),
+            Parameter::integer("number").with_description("after the last rule by default"),
         ],
         create,
     )
@@ -52,21 +61,12 @@ pub(super) const COMMANDS: &[Command] = &[
         "updateNetworkACLItem",
         "Changes a rule of an ACL list",
         JobKind::new("user.network.UpdateNetworkACLItemCmd"),
-        &[
+        with_rule_parameters![
             Parameter::id("id", Entity::AclRule).required(),
             Parameter::boolean("partialupgrade")
                 .with_description("false: omitted parameters get their defaults"),
             Parameter::text("protocol"),
             Parameter::integer("number"),
-            Parameter::text("action"),
-            Parameter::text("traffictype"),
-            Parameter::integer("startport"),
-            Parameter::integer("endport"),
-            Parameter::integer("icmptype"),
-            Parameter::integer("icmpcode"),
-            Parameter::texts("cidrlist"),
-            Parameter::text("reason"),
-            Parameter::boolean("fordisplay"),
         ],
         update,
     )
