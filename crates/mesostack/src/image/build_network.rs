@@ -8,12 +8,13 @@ use std::net::Ipv4Addr;
 use cloudstack::{
     Client, Id,
     resource::{
-        ListCapabilities, ListEgressFirewallRules, ListNetworkAclLists, ListNetworkOfferings, ListNetworks,
-        ListVirtualMachines, ListVpcs, Network, NetworkOffering, Protocol, Vpc,
+        ListCapabilities, ListNetworkAclLists, ListNetworkOfferings, ListNetworks, ListVirtualMachines,
+        ListVpcs, Network, NetworkOffering, Vpc,
     },
 };
 use ipnet::Ipv4Net;
 
+use super::lookup::find_by_id_or_name;
 use crate::{
     cluster::{
         Desired, Obstacle, build_services, find_only, network_offering_problem,
@@ -59,7 +60,11 @@ pub(super) async fn choose(client: &Client, spec: &Spec) -> Chosen {
     }
     let networks = client.list(&ListNetworks::new()).await?;
     if let Some(name) = &spec.image.network {
-        return match named(spec, name, &networks) {
+        let is_here = |it: &&Network| {
+            it.zone_id.is_empty() || resource_ref(&it.zone_id, &it.zone_name).matches(&spec.cloud.zone)
+        };
+        let here = networks.iter().filter(is_here).collect::<Vec<_>>();
+        return match find_by_id_or_name("image.network", "network", name, here, |it| (&it.id, &it.name)) {
             Ok(network) => in_existing(client, spec, network).await,
             Err(problem) => Ok(Err(problem)),
         };
@@ -70,7 +75,7 @@ pub(super) async fn choose(client: &Client, spec: &Spec) -> Chosen {
         Err(problem) => return Ok(Err(problem)),
     };
     match existing::choose(spec, vpc, &networks) {
-        Ok(network) if network.vpc_id.is_none() && !lets_traffic_out(client, network).await? => {
+        Ok(network) if network.vpc_id.is_none() && !existing::lets_traffic_out(client, network).await? => {
             let help = "add an egress rule to the network, or name another network in `image.network`";
             let message = |problem: Obstacle| {
                 format!(
@@ -87,33 +92,6 @@ pub(super) async fn choose(client: &Client, spec: &Spec) -> Chosen {
         Err(problem) if wanted.existing => Ok(Err(problem)),
         _ => temporary(client, spec, vpc.map(|vpc| (vpc, networks.as_slice()))).await,
     }
-}
-
-/// Finds the network of `image.network`.
-fn named<'a>(spec: &Spec, wanted: &str, networks: &'a [Network]) -> Result<&'a Network, Obstacle> {
-    let is_here = |it: &&Network| {
-        it.zone_id.is_empty() || resource_ref(&it.zone_id, &it.zone_name).matches(&spec.cloud.zone)
-    };
-    let names = networks.iter().filter(is_here).map(|it| resource_ref(&it.id, &it.name)).collect::<Vec<_>>();
-    let found = find_only("image.network", "network", wanted, &names)?;
-    let network = networks.iter().find(|network| network.id == found.id);
-    network.ok_or_else(|| Obstacle::new("image.network", format!("there is no network {wanted}")))
-}
-
-/// Returns true if the egress rules of an isolated network let TCP out.
-async fn lets_traffic_out(client: &Client, network: &Network) -> Result<bool, cloudstack::Error> {
-    let rules = client.list(&ListEgressFirewallRules::new().network_id(&network.id)).await?;
-    let mut rules = rules.iter().filter(|rule| matches!(rule.protocol, Protocol::All | Protocol::Tcp));
-    // Where traffic is allowed by default, a rule denies it.
-    Ok(match network.egress_default_policy == Some(true) {
-        true => rules.next().is_none(),
-        false => rules.any(|rule| {
-            let is_for_all = rule.cidr_list.iter().all(|from| *from == network.cidr || from == "0.0.0.0/0");
-            is_for_all
-                && rule.start_port.is_none_or(|first| first <= 80)
-                && rule.end_port.is_none_or(|last| last >= 443)
-        }),
-    })
 }
 
 async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen {

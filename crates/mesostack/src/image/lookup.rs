@@ -127,7 +127,7 @@ impl Obstacles {
 }
 
 /// Finds the only resource whose id or name is `wanted`.
-fn find_by_id_or_name<T>(
+pub(super) fn find_by_id_or_name<T>(
     path: &str,
     kind: &str,
     wanted: &str,

@@ -3,13 +3,16 @@
 //! Everything of others is taken out of [`Observed`] here, so that no plan can remove it.
 
 use cloudstack::{
-    Id,
-    resource::{LoadBalancerRule, Network, PortForwardingRule, VirtualMachine, Vpc},
+    Client, Id,
+    resource::{
+        ListEgressFirewallRules, LoadBalancerRule, Network, PortForwardingRule, Protocol, VirtualMachine, Vpc,
+    },
 };
 
 use super::suitable::network_problem;
 use crate::{
     cluster::{
+        convert,
         desired::WantedLoadBalancerRule,
         record::{self, Record},
         state::{
@@ -50,6 +53,28 @@ pub(crate) fn choose<'a>(
     network.filter(|_| why.is_none()).ok_or_else(|| {
         let suitable = here().filter(|network| problem(network).is_none()).map(reference);
         unsuitable(KEY, "network", wanted, &why.unwrap_or_default(), &suitable.collect::<Vec<_>>())
+    })
+}
+
+/// Returns true if the egress rules of an isolated network let every guest reach web servers, as an image build needs.
+///
+/// # Errors
+/// The call failed.
+pub(crate) async fn lets_traffic_out(client: &Client, network: &Network) -> Result<bool, cloudstack::Error> {
+    let guests = network.cidr.parse().unwrap_or(convert::EVERYWHERE);
+    let mut rules = client.list(&ListEgressFirewallRules::new().network_id(&network.id)).await?;
+    rules.retain(|rule| matches!(convert::protocol(&rule.protocol), Protocol::All | Protocol::Tcp));
+    for rule in &mut rules {
+        // A range with the ports of HTTP and HTTPS is as good as all ports.
+        if matches!((rule.start_port, rule.end_port), (Some(..=80), Some(443..))) {
+            (rule.start_port, rule.end_port) = (None, None);
+        }
+    }
+    let mut rules = rules.into_iter().filter_map(|rule| convert::egress_rule(rule, guests));
+    // Where traffic is allowed by default, a rule denies it.
+    Ok(match network.egress_default_policy == Some(true) {
+        true => rules.next().is_none(),
+        false => rules.any(|rule| rule.open_protocol.is_some()),
     })
 }
 
