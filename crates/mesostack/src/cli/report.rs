@@ -16,6 +16,11 @@ use miette::{
 
 use super::environment;
 
+/// Width of errors in a wide terminal, and in a file or a pipe.
+const MAX_WIDTH: usize = 100;
+/// Smallest width that leaves room for words beside the indentation.
+const MIN_WIDTH: usize = 30;
+
 /// Prints an error to standard error.
 pub(crate) fn print_error(error: &Report, json: bool) {
     let mut text = String::new();
@@ -119,7 +124,9 @@ impl Diagnostic for DistinctCauses<'_> {
 fn handler() -> GraphicalReportHandler {
     let colours = std::io::stderr().is_terminal() && environment::allows_colours();
     let theme = if colours { GraphicalTheme::unicode() } else { GraphicalTheme::unicode_nocolor() };
-    GraphicalReportHandler::new_themed(theme).with_width(100).with_links(false)
+    let columns = console::Term::stderr().size_checked().map(|(_, columns)| usize::from(columns));
+    let width = columns.map_or(MAX_WIDTH, |columns| columns.clamp(MIN_WIDTH, MAX_WIDTH));
+    GraphicalReportHandler::new_themed(theme).with_width(width).with_links(false)
 }
 
 #[cfg(test)]

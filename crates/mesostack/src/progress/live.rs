@@ -132,9 +132,9 @@ impl Shared {
         }
         let (height, width) = Term::stderr().size();
         let (height, width) = (usize::from(height), usize::from(width));
-        // The tree uses at most half of the terminal, so that finished lines stay visible. The last column stays empty, since
-        // terminals wrap a full line at different times.
-        let most = (height / 2).max(4).min(height.saturating_sub(1));
+        // The tree uses at most half of the terminal, so that finished lines stay visible. An empty line and the cursor need a
+        // row each. The last column stays empty, since terminals wrap a full line at different times.
+        let most = (height / 2).max(4).min(height.saturating_sub(2));
         let (stay, tree) = {
             let mut state = self.state();
             let now = self.started.elapsed();

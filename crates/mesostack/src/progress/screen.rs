@@ -2,6 +2,8 @@
 //!
 //! The cursor stays at the start of the line below the tree, and no terminal mode is changed. So nothing has to be restored
 //! after a panic or a kill, and other output starts on a new line.
+//!
+//! Enter moves the cursor down, so the next drawing cannot remove the first line. That is why the tree starts with an empty line.
 
 use std::io::{self, Write};
 
@@ -34,11 +36,12 @@ impl<W: Write> Screen<W> {
             text.push_str(&format!("\u{1b}[{rows}A"));
         }
         text.push_str("\u{1b}[J");
-        for line in stay.iter().chain(tree) {
+        let gap = (!tree.is_empty()).then(String::new);
+        for line in stay.iter().chain(&gap).chain(tree) {
             text.push_str(line);
             text.push_str("\r\n");
         }
-        self.drawn = tree.iter().map(|line| columns(line)).collect();
+        self.drawn = gap.iter().chain(tree).map(|line| columns(line)).collect();
         self.terminal.write_all(text.as_bytes())?;
         self.terminal.flush()
     }
@@ -146,10 +149,22 @@ mod tests {
                 expected.extend(stay);
                 last = tree;
             }
+            expected.extend((!last.is_empty()).then(String::new));
             expected.extend(last);
             prop_assert_eq!(terminal.text(), expected);
             prop_assert_eq!(terminal.rows[terminal.row].0.len(), 0, "other output starts on a new line");
         }
+    }
+
+    #[test]
+    fn enter_leaves_no_line_of_an_old_tree() {
+        let mut screen = Screen::new(Vec::new());
+        screen.draw(&[], &["old".into()], 20).unwrap();
+        screen.terminal.extend_from_slice(b"\r\n");
+        screen.draw(&[], &["new".into()], 20).unwrap();
+        let mut terminal = Terminal::new(20);
+        terminal.take(std::str::from_utf8(&screen.terminal).unwrap());
+        assert_eq!(terminal.text(), ["", "", "new"]);
     }
 
     #[test]
@@ -159,6 +174,9 @@ mod tests {
         screen.draw(&[], &["tree".into(), "two".into()], 20).unwrap();
         screen.draw(&[], &[], 20).unwrap();
         let text = String::from_utf8(screen.terminal).unwrap();
-        assert_eq!(text, "\r\u{1b}[Jstays\r\ntree\r\n\r\u{1b}[1A\u{1b}[Jtree\r\ntwo\r\n\r\u{1b}[2A\u{1b}[J");
+        assert_eq!(
+            text,
+            "\r\u{1b}[Jstays\r\n\r\ntree\r\n\r\u{1b}[2A\u{1b}[J\r\ntree\r\ntwo\r\n\r\u{1b}[3A\u{1b}[J"
+        );
     }
 }
