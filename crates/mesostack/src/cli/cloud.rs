@@ -37,7 +37,8 @@ pub(crate) async fn connect_quietly(document: &Document) -> miette::Result<Clien
     in_own_project(client(&settings, &document.spec.cloud).await?, document).await
 }
 
-async fn in_own_project(client: Client, document: &Document) -> miette::Result<Client> {
+/// Returns the client for the file's project, if the file names one.
+pub(super) async fn in_own_project(client: Client, document: &Document) -> miette::Result<Client> {
     match &document.spec.cloud.project {
         Some(project) => {
             in_project(&client, project).await?.map_err(|problem| obstacle_report(problem, document))

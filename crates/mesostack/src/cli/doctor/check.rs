@@ -17,6 +17,9 @@ const NOTABLE_DIFFERENCE: SignedDuration = SignedDuration::from_secs(30);
 /// Difference of the clocks that lets signatures expire early: they are valid for ten minutes.
 const DANGEROUS_DIFFERENCE: SignedDuration = SignedDuration::from_mins(5);
 
+/// Name of the check whether `mesostack plan` succeeds.
+pub(super) const PLAN: &str = "cluster";
+
 /// Maximum number of names in a message.
 const MAX_LISTED: usize = 8;
 
@@ -169,7 +172,7 @@ pub(super) fn names(validation: &Validation) -> Vec<Check> {
         ("templates", "exist"),
         ("key pair", "fits the private key, or can be registered"),
         ("limits", "suffice for the cluster"),
-        ("cluster", "nothing prevents a plan"),
+        (PLAN, "nothing in the cloud prevents a plan"),
     ];
     let check = |(topic, fine): (&'static str, &str)| {
         let of_topic = |problem: &&Obstacle| self::topic(problem) == topic;
@@ -177,18 +180,28 @@ pub(super) fn names(validation: &Validation) -> Vec<Check> {
         // Only an image build needs the other keys of [image].
         let stops_plan =
             |problem: &Obstacle| !problem.path.starts_with("image.") || problem.path == "image.name";
-        if problems.is_empty() && topic == "cluster" && validation.problems.iter().any(stops_plan) {
+        if problems.is_empty() && topic == PLAN && validation.problems.iter().any(stops_plan) {
             return Check::not_checked(topic, "the failed checks above come first");
         }
-        if problems.is_empty() {
-            return Check::ok(topic, fine);
-        }
-        let messages = problems.iter().map(|problem| format!("`{}`: {}", problem.path, problem.message));
-        let mut cures = problems.iter().filter_map(|problem| problem.help.clone()).collect::<Vec<_>>();
-        cures.dedup();
-        Check::failed(topic, messages.collect::<Vec<_>>().join("; "), cures.join("; "))
+        judge(topic, fine, &problems)
     };
     TOPICS.into_iter().map(check).collect()
+}
+
+/// Judges the obstacles of a plan for which the nodes were asked too.
+pub(super) fn plan(obstacles: &[Obstacle]) -> Check {
+    judge(PLAN, "nothing prevents a plan", &obstacles.iter().collect::<Vec<_>>())
+}
+
+/// Returns a check that fails with the problems. Without problems, its message is `fine`.
+fn judge(name: &'static str, fine: &str, problems: &[&Obstacle]) -> Check {
+    if problems.is_empty() {
+        return Check::ok(name, fine);
+    }
+    let messages = problems.iter().map(|problem| format!("`{}`: {}", problem.path, problem.message));
+    let mut cures = problems.iter().filter_map(|problem| problem.help.clone()).collect::<Vec<_>>();
+    cures.dedup();
+    Check::failed(name, messages.collect::<Vec<_>>().join("; "), cures.join("; "))
 }
 
 fn topic(problem: &Obstacle) -> &'static str {
@@ -198,7 +211,7 @@ fn topic(problem: &Obstacle) -> &'static str {
         path if path.ends_with("offering") => "offerings",
         "image.name" | "image.base" => "templates",
         path if path.starts_with("access.") => "key pair",
-        _ => "cluster",
+        _ => PLAN,
     }
 }
 
@@ -279,5 +292,8 @@ mod tests {
         let checks = names(&Validation { problems, ..Validation::default() });
         let failed = checks.iter().filter(|check| check.outcome == Outcome::Failed).map(|check| check.name);
         assert_eq!(failed.collect::<Vec<_>>(), ["zone", "templates", "limits"]);
+        assert_eq!(checks.last().map(|check| (check.name, check.outcome)), Some((PLAN, Outcome::NotChecked)));
+        // Only the nodes know that Marathon has another user.
+        assert_eq!(plan(&[problem("tasks.user", false)]), Check::failed(PLAN, "`tasks.user`: no", "yes"));
     }
 }

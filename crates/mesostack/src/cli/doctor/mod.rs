@@ -2,10 +2,11 @@
 
 mod check;
 mod packages;
+mod plan;
 
 use std::{fmt::Write, net::IpAddr, sync::OnceLock, time::Duration};
 
-use cloudstack::{Client, Effect, Proxy};
+use cloudstack::{Client, Effect, Proxy, resource::ListZones};
 use futures::{StreamExt, stream};
 use jiff::Timestamp;
 use mesostack::{
@@ -40,7 +41,7 @@ const CONCURRENT_NODES: usize = 64;
 const NEED_API: [&str; 5] = ["permissions", "names and limits", "packages", "nodes", "access.allow"];
 
 pub(super) async fn doctor(run: &Run) -> miette::Result<Exit> {
-    let longest = KEYS_TIMEOUT + SERVER_TIMEOUT + LIST_TIMEOUT + NODES_TIMEOUT;
+    let longest = KEYS_TIMEOUT + SERVER_TIMEOUT + 2 * LIST_TIMEOUT + NODES_TIMEOUT.max(plan::TIMEOUT);
     let checks = run.within(longest, async { Ok(examine(run).await) }).await?;
     run.print_answer(&checks, || text(&checks))?;
     let has_failed = checks.iter().any(|check| check.outcome == Outcome::Failed);
@@ -52,7 +53,10 @@ async fn examine(run: &Run) -> Vec<Check> {
     let document = match run.read_file() {
         Ok(document) => document,
         Err(error) => {
-            let cure = "`mesostack validate --offline` shows the lines";
+            let cure = match run.options.file.is_file() {
+                true => "`mesostack validate --offline` shows the lines".to_owned(),
+                false => help_of(&error).unwrap_or_default(),
+            };
             checks.insert(0, Check::failed("file", messages(&error), cure));
             return checks;
         }
@@ -66,7 +70,7 @@ async fn examine(run: &Run) -> Vec<Check> {
             let desired = Desired::of(&document.spec, key);
             let identity = identity.map(OnceLock::from).unwrap_or_default();
             let cluster = Cluster { document, client, identity, desired };
-            let found = examine_cloud(&cluster).await;
+            let found = examine_cloud(run, &cluster).await;
             // Keys that were found can still be rejected.
             checks.retain(|earlier| found.iter().all(|later| later.name != earlier.name));
             checks.extend(found);
@@ -170,6 +174,11 @@ async fn connect(document: &Document) -> Result<(Client, Vec<Check>), Vec<Check>
     };
     let asked = Timestamp::now();
     let time = timeout(SERVER_TIMEOUT, client.server_time()).await;
+    let received = Timestamp::now();
+    let time = match time {
+        Ok(Ok(time)) => Ok(error_of_other_server(&client).await.map_or(Ok(time), Err)),
+        failed => failed,
+    };
     let address = settings.endpoint.to_string();
     let answered = match time {
         Ok(Ok(time)) => time,
@@ -195,14 +204,21 @@ async fn connect(document: &Document) -> Result<(Client, Vec<Check>), Vec<Check>
         Some(warning) => Check::warning("connection", address, warning),
     });
     checks.push(match answered {
-        Some(time) => check::clock(check::ahead_by(asked, Timestamp::now(), time)),
+        Some(time) => check::clock(check::ahead_by(asked, received, time)),
         None => Check::not_checked("clock", "the server does not tell its time"),
     });
     Ok((client, checks))
 }
 
+/// Returns the error of a call if another server than the API answers it. Any web server tells its time.
+async fn error_of_other_server(client: &Client) -> Option<cloudstack::Error> {
+    let zones = ListZones::new();
+    let listed = timeout(LIST_TIMEOUT, client.list(&zones)).await.ok()?;
+    listed.err().filter(|error| explain(error, client.endpoint()).is_some())
+}
+
 /// Checks what needs valid keys. The calls run at the same time.
-async fn examine_cloud(cluster: &Cluster) -> Vec<Check> {
+async fn examine_cloud(run: &Run, cluster: &Cluster) -> Vec<Check> {
     let client = &cluster.client;
     let (allowed, validated) = tokio::join!(
         timeout(LIST_TIMEOUT, client.raw("listApis", Effect::Read, &[])),
@@ -216,11 +232,20 @@ async fn examine_cloud(cluster: &Cluster) -> Vec<Check> {
     }];
     match validated {
         Ok(Ok(validation)) => {
-            checks.extend(check::names(&validation));
-            let (packages, nodes) = tokio::join!(
+            let mut names = check::names(&validation);
+            let planning = async {
+                if let Some(passed) =
+                    names.iter_mut().find(|it| it.name == check::PLAN && it.outcome == Outcome::Ok)
+                {
+                    *passed = plan::examine(run, cluster).await;
+                }
+            };
+            let ((), packages, nodes) = tokio::join!(
+                planning,
                 packages::examine(&cluster.spec().image, &validation),
                 examine_nodes(cluster, &validation.observed),
             );
+            checks.extend(names);
             checks.push(packages);
             checks.extend(nodes);
         }
