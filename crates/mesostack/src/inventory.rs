@@ -1,16 +1,18 @@
 //! The clusters of an account.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use cloudstack::{
     Client, Error, Id,
-    resource::{ListNetworks, ListVirtualMachines, ListVolumes, Network, VirtualMachine},
+    resource::{
+        ListNetworks, ListPublicIpAddresses, ListVirtualMachines, ListVolumes, Network, VirtualMachine,
+    },
 };
 use jiff::Timestamp;
 use serde::Serialize;
 
 use crate::{
-    cluster::{Record, data_disks::tagged_agent, host_name_of, node_of, tags_of},
+    cluster::{Record, data_disks::tagged_agent, host_name_of, left_by, node_of, tags_of},
     config::Role,
 };
 
@@ -43,6 +45,51 @@ pub async fn clusters(client: &Client) -> Result<Vec<ClusterSummary>, Error> {
     let (networks, machines) = (ListNetworks::new(), ListVirtualMachines::new());
     let (networks, machines) = tokio::try_join!(client.list(&networks), client.list(&machines))?;
     Ok(summarize(&networks, &machines))
+}
+
+/// Returns the name of the cluster that is in a network.
+pub fn cluster_of(network: &Network) -> Option<String> {
+    let tags = tags_of(network);
+    Record::of(&tags).cluster().map(str::to_owned)
+}
+
+/// A network that `destroy` had to leave, since the account may not expunge the destroyed machines in it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct LeftNetwork {
+    /// Name of the destroyed cluster.
+    pub cluster: String,
+    /// Name of the zone.
+    pub zone: String,
+    /// Name of the network.
+    pub name: String,
+    /// Id of the network.
+    pub id: Id,
+    /// The public addresses that the network keeps.
+    pub addresses: Vec<Ipv4Addr>,
+}
+
+/// Lists the networks that destroyed clusters have left, in all zones. Two calls, and one more for each further page.
+///
+/// # Errors
+/// The first call that failed.
+pub async fn left_networks(client: &Client) -> Result<Vec<LeftNetwork>, Error> {
+    let (networks, addresses) = (ListNetworks::new(), ListPublicIpAddresses::new());
+    let (networks, addresses) = tokio::try_join!(client.list(&networks), client.list(&addresses))?;
+    let left = networks.iter().filter_map(|network| {
+        let kept =
+            addresses.iter().filter(|address| address.associated_network_id.as_ref() == Some(&network.id));
+        Some(LeftNetwork {
+            cluster: left_by(network)?.to_owned(),
+            zone: network.zone_name.clone(),
+            name: network.name.clone(),
+            id: network.id.clone(),
+            addresses: kept.filter_map(|address| address.ip_address).collect(),
+        })
+    });
+    let mut left = left.collect::<Vec<_>>();
+    left.sort();
+    Ok(left)
 }
 
 /// A data disk that no machine has.

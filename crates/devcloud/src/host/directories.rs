@@ -49,16 +49,19 @@ impl ZoneDirectories {
         }
     }
 
+    /// Lists the names of this host's zones, in alphabetical order.
+    pub fn names(&self) -> Vec<ZoneName> {
+        let entries = fs::read_dir(self.zones()).into_iter().flatten();
+        let mut names: Vec<ZoneName> =
+            entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect();
+        names.sort();
+        names
+    }
+
     /// Returns the other zones of this host with their settings.
     pub(super) fn others(&self, than: &ZoneName) -> Vec<(String, Settings)> {
-        let Ok(entries) = fs::read_dir(self.zones()) else { return Vec::new() };
-        entries
-            .filter_map(|entry| {
-                let name: ZoneName = entry.ok()?.file_name().to_str()?.parse().ok()?;
-                let settings = self.zone(&name).settings().ok()??;
-                (name != *than).then(|| (name.to_string(), settings))
-            })
-            .collect()
+        let others = self.names().into_iter().filter(|name| name != than);
+        others.filter_map(|name| Some((name.to_string(), self.zone(&name).settings().ok()??))).collect()
     }
 
     /// Creates the directory of all zones.

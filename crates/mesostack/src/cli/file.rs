@@ -1,16 +1,65 @@
-//! Reads `mesostack.toml` for a command, and writes files.
+//! Finds and reads `mesostack.toml` for a command, and writes files.
 
-use std::{fs::Permissions, io::Write, os::unix::fs::PermissionsExt, path::Path};
+use std::{
+    fs::Permissions,
+    io::Write,
+    os::unix::fs::{MetadataExt, PermissionsExt},
+    path::{Path, PathBuf},
+};
 
-use mesostack::{config::Document, parent_folder};
+use mesostack::{config::Document, export::shell_quote, parent_folder};
+use miette::MietteDiagnostic;
 use tempfile::NamedTempFile;
 
-use super::run::Run;
+use super::{environment, run::Run};
+
+/// Folder of `mesostack demo`, unless another one is named.
+pub(super) const DEMO_FOLDER: &str = ".mesostack/demo";
+/// Name of the file, unless an option or a variable names another one.
+const NAME: &str = "mesostack.toml";
+
+/// Returns the path of the file for a command that names none: in the current folder, or else in the nearest parent folder.
+pub(super) fn default_file() -> PathBuf {
+    find_upwards(Path::new(NAME)).unwrap_or_else(|| PathBuf::from(NAME))
+}
+
+/// Looks for a relative path in the current folder, and then in its parent folders.
+///
+/// A file can name a program that prints API keys. So a file in a parent folder, such as /tmp, counts only if the owner of the
+/// current folder owns that file too.
+fn find_upwards(path: &Path) -> Option<PathBuf> {
+    if path.symlink_metadata().is_ok() {
+        return Some(path.to_owned());
+    }
+    let here = std::env::current_dir().ok()?;
+    let owner = here.metadata().ok()?.uid();
+    let mut files = here.ancestors().skip(1).map(|folder| folder.join(path));
+    files.find(|file| file.symlink_metadata().is_ok_and(|found| found.uid() == owner))
+}
 
 impl Run {
+    /// Returns true if the command looks for `mesostack.toml`, and no folder has that file.
+    pub(crate) fn lacks_default_file(&self) -> bool {
+        self.options.file == Path::new(NAME) && self.options.file.symlink_metadata().is_err()
+    }
+
+    /// Adds the way to the demo's file to the error about a missing file, if there is a demo.
+    fn with_demo_advice(&self, error: miette::Report) -> miette::Report {
+        let demo = find_upwards(&Path::new(DEMO_FOLDER).join(NAME)).filter(|_| self.lacks_default_file());
+        let Some(demo) = demo.and_then(|file| std::path::absolute(file).ok()) else { return error };
+        let help = format!(
+            "use the demo's cluster with `export {}={}`, or write a file for your own cloud with `mesostack init`",
+            environment::FILE.name,
+            shell_quote(&demo.display().to_string())
+        );
+        let code = error.code().map(|code| code.to_string());
+        MietteDiagnostic { code, ..MietteDiagnostic::new(error.to_string()).with_help(help) }.into()
+    }
+
     /// Reads the file and shows its warnings.
     pub(crate) fn read_file(&self) -> miette::Result<Document> {
-        let document = Document::read(&self.options.file)?;
+        let document =
+            Document::read(&self.options.file).map_err(|error| self.with_demo_advice(error.into()))?;
         for warning in &document.warnings {
             self.warn(warning.to_string());
         }

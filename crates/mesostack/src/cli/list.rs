@@ -1,43 +1,98 @@
-//! `mesostack list`: the account's clusters and kept data disks, and its images in the file's zone.
+//! `mesostack list`: the account's clusters, the networks and data disks that destroyed clusters have left, and the images.
 
-use std::time::Duration;
+use std::{path::Path, time::Duration};
 
+use cloudstack::{Client, resource::ListZones};
 use mesostack::{
+    config::Document,
     image::catalogue,
-    inventory::{self, ClusterSummary, KeptDisk},
+    inventory::{self, ClusterSummary, KeptDisk, LeftNetwork},
 };
 
 use super::{
-    agent_groups::in_groups, cloud::connect, exit::Exit, image::image_table, report::ErrorContext, run::Run,
+    agent_groups::in_groups,
+    cloud::connect,
+    config::messages,
+    connection::ConnectionSettings,
+    exit::Exit,
+    image::image_table,
+    report::{ErrorContext, UserError},
+    run::Run,
     table::table,
 };
 
 /// The longest time for the cloud's answers.
 const TIMEOUT: Duration = Duration::from_secs(60);
+/// A file that names no source of keys. A connection does not use its values.
+const WITHOUT_KEYS: &str = "[cloud]\nzone = \"any\"\n[access]\nallow = [\"192.0.2.1\"]\n";
 
 pub(super) async fn list(run: &Run) -> miette::Result<Exit> {
     let read = async {
-        let document = run.read_file()?;
-        let client = connect(run, &document).await?;
+        let (client, zone) = open(run).await?;
         let clusters = inventory::clusters(&client).await.context("could not list the clusters")?;
         // The JSON is a list of clusters. Programs get the images from `image list`.
-        if run.options.json {
-            return Ok((clusters, Vec::new(), Vec::new()));
-        }
-        let disks = inventory::kept_disks(&client).await.context("could not list the data disks")?;
-        let images = catalogue::list(&client, &document.spec.cloud.zone).await;
-        Ok((clusters, disks, images.context("could not list the images")?))
+        let others = if run.options.json { Vec::new() } else { other_tables(&client, zone).await? };
+        Ok((clusters, others))
     };
-    let (clusters, disks, images) = run.within(TIMEOUT, read).await?;
-    run.print_answer(&clusters, || {
-        let disks = (!disks.is_empty()).then(|| format!("kept data disks:\n{}", disk_table(&disks)));
-        let images = (!images.is_empty()).then(|| format!("images:\n{}", image_table(&images)));
-        disks
-            .into_iter()
-            .chain(images)
-            .fold(text(&clusters), |text, part| format!("{}\n\n{part}", text.trim_end()))
-    })?;
+    let (clusters, others) = run.within(TIMEOUT, read).await?;
+    run.print_answer(&clusters, || [vec![text(&clusters)], others].concat().join("\n\n"))?;
     Ok(Exit::Done)
+}
+
+/// Returns the client and the file's zone. Without a file, the keys come from the environment or from the default profile.
+async fn open(run: &Run) -> miette::Result<(Client, Option<String>)> {
+    let missing = match run.read_file() {
+        Ok(document) => return Ok((connect(run, &document).await?, Some(document.spec.cloud.zone))),
+        Err(error) if run.lacks_default_file() => error,
+        Err(error) => return Err(error),
+    };
+    let document = Document::parse(WITHOUT_KEYS, "the defaults", Path::new("."))?;
+    if let Err(error) = ConnectionSettings::find(&document).await {
+        let message = format!("{missing}. No cloud is known without the file: {}", messages(&error));
+        let other_way = missing.help().map(|help| format!(". Or {help}")).unwrap_or_default();
+        let help = format!("set CLOUDSTACK_API_URL, CLOUDSTACK_API_KEY and CLOUDSTACK_SECRET_KEY{other_way}");
+        return Err(UserError::new(message, help).into());
+    }
+    Ok((connect(run, &document).await?, None))
+}
+
+/// Describes left networks, kept data disks, and the images of one zone or of all zones. Empty tables are left out.
+async fn other_tables(client: &Client, zone: Option<String>) -> miette::Result<Vec<String>> {
+    let left = inventory::left_networks(client).await.context("could not list the networks")?;
+    let disks = inventory::kept_disks(client).await.context("could not list the data disks")?;
+    let mut tables = Vec::from_iter((!left.is_empty()).then(|| left_table(&left)));
+    tables.extend((!disks.is_empty()).then(|| format!("kept data disks:\n{}", disk_table(&disks))));
+    let zones = match zone {
+        Some(zone) => vec![zone],
+        None => {
+            let zones = client.list(&ListZones::new()).await.context("could not list the zones")?;
+            zones.into_iter().map(|zone| zone.name).collect()
+        }
+    };
+    for zone in zones {
+        let images = catalogue::list(client, &zone).await.context("could not list the images")?;
+        tables.extend(
+            (!images.is_empty()).then(|| format!("images in zone {zone}:\n{}", image_table(&images))),
+        );
+    }
+    Ok(tables)
+}
+
+fn left_table(networks: &[LeftNetwork]) -> String {
+    let row = |network: &LeftNetwork| {
+        [
+            network.cluster.escape_debug().to_string(),
+            network.zone.clone(),
+            network.name.escape_debug().to_string(),
+            network.addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "),
+            network.id.to_string(),
+        ]
+    };
+    let rows = networks.iter().map(row).collect::<Vec<_>>();
+    format!(
+        "networks that `destroy` had to leave; delete them after the cloud has expunged their machines:\n{}",
+        table(["CLUSTER", "ZONE", "NETWORK", "PUBLIC ADDRESS", "ID"], &rows)
+    )
 }
 
 fn disk_table(disks: &[KeptDisk]) -> String {

@@ -62,6 +62,21 @@ impl Run {
         Self { options: GlobalOptions { file, ..self.options.clone() }, ..self.clone() }
     }
 
+    /// Names the zone and the cloud of the run, such as `zone zurich-1 of https://cloud.example.org`, once both are known.
+    pub(crate) fn location(&self) -> Option<String> {
+        let cloud = &self.document.get()?.spec.cloud;
+        // The rest of the address can contain secrets.
+        let origin = self.connected.get()?.client.endpoint().origin().ascii_serialization();
+        let project =
+            cloud.project.as_ref().map(|project| format!("project {project} in ")).unwrap_or_default();
+        Some(format!("{project}zone {} of {origin}", cloud.zone))
+    }
+
+    /// Returns the text of a plan, below a line that names the zone and the cloud.
+    pub(crate) fn with_plan_heading(&self, plan: &str) -> String {
+        self.location().map(|location| format!("plan for {location}:\n")).unwrap_or_default() + plan
+    }
+
     /// Returns the result of a command that got no confirmation. A dry run never gets one.
     pub(crate) fn unconfirmed(&self) -> Exit {
         if self.is_dry_run { Exit::Changes } else { Exit::Failed }

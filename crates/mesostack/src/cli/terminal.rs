@@ -83,6 +83,9 @@ impl Command for Terminal<'_> {
     fn show(&self, event: &str, fields: &Value, text: &str) -> miette::Result<()> {
         match text.is_empty() && !self.run.options.json {
             true => Ok(()),
+            false if event == "plan" => {
+                self.run.print_event(event, fields, || self.run.with_plan_heading(text))
+            }
             false => self.run.print_event(event, fields, || text.to_owned()),
         }
     }

@@ -50,7 +50,7 @@ pub(crate) use self::planner::{
     plan_spreading, plan_upgrade_tags, protection_obstacle, root_disk_obstacles, spread_after_replacement,
     upgrade_target_remark,
 };
-pub(crate) use self::record::{Record, Soak, builds, data_disks, host_name_of, tags_of, templates};
+pub(crate) use self::record::{Record, Soak, builds, data_disks, host_name_of, left_by, tags_of, templates};
 pub(crate) use self::state::identity::node_of;
 pub(crate) use self::state::names::{find_newest, find_only, resource_ref, unsuitable};
 pub use self::{

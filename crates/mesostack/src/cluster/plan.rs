@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::{
     moves::{InstanceLoss, LossCause},
     state::{Obstacle, VolumeLoss},
-    steps::{Action, Phase, Sign},
+    steps::{Action, DeleteNetwork, Phase, Sign},
 };
 use crate::{config::Node, counted, node::RoleChange};
 
@@ -81,7 +81,10 @@ pub struct Step {
 impl Step {
     /// Returns the line that a plan shows, with the reason. See [`Action::line`].
     pub fn line(&self) -> Option<(Sign, String)> {
-        let (sign, text) = self.action.line()?;
+        let (sign, text) = match (&self.action, self.reason.as_deref()) {
+            (Action::DeleteNetwork(step), Some(DeleteNetwork::MAY_NOT_EXPUNGE)) => step.line_if_left(),
+            (action, _) => action.line()?,
+        };
         Some((sign, self.reason.iter().fold(text, |text, why| format!("{text}, since {why}"))))
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use cloudstack::resource::ListCapabilities;
 use miette::Result;
 use tokio::time::Instant;
 
@@ -11,7 +12,7 @@ use super::{
     check_obstacles,
 };
 use crate::{
-    cluster::{Applied, SavedPlan, plan_destruction, spread_after_replacement},
+    cluster::{Action, Applied, SavedPlan, plan_destruction, spread_after_replacement},
     events::Event,
 };
 
@@ -50,7 +51,16 @@ pub async fn preview(operation: &Operation<'_>, request: Request<'_>) -> Result<
         // Resources of a cluster can be left without its network.
         let observed = operation.observe_existing().await?;
         operation.lease.inspect(|lease| lease.expect_leftover_groups());
-        let plan = plan_destruction(&operation.desired, &observed);
+        let mut plan = plan_destruction(&operation.desired, &observed);
+        if plan.steps.iter().any(|step| matches!(step.action, Action::DeleteNetwork(_))) {
+            let command = ListCapabilities::new();
+            let asking = async { Ok(operation.client.call(&command).await) };
+            // Without an answer, the steps find out what the account may do.
+            let answer = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
+            if answer.is_ok_and(|capabilities| !capabilities.allow_user_expunge_recover_vm) {
+                plan.describe_without_expunge(&observed);
+            }
+        }
         Planned::new(&operation.desired, observed, plan)
     } else {
         let mut planned = operation.plan(&operation.desired, None).await?;

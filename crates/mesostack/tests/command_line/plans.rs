@@ -106,12 +106,21 @@ impl TestZone {
 
     /// Starts a zone whose public addresses are on this host: 127.`network`.0.10 is the first. Nothing is sent elsewhere.
     pub(super) fn at(limits: Limits, network: u8) -> Self {
-        Self::start(limits, network, Simulator::new(Latencies::default(), Capacity::default()))
+        let simulator = Simulator::new(Latencies::default(), Capacity::default());
+        Self::start(ZoneConfig { limits, ..ZoneConfig::default() }, network, simulator)
+    }
+
+    /// Starts a zone whose users may not expunge machines, as in a stock CloudStack.
+    fn without_expunge() -> Self {
+        let config =
+            ZoneConfig { limits: Limits::CLOUDSTACK, users_may_expunge: false, ..ZoneConfig::default() };
+        Self::start(config, 18, Simulator::default())
     }
 
     /// Starts a zone like [`Self::at`]. Its machines count as real, since other programs stand for them.
     pub(super) fn with_machines_elsewhere(network: u8) -> Self {
-        let place = Self::start(Limits::CLOUDSTACK, network, Simulator::default().with_hypervisor("KVM"));
+        let config = ZoneConfig { limits: Limits::CLOUDSTACK, ..ZoneConfig::default() };
+        let place = Self::start(config, network, Simulator::default().with_hypervisor("KVM"));
         place.register_image();
         place
     }
@@ -143,7 +152,7 @@ impl TestZone {
         });
     }
 
-    fn start(limits: Limits, network: u8, simulator: Simulator) -> Self {
+    fn start(config: ZoneConfig, network: u8, simulator: Simulator) -> Self {
         let address = |last| Ipv4Addr::new(127, network, 0, last);
         let public = PublicRange {
             range: Ipv4Net::new(address(0), 24).unwrap(),
@@ -151,7 +160,7 @@ impl TestZone {
             first: address(10),
             last: address(254),
         };
-        let config = ZoneConfig { limits, public, watch: None, ..ZoneConfig::default() };
+        let config = ZoneConfig { public, watch: None, ..config };
         let runtime = Runtime::new().unwrap();
         let zone = Zone::open(config, Arc::new(simulator), Records::memory(MemoryRecords::default()));
         let zone = runtime.block_on(zone).unwrap();
@@ -167,6 +176,11 @@ impl TestZone {
 
     pub(super) fn path(&self, name: &str) -> std::path::PathBuf {
         self.folder.path().join(name)
+    }
+
+    /// Returns the address of the API without its path.
+    pub(super) fn origin(&self) -> &str {
+        self.url.trim_end_matches("/client/api")
     }
 
     fn write(&self, masters: u16, agents: u16) {
@@ -243,6 +257,7 @@ fn filtered(text: &str, check: impl FnOnce(&str)) {
     let mut settings = insta::Settings::clone_current();
     settings.add_filter("[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}", "UUID");
     settings.add_filter("([0-9a-f]{2}:){15}[0-9a-f]{2}", "FINGERPRINT");
+    settings.add_filter(r"http://127\.0\.0\.1:[0-9]+", "CLOUD");
     settings.bind(|| check(&whole.join("\n")));
 }
 
@@ -258,7 +273,8 @@ fn plan_has_exit_codes_for_changes_and_obstacles() {
     assert_eq!(code, 2, "{output}");
     place.finish();
     let (code, output, errors) = place.run(&["plan"]);
-    assert_eq!((code, output.as_str()), (0, "cluster mesos: no changes\n"), "{errors}");
+    let expected = format!("plan for zone devcloud of {}:\ncluster mesos: no changes\n", place.origin());
+    assert_eq!((code, output), (0, expected), "{errors}");
     place.write(1, 40);
     let (code, output, errors) = place.run(&["plan", "--out", "plan.json"]);
     assert_eq!((code, output.as_str()), (1, ""));
@@ -460,4 +476,23 @@ fn a_cluster_is_listed_and_exported_for_other_tools() {
     let (_, output, errors) = place.run(&["export", "ssh-config"]);
     assert!(output.contains("\nHost mesos-agent-1 agent-1\n  HostName "), "{output}{errors}");
     assert!(output.contains("KnownHostsCommand /bin/echo mesos-master-1 ssh-ed25519 "), "{output}");
+}
+
+#[test]
+fn the_plan_of_destroy_and_the_list_show_a_network_that_has_to_stay() {
+    let removed = "  - network subnet01, with its rules and public address\n";
+    let stays =
+        "  ~ network subnet01: stays under the name subnet01-destroyed, since this account may not expunge";
+    let (usual, stock) = (TestZone::with(Limits::CLOUDSTACK), TestZone::without_expunge());
+    for (place, line, other) in [(&usual, removed, stays), (&stock, stays, removed)] {
+        assert_eq!(place.run(&["apply", "--only", "infrastructure", "--yes"]).0, 0);
+        let (code, _, errors) = place.run(&["destroy", "--yes"]);
+        assert!(code == 0 && errors.contains(line) && !errors.contains(other), "{errors}");
+        assert!(errors.contains(&format!("plan for zone devcloud of {}:\n", place.origin())), "{errors}");
+    }
+    assert_eq!(usual.run(&["list"]).1, "no cluster yet; `mesostack apply` creates one\n");
+    let (_, output, errors) = stock.run(&["list"]);
+    assert!(output.contains("devcloud  subnet01-destroyed  127.18.0.10"), "{output}{errors}");
+    let (_, output, errors) = stock.run(&["destroy", "--dry-run"]);
+    assert!(output.contains("stays if the cloud has not yet expunged"), "{output}{errors}");
 }

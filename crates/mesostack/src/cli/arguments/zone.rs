@@ -6,7 +6,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use devcloud::{CloudStackVersion, host};
 use serde::Serialize;
 
-use crate::cli::completion::names;
+use crate::cli::{completion::names, file::DEMO_FOLDER};
 
 /// `mesostack zone …`
 #[derive(Debug, Subcommand)]
@@ -25,6 +25,8 @@ pub(crate) enum Zone {
         #[arg(long)]
         external_dns: bool,
     },
+    /// List the zones of this host
+    List,
     /// Show the state of the zone, its addresses and its machines
     Status(ZoneName),
     /// Remove the zone and everything in it from this host
@@ -214,7 +216,7 @@ pub(crate) struct Demo {
     #[arg(long, conflicts_with_all = ["down", "simulator"])]
     pub(crate) prepare: bool,
     /// Folder for the files of the demo
-    #[arg(long, value_name = "FOLDER", default_value = ".mesostack/demo")]
+    #[arg(long, value_name = "FOLDER", default_value = DEMO_FOLDER)]
     pub(crate) folder: PathBuf,
     /// The zone's name
     #[arg(long, default_value = DEMO_ZONE)]

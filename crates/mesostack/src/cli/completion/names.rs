@@ -13,7 +13,7 @@ use clap_complete::{
 };
 use mesostack::config::{Credentials, Document, Node, expand_path, read_text};
 
-use crate::cli::{environment, image};
+use crate::cli::{environment, file::default_file, image};
 
 /// Time for which the names of images are kept.
 const FRESH: Duration = Duration::from_secs(60);
@@ -48,11 +48,8 @@ pub(crate) fn interfaces() -> ArgValueCompleter {
 /// Completes names of the zones on this host.
 pub(crate) fn zones() -> ArgValueCandidates {
     ArgValueCandidates::new(|| {
-        let folder = devcloud::host::ZoneDirectories::standard().map(|places| places.state.join("zones"));
-        let entries = folder.ok().and_then(|folder| std::fs::read_dir(folder).ok());
-        let names =
-            entries.into_iter().flatten().filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-        candidates(names.filter(|name| !name.starts_with('.')))
+        let names = devcloud::host::ZoneDirectories::standard().map(|places| places.names());
+        candidates(names.unwrap_or_default().iter().map(ToString::to_string))
     })
 }
 
@@ -94,7 +91,7 @@ fn node_names() -> Vec<String> {
 fn document() -> Option<(PathBuf, Document)> {
     let words: Vec<_> = std::env::args_os().filter_map(|word| word.into_string().ok()).collect();
     let variable = std::env::var_os(environment::FILE.name).map(PathBuf::from);
-    let path = file_option(&words).or(variable).map_or_else(|| PathBuf::from("mesostack.toml"), expand_path);
+    let path = file_option(&words).or(variable).map_or_else(default_file, expand_path);
     let text = read_text(&path).ok()?;
     let path = std::path::absolute(path).ok()?;
     let document = Document::parse(&text, "mesostack.toml", path.parent()?).ok()?;

@@ -2,6 +2,7 @@
 
 mod clock;
 mod faults;
+mod list;
 mod machine;
 mod profile;
 mod state;
@@ -42,6 +43,7 @@ pub(super) async fn zone(run: &Run, command: arguments::Zone) -> miette::Result<
             run.print_result(&zone, || text(&zone))?;
             Ok(Exit::Done)
         }
+        arguments::Zone::List => list::list(run),
         arguments::Zone::Status(name) => {
             let places = host_folders()?;
             let mut zone =

@@ -5,7 +5,7 @@ use crate::cluster::{
     desired::Desired,
     plan::Plan,
     state::{MachineState, Observed, Obstacle, identity},
-    steps::{DeleteAffinityGroup, DeleteKeyPair, DeleteNetwork, Destroy, RemoveMasterTags},
+    steps::{Action, DeleteAffinityGroup, DeleteKeyPair, DeleteNetwork, Destroy, RemoveMasterTags},
 };
 
 /// Plans the removal of everything that belongs to the cluster. A pure function.
@@ -71,6 +71,33 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
     super::data_disks::insert_destruction(desired, observed, &mut plan);
     delete_protection::refuse(observed, &mut plan);
     plan
+}
+
+impl Plan {
+    /// Makes a plan of [`plan_destruction`] say what stays in an account that may not expunge machines. The steps stay the same.
+    pub(crate) fn describe_without_expunge(&mut self, observed: &Observed) {
+        let has_machines = self.steps.iter().any(|step| matches!(step.action, Action::Destroy(_)));
+        let own = observed.network.as_ref().map(|network| &network.reference.id);
+        for step in &mut self.steps {
+            let Action::DeleteNetwork(DeleteNetwork { name, network }) = &step.action else { continue };
+            if has_machines && own == Some(network) {
+                let kept = match observed.network_kind().has_own_address() {
+                    true => "its range in the VPC",
+                    false => "its public address",
+                };
+                self.remarks.push(format!(
+                    "the network keeps {kept}, and the machines keep their root disks. The cloud expunges the machines after one or \
+                     two days by default; `mesostack destroy` can then delete the network"
+                ));
+                step.reason = Some(DeleteNetwork::MAY_NOT_EXPUNGE.to_owned());
+            } else if !observed.duplicate_networks.contains(network) {
+                // Users do not see destroyed machines.
+                self.remarks.push(format!(
+                    "network {name} stays if the cloud has not yet expunged all machines in it"
+                ));
+            }
+        }
+    }
 }
 
 /// Returns the file's key pair if it was registered for the cluster and still contains the operator's key.

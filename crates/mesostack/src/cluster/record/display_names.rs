@@ -13,6 +13,10 @@ use crate::cluster::state::{NameIndex, ResourceRef, VirtualMachine};
 const RETIRED: &str = " (retired by mesostack)";
 /// Text between a node's host name and the number of its substitute.
 const SUBSTITUTE: &str = "-r";
+/// Text before the cluster's name in the display text of a left network.
+const LEFT_BY: &str = "Left by the destroyed Mesos cluster ";
+/// Text after that name.
+const MADE_BY: &str = ", made by mesostack";
 
 /// Returns the display name of a retired machine.
 pub(crate) fn retired_display_name(host_name: &str) -> String {
@@ -42,11 +46,16 @@ pub(crate) fn host_name_of(machine: &resource::VirtualMachine) -> &str {
 
 /// Returns the display text of a network that a destroyed cluster has left.
 pub(crate) fn left_network_description(cluster: &str) -> String {
-    format!("Left by the destroyed Mesos cluster {cluster}, made by mesostack")
+    format!("{LEFT_BY}{cluster}{MADE_BY}")
+}
+
+/// Returns the name of the destroyed cluster that has left a network.
+pub(crate) fn left_by(network: &resource::Network) -> Option<&str> {
+    network.display_text.strip_prefix(LEFT_BY)?.strip_suffix(MADE_BY)
 }
 
 pub(crate) fn is_left_network(network: &resource::Network, cluster: &str) -> bool {
-    network.display_text == left_network_description(cluster)
+    left_by(network) == Some(cluster)
 }
 
 impl<'a> Record<'a> {

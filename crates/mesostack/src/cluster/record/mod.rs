@@ -26,7 +26,7 @@ mod unreadable;
 mod upgrades;
 
 pub(crate) use self::{
-    display_names::host_name_of,
+    display_names::{host_name_of, left_by},
     network::{Record, Tags, tags_of},
     upgrades::Soak,
 };

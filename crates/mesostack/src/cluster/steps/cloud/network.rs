@@ -203,6 +203,19 @@ impl StepKind for DeleteNetwork {
 }
 
 impl DeleteNetwork {
+    /// The reason of a step that is known to leave the network.
+    pub(crate) const MAY_NOT_EXPUNGE: &'static str =
+        "this account may not expunge the destroyed machines in it";
+
+    /// Returns the line of a step that is known to leave the network.
+    pub(crate) fn line_if_left(&self) -> (Sign, String) {
+        (Sign::Change, format!("network {}: stays under the name {}", self.name, self.name_if_left()))
+    }
+
+    fn name_if_left(&self) -> String {
+        format!("{}-destroyed", self.name)
+    }
+
     /// Returns true if an earlier destruction has left the network.
     fn is_left(&self, run: &RunContext<'_>) -> bool {
         run.observed.removed.networks.iter().any(|network| network.id == self.network)
@@ -214,7 +227,7 @@ impl DeleteNetwork {
         if !self.is_left(run) {
             // The display text decides, whatever tags an interrupted run leaves.
             let command = resource::UpdateNetwork::new(id)
-                .name(format!("{}-destroyed", self.name))
+                .name(self.name_if_left())
                 .display_text(record::left_network_description(run.desired.cluster()));
             engine
                 .create_once(work, async || Ok(None), async || engine.run_network_job(&command).await)
