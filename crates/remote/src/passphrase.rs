@@ -20,7 +20,7 @@ pub async fn ask_passphrase(question: &str) -> io::Result<Option<SecretString>> 
     let Ok(mut terminal) = OpenOptions::new().read(true).write(true).open("/dev/tty") else {
         return Ok(None);
     };
-    let hidden = HiddenInput::start(terminal.try_clone()?)?;
+    let _hidden = HiddenInput::start(terminal.try_clone()?)?;
     write!(terminal, "{question} ")?;
     // The read blocks, so it has its own thread. Nobody waits for it after an interruption.
     let (answer, answered) = oneshot::channel();
@@ -30,8 +30,6 @@ pub async fn ask_passphrase(question: &str) -> io::Result<Option<SecretString>> 
         let _ = answer.send(BufReader::new(input).read_line(&mut line).map(|_| line));
     });
     let line = answered.await.map_err(io::Error::other)??;
-    drop(hidden);
-    writeln!(terminal)?;
     let line = line.trim_end_matches(['\r', '\n']);
     Ok((!line.is_empty()).then(|| SecretString::from(line)))
 }
@@ -55,5 +53,7 @@ impl HiddenInput {
 impl Drop for HiddenInput {
     fn drop(&mut self) {
         let _ = tcsetattr(&self.terminal, OptionalActions::Now, &self.before);
+        // The terminal has shown neither Enter nor Ctrl-C, so the cursor is still behind the question.
+        let _ = writeln!(self.terminal);
     }
 }

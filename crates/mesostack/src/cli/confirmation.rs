@@ -2,8 +2,6 @@
 
 use std::io::{BufRead, IsTerminal, Write};
 
-use secrecy::SecretString;
-
 use super::{
     arguments::Confirmation,
     report::{ErrorContext, UserError},
@@ -12,6 +10,7 @@ use super::{
 
 impl Confirmation {
     /// Asks for confirmation, unless `--yes` was given. Returns the answer, which is no in a dry run.
+    /// The question names the zone and the cloud.
     ///
     /// # Errors
     /// There is no terminal, or the command was interrupted.
@@ -20,7 +19,8 @@ impl Confirmation {
             return Ok(!run.is_dry_run);
         }
         run.progress.finish();
-        run.until_interrupted(ask_yes_or_no(text)).await?
+        let location = run.location().map(|location| format!(" ({location})")).unwrap_or_default();
+        run.until_interrupted(ask_yes_or_no(&format!("{text}{location}"))).await?
     }
 }
 
@@ -45,28 +45,9 @@ pub(crate) async fn ask_yes_or_no(text: &str) -> miette::Result<bool> {
 /// The terminal was closed, or the answer cannot be read.
 pub(crate) async fn ask_line(question: &str) -> miette::Result<String> {
     let question = question.to_owned();
-    in_own_thread(move || read(&question)).await
-}
-
-/// Asks for a line that the terminal does not show.
-///
-/// # Errors
-/// The terminal was closed, or the answer cannot be read.
-pub(crate) async fn ask_secret(question: &str) -> miette::Result<SecretString> {
-    let question = question.to_owned();
-    in_own_thread(move || {
-        write!(std::io::stderr(), "{question}")?;
-        console::Term::stderr().read_secure_line().map(SecretString::from)
-    })
-    .await
-}
-
-/// Runs a read, which blocks, in its own thread. Ctrl-C does not wait for it.
-async fn in_own_thread<T: Send + 'static>(
-    read: impl FnOnce() -> std::io::Result<T> + Send + 'static,
-) -> miette::Result<T> {
+    // The read blocks, so it has its own thread. Ctrl-C does not wait for that thread.
     let (answer, answered) = tokio::sync::oneshot::channel();
-    std::thread::spawn(move || answer.send(read()).is_ok());
+    std::thread::spawn(move || answer.send(read(&question)).is_ok());
     answered.await.context("the terminal was closed")?.context("could not read the answer")
 }
 

@@ -5,7 +5,7 @@
 use std::{fmt, path::PathBuf, time::Duration};
 
 use cloudstack::credentials::{self, Connection};
-use mesostack::config::{Credentials, Document, expand_path, without_passwords};
+use mesostack::config::{Cloud, Credentials, Document, expand_path, without_passwords};
 use url::{Host, Url};
 
 use super::{environment, report::ErrorContext};
@@ -52,6 +52,18 @@ impl ConnectionSettings {
     pub(super) async fn find(document: &Document) -> miette::Result<Self> {
         let found = find_credentials(&document.spec.cloud.credentials).await;
         Self::of(document, found.context("could not get the API keys")?, &environment::value)
+    }
+
+    /// Returns the settings for an address and keys that the user has entered.
+    pub(super) fn entered(cloud: &Cloud, endpoint: Url, credentials: cloudstack::Credentials) -> Self {
+        Self {
+            endpoint: Sourced::new(endpoint, "the terminal"),
+            credentials: Sourced::new(credentials, "the terminal"),
+            verify_tls: Sourced::new(cloud.verify_tls, "cloud.verify_tls"),
+            ca_file: cloud.ca_file.clone().map(|path| Sourced::new(path, "cloud.ca_file")),
+            unused: Vec::new(),
+            address_warning: None,
+        }
     }
 
     /// Chooses between the settings of the file, those that came with the keys, and environment variables.

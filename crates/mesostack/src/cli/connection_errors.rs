@@ -93,7 +93,6 @@ fn explain_obstruction(obstruction: Obstruction, endpoint: &Url) -> (String, Str
 fn explain_page(status: u16, text: &str, endpoint: &Url) -> (String, String) {
     let wants_https = endpoint.scheme() == "http"
         && ((300..400).contains(&status) || status == 400 && text.to_lowercase().contains("https"));
-    let has_path = endpoint.path().trim_end_matches('/').ends_with(API_PATH);
     let message = match status {
         200 => "a web page answers, not the API".to_owned(),
         _ => format!("another server than the API answers, with HTTP status {status}: {text}"),
@@ -102,14 +101,20 @@ fn explain_page(status: u16, text: &str, endpoint: &Url) -> (String, String) {
         407 => "the proxy wants a user and a password: write them into its address, http://user:password@proxy:3128".to_owned(),
         502..=504 => "CloudStack itself does not run, or is still starting: try again in some minutes".to_owned(),
         _ if wants_https => format!("write {}", with_scheme("https", endpoint)),
-        _ if !has_path => {
-            let mut url = endpoint.clone();
-            url.set_path(API_PATH);
-            format!("write {url}")
-        }
-        _ => "compare the address with the one that your browser uses for the cloud".to_owned(),
+        _ => match with_api_path(endpoint) {
+            Some(url) => format!("write {url}"),
+            None => "compare the address with the one that your browser uses for the cloud".to_owned(),
+        },
     };
     (message, help)
+}
+
+/// Returns the address with the path of the API. Returns `None` if the address has that path already.
+pub(super) fn with_api_path(endpoint: &Url) -> Option<Url> {
+    let has_path = endpoint.path().trim_end_matches('/').ends_with(API_PATH);
+    let mut url = endpoint.clone();
+    url.set_path(API_PATH);
+    (!has_path).then_some(url)
 }
 
 /// Returns the address with another scheme.

@@ -11,21 +11,24 @@ use cloudstack::{
 };
 use mesostack::{
     config::{CustomSize, login_of},
-    import::{Question, base_templates, default_login, service_offerings, to_toml, zones},
+    import::{Question, base_templates, default_login, service_offerings, zones},
 };
 use toml::Value;
 
 use super::{
     access::{allow, choose_key_pair},
+    cloud_document,
     interview::Interview,
     network::{self, Account},
     own_address::own_address,
-    parse,
 };
 use crate::cli::{
     cloud::connect,
+    connection_errors::explain,
     environment,
+    key_errors::cause,
     report::{ErrorContext, Interrupted, UserError},
+    run::Run,
 };
 
 /// Time limit for a few calls to the cloud.
@@ -40,8 +43,9 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
         Ok(client) => Some(client),
         Err(error) if error.is::<Interrupted>() => return Err(error),
         Err(error) if interview.proposal.get("cloud.zone").is_some() => {
-            let causes = error.chain().map(ToString::to_string).collect::<Vec<_>>();
-            interview.chosen.push(format!("nothing was taken from the cloud: {}", causes.join(": ")));
+            let (cause, help) = describe(interview.run, &error);
+            let help = help.map(|help| format!("; {help}")).unwrap_or_default();
+            interview.chosen.push(format!("nothing was taken from the cloud: {cause}{help}"));
             interview.chosen.push(
                 "nothing was compared with the cloud either: once it answers, the same command with --force does that"
                     .to_owned(),
@@ -49,11 +53,12 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
             None
         }
         Err(error) => {
-            let help = "keys come from CLOUDSTACK_API_URL, CLOUDSTACK_API_KEY and CLOUDSTACK_SECRET_KEY, or from a profile \
+            let (cause, help) = describe(interview.run, &error);
+            let usual = "keys come from CLOUDSTACK_API_URL, CLOUDSTACK_API_KEY and CLOUDSTACK_SECRET_KEY, or from a profile \
                         of cloudmonkey (--from-cmk NAME); --write-profile NAME asks for them and saves them. Without the \
                         cloud, --set cloud.zone=NAME is needed";
-            let causes = error.chain().map(ToString::to_string).collect::<Vec<_>>();
-            return Err(UserError::new(format!("cannot ask the cloud: {}", causes.join(": ")), help).into());
+            let help = help.unwrap_or_else(|| usual.to_owned());
+            return Err(UserError::new(format!("cannot ask the cloud: {cause}"), help).into());
         }
     };
     let mut own = None;
@@ -76,15 +81,18 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
     Ok(own)
 }
 
+/// Returns why the cloud could not be asked, and advice if no CloudStack answers at the address.
+fn describe(run: &Run, error: &miette::Report) -> (String, Option<String>) {
+    let explained = run.connected.get().and_then(|connected| {
+        let why = explain(cause::<cloudstack::Error>(error)?, connected.client.endpoint())?;
+        Some((format!("no CloudStack answers at {}: {}", connected.address, why.message), Some(why.help)))
+    });
+    explained.unwrap_or_else(|| (error.chain().map(ToString::to_string).collect::<Vec<_>>().join(": "), None))
+}
+
 /// Connects to the cloud and lists its zones.
 async fn open(interview: &Interview<'_>, path: &Path) -> miette::Result<(Client, Question)> {
-    // A file with these values says how to connect. Zone and `allow` are not known yet, and not used for that.
-    let mut known = interview.proposal.clone();
-    let others = known.values().map(|(key, _)| key.to_owned()).filter(|key| !key.starts_with("cloud."));
-    others.collect::<Vec<_>>().iter().for_each(|key| drop(known.remove(key)));
-    known.set("cloud.zone", "any");
-    known.set("access.allow", vec!["192.0.2.1"]);
-    let document = parse(&to_toml(&known), path)?;
+    let document = cloud_document(&interview.proposal, path)?;
     let run = interview.run;
     run.within(TIMEOUT, async {
         let client = connect(run, &document).await?;

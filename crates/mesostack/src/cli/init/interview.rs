@@ -3,12 +3,14 @@
 use std::io::IsTerminal;
 
 use mesostack::import::{Choice, Proposal, Question};
+use remote::ask_passphrase;
+use secrecy::{ExposeSecret, SecretString};
 
 use super::printable;
 use crate::cli::{
     arguments::Init,
-    confirmation::{ask_line, ask_secret},
-    report::{Interrupted, UserError},
+    confirmation::ask_line,
+    report::{ErrorContext, Interrupted, UserError},
     run::Run,
     table::first_few,
 };
@@ -22,6 +24,8 @@ pub(super) struct Interview<'a> {
     pub(super) proposal: Proposal,
     /// Chosen values with the reasons, for the output.
     pub(super) chosen: Vec<String>,
+    /// Warnings about what the account has already.
+    pub(super) warnings: Vec<String>,
     pub(super) is_interactive: bool,
     /// True if the zone only simulates machines.
     pub(super) is_simulated: bool,
@@ -36,6 +40,7 @@ impl<'a> Interview<'a> {
             run,
             proposal,
             chosen: Vec::new(),
+            warnings: Vec::new(),
             is_interactive: has_terminal && !arguments.yes && !run.options.json,
             is_simulated: false,
             fixed: arguments.set.iter().map(|(key, _)| key.clone()).collect(),
@@ -121,10 +126,15 @@ impl<'a> Interview<'a> {
         }
     }
 
-    /// Asks for a line that the terminal does not show.
-    pub(super) async fn ask_secret(&self, question: &str) -> miette::Result<secrecy::SecretString> {
+    /// Asks for a key, which the terminal does not show. After Ctrl-C, the terminal shows typed text again.
+    pub(super) async fn ask_secret(&self, question: &str) -> miette::Result<SecretString> {
         self.run.progress.finish();
-        self.run.until_interrupted(ask_secret(question)).await?
+        let answer = self.run.until_interrupted(ask_passphrase(question)).await?;
+        let key = answer.context("could not ask for the key")?.ok_or_else(|| {
+            let help = "run the command again, or set CLOUDSTACK_API_KEY and CLOUDSTACK_SECRET_KEY";
+            UserError::new("no key was entered", help)
+        })?;
+        Ok(SecretString::from(key.expose_secret().trim()))
     }
 
     /// Asks for a number of nodes.

@@ -2,6 +2,7 @@
 
 mod access;
 mod cloud;
+mod connection;
 mod interview;
 mod network;
 mod own_address;
@@ -49,10 +50,12 @@ pub(super) async fn init(run: &Run, arguments: Init) -> miette::Result<Exit> {
     arguments.set.iter().for_each(|(key, _)| proposal.forget_missing(key));
     let mut interview = Interview::new(run, &arguments, proposal);
     if let Some(name) = &arguments.write_profile {
-        profile::write(&mut interview, name, arguments.force).await?;
+        profile::write(&mut interview, name, arguments.force, &path).await?;
+    } else if interview.is_interactive {
+        connection::complete(&mut interview, &path).await?;
     }
     let own = cloud::complete(&mut interview, &path).await?;
-    let Interview { mut proposal, mut chosen, is_simulated, .. } = interview;
+    let Interview { mut proposal, mut chosen, mut warnings, is_simulated, .. } = interview;
     let places = proposal.choose_free_places().into_iter();
     chosen.extend(places.map(|(key, first)| format!("{key} = {first}: the default does not fit")));
     let folder = path.parent().unwrap_or(Path::new(""));
@@ -60,7 +63,7 @@ pub(super) async fn init(run: &Run, arguments: Init) -> miette::Result<Exit> {
     let text = to_toml(&proposal);
     let document = parse(&text, &path)?;
     write(&path, &text, arguments.force).context(format!("could not write {}", path.display()))?;
-    let mut warnings = document.warnings.iter().map(ToString::to_string).collect::<Vec<_>>();
+    warnings.extend(document.warnings.iter().map(ToString::to_string));
     if let Some(own) = own.filter(|own| !document.spec.access.lets_in(*own)) {
         warnings.push(format!(
             "`access.allow` does not have the address of this machine, {own}: add it, or run the next commands elsewhere"
@@ -96,6 +99,18 @@ fn read_sources(arguments: &Init) -> miette::Result<Proposal> {
         }
     }
     Ok(proposal)
+}
+
+/// Returns a file that says how to connect. The zone and `allow` are not known yet, and a connection does not use them.
+fn cloud_document(proposal: &Proposal, path: &Path) -> miette::Result<Document> {
+    let mut known = proposal.clone();
+    proposal
+        .values()
+        .filter(|(key, _)| !key.starts_with("cloud."))
+        .for_each(|(key, _)| drop(known.remove(key)));
+    known.set("cloud.zone", "any");
+    known.set("access.allow", vec!["192.0.2.1"]);
+    parse(&to_toml(&known), path)
 }
 
 /// Parses the new text, so that no unusable file is written.

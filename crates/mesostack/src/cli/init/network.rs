@@ -1,12 +1,16 @@
 //! Chooses the cluster's network: a new isolated network, a new tier in one of the account's VPCs, or an existing network.
 
-use cloudstack::resource::{Network, NetworkOffering, Vpc};
+use cloudstack::{
+    is_same_name,
+    resource::{Network, NetworkOffering, Vpc},
+};
 use ipnet::Ipv4Net;
 use mesostack::{
     config,
     import::{
         Question, existing_networks, is_network_of, network_offerings, tier_offerings, tier_range, vpcs,
     },
+    inventory::cluster_of,
 };
 
 use super::{interview::Interview, printable};
@@ -28,6 +32,9 @@ pub(super) struct Account<'a> {
 pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) -> miette::Result<()> {
     let zone = interview.proposal.text("cloud.zone").unwrap_or_default().to_owned();
     let cluster = interview.proposal.text("cluster.name").unwrap_or("mesos").to_owned();
+    interview
+        .warnings
+        .extend(account.networks.iter().filter_map(|network| name_warning(network, &cluster, &zone)));
     let (networks, in_zone) =
         (existing_networks(account.networks, &zone, &cluster), vpcs(account.vpcs, &zone));
     if [NAME, EXISTING, VPC].iter().all(|key| interview.proposal.get(key).is_none()) {
@@ -58,6 +65,23 @@ pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) 
     }
     choose_name(interview, account.networks, &cluster);
     Ok(())
+}
+
+/// Returns a warning if the network has a cluster with the name of the new one.
+fn name_warning(network: &Network, cluster: &str, zone: &str) -> Option<String> {
+    let effect = match is_same_name(&network.zone_name, zone) || network.zone_id.as_str() == zone {
+        true => {
+            ": `apply` with this file changes that cluster, and removes the nodes that the file does not have"
+        }
+        false => "",
+    };
+    (cluster_of(network)? == cluster).then(|| {
+        printable(&format!(
+            "the account already has a cluster {cluster} in zone {}{effect}. For a second cluster, run `init` again with \
+             --force --set cluster.name=NAME",
+            network.zone_name
+        ))
+    })
 }
 
 /// Offers the account's VPCs and networks. Without a terminal, it names them and the options that choose one.
@@ -129,6 +153,14 @@ fn choose_name(interview: &mut Interview<'_>, existing: &[Network], cluster: &st
         return;
     }
     if interview.proposal.get(NAME).is_some() {
+        let mut owners = existing.iter().filter(|network| network.name == name).filter_map(cluster_of);
+        if let Some(owner) = owners.find(|owner| owner != cluster) {
+            interview.warnings.push(printable(&format!(
+                "the network {name} belongs to the cluster {owner}, and a network can have only one cluster: write another \
+                 `{NAME}` into the file"
+            )));
+            return;
+        }
         let text = format!(
             "{NAME}: the cloud has a network {name} already; --set {NAME}=… chooses another name, and --set {EXISTING}=true uses \
              that network"

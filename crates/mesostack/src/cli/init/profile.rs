@@ -1,30 +1,57 @@
 //! Saves API keys as a profile of cloudmonkey.
 
-use cloudstack::credentials;
-use secrecy::{ExposeSecret, SecretString};
+use std::path::{Path, PathBuf};
 
-use super::interview::Interview;
+use cloudstack::{Credentials, credentials};
+use secrecy::ExposeSecret;
+
+use super::{cloud_document, connection, interview::Interview};
 use crate::cli::{
     environment,
     report::{ErrorContext, UserError},
     zone::Profile,
 };
 
-/// Writes the keys of the files, of the environment or of the user, and makes the file name the profile.
-pub(super) async fn write(interview: &mut Interview<'_>, name: &str, force: bool) -> miette::Result<()> {
-    let config = credentials::cmk_default_path()
-        .ok_or_else(|| UserError::new("your home folder is unknown", "set HOME"))?;
-    let (api_key, secret_key, endpoint) = keys(interview).await?;
+/// Name of the profile for keys that the user enters without `--write-profile`.
+const NAME: &str = "mesostack";
+
+/// Offers to ask for the keys, and to save them in a new profile.
+pub(super) async fn offer(interview: &mut Interview<'_>, path: &Path) -> miette::Result<()> {
+    let config = config_path()?;
+    let mut names = std::iter::once(NAME.to_owned()).chain((2..100).map(|number| format!("{NAME}-{number}")));
+    let Some(name) = names.find(|name| {
+        credentials::cmk_profile(&config, Some(name.as_str())).is_err_and(|error| is_absent(&error))
+    }) else {
+        return Ok(());
+    };
+    let question = format!(
+        "Neither the environment nor a default profile has API keys.\nSave your keys as the profile {name} in {}? [Y/n] ",
+        config.display()
+    );
+    if interview.ask(&question).await?.starts_with(['n', 'N']) {
+        return Ok(());
+    }
+    write(interview, &name, false, path).await
+}
+
+/// Writes the keys of the files, of the environment or of the user, and makes the file at `path` name the profile.
+pub(super) async fn write(
+    interview: &mut Interview<'_>,
+    name: &str,
+    force: bool,
+    path: &Path,
+) -> miette::Result<()> {
+    let config = config_path()?;
+    let (keys, endpoint) = known_keys(interview)?;
     let url = interview.proposal.text("cloud.api_url").map(str::to_owned).or(endpoint);
-    let url = match url {
-        Some(url) => url,
-        None if interview.is_interactive => {
-            interview.ask("Address of the API, such as https://cloud.example.org/client/api: ").await?
-        }
-        None => {
-            let help = "add --set cloud.api_url=https://cloud.example.org/client/api";
-            return Err(UserError::new("the address of the API is missing", help).into());
-        }
+    let (url, Credentials { api_key, secret_key }) = if interview.is_interactive {
+        let cloud = cloud_document(&interview.proposal, path)?.spec.cloud;
+        connection::ask(interview, &cloud, url, keys).await?
+    } else {
+        let help = "set CLOUDSTACK_API_KEY and CLOUDSTACK_SECRET_KEY, or run the command on a terminal";
+        let keys = keys.ok_or_else(|| UserError::new("there are no API keys to write", help))?;
+        let help = "add --set cloud.api_url=https://cloud.example.org/client/api";
+        (url.ok_or_else(|| UserError::new("the address of the API is missing", help))?, keys)
     };
     if url::Url::parse(&url).is_err() {
         return Err(UserError::new(
@@ -36,7 +63,7 @@ pub(super) async fn write(interview: &mut Interview<'_>, name: &str, force: bool
     // A profile without keys is an existing one too.
     let existing = match credentials::cmk_profile(&config, Some(name)) {
         Ok(found) => Some(found.credentials.api_key.expose_secret() == api_key.expose_secret()),
-        Err(credentials::Error::NoSection { .. } | credentials::Error::Unreadable { .. }) => None,
+        Err(error) if is_absent(&error) => None,
         Err(_) => Some(false),
     };
     if existing == Some(false) && !force {
@@ -55,19 +82,24 @@ pub(super) async fn write(interview: &mut Interview<'_>, name: &str, force: bool
     Ok(())
 }
 
-async fn keys(interview: &Interview<'_>) -> miette::Result<(SecretString, SecretString, Option<String>)> {
+fn config_path() -> Result<PathBuf, UserError> {
+    credentials::cmk_default_path().ok_or_else(|| UserError::new("your home folder is unknown", "set HOME"))
+}
+
+/// Returns true if the error says that there is no such profile.
+fn is_absent(error: &credentials::Error) -> bool {
+    matches!(error, credentials::Error::NoSection { .. } | credentials::Error::Unreadable { .. })
+}
+
+/// Returns the keys of the files or of the environment, and the address beside the keys.
+fn known_keys(interview: &Interview<'_>) -> miette::Result<(Option<Credentials>, Option<String>)> {
     if let Some(keys) = &interview.proposal.api_keys {
-        return Ok((keys.api_key.clone(), keys.secret_key.clone(), None));
+        let keys = Credentials { api_key: keys.api_key.clone(), secret_key: keys.secret_key.clone() };
+        return Ok((Some(keys), None));
     }
-    if environment::has_api_key() {
-        let found = credentials::environment().context("could not get the API keys")?;
-        let keys = found.credentials;
-        return Ok((keys.api_key, keys.secret_key, found.endpoint.map(|url| url.to_string())));
+    if !environment::has_api_key() {
+        return Ok((None, environment::value(environment::API_URL.name)));
     }
-    if !interview.is_interactive {
-        let help = "set CLOUDSTACK_API_KEY and CLOUDSTACK_SECRET_KEY, or run the command on a terminal";
-        return Err(UserError::new("there are no API keys to write", help).into());
-    }
-    let api_key = interview.ask_secret("API key (your user's page in the cloud has it): ").await?;
-    Ok((api_key, interview.ask_secret("Secret key: ").await?, None))
+    let found = credentials::environment().context("could not get the API keys")?;
+    Ok((Some(found.credentials), found.endpoint.map(String::from)))
 }
