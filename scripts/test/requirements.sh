@@ -8,6 +8,7 @@ no_tests='test(=killed::serves_until_it_is_killed) or test(=login::log_in_with_t
 has() { for program; do command -v "$program" >/dev/null || return; done; }
 is_root() { [ "$(uname -s) $(id -u)" = "Linux 0" ]; }
 has_zookeeper() { has java && [ -e /usr/share/java/zookeeper.jar ] && [ -e /usr/share/java/slf4j-simple.jar ]; }
+has_script() { script --version >/dev/null 2>&1; }
 has_qemu() { [ "$(uname -m)" = x86_64 ] && has qemu-system-x86_64; }
 has_sandbox() { has apt-get curl && unshare --mount --pid --fork true 2>/dev/null; }
 machines_can_run() {
@@ -38,6 +39,7 @@ select_tests() {
     need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^image::recipe::tests::(clusterd|seal|tasks)::/)' has_sandbox
     need podman "no podman; $setup" 'test(/::a_missing_container_image_is_reported_with_advice$/)' has podman
     need shells "no zsh or no fish; $setup" 'test(=help::each_shell_accepts_its_completions)' has zsh fish
+    need script "no script of util-linux" 'binary(=command_line) and test(/^terminal::/)' has_script
     need node "no Node.js; $setup" 'test(/::web_interface::agents_pages_/)' has node
     need dpkg "no dpkg-deb" 'test(/^package::/) or (binary(=rehearsal) and test(/^program::.*packages/))' has dpkg-deb
     need chromium "no /usr/bin/chromium; $setup on Debian" 'test(/^browser::/)' test -x /usr/bin/chromium

@@ -200,3 +200,11 @@ fn a_tilde_and_variables_are_expanded_in_options_that_name_files() {
         assert_eq!(code, 0, "{errors}");
     }
 }
+
+#[test]
+fn the_ingress_cannot_have_the_port_of_the_routers_statistics() {
+    let text = format!("{RIGHT}[ingress]\nallow = [\"192.0.2.1\"]\nports = [8081]\n");
+    let (code, errors) = with_file(&text, &["validate", "--offline"]);
+    assert!(code == 1 && errors.contains("router keeps the port 8081"), "{errors}");
+    assert!(errors.contains("7 │ ports = [8081]"), "{errors}");
+}

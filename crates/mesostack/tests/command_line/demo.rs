@@ -43,6 +43,8 @@ fn a_simulated_demo_runs_from_start_to_end_whatever_the_limit_of_the_stack() {
     let (code, output, errors) = run(&mut demo.command(&up).into());
     assert_eq!(code, 0, "{output}{errors}");
     assert!(output.contains("The cluster exists in a simulated zone, at 127.27.0."), "{output}");
+    let (code, _, errors) = run(mesostack(demo.folder.path()).arg("status"));
+    assert!(code == 1 && errors.contains("MESOSTACK_FILE="), "{errors}");
     let (code, output, errors) = run(&mut demo.command(&["--down"]).into());
     assert_eq!(code, 0, "{errors}");
     assert!(output.contains(&format!("removed zone {}", demo.zone)), "{output}");

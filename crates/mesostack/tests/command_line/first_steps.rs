@@ -5,13 +5,13 @@ use devcloud::Limits;
 use super::plans::TestZone;
 
 /// Runs the program. Returns its exit code, and all its output without line breaks.
-fn say(zone: &TestZone, arguments: &[&str]) -> (i32, String) {
+pub(super) fn say(zone: &TestZone, arguments: &[&str]) -> (i32, String) {
     let (code, output, errors) = zone.run(arguments);
     let text = output + &errors;
     (code, text.split_whitespace().filter(|word| *word != "│").collect::<Vec<_>>().join(" "))
 }
 
-fn edit_file(zone: &TestZone, old: &str, new: &str) {
+pub(super) fn edit_file(zone: &TestZone, old: &str, new: &str) {
     let text = std::fs::read_to_string(zone.path("mesostack.toml")).unwrap();
     std::fs::write(zone.path("mesostack.toml"), text.replace(old, new)).unwrap();
 }
@@ -69,4 +69,38 @@ fn the_only_name_that_the_cloud_has_is_suggested_once() {
     edit_file(&zone, "\"devcloud\"", "\"devclod\"");
     let (_, text) = say(&zone, &["plan"]);
     assert!(text.ends_with("help: did you mean devcloud?"), "{text}");
+}
+
+#[test]
+fn init_warns_of_a_cluster_with_the_same_name_and_of_its_network() {
+    let zone = TestZone::with(Limits::CLOUDSTACK);
+    let url = format!("cloud.api_url={}", zone.url);
+    let init = |values: &[&str]| {
+        let mut arguments =
+            vec!["init", "--force", "--out", "new.toml", "--set", &url, "--set", "access.allow=192.0.2.1"];
+        arguments.extend(values.iter().flat_map(|value| ["--set", *value]));
+        let (code, text) = say(&zone, &arguments);
+        assert_eq!(code, 0, "{text}");
+        text
+    };
+    let (same_name, same_network) =
+        ("already has a cluster mesos in zone devcloud: `apply`", "belongs to the cluster mesos");
+    assert!(!init(&[]).contains(same_name));
+    assert_eq!(zone.run(&["apply", "--only", "infrastructure", "--yes"]).0, 0);
+    let text = init(&[]);
+    assert!(text.contains(same_name) && !text.contains(same_network), "{text}");
+    let text = init(&["cluster.name=second", "network.name=subnet01"]);
+    assert!(text.contains(same_network) && !text.contains(same_name), "{text}");
+    let text = init(&["cluster.name=second"]);
+    assert!(text.contains("network.name = \"subnet02\"") && !text.contains(same_network), "{text}");
+}
+
+#[test]
+fn init_suggests_the_path_of_the_api() {
+    let zone = TestZone::with(Limits::CLOUDSTACK);
+    for path in ["", "/client"] {
+        let url = format!("cloud.api_url={}{path}", zone.origin());
+        let (code, text) = say(&zone, &["init", "--force", "--set", &url]);
+        assert!(code == 1 && text.contains(&format!("help: write {}", zone.url)), "{text}");
+    }
 }

@@ -4,7 +4,9 @@
 
 mod bad_input;
 mod demo;
+mod doctor;
 mod dry_run;
+mod finding_the_file;
 mod first_steps;
 mod help;
 mod init;
@@ -17,6 +19,7 @@ mod plans;
 mod private_keys;
 mod settings;
 mod simulated;
+mod terminal;
 mod zone;
 
 use std::path::Path;

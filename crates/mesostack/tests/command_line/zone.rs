@@ -138,3 +138,24 @@ fn users_of_a_zone_with_stock_settings_may_not_expunge() {
         assert_eq!(answer["capability"]["allowuserexpungerecovervm"], may_expunge, "{option:?}");
     }
 }
+
+#[test]
+fn the_zones_of_this_host_are_listed() {
+    let folder = tempfile::tempdir().unwrap();
+    let zone = Zone::up(&folder, "list");
+    let list = |options: &[&str]| {
+        let (code, output, errors) = run(mesostack(folder.path()).args(["zone", "list"]).args(options));
+        assert_eq!(code, 0, "{errors}");
+        output
+    };
+    let (name, text) = (zone.name.clone(), list(&[]));
+    let row = text.lines().find(|line| line.starts_with(&format!("{name} "))).unwrap();
+    assert_eq!(row.split_whitespace().skip(1).take(2).collect::<Vec<_>>(), ["running", "simulated"]);
+    let json = list(&["--json"]);
+    super::json::check("zone list", &json);
+    let zones: Vec<Value> = serde_json::from_str(&json).unwrap();
+    let listed = zones.iter().find(|listed| listed["name"] == name.as_str()).unwrap();
+    assert_eq!(listed["api_url"], zone.keys()["api_url"]);
+    drop(zone);
+    assert!(!list(&[]).contains(&format!("{name} ")));
+}

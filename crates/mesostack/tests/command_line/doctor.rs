@@ -1,0 +1,51 @@
+//! `mesostack doctor` does not contradict itself, or `mesostack plan`.
+
+use devcloud::Limits;
+use serde_json::Value;
+
+use super::{first_steps::edit_file, mesostack, plans::TestZone, run};
+
+/// Returns the only check with this name in the JSON output.
+#[track_caller]
+fn check(output: &str, name: &str) -> Value {
+    let mut checks: Vec<Value> = serde_json::from_str(output).unwrap();
+    checks.retain(|check| check["name"] == name);
+    assert_eq!(checks.len(), 1, "{output}");
+    checks.remove(0)
+}
+
+#[test]
+fn nothing_prevents_a_plan_only_if_plan_succeeds() {
+    let zone = TestZone::with(Limits::CLOUDSTACK);
+    let outcomes = || {
+        let cluster = check(&zone.run(&["doctor", "--json"]).1, "cluster");
+        assert_eq!(cluster["message"] == "nothing prevents a plan", cluster["outcome"] == "ok", "{cluster}");
+        (cluster["outcome"].clone(), zone.run(&["plan"]).0)
+    };
+    assert_eq!(outcomes(), (Value::from("ok"), 2));
+    edit_file(&zone, "Debian 12", "absent");
+    assert_eq!(outcomes(), (Value::from("not_checked"), 1));
+    edit_file(&zone, "absent", "Debian 12");
+    zone.finish();
+    assert_eq!(outcomes(), (Value::from("ok"), 0));
+    // The network belongs to the first cluster.
+    edit_file(&zone, "[cluster]\n", "[cluster]\nname = \"second\"\n");
+    assert_eq!(outcomes(), (Value::from("failed"), 1));
+}
+
+#[test]
+fn a_web_server_that_is_not_the_api_is_no_connection() {
+    let zone = TestZone::with(Limits::CLOUDSTACK);
+    edit_file(&zone, "/client/api", "/client");
+    let (code, output, _) = zone.run(&["doctor", "--json"]);
+    let connection = check(&output, "connection");
+    assert!(code == 1 && connection["outcome"] == "failed", "{output}");
+    assert_eq!(connection["cure"], format!("write {}", zone.url));
+}
+
+#[test]
+fn without_a_file_init_is_advised() {
+    let folder = tempfile::tempdir().unwrap();
+    let (code, output, _) = run(mesostack(folder.path()).arg("doctor"));
+    assert!(code == 1 && output.contains("`mesostack init`") && !output.contains("--offline"), "{output}");
+}
