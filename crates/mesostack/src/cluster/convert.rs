@@ -8,13 +8,16 @@ use cloudstack::{
 };
 use ipnet::Ipv4Net;
 
-use crate::cluster::{
-    record::{self},
-    state::{
-        AffinityGroup, EgressRule, FirewallRule, LoadBalancerRule, MachineState, NameIndex, Network,
-        NetworkState, OpenPortRange, PortForwardingRule, PublicAddress, ResourceRef, Size, Tier,
-        VirtualMachine, identity,
+use crate::{
+    cluster::{
+        record::{self},
+        state::{
+            AffinityGroup, EgressRule, FirewallRule, LoadBalancerRule, MachineState, NameIndex, Network,
+            NetworkState, OpenPortRange, PortForwardingRule, PublicAddress, ResourceRef, Size, Tier,
+            VirtualMachine, identity,
+        },
     },
+    config::Ingress,
 };
 
 pub(super) fn network(network: &resource::Network) -> Network {
@@ -173,6 +176,7 @@ pub(super) fn load_balancer_rule(
     rule: resource::LoadBalancerRule,
     members: Vec<resource::VirtualMachine>,
 ) -> LoadBalancerRule {
+    let needed = Ingress::protocol_for(rule.private_port);
     LoadBalancerRule {
         id: rule.id,
         address: rule.public_ip_id,
@@ -181,7 +185,7 @@ pub(super) fn load_balancer_rule(
         // Older servers omit the protocol of TCP rules.
         is_tcp: rule
             .protocol
-            .is_none_or(|protocol| protocol.trim().is_empty() || protocol.eq_ignore_ascii_case("tcp")),
+            .is_none_or(|protocol| protocol.trim().is_empty() || protocol.eq_ignore_ascii_case(needed)),
         sources: parse_sources(&rule.cidr_list).unwrap_or_default(),
         members: members.into_iter().map(|machine| machine.id).collect(),
     }

@@ -227,12 +227,21 @@ impl Plan {
         self.steps.iter().any(|step| step.action.phase() == Phase::Nodes)
     }
 
-    /// Returns the plan without the steps on nodes.
+    /// Returns the plan without the steps on nodes, and without the steps that wait for them.
     #[must_use]
     pub fn infrastructure_only(self) -> Self {
-        // No other step depends on a step on nodes, so these are the end of the graph.
-        let kept = self.steps.into_iter().filter(|step| step.action.phase() != Phase::Nodes);
-        Self { steps: kept.collect(), role_change: None, ..self }
+        // `places` has the new index of each step that is kept.
+        let (mut steps, mut places) = (Vec::new(), Vec::<Option<usize>>::new());
+        for step in self.steps {
+            let moved = |earlier: &[usize]| earlier.iter().map(|at| places[*at]).collect::<Option<Vec<_>>>();
+            let kept = moved(&step.after).zip(moved(&step.once_over));
+            let kept = kept.filter(|_| step.action.phase() != Phase::Nodes);
+            places.push(kept.is_some().then_some(steps.len()));
+            if let Some((after, once_over)) = kept {
+                steps.push(Step { after, once_over, ..step });
+            }
+        }
+        Self { steps, role_change: None, ..self }
     }
 
     pub(crate) fn add(

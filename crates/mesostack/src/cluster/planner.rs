@@ -15,6 +15,7 @@ mod agent_groups;
 mod agent_replacements;
 mod agents;
 mod blocked_nodes;
+mod client_addresses;
 mod data_disks;
 mod delete_protection;
 mod destruction;
@@ -106,6 +107,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     limits::check(&needs, &observed.allowance, &mut obstacles);
     let leftovers = obsolete_agent_rules::ObsoleteAgentRules::of(desired, observed);
     rules::check(desired, observed, (&machines, &leftovers), &mut obstacles);
+    client_addresses::check(desired, observed, &mut obstacles);
     adopted_nodes::check(desired, observed, &ensemble_state, &mut obstacles);
     data_disks::check(desired, observed, &machines, &mut obstacles);
     plan.obstacles = obstacles;
@@ -174,9 +176,10 @@ fn add_steps(
     before.address = network::address_steps(desired, observed, before.network.clone(), plan);
     let pruned = unmanaged.remove_rules(desired, &before, plan);
     let ports = rules::firewall_steps(desired, observed, leftovers, (&before, &pruned), plan);
-    let balancers = rules::load_balancer_steps(desired, observed, (&before, &discarded), plan);
+    let (changing, staying) = client_addresses::split_rules(desired, observed, &machines.blocked);
+    let balancers = rules::load_balancer_steps((desired, observed), &staying, (&before, &discarded), plan);
     let deployed = machines::deploy(desired, observed, machines, &before, &discarded, plan);
-    rules::member_steps(desired, observed, &machines.blocked, (&balancers, &deployed), plan);
+    rules::member_steps((desired, observed), &staying, &machines.blocked, (&balancers, &deployed), plan);
     let forwards =
         rules::port_forwarding_steps(desired, observed, &machines.blocked, (&before, &deployed), plan);
     let own_rules =
@@ -215,6 +218,7 @@ fn add_steps(
     let over = ports.closed.into_iter().chain(unforwarded).chain(discarded.into_values());
     let over = over.chain(removed.discarded).chain(range.closed);
     removal::forget_step(desired, observed, machines, over.collect(), plan);
+    client_addresses::replace_rules((desired, observed), &changing, (&machines.blocked, &deployed), plan);
     moves::restore_instances(desired, observed, plan);
 }
 

@@ -20,6 +20,8 @@ const MAX_PORTS: usize = 100;
 const ROUTER_STATISTICS_PORT: u16 = 8081;
 /// Value of `HAPROXY_GROUP` in marathon-lb's own examples.
 const DEFAULT_GROUP: &str = "external";
+/// Value of `HAPROXY_GROUP` for marathon-lb's instance inside a cluster.
+const INTERNAL_GROUP: &str = "internal";
 
 /// Routes from the public address to applications, and names for tasks.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,6 +33,10 @@ pub struct Ingress {
     pub ports: BTreeSet<u16>,
     /// Values of `HAPROXY_GROUP` that get routes. Never empty.
     pub groups: Vec<String>,
+    /// Values of `HAPROXY_GROUP` whose routes are served inside the cluster only. None of them is in `groups`.
+    pub internal_groups: Vec<String>,
+    /// True if the router passes the clients' addresses on. `None` if the file leaves the choice to the plan.
+    pub client_addresses: Option<bool>,
     /// Host names for the certificate from the cluster's authority.
     pub names: Vec<String>,
     /// The user's own certificates.
@@ -40,19 +46,26 @@ pub struct Ingress {
 impl Ingress {
     pub const HTTP_PORT: u16 = 80;
     pub const HTTPS_PORT: u16 = 443;
+    /// Ports of the masters whose connections begin with a PROXY header: for HTTP, for HTTPS, and for all further ports.
+    pub(crate) const PROXY_PORTS: [u16; 3] = [18407, 18408, 18409];
     /// Ports on which a master's own services listen. The ingress listens on the masters too.
-    pub(crate) const MASTERS_PORTS: [u16; 16] =
-        [22, 53, 2181, 2888, 3888, 5050, 5051, 8053, 8080, 9090, 9100, 15050, 18080, 18404, 18405, 18406];
+    pub(crate) const MASTERS_PORTS: [u16; 19] = [
+        22, 53, 2181, 2888, 3888, 5050, 5051, 8053, 8080, 9090, 9100, 15050, 18080, 18404, 18405, 18406,
+        18407, 18408, 18409,
+    ];
 
     /// Reads the section. Returns `None` if the file has none.
     pub(super) fn read(mut keys: Section<'_, '_>, base_path: &BasePath) -> Option<Self> {
         let is_group = |text: &str| !text.contains(',') && text.trim() == text;
         let is_name = |text: &str| is_host(text.strip_prefix("*.").unwrap_or(text));
         keys.set_default("groups", format!("[\"{DEFAULT_GROUP}\"]"));
+        keys.set_default("internal_groups", format!("[\"{INTERNAL_GROUP}\"]"));
         let mut ingress = Self {
             allow: read_allow(&mut keys),
             ports: read_ports(&mut keys),
             groups: read_texts(&mut keys, "groups", is_group, "one value of HAPROXY_GROUP"),
+            internal_groups: read_texts(&mut keys, "internal_groups", is_group, "one value of HAPROXY_GROUP"),
+            client_addresses: keys.optional_boolean("client_addresses"),
             names: read_texts(
                 &mut keys,
                 "names",
@@ -64,18 +77,43 @@ impl Ingress {
         if ingress.groups.is_empty() {
             ingress.groups.push(DEFAULT_GROUP.to_owned());
         }
+        if !keys.contains("internal_groups") {
+            ingress.internal_groups = ingress.default_internal_groups();
+        }
         let exists = keys.exists();
         keys.reject_unknown_keys();
         exists.then_some(ingress)
     }
 
-    /// Lists all ports at the public address. Each leads to the same port of the masters.
+    /// Returns the internal groups of a file that names none.
+    pub(crate) fn default_internal_groups(&self) -> Vec<String> {
+        let is_public = self.groups.iter().any(|group| group == INTERNAL_GROUP);
+        if is_public { Vec::new() } else { vec![INTERNAL_GROUP.to_owned()] }
+    }
+
+    /// Returns the port of the masters to which a public port of the ingress leads.
+    pub(crate) fn private_port(public_port: u16, has_client_addresses: bool) -> u16 {
+        let [http, https, further] = Self::PROXY_PORTS;
+        match public_port {
+            _ if !has_client_addresses => public_port,
+            Self::HTTP_PORT => http,
+            Self::HTTPS_PORT => https,
+            _ => further,
+        }
+    }
+
+    /// Returns the protocol that a load balancer rule to this port of the masters needs.
+    pub(crate) fn protocol_for(private_port: u16) -> &'static str {
+        if Self::PROXY_PORTS.contains(&private_port) { "tcp-proxy" } else { "tcp" }
+    }
+
+    /// Lists all ports at the public address.
     pub fn public_ports(&self) -> impl Iterator<Item = u16> {
         [Self::HTTP_PORT, Self::HTTPS_PORT].into_iter().chain(self.ports.iter().copied())
     }
 }
 
-/// Reports ports that nodes have for SSH, and names without an authority.
+/// Reports ports that nodes have for SSH, groups that are both public and internal, and names without an authority.
 pub(super) fn check(spec: &Spec, found: &mut Findings) {
     let Some(ingress) = &spec.ingress else { return };
     let agents =
@@ -94,6 +132,17 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
                 format!("the ingress and SSH to {role}-{} both need the port {port}", port - first + 1);
             found.add_problem(Problem::new(span, message).help(format!("change `ingress.ports` or `{key}`")));
         }
+    }
+    if let Some(group) = ingress.internal_groups.iter().find(|group| ingress.groups.contains(group)) {
+        let message = format!("the group `{group}` is in `ingress.groups` and in `ingress.internal_groups`");
+        let problem = Problem::new(found.spans.of("ingress.internal_groups"), message);
+        found.add_problem(
+            problem.help("a group is either public or internal: remove the group from one of the keys"),
+        );
+    } else if ingress.groups.iter().any(|group| group == INTERNAL_GROUP) {
+        let message = "`ingress.groups` opens the routes of the group `internal` to `ingress.allow`; remove the group \
+                       from the key to serve these routes inside the cluster only";
+        found.warn("ingress.groups", message);
     }
     if spec.security.measures.is_empty() && !ingress.names.is_empty() {
         let message = "`ingress.names` has no effect in a cluster without protection, which has no authority";

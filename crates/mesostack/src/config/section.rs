@@ -234,12 +234,18 @@ impl<'a, 'f> Section<'a, 'f> {
     /// Reads `true` or `false`, with a default.
     pub(super) fn boolean(&mut self, key: &'static str, default: bool) -> bool {
         self.set_default(key, default);
+        self.optional_boolean(key).unwrap_or(default)
+    }
+
+    /// Reads `true` or `false`, if the file has the key.
+    pub(super) fn optional_boolean(&mut self, key: &'static str) -> Option<bool> {
         let path = self.path_of(key);
-        let Some(value) = self.value(key) else { return default };
-        value.get_ref().as_bool().unwrap_or_else(|| {
+        let value = self.value(key)?;
+        let boolean = value.get_ref().as_bool();
+        if boolean.is_none() {
             self.found.add_problem(wrong_type(&path, value.span(), "true or false", value.get_ref()));
-            default
-        })
+        }
+        boolean
     }
 
     /// Reads a duration such as `"1h30m"`, from a second to `longest`, with a default.

@@ -104,8 +104,7 @@ fn settings(node: Inputs<'_>) -> Value {
     let Inputs { spec, masters, own, .. } = node;
     let gateway = json!({ "mesos": GATEWAY_MESOS_PORT, "marathon": GATEWAY_MARATHON_PORT });
     let ingress = spec.ingress.as_ref().map(|ingress| {
-        let ports =
-            [Ingress::HTTP_PORT, Ingress::HTTPS_PORT].into_iter().chain(ingress.ports.iter().copied());
+        let ports = ingress.public_ports().chain(Ingress::PROXY_PORTS);
         json!({ "ports": ports.collect::<Vec<_>>(), "follower_port": STATUS_PORT })
     });
     json!({

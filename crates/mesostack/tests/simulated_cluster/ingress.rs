@@ -1,8 +1,10 @@
 //! The rules of `[ingress]` in the cloud, and the drain of connections.
 
+use cloudstack::resource::ListLoadBalancerRules;
 use mesos::DefinitionKind;
 
 use crate::{
+    crashes::{Scenario, kill_at_every_poll},
     scheduler::Application,
     test_cluster::{Request, TestCluster, file},
 };
@@ -79,4 +81,40 @@ async fn the_last_master_that_serves_routes_is_not_replaced() {
     let error = refused.expect_err("a refusal").failures[0].error.to_string();
     assert!(error.starts_with("master-3 stays, since no other master serves the routes"), "{error}");
     assert!(cluster.nodes.ingress_drains.lock().unwrap().is_empty());
+}
+
+fn with_client_addresses(masters: u16, is_on: bool) -> String {
+    format!("{}client_addresses = {is_on}\n", with_ingress(masters, "0.0.0.0/0"))
+}
+
+/// Lists the ingress' rules as the cloud has them.
+async fn protocols(cluster: &TestCluster) -> Vec<String> {
+    let mut rules = cluster.client().list(&ListLoadBalancerRules::new()).await.expect("the rules");
+    rules.retain(|rule| rule.name.starts_with("ingress"));
+    rules.sort_by_key(|rule| rule.public_port);
+    let texts = rules.into_iter().map(|rule| {
+        format!("{} {} {}", rule.public_port, rule.protocol.unwrap_or_default(), rule.private_port)
+    });
+    texts.collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_running_cluster_changes_its_client_addresses_only_when_the_file_asks() {
+    let proxied = ["80 tcp-proxy 18407", "443 tcp-proxy 18408", "10000 tcp-proxy 18409"];
+    let plain = ["80 tcp 80", "443 tcp 443", "10000 tcp 10000"];
+    let without_key = with_ingress(3, "0.0.0.0/0");
+    let cluster = TestCluster::new().await;
+    cluster.apply(&without_key).await;
+    assert_eq!(protocols(&cluster).await, proxied);
+    for (is_on, expected) in [(false, plain), (true, proxied)] {
+        cluster.apply(with_client_addresses(3, is_on)).await;
+        assert_eq!(protocols(&cluster).await, expected);
+        cluster.assert_complete(&without_key).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_killed_change_of_client_addresses_continues() {
+    let (before, after) = (with_client_addresses(1, false), with_client_addresses(1, true));
+    assert!(kill_at_every_poll(Scenario::change("client addresses", before, after)).await > 0);
 }

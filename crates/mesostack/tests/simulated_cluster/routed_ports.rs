@@ -71,7 +71,7 @@ async fn a_new_task_that_never_accepts_connections_stops_the_run_and_is_named() 
 
 #[tokio::test(start_paused = true)]
 async fn a_port_without_a_route_or_that_no_old_task_serves_is_not_awaited() {
-    for (group, closed) in [("internal", &["agent-1"][..]), ("external", &["agent-1", "agent-2"])] {
+    for (group, closed) in [("other", &["agent-1"][..]), ("external", &["agent-1", "agent-2"])] {
         let cluster = with_web_servers(group).await;
         close_ports(&cluster, closed);
         cluster.apply(with_ingress(1)).await;

@@ -30,6 +30,9 @@ impl Desired {
             group.agents = count(Some(group.name.as_str()), group.agents);
         }
         let desired = Self::of(&spec, self.key.clone()).with_changes(self.changes.clone());
-        desired.with_moves(self.moves.clone()).with_existing_agents(observed)
+        let mut desired = desired.with_moves(self.moves.clone()).with_existing_agents(observed);
+        // `observed` can lack the rules. So the choice of `ingress.client_addresses` is left to the plan.
+        desired.spec.ingress = spec.ingress;
+        desired
     }
 }

@@ -2,6 +2,7 @@
 
 pub(super) mod adopted;
 mod agents;
+mod client_addresses;
 mod data_disks;
 mod endpoints;
 mod existing;
@@ -74,6 +75,12 @@ impl WantedLoadBalancerRule {
     /// Returns true for the rules of Mesos and Marathon.
     pub(crate) fn leads_to_gateway(self) -> bool {
         self.name != Self::INGRESS
+    }
+
+    /// Returns true if the rule leads to this private port, with or without `ingress.client_addresses`.
+    pub(in crate::cluster) fn can_lead_to(self, port: u16) -> bool {
+        let forms = [false, true].map(|is_on| config::Ingress::private_port(self.public_port, is_on));
+        port == self.private_port || !self.leads_to_gateway() && forms.contains(&port)
     }
 
     /// Returns true if a cluster's rule for this port has this name.
@@ -151,10 +158,11 @@ impl Desired {
             spec: spec.clone(),
         };
         let ports = spec.ingress.iter().flat_map(config::Ingress::public_ports);
+        let has_client_addresses = spec.ingress.iter().any(|ingress| ingress.client_addresses == Some(true));
         let rules = ports.map(|port| WantedLoadBalancerRule {
             name: WantedLoadBalancerRule::INGRESS,
             public_port: port,
-            private_port: port,
+            private_port: config::Ingress::private_port(port, has_client_addresses),
         });
         desired.load_balancer_rules.extend(rules);
         desired.with_agents(spec.agents())
@@ -168,11 +176,13 @@ impl Desired {
 
     /// Chooses the agents again, for the existing ones: they keep their names while they are needed.
     ///
-    /// Leaves out the load balancer rules that adopted masters cannot serve.
+    /// Leaves out the load balancer rules that adopted masters cannot serve. Chooses `ingress.client_addresses` if the file
+    /// does not.
     #[must_use]
     pub fn with_existing_agents(&self, observed: &Observed) -> Self {
         let mut desired = self.clone().with_agents(self.agents(observed));
         desired.add_leaving_masters(observed);
+        desired.choose_client_addresses(observed);
         desired.load_balancer_rules.retain(|rule| adopted::can_balance(self, observed, rule.public_port));
         desired
     }

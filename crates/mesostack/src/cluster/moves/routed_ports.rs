@@ -42,11 +42,13 @@ pub(super) struct RoutedPorts {
 fn is_routed(spec: &RunSpec, index: usize, ingress: &Ingress) -> bool {
     let label = |name| spec.labels.get(&format!("HAPROXY_{index}_{name}"));
     let groups = label("GROUP").or_else(|| spec.labels.get("HAPROXY_GROUP"));
-    groups.is_some_and(|groups| {
-        groups.split(',').any(|group| ingress.groups.iter().any(|own| own == group.trim()))
-    }) && label("ENABLED")
-        .is_none_or(|value| matches!(value.to_lowercase().as_str(), "true" | "t" | "yes" | "y"))
-        && (label("VHOST").is_some() || !ingress.ports.is_empty())
+    let is_in = |own: &[String]| {
+        groups.is_some_and(|groups| groups.split(',').any(|group| own.iter().any(|own| own == group.trim())))
+    };
+    let is_enabled = label("ENABLED")
+        .is_none_or(|value| matches!(value.to_lowercase().as_str(), "true" | "t" | "yes" | "y"));
+    let is_public = is_in(&ingress.groups) && (label("VHOST").is_some() || !ingress.ports.is_empty());
+    is_enabled && (is_public || is_in(&ingress.internal_groups))
 }
 
 fn launch(instance: &Instance) -> (String, u32) {

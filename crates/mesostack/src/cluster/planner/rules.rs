@@ -15,7 +15,7 @@ use super::{
     unmanaged::{PruneSteps, Unmanaged, UnmanagedKind},
 };
 use crate::cluster::{
-    desired::{Desired, WantedMachine, adopted},
+    desired::{Desired, WantedLoadBalancerRule, WantedMachine, adopted},
     networks::Guard,
     plan::Plan,
     state::{
@@ -61,7 +61,7 @@ pub(super) fn check(
     for wanted in &desired.load_balancer_rules {
         let port = wanted.public_port;
         let leads_elsewhere =
-            |rule: &&LoadBalancerRule| rule.private_port != wanted.private_port || !rule.is_tcp;
+            |rule: &&LoadBalancerRule| !wanted.can_lead_to(rule.private_port) || !rule.is_tcp;
         let rule = load_balancer_rule_at(observed, wanted.public_port).filter(leads_elsewhere);
         // Port forwarding rules of different protocols can share a port. None can share it with a load
         // balancer rule.
@@ -236,10 +236,10 @@ pub(super) fn closed_for_a_moment(observed: &Observed, plan: &Plan) -> Option<St
     })
 }
 
-/// Adds steps that create load balancer rules; returns them by public port.
+/// Adds steps that create these load balancer rules; returns them by public port. A rule that exists keeps its private port.
 pub(super) fn load_balancer_steps(
-    desired: &Desired,
-    observed: &Observed,
+    (desired, observed): (&Desired, &Observed),
+    rules: &[WantedLoadBalancerRule],
     (before, discarded): (&Prerequisites, &BTreeMap<String, usize>),
     plan: &mut Plan,
 ) -> BTreeMap<u16, usize> {
@@ -250,23 +250,35 @@ pub(super) fn load_balancer_steps(
         machines.filter_map(|name| discarded.get(name)).copied().collect::<Vec<_>>()
     };
     let (guard, mut steps) = (observed.network_kind().guard(), BTreeMap::new());
-    for wanted in &desired.load_balancer_rules {
+    for wanted in rules {
         let sources = guard.balancer_sources(desired, wanted.public_port);
         let present = load_balancer_rule_at(observed, wanted.public_port);
         if present.is_some_and(|rule| !has_other_sources(desired, &rule.sources, sources.as_deref())) {
             continue;
         }
-        let action = CreateLoadBalancerRule {
-            name: wanted.name_in_cloud(),
-            public_port: wanted.public_port,
-            private_port: wanted.private_port,
-            sources: sources.unwrap_or_default(),
-            replaces: present.map(|rule| rule.id.clone()),
-        };
+        let private_port = present.map_or(wanted.private_port, |rule| rule.private_port);
+        let action =
+            load_balancer_creation(desired, observed, WantedLoadBalancerRule { private_port, ..*wanted });
         let after = before.address.iter().copied().chain(frees(wanted.public_port));
         steps.insert(wanted.public_port, plan.add(action, after.collect::<Vec<_>>(), []));
     }
     steps
+}
+
+/// Returns the action that creates a load balancer rule, in place of the present one if there is one.
+pub(super) fn load_balancer_creation(
+    desired: &Desired,
+    observed: &Observed,
+    wanted: WantedLoadBalancerRule,
+) -> CreateLoadBalancerRule {
+    let sources = observed.network_kind().guard().balancer_sources(desired, wanted.public_port);
+    CreateLoadBalancerRule {
+        name: wanted.name_in_cloud(),
+        public_port: wanted.public_port,
+        private_port: wanted.private_port,
+        sources: sources.unwrap_or_default(),
+        replaces: load_balancer_rule_at(observed, wanted.public_port).map(|rule| rule.id.clone()),
+    }
 }
 
 /// Returns true if a rule in a tier has to be replaced, since it accepts other sources than `wanted`. A limited plan leaves the
@@ -275,15 +287,15 @@ fn has_other_sources(desired: &Desired, present: &[Ipv4Net], wanted: Option<&[Ip
     desired.changes.only.is_none() && wanted.is_some_and(|wanted| wanted != present)
 }
 
-/// Adds steps that assign masters to the load balancer rules.
+/// Adds steps that assign masters to these load balancer rules.
 pub(super) fn member_steps(
-    desired: &Desired,
-    observed: &Observed,
+    (desired, observed): (&Desired, &Observed),
+    rules: &[WantedLoadBalancerRule],
     blocked: &BlockedNodes<'_>,
     (made, deployed): (&BTreeMap<u16, usize>, &BTreeMap<String, usize>),
     plan: &mut Plan,
 ) {
-    for wanted in &desired.load_balancer_rules {
+    for wanted in rules {
         let members = load_balancer_rule_at(observed, wanted.public_port)
             .filter(|_| !made.contains_key(&wanted.public_port))
             .map_or(&[] as &[Id], |rule| rule.members.as_slice());

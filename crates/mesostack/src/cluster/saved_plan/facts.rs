@@ -228,11 +228,17 @@ fn digest(spec: &Spec) -> String {
     }
     text.extend(disk_settings(spec).into_iter().map(|(path, value)| format!("\n{path}={value:?}")));
     text.extend(cloud_settings(spec).into_iter().map(|(what, value)| format!("\n{what}={value:?}")));
-    if let Some(Ingress { allow, ports, groups, names, certificates }) = ingress {
+    if let Some(ingress) = ingress {
+        let Ingress { allow, ports, groups, internal_groups, client_addresses, names, certificates } =
+            ingress;
         let certificates =
             certificates.iter().map(|given| sha256(given.contents().expose_secret().as_bytes()));
         let certificates = certificates.collect::<Vec<_>>();
         text += &format!("\ningress: {allow:?}, {ports:?}, {groups:?}, {names:?}, {certificates:?}");
+        if *internal_groups != ingress.default_internal_groups() {
+            text += &format!("\ningress.internal_groups={internal_groups:?}");
+        }
+        text.extend(client_addresses.map(|is_on| format!("\ningress.client_addresses={is_on}")));
     }
     sha256(text.as_bytes())
 }

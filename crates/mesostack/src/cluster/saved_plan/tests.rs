@@ -367,3 +367,18 @@ proptest! {
         prop_assert!(saved(&desired, &then).check_current(&saved(&desired, &then)).is_ok());
     }
 }
+
+#[test]
+fn newer_keys_of_the_ingress_count_only_if_they_differ_from_their_defaults() {
+    let digest = |line: &str| {
+        let file = format!(
+            "cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\n[ingress]\nallow = ['0.0.0.0/0']\n{line}"
+        );
+        let document = Document::parse(&file, "mesostack.toml", std::path::Path::new("/")).expect("a file");
+        facts::wanted_facts(&Desired::of(&document.spec, None))["the file as a whole"].clone()
+    };
+    assert_eq!(digest("internal_groups = ['internal']"), digest(""));
+    for line in ["internal_groups = []", "client_addresses = true", "client_addresses = false"] {
+        assert_ne!(digest(line), digest(""), "{line}");
+    }
+}

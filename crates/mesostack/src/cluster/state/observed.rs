@@ -231,6 +231,7 @@ pub struct LoadBalancerRule {
     pub public_port: u16,
     /// Port on the members.
     pub private_port: u16,
+    /// True if the protocol is the one that the private port needs: `tcp`, or `tcp-proxy` at the ingress' ports for it.
     pub is_tcp: bool,
     /// The sources that the rule itself accepts; empty if they are no IPv4 ranges.
     pub sources: Vec<Ipv4Net>,

@@ -9,7 +9,7 @@ use cloudstack::Id;
 
 use super::{Network, Obstacle, ResourceRef};
 
-/// The user's VPC, network and machines. Empty for a cluster in an isolated network of its own.
+/// The user's VPC, network and machines. A cluster in an isolated network of its own has only `lacks_tcp_proxy`.
 #[derive(Clone, Debug, Default)]
 pub struct Surroundings {
     /// The existing network that the file names, while the cluster is not in it.
@@ -18,6 +18,8 @@ pub struct Surroundings {
     pub vpc: Option<ResourceRef>,
     /// True if the network or its VPC has no source NAT address. The next address would become that address.
     pub lacks_source_nat: bool,
+    /// True if the load balancer of the network, or of its offering, is known to lack the protocol `tcp-proxy`.
+    pub lacks_tcp_proxy: bool,
     /// The addresses that others have in the network, each with the name of its holder.
     pub taken_addresses: BTreeMap<Ipv4Addr, String>,
     /// The names of the machines of others in the network, in lower case.

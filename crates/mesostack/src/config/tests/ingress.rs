@@ -31,6 +31,10 @@ fn mistakes_are_reported_at_their_lines() {
         ("ports = [2222]", "SSH to agent-1"),
         (&many, "more than 100"),
         ("groups = [\"a,b\"]", "not one value"),
+        ("ports = [18409]", "a service of the cluster has the port 18409"),
+        ("internal_groups = [\"a,b\"]", "not one value"),
+        ("internal_groups = [\"external\"]", "is in `ingress.groups` and in `ingress.internal_groups`"),
+        ("client_addresses = \"yes\"", "true or false"),
         ("names = [\"https://a.example\"]", "not a host name"),
         ("certificates = [\"a.pem\"]", "a list of { certificate"),
         ("certificates = [{ private_key = \"a.key\" }]", "needs `certificate`"),
@@ -47,4 +51,26 @@ fn a_file_without_a_certificate_is_refused() {
     std::fs::write(folder.path().join("a.pem"), "a text").expect("a file");
     let error = Document::read(&path).expect_err("the file is refused");
     assert!(error.problems().iter().any(|problem| problem.message.contains("a.pem")));
+}
+
+#[test]
+fn the_group_internal_is_internal_unless_the_file_opens_it() {
+    for (line, expected, warned) in [
+        ("", vec!["internal"], 0),
+        ("internal_groups = []", vec![], 0),
+        ("internal_groups = [\"office\"]", vec!["office"], 0),
+        ("groups = [\"external\", \"internal\"]", vec![], 1),
+    ] {
+        let Document { spec, warnings, .. } = accepted(&with_ingress(line));
+        assert_eq!(spec.ingress.expect("an ingress").internal_groups, expected, "{line}");
+        assert_eq!(warnings.len(), warned, "{line}");
+    }
+}
+
+#[test]
+fn client_addresses_have_no_default_in_the_file() {
+    for (line, expected) in [("", None), ("client_addresses = false", Some(false))] {
+        let ingress = accepted(&with_ingress(line)).spec.ingress.expect("an ingress");
+        assert_eq!(ingress.client_addresses, expected);
+    }
 }

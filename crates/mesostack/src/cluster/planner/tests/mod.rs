@@ -2,6 +2,7 @@
 
 mod agent_groups;
 mod bastion;
+mod client_addresses;
 mod fewer_agents;
 mod first_and_last;
 mod foreign;

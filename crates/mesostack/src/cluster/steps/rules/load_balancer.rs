@@ -22,6 +22,7 @@ use crate::{
         networks::cidr_list,
         state::open_ports::join_ranges,
     },
+    config::Ingress,
     events::Work,
 };
 
@@ -34,7 +35,8 @@ pub struct CreateLoadBalancerRule {
     /// The sources that the rule accepts; empty where a firewall rule decides.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub sources: Vec<Ipv4Net>,
-    /// A rule with other sources, which is deleted first. Only CloudStack 4.22 and later can change the sources of a rule.
+    /// A rule with other sources or another private port, which is deleted first. Only CloudStack 4.22 and later can change the
+    /// sources of a rule.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replaces: Option<Id>,
 }
@@ -51,7 +53,9 @@ impl StepKind for CreateLoadBalancerRule {
         let Self { name, public_port, private_port, sources, replaces } = self;
         let from =
             if sources.is_empty() { String::new() } else { format!(", from {}", join_ranges(sources)) };
-        let line = format!("load balancer rule {name} {public_port} → {private_port} on the masters{from}");
+        let with = if Ingress::PROXY_PORTS.contains(private_port) { ", with clients' addresses" } else { "" };
+        let line =
+            format!("load balancer rule {name} {public_port} → {private_port} on the masters{with}{from}");
         Some(match replaces {
             None => (Sign::Add, line),
             Some(_) => (Sign::Change, format!("{line} (new connections are refused for some seconds)")),
@@ -76,7 +80,7 @@ impl StepKind for CreateLoadBalancerRule {
             Algorithm::RoundRobin,
         )
         .network_id(&network)
-        .protocol("tcp")
+        .protocol(Ingress::protocol_for(*private_port))
         .open_firewall(false)
         .cidr_list(cidr_list(sources));
         let find = async || {

@@ -1,0 +1,68 @@
+//! The change of `ingress.client_addresses` in an existing cluster.
+//!
+//! Masters listen on the private ports of both forms of rules, whatever the key says. So the masters are set up first, and
+//! then the rules are replaced.
+
+use std::collections::BTreeMap;
+
+use super::{blocked_nodes::BlockedNodes, rules};
+use crate::{
+    cluster::{
+        desired::{Desired, WantedLoadBalancerRule},
+        plan::Plan,
+        state::{Observed, Obstacle},
+        steps::Action,
+    },
+    config::Role,
+};
+
+/// Refuses the key in a network whose load balancer lacks the protocol.
+pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
+    let is_on = desired.spec.ingress.as_ref().is_some_and(|ingress| ingress.client_addresses == Some(true));
+    if is_on && observed.surroundings.lacks_tcp_proxy {
+        let message = "the network's load balancer cannot pass clients' addresses on: it is no virtual router, \
+                       and lacks the protocol tcp-proxy";
+        let help =
+            "set `ingress.client_addresses = false`, or choose a network offering with the virtual router";
+        obstacles.push(Obstacle::new("ingress.client_addresses", message).with_help(help));
+    }
+}
+
+/// Splits the wanted rules into those that the plan replaces by their other form, and the rest.
+///
+/// A limited plan replaces none. Neither does a plan that cannot set every master up.
+pub(super) fn split_rules(
+    desired: &Desired,
+    observed: &Observed,
+    blocked: &BlockedNodes<'_>,
+) -> (Vec<WantedLoadBalancerRule>, Vec<WantedLoadBalancerRule>) {
+    let can_replace =
+        desired.changes.only.is_none() && blocked.usable_masters(desired) == desired.spec.cluster.masters;
+    desired.load_balancer_rules.iter().copied().partition(|wanted| {
+        let present = rules::load_balancer_rule_at(observed, wanted.public_port);
+        can_replace && present.is_some_and(|rule| rule.private_port != wanted.private_port)
+    })
+}
+
+/// Adds steps that replace rules after all steps so far. A rule is deleted only when the one before has its members.
+pub(super) fn replace_rules(
+    (desired, observed): (&Desired, &Observed),
+    changing: &[WantedLoadBalancerRule],
+    (blocked, deployed): (&BlockedNodes<'_>, &BTreeMap<String, usize>),
+    plan: &mut Plan,
+) {
+    let sets_master_up = |at: &usize| match &plan.steps[*at].action {
+        Action::SetUp(step) => step.node.role == Role::Master,
+        other => matches!(other, Action::RollOut(_) | Action::RemoveMaster(_)),
+    };
+    let mut once_over = (0..plan.steps.len()).collect::<Vec<_>>();
+    let mut after = (0..plan.steps.len()).filter(sets_master_up).collect::<Vec<_>>();
+    once_over.retain(|at| !after.contains(at));
+    for wanted in changing {
+        let action = rules::load_balancer_creation(desired, observed, *wanted);
+        let created = plan.add(action, after, std::mem::take(&mut once_over));
+        let made = BTreeMap::from([(wanted.public_port, created)]);
+        rules::member_steps((desired, observed), &[*wanted], blocked, (&made, deployed), plan);
+        after = vec![plan.steps.len() - 1];
+    }
+}
