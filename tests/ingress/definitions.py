@@ -9,6 +9,7 @@ Json = dict[str, Any]
 CREATED = "2026-01-01T10:00:00.815Z"
 STARTED = "2026-01-01T10:00:02.794Z"
 LATER = "2026-01-01T10:00:03.7Z"
+ROUTER = "127.0.0.254"
 
 
 def settings(**changes: Any) -> Settings:
@@ -16,10 +17,15 @@ def settings(**changes: Any) -> Settings:
         "address": "127.0.0.1",
         "masters": ["127.0.0.1"],
         "network": "127.0.0.0/8",
+        "router": ROUTER,
         "groups": ["external"],
+        "internal_groups": ["internal"],
+        "client_addresses": False,
         "http_port": 80,
         "https_port": 443,
         "ports": [10000],
+        "proxy_ports": [18407, 18408, 18409],
+        "masters_ports": [15050],
         "own_ports": [5051],
         "agent_port": 0,
         "certificates": None,

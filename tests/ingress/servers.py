@@ -78,6 +78,8 @@ class Handler(BaseHTTPRequestHandler):
 
     def reply(self, status: int, text: str) -> None:
         self.send_response(status)
+        if location := self.headers["Redirect-To"]:
+            self.send_header("Location", location)
         self.send_header("Content-Length", str(len(text.encode())))
         self.end_headers()
         self.wfile.write(text.encode())
@@ -101,18 +103,23 @@ class Server(ThreadingHTTPServer):
 
 
 class Task(Server):
-    """Answers with its port. `/slow` waits for `released`, and a WebSocket's connection gets its bytes back."""
+    """Answers with its port. `/slow` waits for `released`, and a WebSocket's connection gets its bytes back.
+
+    The request's header `Redirect-To` becomes the reply's `Location`.
+    """
 
     def __init__(self) -> None:
         self.has_slow_request, self.released = threading.Event(), threading.Event()
         # If set, the task closes its connections without an answer, as at its end.
         self.is_ending = False
-        self.headers: dict[str, str] = {}
+        # The last request. Several headers with one name are joined by commas.
+        self.path, self.headers = "", dict[str, str]()
         task = self
 
         class Requests(Handler):
             def do_GET(self) -> None:
-                task.headers = {name.lower(): value for name, value in self.headers.items()}
+                task.path = self.path
+                task.headers = {name.lower(): ", ".join(self.headers.get_all(name, [])) for name in self.headers}
                 if self.headers["Upgrade"]:
                     headers = b"Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo="
                     self.wfile.write(b"HTTP/1.1 101 Switching Protocols\r\n%s\r\n\r\n" % headers)
@@ -195,10 +202,10 @@ class Master(ExitStack):
     def __init__(self, leaders_port: int, **changes: Any) -> None:
         super().__init__()
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory()))
-        http_port, https_port, listed, status_port, dns_port, agent_port = free_ports(6)
+        http_port, https_port, listed, status_port, dns_port, agent_port, *proxy_ports = free_ports(9)
         values = {"http_port": http_port, "https_port": https_port, "ports": [listed], "status_port": status_port}
         folders = {"state_directory": str(self.folder), "run_directory": str(self.folder)}
-        values["agent_port"] = agent_port
+        values |= {"agent_port": agent_port, "proxy_ports": proxy_ports}
         self.settings = definitions.settings(**(values | folders | changes), dns_port=dns_port, leaders_port=leaders_port)
         (self.folder / "settings.json").write_text(json.dumps(dataclasses.asdict(self.settings)))
         self.programs = self.enter_context(ExitStack())
@@ -251,6 +258,33 @@ class Master(ExitStack):
 
     def report(self) -> dict[str, Json]:
         return {one["id"]: one for one in json.loads((self.folder / "report.json").read_text())["applications"]}
+
+
+class Router(ExitStack):
+    """CloudStack's router: an HAProxy with a rule for each port of a master's ingress, at the address `PUBLIC`."""
+
+    PUBLIC = "127.0.0.100"
+
+    def __init__(self, master: Master, protocol: str) -> None:
+        super().__init__()
+        settings = master.settings
+        ports = [settings.http_port, settings.https_port, *settings.ports]
+        text = "defaults\n mode tcp\n timeout connect 5s\n timeout client 50s\n timeout server 50s\n"
+        for at, port in enumerate(ports):
+            private = f"{settings.proxy_ports[min(at, 2)]} send-proxy" if protocol == "tcp-proxy" else port
+            text += f"listen {port}\n bind {self.PUBLIC}:{port}\n"
+            text += f" server master {settings.address}:{private} check inter 100ms source {settings.router}\n"
+        (master.folder / "router.cfg").write_text(text)
+        self.enter_context(process("haproxy", "-f", master.folder / "router.cfg"))
+        until("the router answers", lambda: status(self.PUBLIC, settings.http_port, "nothing.example") == 404)
+
+
+def status(address: str, port: int, host: str = "any.example", client: str = "127.0.0.50") -> int | None:
+    """Returns the status of a client's request, or None if the connection is refused or closed."""
+    with suppress(ConnectionError), closing(http.client.HTTPConnection(address, port, TIMEOUT, (client, 0))) as connection:
+        connection.request("GET", "/", headers={"Host": host})
+        return connection.getresponse().status
+    return None
 
 
 @dataclasses.dataclass

@@ -100,22 +100,15 @@ class Labels(unittest.TestCase):
 
     def test_a_route_needs_one_of_the_groups(self) -> None:
         self.assertEqual(self.routed({}), (False, ""))
-        self.assertEqual(self.routed(WEB | {"HAPROXY_GROUP": "internal,external"}), (True, ""))
+        self.assertEqual(self.routed(WEB | {"HAPROXY_GROUP": "other,external"}), (True, ""))
         self.assertEqual(self.routed(WEB | {"HAPROXY_0_ENABLED": "false"}), (False, ""))
-        is_routed, remarks = self.routed(WEB | {"HAPROXY_0_GROUP": "internal"})
+        is_routed, remarks = self.routed(WEB | {"HAPROXY_0_GROUP": "other"})
         self.assertFalse(is_routed)
         self.assertIn("ingress.groups (external)", remarks)
 
     def test_an_unsupported_label_is_named_and_the_route_stays(self) -> None:
         expected = (True, 'the label "HAPROXY_0_BACKEND_HEAD" is not supported')
-        self.assertEqual(self.routed(WEB | {"HAPROXY_0_BACKEND_HEAD": "backend x"}), expected)
-
-    def test_a_port_with_an_unsupported_restriction_stays_closed(self) -> None:
-        for name in ("AUTH", "BACKEND_NETWORK_ALLOWED_ACL", "BIND_ADDR"):
-            is_routed, remarks = self.routed(WEB | {f"HAPROXY_0_{name}": "realm:user:secret"})
-            self.assertFalse(is_routed)
-            self.assertIn("open to everybody", remarks)
-            self.assertNotIn("secret", remarks)
+        self.assertEqual(self.routed(WEB | {"HAPROXY_0_BACKEND_HEAD": "backend {backend}"}), expected)
 
     def test_an_application_has_a_limited_number_of_routes(self) -> None:
         hosts = {f"HAPROXY_{index}_VHOST": f"h{index}.example" for index in range(40)}
@@ -128,8 +121,8 @@ class Labels(unittest.TestCase):
         self.assertFalse(self.routed(labels(PORT="5050"))[0])
 
     def test_any_label_gives_known_lines_and_printable_remarks(self) -> None:
-        pieces = [*"\n\r\t\"'\\#$ {}%[],;/:*\0\x1b\x7f\u2028\u212a٣", "a", "b.example", "/api", "10000", "http", "true", "-i"]
-        names = ["VHOST", "PATH", "PORT", "MODE", "BALANCE", "STICKY", "X\n"]
+        pieces = [*"\n\r\t\"'\\#$ {}%[],;/:*\0\x1b\x7f\u2028\u212a٣", "a", "b.example", "/api", "10000", "http", "true", "-m"]
+        names = ["VHOST", "PATH", "PORT", "MODE", "BALANCE", "STICKY", "X\n", "BACKEND_NETWORK_ALLOWED_ACL"]
         chance, lines = random.Random(1), set[str]()
         for _ in range(3000):
             changed = {chance.choice(names): "".join(chance.choices(pieces, k=chance.randint(0, 3))) for _ in range(2)}
@@ -152,9 +145,21 @@ class Conflicts(unittest.TestCase):
         entries, memory = build(newcomer, application("/web", WEB, [task(1)]))
         self.assertEqual(self.owners(entries), ["/web"])
         self.assertEqual(entries[0].remarks, ["web.example/ stays with /web, which asked for it first"])
-        changed = application("/web", WEB, [], "2027-01-01T00:00:00.1Z")
+        changed = application("/web", WEB, [task(1)], "2027-01-01T00:00:00.1Z")
         self.assertEqual(self.owners(build(newcomer, changed, memory=memory)[0]), ["/web"])
         self.assertEqual(self.owners(build(newcomer, memory=memory)[0]), ["/a"])
+
+    def test_an_application_without_healthy_tasks_leaves_its_location_to_a_successor(self) -> None:
+        green = application("/green", WEB, [task(2)], LATER)
+        entries, memory = build(application("/blue", WEB, []), green)
+        self.assertEqual((self.owners(entries), entries[0].remarks), (["/green"], []))
+        entries, _ = build(application("/blue", WEB, [failing(1)]), green, memory=memory)
+        self.assertEqual(entries[0].remarks, ["web.example/ stays with /green, which has healthy tasks"])
+        # The first application returns only when its task accepts connections.
+        unchecked = application("/blue", WEB, [task(1, healthCheckResults=[])], healthChecks=[])
+        entries, memory = build(unchecked, green, memory=memory)
+        self.assertEqual((self.owners(entries), list(entries[0].unopened)), (["/green"], ["task-1"]))
+        self.assertEqual(self.owners(build(unchecked, green, memory=memory, opened={"task-1"})[0]), ["/blue"])
 
     def test_masters_that_have_seen_different_things_agree_after_a_merge(self) -> None:
         newcomer, changed = application("/a", WEB, [], LATER), application("/web", WEB, [], "2027-01-01T00:00:00.1Z")
@@ -210,9 +215,10 @@ class Names(unittest.TestCase):
         _, memory = build(application("/web-shop", {}, []))
         changed = application("/web-shop", {}, [], "2027-01-01T00:00:00.1Z")
         entries, _ = build(application("/shop/web", {}, [], LATER), changed, memory=memory)
-        self.assertEqual(zone.names(entries), {"/web-shop": "web-shop"})
+        self.assertEqual(zone.names(entries), {"/web-shop": ["web-shop"], "/shop/web": ["web.shop"]})
 
     def test_names_are_those_of_mesos_dns_and_have_one_owner(self) -> None:
-        ids = ["/shop/web", "/web-shop", "/v1.api", "/marathon-lb", "/" + "a" * 61 + "-b"]
+        ids = ["/shop/web", "/web-shop", "/v1.api", "/marathon-lb", "/" + "a" * 62 + "-bc"]
         entries, _ = build(*(application(one, {}, []) for one in ids))
-        self.assertEqual(zone.names(entries), {"/shop/web": "web-shop", "/v1.api": "v1-api", ids[-1]: "a" * 61})
+        expected = {"/shop/web": ["web-shop", "web.shop"], "/v1.api": ["v1-api", "v1.api"], ids[-1]: ["a" * 62 + "b", "a" * 62]}
+        self.assertEqual(zone.names(entries), expected)

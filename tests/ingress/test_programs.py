@@ -22,7 +22,7 @@ HOST = "web.example"
 WEB = labels(VHOST=HOST)
 
 
-class Programs(unittest.TestCase):
+class WithServers(unittest.TestCase):
     def setUp(self) -> None:
         self.stack = ExitStack()
         self.addCleanup(self.stack.close)
@@ -42,6 +42,8 @@ class Programs(unittest.TestCase):
         master.await_answers(HOST, *ports)
         return master
 
+
+class Programs(WithServers):
     def slow_request(self, master: Master) -> Any:
         """Sends a request that the first task holds."""
         pool = self.stack.enter_context(ThreadPoolExecutor())
@@ -63,6 +65,37 @@ class Programs(unittest.TestCase):
         until("the port answers", lambda: marathon.get(f"127.0.0.1:{port}", "/") == str(self.c))
         self.marathon.delete("/api")
         master.await_answers(HOST, self.a, path="/api")
+
+    def test_a_path_in_any_case_wins_only_if_it_is_the_longest(self) -> None:
+        master = self.serve(self.a)
+        self.marathon.put(application("/old", labels(VHOST=HOST, PATH="/orders/old"), [task(self.c)]))
+        self.marathon.put(application("/orders", labels(VHOST=HOST, PATH="-i /Orders"), [task(self.b)]))
+        master.await_answers(HOST, self.b, path="/orders")
+        master.await_answers(HOST, self.c, path="/orders/old/1")
+        found = [master.answering(HOST, path) for path in ("/ORDERS/1", "/orders/OLD", "/Order")]
+        self.assertEqual(found, [{self.b}, {self.b}, {self.a}])
+        self.assertEqual([master.answering(host, "/orders") for host in ("WEB.example:80", f"{HOST}/orders")], [{self.b}, {400}])
+
+    def test_a_prefix_is_removed_from_requests_and_added_to_redirects(self) -> None:
+        master = self.serve(
+            self.a, its_labels=WEB | labels(HTTP_BACKEND_PROXYPASS_PATH="/orders/", HTTP_BACKEND_REVPROXY_PATH="/orders")
+        )
+        for sent, seen in [("/orders/list?a=/b", "/list?a=/b"), ("/Orders", "/"), ("/orders?a", "/?a"), ("/other", "/other")]:
+            master.request(HOST, sent)
+            self.assertEqual(self.tasks[0].path, seen)
+        unchanged = ["https://web.example.org/a", "//other.example/a", "/orders/a", "a"]
+        changed = {"/a?b,c": "/orders/a?b,c", "/": "/orders/", f"http://{HOST}:80/a": "/orders/a"}
+        for sent, seen in (changed | dict(zip(unchanged, unchanged, strict=True))).items():
+            self.assertEqual(master.request(HOST, "/", "GET", **{"Redirect-To": sent}).headers["Location"], seen)
+
+    def test_the_root_is_redirected_and_a_proxy_in_front_keeps_its_protocol(self) -> None:
+        master = self.serve(self.a)
+        self.assertEqual(self.tasks[0].headers["x-forwarded-proto"], "http")
+        master.request(HOST, "/", "GET", **{"X-Forwarded-Proto": "https"})
+        self.assertEqual(self.tasks[0].headers["x-forwarded-proto"], "https")
+        self.marathon.put(application("/web", WEB | labels(HTTP_BACKEND_REDIR="/a%20b"), [task(self.a)]))
+        master.await_answers(HOST, 301)
+        self.assertEqual((master.request(HOST).headers["Location"], master.answering(HOST, "/a")), ("/a%20b", {self.a}))
 
     def test_requests_follow_the_healthy_tasks_without_a_reload(self) -> None:
         master = self.serve(self.a, self.b)
@@ -246,7 +279,8 @@ class Programs(unittest.TestCase):
 
     def test_names_follow_tasks_and_leaders_and_other_names_resolve_without_masters(self) -> None:
         tasks = [task(31000, host="127.0.0.8"), task(31001, host="127.0.0.9"), failing(31002)]
-        self.marathon.put(application("/shop/web", {}, tasks))
+        # No name of the last application fits into DNS with its dots.
+        self.marathon.put(*(application(one, {}, tasks) for one in ("/shop/web", "/" + "a" * 63, f"/{'b' * 60}" * 5)))
         master = self.master()
         master.start()
         router, node, dead_master = free_ports(3)
@@ -259,8 +293,17 @@ class Programs(unittest.TestCase):
             until(f"{name} has {answers}", lambda: dig("127.0.0.1", node, name, kind) == list(answers))
 
         master.await_name("leader.mesos", "A", "127.0.0.5")
-        resolves("web-shop.marathon.mesos", "A", "127.0.0.8", "127.0.0.9")
-        for name in ("_web-shop._tcp.marathon", "_web-shop._tcp.marathon.slave", "_http._web-shop._tcp.marathon"):
+        for name in ("web-shop.marathon", "web.shop.marathon", "web.shop.marathon.slave", "a" * 63 + ".marathon"):
+            resolves(f"{name}.mesos", "A", "127.0.0.8", "127.0.0.9")
+        for name in ("master0", "marathon-lb.marathon", "marathon-lb-internal.marathon"):
+            resolves(f"{name}.mesos", "A", "127.0.0.1")
+        resolves("_leader._udp.mesos", "SRV", "0 0 5050 leader.mesos.")
+        for name in (
+            "_web.shop._tcp.marathon",
+            "_web-shop._tcp.marathon",
+            "_web-shop._tcp.marathon.slave",
+            "_http._web-shop._tcp.marathon",
+        ):
             resolves(f"{name}.mesos", "SRV", "0 0 31000 127-0-0-8.agent.mesos.", "0 0 31001 127-0-0-9.agent.mesos.")
         resolves("127-0-0-9.agent.mesos", "A", "127.0.0.9")
         self.marathon.mesos_leader = "127.0.0.4:5050"

@@ -10,6 +10,8 @@ use crate::node::one_line;
 const MAX_REMARKS: usize = 10;
 /// Service that does not run on a master whose image has no NSD.
 const NAMES_SERVICE: &str = "mesostack-names";
+/// Name of the masters for clients of internal routes.
+const INTERNAL_NAME: &str = "marathon-lb-internal.marathon.mesos";
 
 /// State of a master's ingress.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,6 +40,11 @@ struct Route {
     redirects: bool,
     port: Option<u16>,
     is_http: bool,
+    /// True if the host names are served inside the cluster only. Earlier followers lack this field and the next one.
+    #[serde(default)]
+    is_internal: bool,
+    #[serde(default)]
+    is_port_internal: bool,
 }
 
 impl IngressReport {
@@ -65,15 +72,17 @@ impl IngressReport {
 }
 
 impl ApplicationRoutes {
-    /// Lists the URLs under which the application is reached from outside.
+    /// Lists the URLs under which the application is reached. Those of internal routes name the masters' address inside the cluster.
     pub fn urls(&self, public_address: Ipv4Addr) -> Vec<String> {
         let mut urls = Vec::new();
-        for Route { locations, redirects, port, is_http } in &self.routes {
+        for Route { locations, redirects, port, is_http, is_internal, is_port_internal } in &self.routes {
             let scheme = if *redirects { "https" } else { "http" };
-            urls.extend(locations.iter().map(|location| format!("{scheme}://{location}")));
+            let place = if *is_internal { format!(" (internal, at {INTERNAL_NAME})") } else { String::new() };
+            urls.extend(locations.iter().map(|location| format!("{scheme}://{location}{place}")));
+            let host = if *is_port_internal { INTERNAL_NAME.to_owned() } else { public_address.to_string() };
             urls.extend(port.map(|port| match is_http {
-                true => format!("http://{public_address}:{port}/"),
-                false => format!("tcp://{public_address}:{port}"),
+                true => format!("http://{host}:{port}/"),
+                false => format!("tcp://{host}:{port}"),
             }));
         }
         urls
@@ -142,6 +151,25 @@ mod tests {
             [["tcp://192.0.2.1:10000"], ["https://a.example/x"]]
         );
         assert_eq!(ingress_remarks(&[report]), [""; 0]);
+    }
+
+    #[test]
+    fn internal_routes_have_addresses_inside_the_cluster() {
+        let urls = |more: &str| {
+            let route = format!(
+                r#"{{"locations": ["a.example/"], "redirects": false, "port": 10001, "is_http": true{more}}}"#
+            );
+            let text = format!(r#"{{"id": "/a", "name": null, "remarks": [], "routes": [{route}]}}"#);
+            serde_json::from_str::<ApplicationRoutes>(&text).unwrap().urls(Ipv4Addr::new(192, 0, 2, 1))
+        };
+        assert_eq!(urls(""), ["http://a.example/", "http://192.0.2.1:10001/"]);
+        assert_eq!(
+            urls(r#", "is_internal": true, "is_port_internal": true"#),
+            [
+                "http://a.example/ (internal, at marathon-lb-internal.marathon.mesos)",
+                "http://marathon-lb-internal.marathon.mesos:10001/"
+            ]
+        );
     }
 
     #[test]

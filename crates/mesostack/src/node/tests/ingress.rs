@@ -40,7 +40,7 @@ fn secrets() -> Secrets {
 #[test]
 fn a_master_gets_the_whole_follower_and_settings_that_it_reads() {
     let folder = written(&with_ingress("ports = [10000]"), &secrets());
-    let program = "import pathlib, follower.follow, follower.settings\n\
+    let program = "import pathlib, follower.check, follower.follow, follower.settings\n\
                    print(follower.settings.Settings.read(pathlib.Path('settings.json')).ports)";
     let mut python = Command::new("python3");
     let output = python
@@ -68,7 +68,8 @@ fn the_authority_certifies_the_public_address_and_the_listed_names_only() {
 
 #[test]
 fn an_ingress_restarts_only_marathon_and_the_gateway_and_its_keys_restart_nothing() {
-    let (first, changed) = (with_ingress(""), with_ingress("ports = [10000]\ngroups = ['a']"));
+    let (first, changed) =
+        (with_ingress(""), with_ingress("ports = [10000]\ngroups = ['a']\nclient_addresses = true"));
     let restarted = |before: &Spec, after: &Spec| {
         let mut units = Vec::new();
         for node in [&before.masters()[0], &before.agents()[0]] {
@@ -112,7 +113,7 @@ fn no_listed_port_can_be_one_of_a_masters_services() {
     let gateway =
         [GATEWAY_MESOS_PORT, GATEWAY_MARATHON_PORT, ports::GATEWAY_METRICS_PORT, ports::NODE_METRICS_PORT];
     let own = [ingress::DNS_PORT, ingress::LEADERS_PORT, ingress::STATUS_PORT];
-    for port in ports::of_services().into_iter().chain(gateway).chain(own) {
+    for port in ports::of_services().into_iter().chain(gateway).chain(own).chain(Ingress::PROXY_PORTS) {
         assert!(Ingress::MASTERS_PORTS.contains(&port), "{port}");
     }
 }

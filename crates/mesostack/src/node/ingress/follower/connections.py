@@ -1,16 +1,20 @@
-"""Trial connections to tasks and agents, many at a time."""
+"""Trial connections to tasks and agents, many at a time, and the ports at which other programs listen."""
 
 import errno
+import os
 import selectors
 import socket
 import time
 from collections.abc import Collection
 from contextlib import ExitStack
+from itertools import islice, takewhile
+from pathlib import Path
 
 Address = tuple[str, int]
 
 # Largest number of sockets at a time.
 _BATCH = 200
+_LISTEN = "0A"
 
 
 def accepting(addresses: Collection[Address], seconds: float) -> set[Address]:
@@ -31,6 +35,16 @@ def unreachable_routes(routes: Collection[frozenset[str]], port: int) -> int:
     # The kernel repeats a lost attempt after a second.
     reached = answering(set[str]().union(*doubtful), 1.5)
     return sum(not agents & reached for agents in doubtful)
+
+
+def ports_of_others() -> set[int]:
+    """Returns the TCP ports at which other users listen on this master. The kernel lists listening sockets first."""
+    ports = set[int]()
+    for path in Path("/proc/net").glob("tcp*"):
+        with path.open() as lines:
+            rows = takewhile(lambda row: row[3] == _LISTEN, map(str.split, islice(lines, 1, None)))
+            ports.update(int(row[1][-4:], 16) for row in rows if int(row[7]) != os.getuid())
+    return ports
 
 
 def _attempt(addresses: Collection[Address], seconds: float) -> dict[Address, int]:

@@ -10,6 +10,7 @@ import socket
 import threading
 import time
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 from . import connections, drain, files, haproxy_config, marathon, memory, report, status_server, table, zone
@@ -145,13 +146,15 @@ class Follower:
             (target.address, port): task_id
             for entry in self._entries
             for task_id, target in entry.unopened.items()
-            for route in entry.routes
-            if (port := target.ports[route.index])
+            for port in target.ports
+            if port
         }
         return {tasks[address] for address in connections.accepting(tasks, 0.1)}
 
     def _publish(self, workloads: dict[str, Workload], opened: set[str]) -> None:
-        settings, addresses = self._settings, self._agents.addresses
+        # HAProxy would not start with a route at a port that another program has.
+        settings = replace(self._settings, masters_ports=[*self._settings.masters_ports, *connections.ports_of_others()])
+        addresses = self._agents.addresses
         drained = self._drains.task_ids({task.id for workload in workloads.values() for task in workload.tasks})
         entries, self._memory = table.build(workloads.values(), settings, self._memory, addresses, drained, opened)
         self._entries = entries

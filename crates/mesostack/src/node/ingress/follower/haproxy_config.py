@@ -5,6 +5,7 @@ routes needs a reload, which leaves a process behind for as long as its connecti
 """
 
 import re
+from collections.abc import Iterator
 from dataclasses import dataclass
 
 from .labels import Route
@@ -47,6 +48,7 @@ defaults
 frontend hosts
 {binds}\
     option idle-close-on-response
+{any_case}\
     use_backend %[base,map_beg({map})] unless {{ req.fhdr(host) -m reg [^a-z0-9.-] }}
     use_backend invalid-host if {{ req.hdr(host) -m sub / }}
     use_backend %[req.hdr(host),field(1,:),lower,concat(,txn.path),map_beg({map})] if {{ path,set-var(txn.path) -m found }}
@@ -56,15 +58,21 @@ backend invalid-host
     http-request return status 400
 
 backend no-route
-    http-request return status 404 content-type text/plain string "No application has this host name and path.\\n"
+    {no_route}
+"""
+_NO_ROUTE = 'http-request return status 404 content-type text/plain string "No application has this host name and path.\\n"'
+_LOCATION = """\
+    http-request set-var(txn.path) path
+    http-request set-var(txn.location) req.hdr(host),field(1,:),lower,concat(,txn.path) unless { req.hdr(host) -m sub / }
 """
 
+# A proxy in front of the port 80 can say that its client has used HTTPS.
 _HTTP = """\
     option forwardfor
     retry-on conn-failure empty-response
     http-request disable-l7-retry unless { method GET HEAD OPTIONS }
     http-request set-header X-Forwarded-Port %[dst_port]
-    http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
+    http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)] if { ssl_fc } || !{ req.hdr(x-forwarded-proto) -m found }
 """
 _REDIRECT = "    http-request redirect scheme https code 301 if !{ ssl_fc } { fe_name -m str hosts }\n"
 _HSTS = "    http-response set-header Strict-Transport-Security max-age=15768000 if { ssl_fc }\n"
@@ -117,16 +125,26 @@ def changed(running: list[Backend], entries: list[Entry]) -> tuple[list[Backend]
 
 
 def configuration(all_backends: list[Backend], settings: Settings) -> str:
-    binds = f"    bind {settings.address}:{settings.http_port}\n"
+    routes, bind = [backend.route for backend in all_backends], f"    bind {settings.address}"
+    http_proxy, https_proxy, ports_proxy = (f"{port} accept-proxy" for port in settings.proxy_ports)
+    binds = [f"{bind}:{port}\n" for port in (settings.http_port, http_proxy)]
     if settings.certificates:
-        binds += f"    bind {settings.address}:{settings.https_port} ssl crt {settings.certificates} alpn http/1.1\n"
-    parts = [_HEAD.format(socket=settings.run("haproxy.sock"), binds=binds, map=settings.state("routes.map"))]
-    by_port = {backend.route.port: backend.route for backend in all_backends}
-    # Unused ports listen too, so that no label decides whether HAProxy can start.
-    for port in settings.ports:
+        binds += [f"{bind}:{port} ssl crt {settings.certificates} alpn http/1.1\n" for port in (settings.https_port, https_proxy)]
+    paths = {"socket": settings.run("haproxy.sock"), "map": settings.state("routes.map")}
+    parts = [_HEAD.format(binds="".join(binds), any_case=_any_case_rules(routes), no_route=_NO_ROUTE, **paths)]
+    by_port = {route.port: route for route in routes if route.port}
+    # The PROXY header has the port of the public address.
+    parts.append(f"\nfrontend ports\n{bind}:{ports_proxy}\n    mode tcp\n")
+    parts += [
+        f"    use_backend {one.name} if {{ dst_port {port} }}\n" for port, one in by_port.items() if not one.is_port_internal
+    ]
+    # Unused listed ports listen too, so that no label decides whether HAProxy can start.
+    for port in sorted({*settings.ports, *by_port}):
         route = by_port.get(port)
-        parts.append(f"\nfrontend port-{port}\n    bind {settings.address}:{port}\n")
+        parts.append(f"\nfrontend port-{port}\n{bind}:{port}\n")
         parts.append("    option idle-close-on-response\n" if route and route.is_http else "    mode tcp\n")
+        if route and route.is_port_internal:
+            parts.append(f"    tcp-request connection reject if {{ src {settings.router} }}\n")
         parts.append(f"    default_backend {route.name}\n" if route else "    tcp-request connection reject\n")
     # Nothing listens here: the follower has this port, at the master's own address.
     closed = f"127.0.0.254:{settings.status_port}"
@@ -135,11 +153,47 @@ def configuration(all_backends: list[Backend], settings: Settings) -> str:
         parts.append(f"\nbackend {route.name}\n    balance {route.algorithm}\n")
         options = [(_HTTP, route.is_http), ("    mode tcp\n", not route.is_http), (_REDIRECT, route.redirects)]
         options += [(_HSTS, route.uses_hsts), (_STICKY, route.is_sticky)]
+        parts += [f"    {rule}\n" for rule in _restrictions(route, settings)]
         parts += [text for text, is_on in options if is_on]
+        parts += [f"    {rule}\n" for rule in _rewrites(route)]
         parts += [f"    server s{at} {server or closed + ' disabled'}\n" for at, server in enumerate(backend.servers)]
         # Without a task, a request is retried for four seconds, in which the next task can become healthy.
         parts.append(f"    server wait {closed} backup no-check observe none\n")
     return "".join(parts)
+
+
+def _any_case_rules(routes: list[Route]) -> str:
+    """Returns rules for the locations that match in any case, which a map cannot have, and for those that begin with one."""
+    any_case = tuple(location for route in routes if route.ignores_case for location in route.locations)
+    found = [(location, route) for route in routes for location in route.locations if location.lower().startswith(any_case)]
+    rules = [
+        f"    use_backend {route.name} if {{ var(txn.location) -m beg {'-i ' * route.ignores_case}{location} }}\n"
+        for location, route in sorted(found, key=lambda pair: (-len(pair[0]), pair[1].ignores_case))
+    ]
+    return _LOCATION + "".join(rules) if rules else ""
+
+
+def _restrictions(route: Route, settings: Settings) -> Iterator[str]:
+    """Yields the rules that keep clients out. A connection from the router's address is from an unknown client outside."""
+    from_router = f"{{ src {settings.router} }}"
+    if route.is_internal and route.is_http:
+        yield f"{_NO_ROUTE} if {{ fc_rcvd_proxy }} || {from_router}"
+    if route.allowed:
+        yield from (f"acl allowed src {network}" for network in route.allowed)
+        yield f"{'http-request deny' if route.is_http else 'tcp-request content reject'} if !allowed || {from_router}"
+
+
+def _rewrites(route: Route) -> Iterator[str]:
+    """Yields the rules that change paths. A percent sign would begin a variable in their results."""
+    if prefix := route.removed_prefix:
+        yield f"http-request set-path /%[path,bytes({len(prefix)}),ltrim(/)] if {{ path_beg -i {prefix} }}"
+    if target := route.root_redirect.replace("%", "%%"):
+        yield f"http-request redirect code 301 location {target} if {{ path / }} {{ fe_name -m str hosts }}"
+    if prefix := route.added_prefix:
+        for host in sorted({location.split("/")[0].replace(".", "[.]") for location in route.locations}):
+            yield f"http-response replace-header Location '^https?://{host}(:[0-9]+)?(/([^/].*)?)$' '\\2'"
+        has_prefix = f"{{ res.fhdr(location) -m beg {prefix}/ }}"
+        yield f"http-response replace-header Location '^(/([^/].*)?)$' '{prefix.replace('%', '%%')}\\1' unless {has_prefix}"
 
 
 def agents_of_routes(text: str) -> list[frozenset[str]]:

@@ -7,6 +7,7 @@ from . import zone
 from .table import Entry
 from .workloads import Json
 
+_ROUTE_FIELDS = ("locations", "redirects", "port", "is_http", "is_internal", "is_port_internal")
 # Columns of HAProxy's statistics, with the names and further labels of their metrics.
 _COLUMNS = {
     "act": ("tasks", ""),
@@ -19,7 +20,7 @@ _COLUMNS = {
 def document(entries: list[Entry], drains: Collection[str]) -> Json:
     names = zone.names(entries)
     return {
-        "applications": [_application(entry, names.get(entry.workload.id)) for entry in entries],
+        "applications": [_application(entry, names.get(entry.workload.id, [None])[0]) for entry in entries],
         "drains": sorted(drains),
         "drained_servers": [
             server
@@ -38,10 +39,7 @@ def _application(entry: Entry, name: str | None) -> Json:
         "wanted": entry.workload.wanted,
         "healthy": len(entry.serving) + len(entry.draining),
         "name": name and f"{name}.marathon.mesos",
-        "routes": [
-            {"locations": route.locations, "redirects": route.redirects, "port": route.port, "is_http": route.is_http}
-            for route in entry.routes
-        ],
+        "routes": [{field: getattr(route, field) for field in _ROUTE_FIELDS} for route in entry.routes],
         "remarks": entry.remarks + ([] if name else ["it has no name in DNS: another id gives the same one"]),
     }
 

@@ -1,7 +1,9 @@
 """The table of routes: which tasks get requests, and which workload has a location or a port."""
 
+from bisect import insort
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 from . import labels
 from .labels import Route
@@ -21,6 +23,17 @@ class Memory:
     def merged(self, other: "Memory") -> "Memory":
         claims = {key: min(time, self.claims.get(key, time)) for key, time in other.claims.items()}
         return Memory(self.healthy | other.healthy, {**self.claims, **claims})
+
+
+class _Claim(NamedTuple):
+    """A route's request for a location or a port. The smallest one wins."""
+
+    is_internal: bool
+    is_idle: bool
+    # The first to ask keeps a location, also when its definition changes later.
+    since: str
+    owner: str
+    port_index: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +60,7 @@ class Entry:
     named_at: str
     # Tasks that were healthy until their agents became unreachable. HAProxy tries them if there are no others.
     unreachable: list[Target]
-    # Tasks without a health check that wait for a first connection to their routed ports, by id.
+    # Tasks without a health check that wait for a first connection, by id. Each has only the ports that ask for routes.
     unopened: dict[str, Target]
 
     def servers(self, route: Route) -> list[str]:
@@ -68,36 +81,38 @@ def build(
     """
     asked = [(one, *labels.routes(one, settings)) for one in sorted(workloads, key=lambda one: one.id)]
     claims: dict[str, str] = {}
-    # The first to ask keeps a location, also when its definition changes later.
-    owners: dict[str, tuple[str, str, int]] = {}
+    rivals: dict[str, list[_Claim]] = {}
     for workload, routes, _ in asked:
         claims[f"{workload.id} name"] = memory.claims.get(f"{workload.id} name", workload.changed_at)
+        is_idle = not any(_is_healthy(task, memory, task.id in opened) or _is_away(task, memory) for task in workload.tasks)
         for route in routes:
-            for wanted in (*route.locations, *([f"port {route.port}"] if route.port else [])):
+            port = {f"port {route.port}": route.is_port_internal} if route.port else {}
+            for wanted, is_internal in (dict.fromkeys(route.locations, route.is_internal) | port).items():
                 key = f"{workload.id} {wanted}"
                 claims[key] = memory.claims.get(key, workload.changed_at)
-                claim = (claims[key], workload.id, route.index)
-                owners[wanted] = min(claim, owners.get(wanted, claim))
+                insort(rivals.setdefault(wanted, []), _Claim(is_internal, is_idle, claims[key], workload.id, route.index))
     entries, healthy = [], set[str]()
     own_ports = frozenset(settings.own_ports)
     running = [task for one, _, _ in asked for task in one.tasks if task.health is not Health.UNREACHABLE]
     taken = {(task.host, port) for task in running for port in task.ports if port}
 
-    def target(task: Task) -> Target:
-        return Target(addresses[task.host], tuple(None if port in own_ports else port for port in task.ports))
+    def target(task: Task, only: Collection[int] | None = None) -> Target:
+        ports = (port if only is None or index in only else None for index, port in enumerate(task.ports))
+        return Target(addresses[task.host], tuple(None if port in own_ports else port for port in ports))
 
     for workload, routes, remarks in asked:
-        granted = [_granted(workload, route, owners, remarks) for route in routes]
+        granted = [_granted(workload, route, rivals, remarks) for route in routes]
         granted = [route for route in granted if route.locations or route.port]
-        tasks = [task for task in workload.tasks if _is_healthy(task, memory, not granted or task.id in opened)]
+        tasks = [task for task in workload.tasks if _is_healthy(task, memory, not routes or task.id in opened)]
         located = [task for task in workload.tasks if task.host in addresses]
         # Another task can have the port by now, on a new machine with the same name.
-        away = [task for task in located if task.health is Health.UNREACHABLE and task.id in memory.healthy]
+        away = [task for task in located if _is_away(task, memory)]
         away = [task for task in away if taken.isdisjoint((task.host, port) for port in task.ports)]
         healthy.update(task.id for task in tasks + away)
         serving = [target(task) for task in tasks if task.host in addresses and task.id not in drained]
         draining = [target(task) for task in tasks if task.host in addresses and task.id in drained]
-        unopened = {task.id: target(task) for task in located if task.health is Health.UNCHECKED and task.id not in healthy}
+        waiting = (task for task in located if task.health is Health.UNCHECKED and task.id not in healthy)
+        unopened = {task.id: target(task, [route.index for route in routes]) for task in waiting}
         with_address = (task for task in workload.tasks if task.id in healthy or task.health is Health.UNCHECKED)
         if unknown := next((task.host for task in with_address if task.host not in addresses), None):
             remarks.append(f"its agent {unknown[:80]!a} has no address in the cluster's network")
@@ -117,14 +132,21 @@ def _is_healthy(task: Task, memory: Memory, is_open: bool) -> bool:
     return task.health is Health.HEALTHY or (task.health is Health.UNKNOWN and task.id in memory.healthy)
 
 
-def _granted(workload: Workload, route: Route, owners: Mapping[str, tuple[str, str, int]], remarks: list[str]) -> Route:
-    """Returns the part of a route that nobody else has. Adds a remark for each other part."""
+def _is_away(task: Task, memory: Memory) -> bool:
+    return task.health is Health.UNREACHABLE and task.id in memory.healthy
+
+
+def _granted(workload: Workload, route: Route, rivals: Mapping[str, list[_Claim]], remarks: list[str]) -> Route:
+    """Returns the part of a route that nobody else has. Adds a remark for each other part, unless the workload is suspended."""
 
     def has(wanted: str) -> bool:
-        _, owner, index = owners[wanted]
-        if (owner, index) != (workload.id, route.index):
-            remarks.append(f"{wanted} stays with {owner}, which asked for it first")
-        return (owner, index) == (workload.id, route.index)
+        first = rivals[wanted][0]
+        own = next(claim for claim in rivals[wanted] if (claim.owner, claim.port_index) == (workload.id, route.index))
+        if own != first and workload.wanted:
+            why = "which has healthy tasks" if own.is_idle > first.is_idle else "which asked for it first"
+            why = "whose route is public" if own.is_internal > first.is_internal else why
+            remarks.append(f"{wanted} stays with {first.owner}, {why}")
+        return own == first
 
     port = route.port if route.port and has(f"port {route.port}") else None
     return replace(route, locations=tuple(filter(has, route.locations)), port=port)

@@ -52,7 +52,7 @@ class Workload:
     # Time of the last change of its definition, apart from scaling.
     changed_at: str
     wanted: int
-    # Labels that begin with HAPROXY_.
+    # Labels that begin with HAPROXY_, in any case.
     labels: dict[str, str]
     ports: tuple[Port, ...]
     tasks: tuple[Task, ...]
@@ -118,7 +118,9 @@ def of_pod(status: Json) -> Workload:
 def _workload(definition: Json, is_pod: bool, changed_at: str, wanted: int, ports: list[Port], tasks: list[Task]) -> Workload:
     if not is_id(definition["id"]):
         raise ValueError("its id has characters that Marathon does not allow")
-    labels = {key: str(value) for key, value in definition.get("labels", {}).items() if key.startswith("HAPROXY_")}
+    labels = {
+        key: str(value) for key, value in definition.get("labels", {}).items() if key.strip().upper().startswith("HAPROXY_")
+    }
     return Workload(definition["id"], is_pod, _time(changed_at), int(wanted), labels, tuple(ports), tuple(tasks))
 
 
