@@ -133,3 +133,65 @@ part_ingress() {
     need "heal of the master" mesostack heal --yes
     remove web
 }
+
+# with_client_addresses true|false
+with_client_addresses() {
+    write_file 3 2 "${with_tasks[@]}" '[ingress]' "allow = [\"198.18.$number.1\", \"$servers\"]" 'ports = [10000, 10001]' \
+        "client_addresses = $1"
+}
+
+# start_printer ID LABELS: starts a web server that answers with the last X-Forwarded-For.
+start_printer() {
+    local server='import http.server as h, os
+class Printer(h.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(self.headers.get_all("X-Forwarded-For", ["none"])[-1].encode())
+h.ThreadingHTTPServer(("", int(os.environ["PORT0"])), Printer).serve_forever()'
+    # shellcheck disable=SC2016 # the task's shell expands it
+    start_with_labels web "$2" "$(jq -cn --arg id "/$1" --arg server "$server" \
+        '{id: $id, cpus: 0.1, env: {SERVER: $server}, cmd: "exec python3 -c \"$SERVER\""}') as \$own | . + \$own"
+}
+
+prints() { [ "$("${@:2}" 2>/dev/null)" = "$1" ]; }
+# answer_for HOST PORT [COMMAND…]: prints the status that the command's host gets at the public address; 000 for no answer.
+answer_for() { "${@:3}" curl --noproxy '*' -s -o /dev/null -w '%{http_code}' --max-time 20 -H "Host: $1" "http://$public:$2/"; }
+# inside HOST PORT
+inside() {
+    mesostack ssh agent-1 -- wget -q -T 10 -t 1 -O - "--header=Host:$1" "http://marathon-lb-internal.marathon.mesos:$2/" </dev/null
+}
+
+# Clients' addresses, address lists and internal routes. The host of the test's servers is the second client.
+part_client_addresses() {
+    local public client=198.18.$number.1 other=(ip netns exec "$namespace")
+    with_client_addresses false
+    need "image build with [ingress]" build_image "$program"
+    need "apply without client addresses" mesostack apply --yes
+    need "all nodes have the image" mesostack upgrade --yes --destroy-volumes
+    log_in
+    public=$(mesostack output --json | jq -r .public_ip)
+    remove printer listed inner
+    start_printer printer '{HAPROXY_0_VHOST: "printer.example"}'
+    start_printer listed "{HAPROXY_0_VHOST: \"listed.example\", HAPROXY_0_PORT: \"10000\", HAPROXY_0_BACKEND_NETWORK_ALLOWED_ACL: \"$client\"}"
+    start_printer inner '{HAPROXY_GROUP: "internal", HAPROXY_0_VHOST: "inner.example", HAPROXY_0_PORT: "10001"}'
+    need "a host name" within "$patience" prints 200 answer_for printer.example 80
+    check "without client addresses, an address list leaves no route" prints 404 answer_for listed.example 80
+    check "apps names the key" ends_with 0 ingress.client_addresses mesostack apps
+
+    with_client_addresses true
+    need "apply with client addresses" mesostack apply --yes
+    check "a task prints the client's address" within "$patience" prints "$client" routed printer.example
+    note "the task prints $(routed printer.example)"
+    check "an address list admits a client" within "$patience" prints 200 answer_for listed.example 80
+    check "an address list admits a client at a listed port" within 30 prints 200 answer_for listed.example 10000
+    check "another client reaches a route without a list" prints 200 answer_for printer.example 80 "${other[@]}"
+    check "an address list refuses that client" prints 403 answer_for listed.example 80 "${other[@]}"
+    check "an address list refuses that client at a listed port" prints 403 answer_for listed.example 10000 "${other[@]}"
+    check "an internal host name answers inside" within "$patience" inside inner.example 80
+    check "an internal port answers inside" inside inner.example 10001
+    check "an internal host name does not answer outside" prints 404 answer_for inner.example 80
+    check "an internal port does not answer outside" prints 000 answer_for inner.example 10001
+    check "verify" mesostack verify
+    remove printer listed inner
+}
