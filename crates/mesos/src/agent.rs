@@ -1,12 +1,16 @@
 //! Client for a Mesos agent. A healthy agent is not necessarily registered: only the leading master knows that; see
 //! [`Master::agent`](crate::Master::agent).
 
+mod sandboxes;
+
 use std::sync::Arc;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use tokio::time::Instant;
 
+pub use self::sandboxes::AgentTask;
+use self::sandboxes::TaskReply;
 use crate::http::{Answer, Daemon};
 use crate::{Address, BasicCredentials, Connect, Error, Metrics, Service};
 
@@ -92,9 +96,7 @@ impl Agent {
     /// # Errors
     /// The same as [`Master::metrics`](crate::Master::metrics). The status is 404 if there is no such file.
     pub async fn read_file(&self, path: &str, deadline: Instant) -> Result<String, Error> {
-        let path = utf8_percent_encode(path, NON_ALPHANUMERIC);
-        let answer = self.get(&format!("/files/read?path={path}&offset=0&length=65536"), deadline).await?;
-        Ok(answer.json::<FileReply>()?.data)
+        Ok(String::from_utf8_lossy(&self.read_part(path, 0, Self::MAX_READ, deadline).await?).into_owned())
     }
 
     /// Returns the number of periods in which CFS has throttled an executor's container.
@@ -128,10 +130,14 @@ struct FrameworkReply {
     completed_executors: Vec<ExecutorReply>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
+#[serde(default)]
 struct ExecutorReply {
     id: String,
     directory: String,
+    container: String,
+    tasks: Vec<TaskReply>,
+    completed_tasks: Vec<TaskReply>,
 }
 
 impl ExecutorReply {
@@ -140,9 +146,8 @@ impl ExecutorReply {
     }
 }
 
-#[derive(Deserialize)]
-struct FileReply {
-    data: String,
+fn file_query(path: &str) -> String {
+    format!("/files/read?path={}", utf8_percent_encode(path, NON_ALPHANUMERIC))
 }
 
 #[derive(Default, Deserialize)]

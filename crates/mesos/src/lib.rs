@@ -37,7 +37,7 @@ mod released_names;
 pub mod zookeeper;
 
 pub use address::Address;
-pub use agent::{Agent, Executor};
+pub use agent::{Agent, AgentTask, Executor};
 pub use amounts::Amounts;
 pub use connect::{Connect, Stream, TcpConnect};
 pub use credentials::BasicCredentials;
@@ -47,9 +47,9 @@ pub use marathon::{
     Ping, Queue, QueueEntry, RunSpec, TaskFailure,
 };
 pub use master::{
-    AgentCapacity, AgentList, AgentResources, AgentVolumes, Capacity, Drain, Framework, FrameworkInfo,
-    KnownAgents, LeaderInfo, Master, MasterState, RecoveredAgent, RegisteredAgent, Registry, Reply,
-    Reservation,
+    AgentCapacity, AgentList, AgentResources, AgentSummary, AgentVolumes, Capacity, Drain, Framework,
+    FrameworkInfo, FrameworkSummary, KnownAgents, LeaderInfo, Master, MasterState, RecoveredAgent,
+    RegisteredAgent, Registry, Reply, Reservation, Summary,
 };
 pub use metrics::Metrics;
 #[allow(deprecated, reason = "programs written for earlier releases use them")]

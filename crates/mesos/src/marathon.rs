@@ -2,6 +2,7 @@
 //! `X-Marathon-Via` shows that, so every result here says who answered.
 
 mod definitions;
+mod deployments;
 mod needs;
 mod queue;
 mod run_specs;

@@ -158,10 +158,27 @@ impl Session {
     /// # }
     /// ```
     pub async fn interactive(&self, command: Option<&str>, deadline: Instant) -> Result<ExitStatus, Error> {
+        self.with_standard_streams(command, command.is_none(), deadline).await
+    }
+
+    /// Runs a command like [`interactive`](Self::interactive), and gives it a terminal if this process reads from one.
+    ///
+    /// # Errors
+    /// The same as [`interactive`](Self::interactive).
+    pub async fn on_terminal(&self, command: &str, deadline: Instant) -> Result<ExitStatus, Error> {
+        self.with_standard_streams(Some(command), true, deadline).await
+    }
+
+    async fn with_standard_streams(
+        &self,
+        command: Option<&str>,
+        wants_terminal: bool,
+        deadline: Instant,
+    ) -> Result<ExitStatus, Error> {
         let local = |source| Error::Terminal { source };
         let (announce, resizes) = mpsc::channel(4);
         let command = command.map(str::to_owned);
-        if command.is_some() || !termios::isatty(io::stdin()) {
+        if !wants_terminal || !termios::isatty(io::stdin()) {
             drop(announce);
             let attachment = Attachment { command, terminal: None };
             return self

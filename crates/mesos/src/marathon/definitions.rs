@@ -103,8 +103,7 @@ impl Marathon {
         definition: &Value,
         deadline: Instant,
     ) -> Result<ChangeReply, Error> {
-        let query = if kind == DefinitionKind::App { "?partialUpdate=false" } else { "" };
-        change_reply(self.daemon.put(&(kind.path_of(id) + query), definition, deadline).await?)
+        self.put((kind, id), definition, false, deadline).await
     }
 
     /// Removes a definition if it exists, and cancels its deployments. Its tasks end soon afterwards.
@@ -164,8 +163,24 @@ pub(super) fn change_reply(answer: Answer) -> Result<ChangeReply, Error> {
     }
     match refusal(answer.status, &answer.body) {
         Some(reply) => Ok(reply),
-        None => Err(answer.refused()),
+        None => Err(match (details(&answer.body), answer.refused()) {
+            (Some(text), Error::Status { peer, question, status, .. }) => {
+                Error::Status { peer, question, status, text }
+            }
+            (_, error) => error,
+        }),
     }
+}
+
+/// Lists the fields that Marathon has refused in a definition, each with its reasons.
+fn details(body: &[u8]) -> Option<String> {
+    let reply: Value = from_json(body).ok()?;
+    let details = reply["details"].as_array().filter(|details| !details.is_empty())?.iter().map(|detail| {
+        let errors = detail["errors"].as_array().into_iter().flatten().filter_map(Value::as_str);
+        format!("{}: {}", detail["path"].as_str().unwrap_or("/"), errors.collect::<Vec<_>>().join(", "))
+    });
+    let text = format!("{}: {}", reply["message"].as_str()?, details.take(10).collect::<Vec<_>>().join("; "));
+    Some(text.chars().filter(|c| !c.is_control()).take(2000).collect())
 }
 
 /// Returns the reply for a refusal that says nothing against the definition.
@@ -185,6 +200,13 @@ fn refusal(status: StatusCode, body: &[u8]) -> Option<ChangeReply> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_refusal_names_each_field_with_its_reasons() {
+        let body = br#"{"message":"Object is not valid","details":[{"path":"/mem","errors":["a","b"]},{"path":"/","errors":["c"]}]}"#;
+        assert_eq!(details(body).unwrap(), "Object is not valid: /mem: a, b; /: c");
+        assert_eq!(details(br#"{"message":"Invalid JSON","details":"text"}"#), None);
+    }
 
     #[test]
     fn a_lock_ends_by_itself_and_an_existing_id_does_not() {

@@ -49,6 +49,14 @@ pub struct Constraint {
     pub value: String,
 }
 
+impl Constraint {
+    /// Returns true for `GROUP_BY` without a number of groups. Marathon 1.11 divides by zero, and launches nothing any more.
+    pub fn stops_marathon(&self) -> bool {
+        let has_number = self.value == "inf" || self.value.parse::<i32>().is_ok_and(|number| number > 0);
+        self.operator.eq_ignore_ascii_case("GROUP_BY") && !has_number
+    }
+}
+
 impl Marathon {
     /// Returns the launch queue, or `None` if this Marathon has none.
     ///

@@ -8,6 +8,7 @@ mod removal;
 mod replies;
 mod reservations;
 mod resources;
+mod summary;
 mod volumes;
 
 use std::sync::Arc;
@@ -22,6 +23,7 @@ pub use self::registration::{AgentList, Drain, Registry};
 pub use self::replies::{Framework, KnownAgents, LeaderInfo, MasterState, RecoveredAgent, RegisteredAgent};
 pub use self::reservations::Reservation;
 pub use self::resources::AgentResources;
+pub use self::summary::{AgentSummary, FrameworkSummary, Summary};
 pub use self::volumes::AgentVolumes;
 
 use crate::http::{Answer, Daemon};

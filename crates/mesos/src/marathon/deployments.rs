@@ -1,0 +1,124 @@
+//! Deployments that a user starts, and the versions that they leave.
+
+use std::collections::BTreeSet;
+
+use hyper::StatusCode;
+use jiff::Timestamp;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use super::definitions::change_reply;
+use super::{ChangeReply, DefinitionKind, Marathon};
+use crate::Error;
+
+impl Marathon {
+    /// Creates or replaces a definition. `force` cancels its running deployment.
+    ///
+    /// Fields that the definition does not have get their defaults. A group loses the members that its lists do not have.
+    ///
+    /// # Errors
+    /// See [`Marathon::create`].
+    pub async fn put(
+        &self,
+        (kind, id): (DefinitionKind, &str),
+        definition: &Value,
+        force: bool,
+        deadline: Instant,
+    ) -> Result<ChangeReply, Error> {
+        let query = match (kind, force) {
+            (DefinitionKind::App, true) => "?partialUpdate=false&force=true",
+            (DefinitionKind::App, false) => "?partialUpdate=false",
+            (_, true) => "?force=true",
+            (_, false) => "",
+        };
+        change_reply(self.daemon.put(&(kind.path_of(id) + query), definition, deadline).await?)
+    }
+
+    /// Replaces all tasks of an application, as its `upgradeStrategy` says. `force` cancels its running deployment.
+    ///
+    /// # Errors
+    /// See [`Marathon::create`].
+    pub async fn restart(&self, id: &str, force: bool, deadline: Instant) -> Result<ChangeReply, Error> {
+        let path = format!("{}/restart?force={force}", DefinitionKind::App.path_of(id));
+        change_reply(self.daemon.post(&path, &json!({}), "", deadline).await?)
+    }
+
+    /// Removes a definition that exists. `force` cancels its running deployment.
+    ///
+    /// # Errors
+    /// See [`Marathon::create`].
+    pub async fn delete(
+        &self,
+        (kind, id): (DefinitionKind, &str),
+        force: bool,
+        deadline: Instant,
+    ) -> Result<ChangeReply, Error> {
+        change_reply(self.daemon.delete(&format!("{}?force={force}", kind.path_of(id)), deadline).await?)
+    }
+
+    /// Returns the definition of an application or a pod: the present one, or one of its [`versions`](Self::versions).
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`]. The status is 404 if there is no such definition.
+    pub async fn definition(
+        &self,
+        (kind, id): (DefinitionKind, &str),
+        version: Option<&str>,
+        deadline: Instant,
+    ) -> Result<Value, Error> {
+        let path =
+            version.map_or_else(|| kind.path_of(id), |one| format!("{}/{one}", versions_path(kind, id)));
+        let mut reply: Value = self.daemon.get(&path, deadline).await?.json()?;
+        Ok(reply.get_mut("app").map(Value::take).unwrap_or(reply))
+    }
+
+    /// Returns the versions that Marathon keeps of an application or a pod, the newest first.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn versions(
+        &self,
+        (kind, id): (DefinitionKind, &str),
+        deadline: Instant,
+    ) -> Result<Vec<String>, Error> {
+        let answer = self.daemon.get(&versions_path(kind, id), deadline).await?;
+        if answer.status == StatusCode::NOT_FOUND {
+            return Ok(Vec::new());
+        }
+        let (VersionsReply::OfApp { versions } | VersionsReply::OfPod(versions)) = answer.json()?;
+        let mut dated = versions
+            .into_iter()
+            .filter_map(|one| Some((one.parse::<Timestamp>().ok()?, one)))
+            .collect::<Vec<_>>();
+        dated.sort();
+        Ok(dated.into_iter().rev().map(|(_, version)| version).collect())
+    }
+
+    /// Returns the ids of the applications and pods that running deployments lock.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn locked(&self, deadline: Instant) -> Result<BTreeSet<String>, Error> {
+        let deployments: Vec<AffectedReply> = self.daemon.get("/v2/deployments", deadline).await?.json()?;
+        Ok(deployments.into_iter().flat_map(|one| [one.affected_apps, one.affected_pods].concat()).collect())
+    }
+}
+
+fn versions_path(kind: DefinitionKind, id: &str) -> String {
+    kind.path_of(id) + if kind == DefinitionKind::Pod { "::versions" } else { "/versions" }
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum VersionsReply {
+    OfPod(Vec<String>),
+    OfApp { versions: Vec<String> },
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct AffectedReply {
+    affected_apps: Vec<String>,
+    affected_pods: Vec<String>,
+}
