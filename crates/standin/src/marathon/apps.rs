@@ -7,6 +7,7 @@ use serde_json::{Map, Value};
 
 mod constraints;
 mod definition;
+mod history;
 mod placement;
 mod views;
 
@@ -42,6 +43,8 @@ struct App {
     /// The Unix time at which the delay before the next launch began, and its length in seconds.
     delay: Option<(f64, f64)>,
     waiting: Option<Waiting>,
+    /// The latest earlier definitions by their versions.
+    earlier: BTreeMap<String, Map<String, Value>>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -170,6 +173,12 @@ impl Apps {
         Ok(())
     }
 
+    /// Lists the ids of the applications below a group.
+    pub(super) fn below(&self, group: &str) -> Vec<String> {
+        let prefix = format!("{}/", group.trim_end_matches('/'));
+        self.apps.keys().filter(|id| id.starts_with(&prefix)).cloned().collect()
+    }
+
     /// Kills tasks, and returns them. With `scaling`, they are not launched again.
     pub(super) fn kill(&mut self, tasks: &[String], scaling: Option<&Change>) -> Result<Vec<Value>, Refused> {
         let mut killed = Vec::new();
@@ -202,9 +211,12 @@ impl Apps {
         mut definition: Map<String, Value>,
         change: &Change,
     ) -> Result<(), Refused> {
-        self.check_lock(&id, change)?;
         definition.entry("role").or_insert_with(|| change.role.as_str().into());
         let Definition { instances, cpus, mem, role, .. } = Definition::read(&definition)?;
+        if constraints::stop_marathon(definition.get("constraints")) {
+            let error = "GROUP_BY needs the number of groups: without it, the real Marathon launches nothing any more";
+            return Err(Refused::invalid("/constraints", error));
+        }
         // An application in a group may also have the role of its top-level group.
         let group = id.trim_start_matches('/').split_once('/').map(|(group, _)| group);
         if role != change.role && Some(role.as_str()) != group {
@@ -218,7 +230,15 @@ impl Apps {
             fields.retain(|name, _| name != "id" && name != "instances");
             fields
         };
+        // Marathon makes no deployment for the definition that it has.
+        if self.apps.get(&id).is_some_and(|app| {
+            app.instances == instances && configuration(&app.definition) == configuration(&definition)
+        }) {
+            return Ok(());
+        }
+        self.check_lock(&id, change)?;
         let mut app = self.apps.remove(&id).unwrap_or_default();
+        app.keep_version();
         if configuration(&app.definition) != configuration(&definition) {
             app.tasks.iter_mut().for_each(|task| task.outdated = true);
             app.configured = Some(change.version.clone());

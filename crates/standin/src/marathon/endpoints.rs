@@ -17,8 +17,8 @@ use futures::stream::{self, Stream, StreamExt as _};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
-use super::apps::{Change, Embed, Refused};
-use super::{Marathon, proxy};
+use super::apps::{Apps, Change, Embed, Refused};
+use super::{Marathon, groups, proxy};
 use crate::master::now;
 use crate::notice::{self, MARATHON_VERSION};
 
@@ -38,7 +38,8 @@ pub(super) fn router(marathon: &Arc<Marathon>) -> Router {
         .route("/v2/leader", get(leader).delete(abdicate))
         .route("/v2/apps", post(create).get(list).put(update_several))
         .route("/v2/apps/", get(list))
-        .route("/v2/apps/{*id}", get(show).put(update).patch(patch).delete(delete))
+        .route("/v2/apps/{*id}", get(show).put(update).patch(patch).delete(delete).post(restart))
+        .route("/v2/groups/{*id}", axum::routing::put(replace_group).delete(delete_group))
         .route("/v2/groups", get(|State(marathon): Shared| async move { Json(marathon.apps().groups()) }))
         .route("/v2/pods", get(no_pods).post(refuse_pod))
         .route("/v2/pods/", get(no_pods).post(refuse_pod))
@@ -146,8 +147,17 @@ async fn list(State(marathon): Shared, Query(parameters): Query<Vec<(String, Str
     Json(marathon.apps().list(given("id").next().map_or("", String::as_str), embed))
 }
 
-/// Shows an application, or with `/tasks` after its id only its tasks.
+/// Shows an application, or with `/tasks` or `/versions` after its id only that part.
 async fn show(State(marathon): Shared, Path(id): Path<String>) -> Response {
+    let of_versions = id.strip_suffix("/versions").map(|id| (id, None));
+    if let Some((id, version)) =
+        of_versions.or_else(|| id.rsplit_once("/versions/").map(|(id, one)| (id, Some(one))))
+    {
+        return marathon
+            .apps()
+            .versions(&absolute(id), version)
+            .map_or_else(|refused| refusal(&refused), |found| Json(found).into_response());
+    }
     let of_tasks = id.strip_suffix("/tasks");
     match marathon.apps().show(&absolute(of_tasks.unwrap_or(&id)), Embed::ALL) {
         Ok(shown) if of_tasks.is_some() => Json(json!({ "tasks": shown["tasks"] })).into_response(),
@@ -245,26 +255,67 @@ async fn update_several(
         Ok(definitions) => definitions,
         Err(refused) => return refused.into_response(),
     };
-    let change = change(&marathon, &parameters);
-    let mut apps = marathon.apps();
-    let mut changed = apps.clone();
-    for definition in definitions {
-        let id = absolute(definition.get("id").and_then(Value::as_str).unwrap_or_default());
-        if let Err(refused) = changed.update(&id, definition, &change) {
-            return refusal(&refused);
-        }
-    }
-    *apps = changed;
-    deployed(&marathon, StatusCode::OK, &change, receipt(&change))
+    change_all(&marathon, &parameters, |apps, change| {
+        definitions.into_iter().try_for_each(|definition| {
+            let id = absolute(definition.get("id").and_then(Value::as_str).unwrap_or_default());
+            apps.update(&id, definition, change).map(drop)
+        })
+    })
 }
 
 async fn delete(State(marathon): Shared, Path(id): Path<String>, Query(parameters): Parameters) -> Response {
-    let change = change(&marathon, &parameters);
-    let deleted = marathon.apps().delete(&absolute(&id), &change);
-    match deleted {
-        Ok(()) => deployed(&marathon, StatusCode::OK, &change, receipt(&change)),
-        Err(refused) => refusal(&refused),
+    change_all(&marathon, &parameters, |apps, change| apps.delete(&absolute(&id), change))
+}
+
+async fn restart(
+    State(marathon): Shared,
+    Path(path): Path<String>,
+    Query(parameters): Parameters,
+) -> Response {
+    let Some(id) = path.strip_suffix("/restart") else {
+        return StatusCode::METHOD_NOT_ALLOWED.into_response();
+    };
+    change_all(&marathon, &parameters, |apps, change| apps.restart(&absolute(id), change))
+}
+
+async fn replace_group(
+    State(marathon): Shared,
+    Path(id): Path<String>,
+    Query(parameters): Parameters,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Response {
+    match definition::<Value>(&headers, &body) {
+        Ok(group) => change_all(&marathon, &parameters, |apps, change| {
+            groups::replace(apps, &absolute(&id), &group, &Change { partial: false, ..change.clone() })
+        }),
+        Err(refused) => refused.into_response(),
     }
+}
+
+async fn delete_group(
+    State(marathon): Shared,
+    Path(id): Path<String>,
+    Query(parameters): Parameters,
+) -> Response {
+    let empty = json!({ "apps": [], "groups": [] });
+    change_all(&marathon, &parameters, |apps, change| groups::replace(apps, &absolute(&id), &empty, change))
+}
+
+/// Makes all of a request's changes, or none.
+fn change_all(
+    marathon: &Marathon,
+    parameters: &HashMap<String, String>,
+    make: impl FnOnce(&mut Apps, &Change) -> Result<(), Refused>,
+) -> Response {
+    let change = change(marathon, parameters);
+    let mut apps = marathon.apps();
+    let mut changed = apps.clone();
+    if let Err(refused) = make(&mut changed, &change) {
+        return refusal(&refused);
+    }
+    *apps = changed;
+    deployed(marathon, StatusCode::OK, &change, receipt(&change))
 }
 
 async fn deployments(State(marathon): Shared) -> Json<Value> {

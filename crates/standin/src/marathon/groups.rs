@@ -4,6 +4,30 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use super::apps::{Apps, Change, Refused};
+
+/// Gives a group the applications and the groups of a definition. A list that the definition omits stays as it is.
+pub(super) fn replace(apps: &mut Apps, id: &str, group: &Value, change: &Change) -> Result<(), Refused> {
+    let prefix = format!("{}/", id.trim_end_matches('/'));
+    let id_of = |member: &Value| match member["id"].as_str().unwrap_or_default() {
+        absolute if absolute.starts_with('/') => absolute.to_owned(),
+        relative => format!("{prefix}{relative}"),
+    };
+    for present in apps.below(id) {
+        let name = present[prefix.len()..].split('/').next().unwrap_or_default();
+        let member = format!("{prefix}{name}");
+        let list = group[if member == present { "apps" } else { "groups" }].as_array();
+        if list.is_some_and(|list| list.iter().all(|one| id_of(one) != member)) {
+            apps.delete(&present, change)?;
+        }
+    }
+    for app in group["apps"].as_array().into_iter().flatten() {
+        apps.update(&id_of(app), app.as_object().cloned().unwrap_or_default(), change)?;
+    }
+    let mut groups = group["groups"].as_array().into_iter().flatten();
+    groups.try_for_each(|inner| replace(apps, &id_of(inner), inner, change))
+}
+
 /// Returns the group `/` with all groups of these applications below it.
 pub(super) fn tree<'a>(apps: impl Iterator<Item = &'a str>) -> Value {
     let parents =

@@ -19,6 +19,15 @@ pub(super) fn allow(constraints: Option<&Value>, agent: &KnownAgent, others: &[&
     constraints.filter_map(parse).all(|constraint| constraint.allows(agent, others))
 }
 
+/// Returns true if there is a `GROUP_BY` without a number, after which the real Marathon launches nothing.
+pub(super) fn stop_marathon(constraints: Option<&Value>) -> bool {
+    let is_number = |value: &String| value == "inf" || value.parse::<i32>().is_ok_and(|number| number > 0);
+    let mut constraints = constraints.and_then(Value::as_array).into_iter().flatten().filter_map(parse);
+    constraints.any(|one| {
+        one.operator.eq_ignore_ascii_case("GROUP_BY") && !one.value.as_ref().is_some_and(is_number)
+    })
+}
+
 fn parse(constraint: &Value) -> Option<Constraint<'_>> {
     let [field, operator, rest @ ..] = constraint.as_array()?.as_slice() else { return None };
     let value = rest.first().map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned));

@@ -82,7 +82,7 @@ fn tasks_run_where_their_constraints_allow() {
         (json!(["hostname", "UNIQUE"]), &["S1", "S2", "S3"]),
         (json!(["@hostname", "CLUSTER"]), &["S1", "S1", "S1", "S1"]),
         (json!(["group", "MAX_PER", "1"]), &["S2"]),
-        (json!(["hostname", "GROUP_BY"]), &["S1", "S1", "S2", "S3"]),
+        (json!(["hostname", "GROUP_BY", "3"]), &["S1", "S1", "S2", "S3"]),
     ] {
         let mut apps = Apps::default();
         let mut wanted = definition("a", 4);
