@@ -103,7 +103,7 @@ third = run(
     templateid=captured["id"], networkids=[network["id"]],
 )["virtualmachine"]
 expect(third["templateid"] == captured["id"], "a machine of one's own template")
-expect("VM instances using it" in refused(431, "deleteTemplate", id=captured["id"]), "a template in use")
+expect("using it" in refused(431, "deleteTemplate", id=captured["id"]), "a template in use")
 
 step("deletion of everything")
 refused(530, "deleteNetwork", id=network["id"])

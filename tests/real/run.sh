@@ -46,6 +46,10 @@ cd "$work"
 . "$here/absent_nodes.sh"
 # shellcheck source=tests/real/networks.sh
 . "$here/networks.sh"
+# shellcheck source=tests/real/week.sh
+. "$here/week.sh"
+# shellcheck source=tests/real/frameworks.sh
+. "$here/frameworks.sh"
 
 finish() {
     local status=$?

@@ -3,6 +3,7 @@
 //! Data flows in one direction: `mesostack.toml` → desired and observed state → plan → apply → events → terminal.
 
 pub mod adopt;
+pub mod apps;
 pub mod backup;
 pub mod cluster;
 pub mod config;

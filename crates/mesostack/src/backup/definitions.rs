@@ -79,7 +79,7 @@ pub(super) fn id(definition: &Value) -> &str {
 }
 
 /// Returns true for ids such as `/shop/web-1`.
-fn is_id(id: &str) -> bool {
+pub(crate) fn is_id(id: &str) -> bool {
     let is_legal = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"-.".contains(&byte);
     let mut parts = id.split('/');
     id.len() > 1
@@ -87,7 +87,8 @@ fn is_id(id: &str) -> bool {
         && parts.all(|part| !part.is_empty() && part.bytes().all(is_legal))
 }
 
-fn cleaned(definition: Value) -> Value {
+/// Removes what only a running Marathon knows from a definition.
+pub(crate) fn cleaned(definition: Value) -> Value {
     let Value::Object(mut fields) = definition else { return definition };
     fields.retain(|name, value| !ADDED.contains(&name.as_str()) && !value.is_null());
     for (older, newer) in REPLACED {

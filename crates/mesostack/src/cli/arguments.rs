@@ -1,5 +1,6 @@
 //! Commands and options, with their help texts.
 
+mod apps;
 mod backup;
 mod changes;
 mod heal;
@@ -18,6 +19,7 @@ use std::{path::PathBuf, time::Duration};
 use clap::{Args, Parser, Subcommand};
 
 pub(crate) use self::{
+    apps::{Apps, ChangeOptions, TaskLogs},
     backup::{Backup, Recover, Restore},
     changes::{Apply, Destroy, GraphFormat, Part, Plan, RemovalOptions, Timeline},
     heal::Heal,
@@ -161,10 +163,14 @@ pub(crate) enum Command {
     ///
     /// The state of ZooKeeper, the masters, the agents and Marathon is read over SSH. No other port has to be open.
     Status(Status),
-    /// List Marathon's applications and pods, with their healthy instances and addresses
+    /// List, deploy, scale and remove applications and pods; show their logs
     ///
-    /// With [ingress] in the file, it also shows their names and routes, and the labels that have no effect.
-    Apps,
+    /// Without a subcommand, it lists them with their healthy instances and addresses. With [ingress] in the file, it also shows
+    /// their names and routes, and the labels that have no effect.
+    Apps {
+        #[command(subcommand)]
+        command: Option<Apps>,
+    },
     /// Run small applications on the agents; exits with 3 if something does not work
     ///
     /// Checks a task, its health check and its log, a pod, and what [tasks] in the file promises. Everything that it makes is
@@ -230,6 +236,10 @@ impl Command {
             | Self::Recover(Recover { confirmation, .. })
             | Self::Image(Image::Delete { confirmation, .. } | Image::Gc { confirmation, .. })
             | Self::Keypair(Keypair::Delete { confirmation, .. }) => confirmation.dry_run,
+            Self::Apps { command } => command
+                .as_ref()
+                .and_then(Apps::change_options)
+                .is_some_and(|options| options.confirmation.dry_run),
             _ => false,
         }
     }
@@ -252,6 +262,7 @@ impl Command {
             Self::Credentials(given) => {
                 matches!(given.logins, Some(Logins::Add { .. } | Logins::Remove { .. }))
             }
+            Self::Apps { command } => command.as_ref().and_then(Apps::change_options).is_some(),
             Self::Backup(backup) => !backup.check,
             Self::Heal(heal) => !heal.unit,
             Self::Image(image) => {
@@ -266,7 +277,6 @@ impl Command {
             | Self::Config
             | Self::Doctor
             | Self::Plan(_)
-            | Self::Apps
             | Self::Audit
             | Self::Output
             | Self::Export { .. }
@@ -355,14 +365,14 @@ mod tests {
         let path = format!("{path}{} ", command.get_name());
         let required = command.get_positionals().filter(|argument| argument.is_required_set());
         let own = command.get_arguments().any(|option| option.get_id() == "dry_run");
-        let own = own.then(|| format!("{path}{}--dry-run", "x ".repeat(required.count())));
+        let own = own.then(|| format!("{path}{}--dry-run", "1 ".repeat(required.count())));
         command.get_subcommands().flat_map(|below| dry_runs(below, &path)).chain(own).collect()
     }
 
     #[test]
     fn every_command_that_accepts_a_dry_run_makes_one() {
         let lines = dry_runs(&Cli::command(), "");
-        assert!(lines.contains(&"mesostack image delete x --dry-run".to_owned()), "{lines:?}");
+        assert!(lines.contains(&"mesostack image delete 1 --dry-run".to_owned()), "{lines:?}");
         for line in lines {
             let command = Cli::try_parse_from(line.split(' ')).unwrap().command;
             assert!(command.is_dry_run() && !command.makes_changes(), "{line}");

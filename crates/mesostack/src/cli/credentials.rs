@@ -6,7 +6,7 @@ use mesostack::{
     cluster::{self, Output},
     node::{GATEWAY_USER, Nodes as _},
     operations::logins::{LoginChange, change_logins},
-    protection::{LoginName, Protection, Secrets},
+    protection::{LoginKind, LoginName, Protection, Secrets},
 };
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Value, json};
@@ -64,9 +64,13 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
             }
             let (output, protection, secrets) = read(run).await?;
             let login = secrets.logins.get(&name).ok_or_else(|| no_such_login(&name))?;
-            let (mut result, text) =
+            let (mut result, mut text) =
                 hand_out(&output, &secrets, (name.to_string(), &login.password), &files)?;
             result["changed"] = json!(changed);
+            if login.kind == LoginKind::Framework {
+                result["frameworks_url"] = output.frameworks_url().into();
+                text += &format!("\nframeworks {}", output.frameworks_url());
+            }
             run.print_result(&result, || text)?;
             print_hint(run, &output, protection, &files);
         }

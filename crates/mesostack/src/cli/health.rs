@@ -8,7 +8,7 @@ use mesostack::{
     cluster::Observed,
     node::{
         self, ApplicationProblem, Cause, Condition, FailingService, NodeEndpoint, Problem, SshNodes, Status,
-        condition_problems, image_problem,
+        Usage, condition_problems, image_problem,
     },
     operations::KnownCloud,
     transfer::NodeSelection,
@@ -98,6 +98,15 @@ impl<'a> HealthReader<'a> {
         let leader = cluster.select_endpoints(observed, &NodeSelection::One(leader.to_owned()))?.remove(0);
         let read = node::application_problems(&self.nodes, &leader, self.run.deadline(APPLICATIONS_TIMEOUT));
         self.run.until_interrupted(read).await
+    }
+
+    /// Reads how full the agents are, after [`read`](Self::read) has found the leading master.
+    pub(super) async fn read_usage(&self, cluster: &Cluster, status: &Status) -> Option<Usage> {
+        let leader =
+            NodeSelection::One(status.leading_master.clone().filter(|_| status.leading_marathon.is_some())?);
+        let leader = cluster.select_endpoints(self.cloud.observed()?, &leader).ok()?.pop()?;
+        let read = node::usage(&self.nodes, &leader, self.run.deadline(APPLICATIONS_TIMEOUT));
+        self.run.until_interrupted(read).await.ok()?
     }
 
     async fn ask_nodes(

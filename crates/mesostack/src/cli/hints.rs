@@ -11,13 +11,17 @@ const COMMANDS_THAT_RUN_OTHERS: [&str; 2] = ["ssh", "exec"];
 
 /// Commands of Terraform, Packer and similar tools, with what to do here.
 const OTHER_COMMANDS: &[(&[&str], &str)] = &[
-    (&["create", "deploy", "provision", "up"], "`mesostack apply` creates a cluster"),
+    (&["create", "provision", "up"], "`mesostack apply` creates a cluster"),
+    (
+        &["deploy", "run"],
+        "`mesostack apps deploy FILE` starts an application, and `mesostack apply` creates a cluster",
+    ),
     (&["delete", "down", "remove"], "`mesostack destroy` removes a cluster"),
     (&["diff", "preview", "refresh"], "`mesostack plan` compares the file with the cloud"),
     (&["show", "state", "nodes"], "`mesostack output` lists the nodes, and `mesostack status` their health"),
     (&["import"], "`mesostack adopt` takes over a running cluster"),
     (&["taint"], "`mesostack replace NODE` gives a node a new machine"),
-    (&["scale"], "change the numbers under [cluster] in the file, and run `mesostack apply`"),
+    (&["scale"], "for nodes, change the numbers under [cluster] in the file, and run `mesostack apply`"),
 ];
 
 /// Joins `--wait 10m` into `--wait=10m`. Without the sign, `10m` would be the next argument.
@@ -161,6 +165,8 @@ mod tests {
             ("mesostack destroy -f", "write `--yes`"),
             ("mesostack build", "did you mean `mesostack image build`?"),
             ("mesostack --json up", "`mesostack apply` creates a cluster; did you mean `mesostack zone up`?"),
+            ("mesostack deploy web.json", "`mesostack apps deploy FILE`"),
+            ("mesostack apps logs web -f", "write `--follow`"),
             ("mesostack taint agent-1", "`mesostack replace NODE`"),
             ("mesostack output public_ip", "`mesostack output --json | jq -r .public_ip`"),
             ("mesostack output -raw public_ip", "jq -r .public_ip"),

@@ -3,7 +3,7 @@
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use mesostack::node::Service;
 
-use super::{arguments::Logs, exit::Exit, run::Run, ssh::attach};
+use super::{arguments::Logs, exit::Exit, report::UserError, run::Run, ssh::attach};
 
 /// Returns the parser for the values of `--service`.
 pub(super) fn service_names() -> PossibleValuesParser {
@@ -11,6 +11,17 @@ pub(super) fn service_names() -> PossibleValuesParser {
 }
 
 pub(super) async fn logs(run: &Run, arguments: Logs) -> miette::Result<Exit> {
+    if !["master", "agent"].iter().any(|role| arguments.node.contains(role)) {
+        let name = &arguments.node;
+        let help = format!(
+            "`mesostack apps logs {name}` prints the output of an application, and `mesostack output` lists the nodes"
+        );
+        return Err(UserError::new(
+            format!("`{name}` is not a node name, such as master-1 or agent-3"),
+            help,
+        )
+        .into());
+    }
     attach(run, &arguments.node, Some(&command(&arguments, run.options.json))).await
 }
 

@@ -119,9 +119,13 @@ pub(crate) fn main() -> ExitCode {
 fn parse() -> Result<Cli, clap::Error> {
     let mut command = paths::expanded(help::command());
     let matches = command.try_get_matches_from_mut(hints::join_wait(std::env::args_os()))?;
-    let cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
+    let mut cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
     if hints::is_misread_as_file(&cli.global.file, std::env::args_os()) {
         return Err(command.error(clap::error::ErrorKind::UnknownArgument, "long options begin with `--`"));
+    }
+    let is_default = matches.value_source("file") == Some(clap::parser::ValueSource::DefaultValue);
+    if is_default && !matches!(cli.command, Command::Init(_)) {
+        cli.global.file = file::default_file();
     }
     Ok(cli)
 }
@@ -179,7 +183,7 @@ async fn perform(run: &Run, command: Command) -> miette::Result<Exit> {
         Command::Logs(arguments) => logs::logs(run, arguments).await,
         Command::Timeline(arguments) => timeline::timeline(run, &arguments),
         Command::Status(arguments) => status::status(run, arguments).await,
-        Command::Apps => apps::apps(run).await,
+        Command::Apps { command } => apps::apps(run, command).await,
         Command::Verify(arguments) => verify::verify(run, arguments).await,
         Command::Ssh(arguments) => ssh::ssh(run, arguments).await,
         Command::Copy(arguments) => copy::copy(run, arguments).await,

@@ -11,7 +11,9 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) async fn output(run: &Run) -> miette::Result<Exit> {
     let (output, cluster) = run.within(TIMEOUT, read_output(run)).await?;
-    run.print_answer(&output, || {
+    let mut answer = serde_json::json!(output);
+    answer["frameworks_url"] = output.frameworks_url().into();
+    run.print_answer(&answer, || {
         let text = text(&output, &cluster.spec().access.private_key.display().to_string());
         text + &cluster.openssh_remark().map(|remark| format!("\n{remark}\n")).unwrap_or_default()
     })?;
@@ -29,8 +31,11 @@ pub(super) async fn read_output(run: &Run) -> miette::Result<(Output, Cluster)> 
 fn text(output: &Output, key: &str) -> String {
     let key = format!("-i {}", mesostack::export::shell_quote(key));
     let mut text = format!(
-        "public_ip  {}\nMesos      {}\nMarathon   {}\n",
-        output.public_ip, output.mesos_url, output.marathon_url
+        "public_ip  {}\nMesos      {}\nMarathon   {}\nframeworks {}\n",
+        output.public_ip,
+        output.mesos_url,
+        output.marathon_url,
+        output.frameworks_url()
     );
     let groups = output.agents.iter().filter_map(|agent| Some(agent.group.as_ref()?.len() + 2));
     let width = groups.max().unwrap_or_default();

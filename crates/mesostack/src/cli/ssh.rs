@@ -40,7 +40,7 @@ pub(super) async fn ssh(run: &Run, arguments: arguments::Ssh) -> miette::Result<
     }
 }
 
-async fn connect(run: &Run, node: &str) -> miette::Result<Session> {
+pub(super) async fn connect(run: &Run, node: &str) -> miette::Result<Session> {
     let deadline = run.deadline(TIMEOUT);
     let connecting = async { Cluster::open(run).await?.connect_to_node(node, deadline).await };
     let session = run.run_cancellable(deadline, connecting).await?;
@@ -50,8 +50,22 @@ async fn connect(run: &Run, node: &str) -> miette::Result<Session> {
 
 /// Runs a command, or a shell, with the standard streams of this process.
 pub(super) async fn attach(run: &Run, node: &str, command: Option<&str>) -> miette::Result<Exit> {
-    let session = connect(run, node).await?;
-    let ended = session.interactive(command, run.deadline(TIMEOUT));
+    attach_to(run, (node, connect(run, node).await?), command, false).await
+}
+
+/// Runs a command or a shell in a session. With `has_terminal`, a command gets a terminal too.
+pub(super) async fn attach_to(
+    run: &Run,
+    (node, session): (&str, Session),
+    command: Option<&str>,
+    has_terminal: bool,
+) -> miette::Result<Exit> {
+    let ended = async {
+        match command.filter(|_| has_terminal) {
+            Some(command) => session.on_terminal(command, run.deadline(TIMEOUT)).await,
+            None => session.interactive(command, run.deadline(TIMEOUT)).await,
+        }
+    };
     let status = tokio::select! {
         // With a terminal, Ctrl-C goes to the node. Without one, it stops this command.
         () = run.stop.cancelled() => return Ok(Exit::Interrupted),
@@ -76,7 +90,7 @@ pub(super) async fn attach(run: &Run, node: &str, command: Option<&str>) -> miet
 }
 
 /// Runs a command, and prints its output and its exit status as one document.
-async fn run_for_json(run: &Run, node: String, command: &str) -> miette::Result<Exit> {
+pub(super) async fn run_for_json(run: &Run, node: String, command: &str) -> miette::Result<Exit> {
     let session = connect(run, &node).await?;
     let deadline = run.deadline(JSON_TIMEOUT);
     let ended = run.run_cancellable(deadline, async {

@@ -1,9 +1,11 @@
 //! `mesostack status`: shows the health of the cluster.
 
+mod usage;
+
 use std::{fmt::Write, time::Duration};
 
 use jiff::Zoned;
-use mesostack::node::{ApplicationProblem, FailingService, ZooKeeperRole};
+use mesostack::node::{ApplicationProblem, FailingService, Usage, ZooKeeperRole};
 use miette::IntoDiagnostic;
 use serde::Serialize;
 use serde_json::json;
@@ -34,6 +36,8 @@ struct Report {
     health: HealthReport,
     /// `None` if no Marathon has named them.
     applications: Option<Vec<ApplicationProblem>>,
+    #[serde(flatten)]
+    usage: Usage,
 }
 
 /// Result of the question for applications that lack healthy instances; `None` if no Marathon leads.
@@ -46,7 +50,7 @@ impl Report {
             health.remarks.push(note.clone());
             health.notes.push(note);
         }
-        Self { health, applications: applications.and_then(Result::ok) }
+        Self { health, applications: applications.and_then(Result::ok), usage: Usage::default() }
     }
 }
 
@@ -70,8 +74,11 @@ pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::R
             None => break report?,
         }
     };
-    let applications = read_applications(&cluster, &reader, &report).await?;
-    let report = Report::new(report, applications);
+    let (applications, usage) = tokio::join!(
+        read_applications(&cluster, &reader, &report),
+        reader.read_usage(&cluster, &report.status)
+    );
+    let report = Report { usage: usage.unwrap_or_default(), ..Report::new(report, applications?) };
     run.print_answer(&report, || text(&report))?;
     Ok(if report.health.status.healthy { Exit::Done } else { Exit::Unhealthy })
 }
@@ -88,15 +95,16 @@ async fn read_applications(
 /// Prints the status whenever it changes, until the run is interrupted.
 async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> miette::Result<Exit> {
     let mut last = String::new();
-    let (mut applications, mut due) = (None, Instant::now());
+    let (mut applications, mut usage, mut due) = (None, Usage::default(), Instant::now());
     loop {
         let (shown, json) = match reader.read(cluster).await {
             Ok(health) => {
                 if due <= Instant::now() || !matches!(applications, Some(Ok(_))) {
                     applications = read_applications(cluster, &reader, &health).await?;
+                    usage = reader.read_usage(cluster, &health.status).await.unwrap_or_default();
                     due = Instant::now() + APPLICATIONS_INTERVAL;
                 }
-                let report = Report::new(health, applications.clone());
+                let report = Report { usage: usage.clone(), ..Report::new(health, applications.clone()) };
                 (text(&report), serde_json::to_string(&report).into_diagnostic()?)
             }
             Err(error) if run.stop.is_cancelled() || error.is::<SimulatedMachines>() => return Err(error),
@@ -141,11 +149,13 @@ fn text(report: &Report) -> String {
     if !status.unexpected_agents.is_empty() {
         let _ = writeln!(text, "           unexpected: {}", status.unexpected_agents.join(", "));
     }
+    text.push_str(&usage::resources_text(&report.usage));
     text.push_str(&advice_text(advice));
     for note in notes {
         let _ = writeln!(text, "! {note}");
     }
     text.push_str(&applications_text(applications));
+    text.push_str(&usage::frameworks_text(&report.usage));
     for FailingService { node, service, disk_free_mb, last_lines } in failing {
         let lines = if last_lines.is_empty() { "nothing".to_owned() } else { last_lines.join("\n  ") };
         let _ = writeln!(text, "\nlast log lines of {service} on {node}:\n  {lines}");

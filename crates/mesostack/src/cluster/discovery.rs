@@ -202,6 +202,11 @@ impl Observed {
                     allowance.free_address = None;
                 } else {
                     catalogue.look_up_network_offering(&spec.network, &network_offerings);
+                    let id = catalogue.network_offering.as_ref().map(|offering| &offering.id);
+                    let chosen = network_offerings.iter().find(|offering| Some(&offering.id) == id);
+                    observed.surroundings.lacks_tcp_proxy = chosen.is_some_and(|offering| {
+                        super::networks::suitable::lacks_tcp_proxy(&offering.service)
+                    });
                 }
                 observed.allowance = allowance;
             }

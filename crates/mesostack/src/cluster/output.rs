@@ -26,6 +26,15 @@ pub struct Output {
     pub marathon_url: String,
 }
 
+impl Output {
+    /// Returns the URL at which frameworks inside the cluster find the leading master.
+    pub fn frameworks_url(&self) -> String {
+        let servers =
+            self.masters.iter().map(|master| format!("{}:{}", master.address, node::ZOOKEEPER_PORT));
+        format!("zk://{}/mesos", servers.collect::<Vec<_>>().join(","))
+    }
+}
+
 /// SSH access to a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Endpoint {

@@ -1,16 +1,16 @@
 //! Clients for daemons of the masters, through SSH.
 
-use std::{sync::Arc, time::Duration};
+use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
 use futures::FutureExt;
-use mesos::{Address, Connect, Marathon, Master, Ping, Reply, zookeeper};
+use mesos::{Address, Agent, Connect, Marathon, Master, Ping, Reply, zookeeper};
 use tokio::time::Instant;
 
 use super::{
     Error, NodeEndpoint, SshNodes,
     drain::ask_masters,
     health::ANSWER_TIMEOUT,
-    ports::{GATEWAY_MARATHON_PORT, ZOOKEEPER_PORT},
+    ports::{GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, ZOOKEEPER_PORT},
 };
 
 /// Time limit for finding Marathon, and for an answer of Marathon.
@@ -68,4 +68,27 @@ impl SshNodes {
 
 fn marathon_behind_gateway(connect: Arc<dyn Connect>) -> Marathon {
     Marathon::new(connect, Address::new("127.0.0.1", GATEWAY_MARATHON_PORT))
+}
+
+/// Clients that use the gateway of one master.
+pub(crate) struct Gateway {
+    pub(crate) connect: Arc<dyn Connect>,
+    pub(crate) marathon: Marathon,
+    pub(crate) master: Master,
+}
+
+impl Gateway {
+    pub(crate) fn new(connect: Arc<dyn Connect>) -> Self {
+        Self {
+            marathon: marathon_behind_gateway(Arc::clone(&connect)),
+            master: Master::new(Arc::clone(&connect), Address::new("127.0.0.1", GATEWAY_MESOS_PORT)),
+            connect,
+        }
+    }
+
+    /// Returns a client that reads an agent's pages as the web interface does.
+    pub(crate) fn agent(&self, address: Ipv4Addr) -> Agent {
+        let agent = Agent::new(Arc::clone(&self.connect), self.master.address().clone());
+        agent.with_base_path(format!("/agent/{address}"))
+    }
 }

@@ -17,8 +17,8 @@ use crate::config::{self, Spec};
 /// Share of the master's memory that Marathon's heap can take, unless the file gives its size.
 const MARATHON_HEAP_PERCENT: u8 = 30;
 
-/// Environment of the Mesos master. It advertises the public address as its host name, so that redirects and
-/// the web interface's requests lead to the gateway. Daemons use `MESOS_IP` among themselves.
+/// Environment of the Mesos master. It advertises its guest address, so that its redirects work for frameworks inside the
+/// cluster. The gateway and `scripts/mend-web-interface.sh` keep that address from clients outside.
 pub(super) fn master(Inputs { spec, ensemble, masters, own, facts }: Inputs<'_>) -> File {
     let zookeeper = match facts.protection {
         Some(protection) if protection.used.authentication => {
@@ -32,7 +32,7 @@ pub(super) fn master(Inputs { spec, ensemble, masters, own, facts }: Inputs<'_>)
         ("MESOS_CLUSTER", spec.cluster.name.clone()),
         ("MESOS_IP", own.address.to_string()),
         ("MESOS_PORT", MASTER_PORT.to_string()),
-        ("MESOS_HOSTNAME", facts.public_address.to_string()),
+        ("MESOS_HOSTNAME", own.address.to_string()),
         ("MESOS_WORK_DIR", "/var/lib/mesos/master".to_owned()),
         // Some builds have a wrong default path.
         ("MESOS_WEBUI_DIR", "/usr/share/mesos/webui".to_owned()),

@@ -3,7 +3,7 @@
 //!
 //! The cloud's load balancer cannot detect the leader, because every master answers `/health` with 200. The
 //! gateway polls each server once per second instead ([`mesos`], [`marathon`]). Without a leader it answers
-//! with 503, for Marathon after a wait. It does not change `Location` headers, because masters advertise the public address.
+//! with 503, for Marathon after a wait. Masters advertise their guest addresses, so a redirect gets the public address.
 
 mod agents;
 mod guard;
@@ -72,7 +72,7 @@ pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
     let configuration = [
         guard.settings(SETTINGS),
         mesos::frontend(&guard),
-        mesos::backend(masters, &guard),
+        mesos::backend(masters, facts.public_address, &guard),
         agents::backend(spec, masters, &guard),
         metrics::backend(spec, masters),
         marathon_defaults(),

@@ -61,6 +61,7 @@ mod zookeeper_data;
 pub(crate) use agent_info::{AgentInfo, RestartEffect, keeps_id, restart_effect};
 pub use audit::{AuditFacts, AuditProblem, audit_script, judge};
 pub(crate) use capacity::{TaskUse, agent_address};
+pub(crate) use clients::Gateway;
 pub use configuration::{Configuration, File};
 pub(crate) use data_disk::DataDiskMount;
 pub(crate) use drain::MAX_CONCURRENT_DRAINS;
@@ -77,7 +78,7 @@ pub use lost_agent::LostAgent;
 pub(crate) use new_id::NEW_ID_PENDING;
 pub use nodes::{Error, Nodes, ReportWait};
 pub(crate) use ports::{AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT};
-pub(crate) use ports::{SECRETS_FILE, public_url};
+pub(crate) use ports::{SECRETS_FILE, ZOOKEEPER_PORT, public_url};
 pub use ports::{host_name, host_name_of};
 pub(crate) use quorum::RestartedServices;
 pub use reach::{NodeEndpoint, SshNodes};
@@ -95,11 +96,12 @@ pub(crate) use shell::Script;
 pub use shell::quote;
 pub use simulated::SimulatedNodes;
 pub use status::{
-    Absence, AgentState, AgentStatus, ApplicationCause, ApplicationProblem, Cause, Condition, GatewayStatus,
-    MarathonStatus, MasterStatus, Members, Problem, Status, ZooKeeperRole, ZooKeeperStatus,
-    application_problems, condition_problems, conditions, image_problem, registry, status,
+    Absence, AgentState, AgentStatus, AgentUse, ApplicationCause, ApplicationProblem, Cause, Condition,
+    DisconnectedFramework, GatewayStatus, MarathonStatus, MasterStatus, Members, Problem, ResourceUse,
+    Status, Usage, ZooKeeperRole, ZooKeeperStatus, application_problems, condition_problems, conditions,
+    image_problem, registry, status, usage,
 };
-pub(crate) use status::{LOST_MASTERS_HELP, one_line, read_problems};
+pub(crate) use status::{LOST_MASTERS_HELP, one_line, read_applications, read_problems};
 pub use tunnel::Tunnel;
 pub(crate) use unit::image_files;
 pub use unit::{Unit, units};

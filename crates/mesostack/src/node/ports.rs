@@ -8,7 +8,7 @@ use crate::{
 };
 
 /// Client port of ZooKeeper.
-pub(super) const ZOOKEEPER_PORT: u16 = 2181;
+pub(crate) const ZOOKEEPER_PORT: u16 = 2181;
 /// Port of the Mesos master.
 pub(crate) const MASTER_PORT: u16 = 5050;
 /// Port of the Mesos agent.

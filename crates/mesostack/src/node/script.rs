@@ -79,6 +79,7 @@ pub(super) fn apply_script(configuration: &Configuration) -> String {
         .variable("JOURNALD_FILE", journal::JOURNALD_CONFIG_PATH)
         .then(hosts::script())
         .then(of_services(Service::script_before_daemons))
+        .text(if configuration.enable.contains(&Unit::MesosMaster) { MEND_WEB_INTERFACE } else { "" })
         .text(include_str!("scripts/stop-services.sh"))
         .text(if configuration.initializes_registry { INITIALIZE_REGISTRY } else { "" })
         .text(include_str!("scripts/start-services.sh"))
@@ -91,3 +92,6 @@ pub(super) fn apply_script(configuration: &Configuration) -> String {
 /// `mesos-log` is part of every Mesos, in the path or beside mesos-master. It refuses a replica that is not
 /// empty, which already has its vote. Stand-ins of earlier images have no registry to initialize.
 const INITIALIZE_REGISTRY: &str = include_str!("scripts/initialize-registry.sh");
+
+/// Script that makes the web interface of a master ask the address of its own page. Images of earlier releases need it too.
+const MEND_WEB_INTERFACE: &str = include_str!("scripts/mend-web-interface.sh");

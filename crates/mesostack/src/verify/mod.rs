@@ -12,7 +12,7 @@ mod watch;
 use std::{fmt, sync::Arc, time::Duration};
 
 use futures::future::join_all;
-use mesos::{Address, Agent, Connect, Marathon, Master};
+use mesos::Connect;
 use miette::Diagnostic;
 use serde::Serialize;
 use tokio::time::Instant;
@@ -25,7 +25,7 @@ use self::{
 };
 use crate::{
     config::{Node, Packages, Spec},
-    node::{GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, read_problems},
+    node::{Gateway, read_problems},
 };
 
 /// Image of the Docker checks, unless the user names another. Newer tags have OCI manifests, which Mesos' own containerizer cannot read.
@@ -114,29 +114,6 @@ pub enum Error {
     #[error("the cluster has no agents")]
     #[diagnostic(help("set `cluster.agents` in mesostack.toml, and run `mesostack apply`"))]
     NoAgents,
-}
-
-/// Clients that use the gateway of one master.
-struct Gateway {
-    connect: Arc<dyn Connect>,
-    marathon: Marathon,
-    master: Master,
-}
-
-impl Gateway {
-    fn new(connect: Arc<dyn Connect>) -> Self {
-        Self {
-            marathon: Marathon::new(Arc::clone(&connect), Address::new("127.0.0.1", GATEWAY_MARATHON_PORT)),
-            master: Master::new(Arc::clone(&connect), Address::new("127.0.0.1", GATEWAY_MESOS_PORT)),
-            connect,
-        }
-    }
-
-    /// Returns a client that reads an agent's pages as the web interface does.
-    fn agent(&self, node: &Node) -> Agent {
-        let agent = Agent::new(Arc::clone(&self.connect), self.master.address().clone());
-        agent.with_base_path(format!("/agent/{}", node.address))
-    }
 }
 
 /// Runs all probes at the same time, and removes them. `connect` makes connections from a master.

@@ -49,7 +49,7 @@ async fn tasks(gateway: &Gateway, probes: &[Probe]) -> Vec<String> {
         probes.iter().map(|probe| (probe.place.node.number, &probe.place.node)).collect::<BTreeMap<_, _>>();
     let found = nodes.into_values().map(|node| async move {
         let executors =
-            gateway.agent(node).executors(request_deadline()).await.unwrap_or_default().into_iter();
+            gateway.agent(node.address).executors(request_deadline()).await.unwrap_or_default().into_iter();
         let running =
             executors.filter(|one| one.is_running && probes.iter().any(|probe| one.id.contains(&probe.name)));
         running.map(|one| format!("the task {} on {}", one.id, node.name())).collect::<Vec<_>>()

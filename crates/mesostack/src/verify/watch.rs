@@ -131,7 +131,7 @@ async fn observe_agent(
     if seen.instance.is_none() && seen.failure.is_none() {
         return;
     }
-    let agent = gateway.agent(&probe.place.node);
+    let agent = gateway.agent(probe.place.node.address);
     let read = async {
         // The state of an agent with many tasks is large, so it is read again only for a second task.
         if executor.is_none() || seen.instance.as_ref().is_some_and(|instance| instance.launches > 1) {

@@ -1,7 +1,8 @@
 //! The shell commands of the documentation, run word for word in one simulated zone. The rehearsal on real machines runs those
 //! of docs/start/first-cluster.md.
 //!
-//! A block that begins with ```` ```sh ```` is run. The rehearsal runs those with ```` ```sh machines ````. One that needs the internet, a real machine or a clone begins with
+//! A block that begins with ```` ```sh ```` is run. The rehearsal runs those with ```` ```sh machines ````, and tests/real those with ```` ```sh real ````.
+//! One that needs the internet, a real machine or a clone begins with
 //! ```` ```sh not-tested ````.
 
 use std::{

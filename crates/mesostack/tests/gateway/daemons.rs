@@ -193,7 +193,7 @@ fn master(request: &Request, index: usize, shared: &Shared) -> String {
         return ok("", &metrics(leads, quorum, frameworks));
     }
     if !leads || request.path == "/redirect" {
-        return reply("307 Temporary Redirect", "Location: //198.18.0.10:5050\r\n", "");
+        return reply("307 Temporary Redirect", "Location: //172.16.0.21:5050\r\n", "");
     }
     ok("", &format!("master {index}"))
 }

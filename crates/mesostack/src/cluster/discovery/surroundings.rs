@@ -10,7 +10,7 @@ use super::{list_all, resource_ref};
 use crate::cluster::{
     convert,
     desired::Desired,
-    networks::{existing, tier},
+    networks::{existing, suitable::lacks_tcp_proxy, tier},
     state::{Observed, Obstacle, identity},
 };
 
@@ -39,6 +39,9 @@ impl Observed {
         if let Err(problem) = self.find_surroundings(desired, networks, vpcs) {
             self.surroundings.problems.push(problem);
         }
+        let id = self.present_network().map(|network| network.reference.id.clone());
+        self.surroundings.lacks_tcp_proxy =
+            networks.iter().any(|one| Some(&one.id) == id.as_ref() && lacks_tcp_proxy(&one.service));
         if let Some(network) = self.present_network().filter(|_| self.is_in_existing_network()) {
             let listed = networks.iter().find(|listed| listed.id == network.reference.id);
             let router = listed.and_then(|listed| listed.gateway);

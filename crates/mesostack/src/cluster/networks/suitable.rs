@@ -96,6 +96,14 @@ pub(super) fn lacking_services(present: &[NetworkService], needed: Services) -> 
     (!present.is_empty() && !lacking.is_empty()).then(|| lacking.join(", "))
 }
 
+/// Returns true if the load balancer is known to be no virtual router. Offerings list providers, but no protocols, and of
+/// CloudStack's providers only the virtual routers have `tcp-proxy`.
+pub(crate) fn lacks_tcp_proxy(services: &[NetworkService]) -> bool {
+    let balancers = services.iter().filter(|service| service.name.eq_ignore_ascii_case("Lb"));
+    let mut providers = balancers.flat_map(|service| &service.providers).peekable();
+    providers.peek().is_some() && !providers.any(|provider| provider.name.ends_with("VirtualRouter"))
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -157,6 +165,16 @@ mod tests {
         let offering = offering(&json!({ "conservemode": false }));
         assert_eq!(network_offering_problem(&offering, build_services(BuildAccess::None, false)), None);
         assert!(network_offering_problem(&offering, for_build()).is_some());
+    }
+
+    #[test]
+    fn only_virtual_routers_have_tcp_proxy() {
+        let lacks = |provider: &str| {
+            let service = json!([{ "name": "Lb", "provider": [{ "name": provider }] }]);
+            lacks_tcp_proxy(&offering(&json!({ "service": service })).service)
+        };
+        assert_eq!(["VirtualRouter", "VpcVirtualRouter", "Netscaler"].map(lacks), [false, false, true]);
+        assert!(!lacks_tcp_proxy(&offering(&json!({})).service), "a server that lists no providers");
     }
 
     #[test]

@@ -44,7 +44,7 @@ pub(super) fn reservation(program: Program, name: &str) -> Option<ReservedFlag> 
             "port" | "advertise_ip" | "advertise_port" | "ip_discovery_command",
         ) => only(ADDRESS),
         (Program::Master, "hostname" | "hostname_lookup") => {
-            only("it is the public address, so that links in the web interface work")
+            only("it is the master's guest address, so that frameworks can follow its redirects")
         }
         (Program::Agent, "hostname" | "hostname_lookup") => by("cluster.name", "it is the name of the node"),
         (Program::Master, "cluster") => by("cluster.name", "it is the name of the cluster"),

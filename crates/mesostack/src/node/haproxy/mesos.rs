@@ -1,8 +1,10 @@
 //! Access to the elected Mesos master.
 
+use std::net::Ipv4Addr;
+
 use super::{agents, guard::Guard, leader_backend, metrics};
 use crate::{
-    config::Node,
+    config::{MESOS_PORT, Node},
     node::ports::{GATEWAY_MESOS_PORT, MASTER_PORT},
 };
 
@@ -15,9 +17,12 @@ const ELECTED: &str = r#"^(?=.*master\\?/elected"[ ]*:[ ]*1([.]0+)?[ ]*[,}])(.{5
 /// Frontend that refuses libprocess messages, which only Mesos' own daemons and old frameworks send. The
 /// master could not connect to such a framework. It would offer all resources to it and wait for its reply
 /// forever.
+///
+/// A scheduler sends its calls on a connection that is idle in between, so only the router's limit of 50 s closes that connection.
 pub(super) fn frontend(guard: &Guard) -> String {
     format!(
         "frontend mesos\n{}\
+         \x20   timeout http-keep-alive 5m\n\
          \x20   acl libprocess req.hdr(Libprocess-From) -m found\n\
          \x20   acl libprocess req.hdr(User-Agent) -m sub libprocess/\n\
          \x20   acl libprocess path,url_dec -m reg ^/+master/+mesos[.]\n\
@@ -35,7 +40,7 @@ pub(super) fn frontend(guard: &Guard) -> String {
 /// Backend with all masters. More than one counts as elected just after the gateway's start, before the first
 /// checks, and briefly during a change of leader. A master that does not lead answers with 307. The leader
 /// does that only at `/redirect`.
-pub(super) fn backend(masters: &[Node], guard: &Guard) -> String {
+pub(super) fn backend(masters: &[Node], public_address: Ipv4Addr, guard: &Guard) -> String {
     let unknown = "content-type text/plain string \"No Mesos master leads at the moment. Ask again in a few seconds.\\n\" \
                    hdr Retry-After 2";
     let rules = format!(
@@ -43,7 +48,8 @@ pub(super) fn backend(masters: &[Node], guard: &Guard) -> String {
          \x20   http-check expect rstring '{ELECTED}'\n\
          \x20   http-error status 503 {unknown}\n\
          \x20   http-request return status 503 {unknown} if {{ nbsrv gt 1 }}\n\
-         \x20   http-response return status 503 {unknown} if {{ status 307 }} !{{ var(txn.path) -m end /redirect }}\n{}",
+         \x20   http-response return status 503 {unknown} if {{ status 307 }} !{{ var(txn.path) -m end /redirect }}\n\
+         \x20   http-response replace-header Location ^//[^/]*(.*) //{public_address}:{MESOS_PORT}\\1\n{}",
         guard.check_header("MASTER_AUTHORIZATION"),
         guard.master_authorization("MASTER_AUTHORIZATION"),
     );

@@ -81,17 +81,26 @@ pub async fn application_problems(
     read_problems(&marathon, deadline).await.map_err(|error| error.to_string())
 }
 
-/// Asks in the order in which an instance passes the lists, so that it is in one of them.
 pub(crate) async fn read_problems(
     marathon: &Marathon,
     deadline: Instant,
 ) -> Result<Vec<ApplicationProblem>, mesos::Error> {
+    Ok(read_applications(marathon, deadline).await?.1)
+}
+
+/// Returns all applications and pods, and their problems. Asks in the order in which an instance passes the lists, so that it is in one of them.
+pub(crate) async fn read_applications(
+    marathon: &Marathon,
+    deadline: Instant,
+) -> Result<(Vec<RunSpec>, Vec<ApplicationProblem>), mesos::Error> {
     let mut scaling = marathon.scaling(deadline).await?;
     let queue = marathon.queue(deadline).await?.unwrap_or_else(|| {
         scaling.clear();
         Queue { read_at: Timestamp::now(), entries: Vec::new() }
     });
-    Ok(evaluate(&marathon.run_specs(deadline).await?, &queue, &scaling))
+    let run_specs = marathon.run_specs(deadline).await?;
+    let problems = evaluate(&run_specs, &queue, &scaling);
+    Ok((run_specs, problems))
 }
 
 /// Lists the problems by id. Those that stop Marathon are first, and applications that only start are last. `scaling` has the ids
@@ -137,8 +146,7 @@ fn evaluate(run_specs: &[RunSpec], queue: &Queue, scaling: &BTreeSet<String>) ->
 
 /// Returns the field of a constraint by which Marathon has divided by zero. Releases that need no number decline offers as usual.
 fn group_by_without_number(entry: &QueueEntry) -> Option<&str> {
-    let is_number = |value: &str| value == "inf" || value.parse::<i32>().is_ok_and(|number| number > 0);
-    let found = entry.constraints.iter().find(|one| one.operator == "GROUP_BY" && !is_number(&one.value));
+    let found = entry.constraints.iter().find(|one| one.stops_marathon());
     found.filter(|_| entry.declined.is_empty()).map(|one| one.field.as_str())
 }
 
@@ -214,16 +222,26 @@ impl ApplicationCause {
         }
     }
 
+    /// Returns true if a task has ended, whose output can show the reason.
+    pub fn has_ended_task(&self) -> bool {
+        matches!(self, Self::Failed(_) | Self::Ends)
+    }
+
+    /// Returns true if a task has been launched, whose output can show the reason.
+    pub fn has_task(&self) -> bool {
+        self.has_ended_task() || matches!(self, Self::Unhealthy(_) | Self::Starting)
+    }
+
     /// Returns what to do about it.
     pub fn next_step(&self) -> String {
         match self {
             Self::StopsMarathon(_) | Self::MarathonStopped(Some(_)) => format!(
-                "write the number of groups, as in [\"hostname\", \"GROUP_BY\", \"3\"], or remove that application, \
-                 with `?force=true`; then {NEW_LEADER}"
+                "write the number of groups, as in [\"hostname\", \"GROUP_BY\", \"3\"], and run `mesostack apps deploy --force`, or \
+                 remove that application; then {NEW_LEADER}"
             ),
             Self::MarathonStopped(None) => NEW_LEADER.to_owned(),
             Self::Failed(_) | Self::Unhealthy(_) => {
-                "`mesostack open` shows the task's stderr in its sandbox; `mesostack verify` checks the cluster itself"
+                "`mesostack apps logs ID` shows the task's output; `mesostack verify` checks the cluster itself"
                     .to_owned()
             }
             Self::Ends => "Marathon starts a task again whenever it ends: keep its command in the foreground".to_owned(),

@@ -11,6 +11,7 @@ mod condition;
 mod evaluate;
 mod images;
 mod problem;
+mod usage;
 mod wait;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,9 +24,10 @@ pub use self::{
     condition::{Condition, condition_problems, conditions},
     images::image_problem,
     problem::{Cause, Problem},
+    usage::{AgentUse, DisconnectedFramework, ResourceUse, Usage, usage},
 };
 pub(crate) use self::{
-    applications::{one_line, read_problems},
+    applications::{one_line, read_applications, read_problems},
     problem::LOST_MASTERS_HELP,
 };
 use super::NodeEndpoint;

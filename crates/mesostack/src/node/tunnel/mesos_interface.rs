@@ -11,7 +11,7 @@ use hyper::{
     body::{Bytes, Incoming},
     header::{
         ACCEPT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, HOST, HeaderValue, IF_MODIFIED_SINCE,
-        IF_NONE_MATCH, LOCATION, TRANSFER_ENCODING,
+        IF_NONE_MATCH, LOCATION, RETRY_AFTER, TRANSFER_ENCODING,
     },
     service::service_fn,
 };
@@ -65,9 +65,16 @@ where
         if is_script { with_relative_leader(response).await } else { Ok(response.map(BodyExt::boxed)) }
     };
     let answered: Result<_, Failure> = answered.await;
-    answered.unwrap_or_else(|error| {
-        text(StatusCode::BAD_GATEWAY, format!("The cluster does not answer: {error}\n"))
-    })
+    // Clients of Mesos repeat a request after 503, as during an election, and give up after 502.
+    let reason = match answered {
+        Ok(response) if response.status() != StatusCode::BAD_GATEWAY => return response,
+        Ok(_) => "the leading master has closed the connection".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    let mut response =
+        text(StatusCode::SERVICE_UNAVAILABLE, format!("The cluster does not answer: {reason}\n"));
+    response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("2"));
+    response
 }
 
 fn text(status: StatusCode, text: String) -> Response<Body> {
@@ -211,6 +218,14 @@ mod tests {
             ask(&format!("GET /app/controllers.js {head}"), reply).await.ends_with("\r\n\r\nlocation.host")
         );
         assert!(ask(&format!("GET /master/state {head}"), reply).await.ends_with(".port"));
+    }
+
+    #[tokio::test]
+    async fn a_master_that_goes_away_is_answered_like_an_election() {
+        let request = "POST /api/v1/scheduler HTTP/1.1\r\nHost: 127.0.0.1:4000\r\nConnection: close\r\n\r\n";
+        for reply in ["", "HTTP/1.1 502 Bad Gateway\r\nContent-Length: 0\r\n\r\n"] {
+            assert!(ask(request, reply).await.starts_with("HTTP/1.1 503 "), "{reply}");
+        }
     }
 
     #[tokio::test]

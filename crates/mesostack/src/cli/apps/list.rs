@@ -1,28 +1,25 @@
 //! `mesostack apps`: lists Marathon's applications and pods, with their healthy instances and addresses.
 
-use std::{fmt::Write, net::Ipv4Addr, time::Duration};
+use std::{fmt::Write, net::Ipv4Addr};
 
-use mesos::{DefinitionKind, RunSpec};
-use mesostack::node::ApplicationRoutes;
+use mesos::RunSpec;
+use mesostack::{apps::kind_name, node::ApplicationRoutes};
 use serde::Serialize;
 
-use super::{
-    cluster::Cluster,
+use super::{Opened, TIMEOUT};
+use crate::cli::{
     exit::Exit,
-    report::{ErrorContext, UserError},
     run::Run,
     table::{first_few, table},
 };
 
-/// Time limit for the cloud and the masters together.
-const TIMEOUT: Duration = Duration::from_secs(60);
 /// Largest number of addresses in a row of the table.
 const MAX_ADDRESSES: usize = 3;
 
 /// An application or a pod.
 #[derive(Debug, Serialize)]
-struct Application {
-    id: String,
+pub(super) struct Application {
+    pub(super) id: String,
     kind: &'static str,
     wanted: u32,
     /// Number of instances that run and pass their health checks.
@@ -39,7 +36,7 @@ impl Application {
     fn of(spec: RunSpec, routes: Option<&ApplicationRoutes>, public_address: Ipv4Addr) -> Self {
         let healthy = spec.instances.iter().filter(|one| one.is_ready);
         Self {
-            kind: if spec.kind == DefinitionKind::Pod { "pod" } else { "application" },
+            kind: kind_name(spec.kind),
             wanted: spec.wanted,
             healthy: healthy.clone().count(),
             tasks: healthy.filter_map(|one| Some(format!("{}:{}", one.host, one.ports.first()?))).collect(),
@@ -51,26 +48,20 @@ impl Application {
     }
 }
 
-pub(super) async fn apps(run: &Run) -> miette::Result<Exit> {
-    let applications = read(run).await?;
+pub(super) async fn list(run: &Run, opened: &Opened) -> miette::Result<Exit> {
+    let applications = read(run, opened).await?;
     run.print_answer(&applications, || text(&applications))?;
     Ok(Exit::Done)
 }
 
 /// Asks Marathon for the instances, and the ingress of a master for names and routes.
-async fn read(run: &Run) -> miette::Result<Vec<Application>> {
+pub(super) async fn read(
+    run: &Run,
+    Opened { cluster, masters, client }: &Opened,
+) -> miette::Result<Vec<Application>> {
     let deadline = run.deadline(TIMEOUT);
     let read = async {
-        let (cluster, observed) = Cluster::open_existing(run).await?;
-        let masters = cluster.inventory(&observed).masters()?;
-        let nodes = cluster.nodes()?;
-        let (Some(marathon), Some(first)) =
-            (nodes.leading_marathon(&masters, deadline).await, masters.first())
-        else {
-            return Err(UserError::new("no Marathon leads", "`mesostack status` shows why").into());
-        };
-        let mut specs = marathon.run_specs(deadline).await.context("could not list the applications")?;
-        specs.sort_by(|one, other| one.id.cmp(&other.id));
+        let (specs, nodes) = (client.list().await?, client.nodes());
         let mut routes = None;
         for at in masters.iter().filter(|_| cluster.spec().ingress.is_some()) {
             let report = nodes.ingress_report(at, deadline).await.ok();
@@ -82,9 +73,10 @@ async fn read(run: &Run) -> miette::Result<Vec<Application>> {
         if cluster.spec().ingress.is_some() && routes.is_none() {
             run.print_note("no master's ingress has named its routes: `mesostack status` shows why");
         }
+        let address = masters.first().map_or(Ipv4Addr::UNSPECIFIED, |first| first.public_address);
         let of = |spec: RunSpec| {
             let routes = routes.iter().flatten().find(|routes| routes.id == spec.id);
-            Application::of(spec, routes, first.public_address)
+            Application::of(spec, routes, address)
         };
         Ok(specs.into_iter().map(of).collect())
     };
@@ -92,7 +84,7 @@ async fn read(run: &Run) -> miette::Result<Vec<Application>> {
 }
 
 /// Formats a table, and the remarks below it. An application without a route has its tasks' addresses.
-fn text(applications: &[Application]) -> String {
+pub(super) fn text(applications: &[Application]) -> String {
     if applications.is_empty() {
         return "Marathon has no applications".to_owned();
     }

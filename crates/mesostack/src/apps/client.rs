@@ -1,0 +1,134 @@
+//! The connection to Marathon and Mesos, which moves to another master when its own fails.
+
+use std::time::Duration;
+
+use mesos::{FrameworkSummary, RunSpec};
+use miette::Result;
+use tokio::time::Instant;
+
+use crate::{
+    config::most_similar,
+    node::{ApplicationProblem, Gateway, NodeEndpoint, SshNodes, one_line, read_problems},
+    operations::{ErrorContext, UserError},
+};
+
+/// Time limit for one request. The gateway lets a request wait up to 30 s for Marathon's next leader.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
+
+/// A client for the applications of a cluster.
+pub struct Client {
+    pub(super) nodes: SshNodes,
+    pub(super) masters: Vec<NodeEndpoint>,
+    pub(super) gateway: Gateway,
+}
+
+/// Returns the deadline of a request that starts now.
+pub(super) fn soon() -> Instant {
+    Instant::now() + REQUEST_TIMEOUT
+}
+
+impl Client {
+    /// Connects through the first master whose gateway finds the leading Marathon.
+    ///
+    /// # Errors
+    /// No master's gateway does.
+    pub async fn connect(nodes: SshNodes, masters: Vec<NodeEndpoint>) -> Result<Self> {
+        let connect = nodes.gateway(&masters, soon()).await;
+        let connect =
+            connect.ok_or_else(|| UserError::new("no Marathon leads", "`mesostack status` shows why"))?;
+        Ok(Self { nodes, masters, gateway: Gateway::new(connect) })
+    }
+
+    /// Returns the SSH client, which has sessions with the masters.
+    pub fn nodes(&self) -> &SshNodes {
+        &self.nodes
+    }
+
+    /// Looks for a master again, after a request has failed.
+    pub async fn reconnect(&mut self) {
+        if let Some(connect) = self.nodes.gateway(&self.masters, soon()).await {
+            self.gateway = Gateway::new(connect);
+        }
+    }
+
+    /// Lists all applications and pods by id.
+    ///
+    /// # Errors
+    /// Marathon does not answer.
+    pub async fn list(&self) -> Result<Vec<RunSpec>> {
+        let mut all =
+            self.gateway.marathon.run_specs(soon()).await.context("could not list the applications")?;
+        all.sort_by(|one, other| one.id.cmp(&other.id));
+        Ok(all)
+    }
+
+    /// Finds an application or a pod by its id, with or without the first slash.
+    ///
+    /// # Errors
+    /// Marathon does not answer, or has none with this id.
+    pub async fn find(&self, id: &str) -> Result<RunSpec> {
+        let (all, id) = (self.list().await?, absolute(id));
+        Ok(all.iter().find(|one| one.id == id).cloned().ok_or_else(|| unknown(&id, &all))?)
+    }
+
+    /// Returns why an application or a pod lacks healthy instances, if it does.
+    ///
+    /// # Errors
+    /// Marathon does not answer.
+    pub async fn problem(&self, of: &RunSpec) -> Result<Option<ApplicationProblem>> {
+        let all =
+            read_problems(&self.gateway.marathon, soon()).await.context("could not read Marathon's queue")?;
+        Ok(all.into_iter().find(|problem| problem.id == of.id))
+    }
+
+    /// Finds a framework whose scheduler is not connected.
+    ///
+    /// # Errors
+    /// The leaders do not answer, there is no such framework, or it is Marathon.
+    pub async fn disconnected_framework(&self, id: &str) -> Result<FrameworkSummary> {
+        let answers =
+            tokio::try_join!(self.gateway.master.summary(soon()), self.gateway.marathon.info(soon()));
+        let (summary, marathon) = answers.context("could not list the frameworks")?;
+        let is_other = marathon.framework_id.is_some_and(|own| own != id);
+        let mut frameworks = summary.leading().unwrap_or_default().frameworks.into_iter();
+        Ok(frameworks.find(|one| one.id == id && one.connected == Some(false) && is_other).ok_or_else(|| {
+            UserError::new(format!("no disconnected framework has the id {}", one_line(id)), "`mesostack status` lists the disconnected frameworks; stop a scheduler before you remove its framework")
+        })?)
+    }
+
+    /// Ends a framework with all its tasks.
+    ///
+    /// # Errors
+    /// No master leads, or the leader refuses.
+    pub async fn end_framework(&self, framework: &FrameworkSummary) -> Result<()> {
+        let reply = self
+            .gateway
+            .master
+            .teardown(&framework.id, soon())
+            .await
+            .context("could not end the framework")?;
+        Ok(reply
+            .leading()
+            .ok_or_else(|| UserError::new("no Mesos master leads", "`mesostack status` shows why"))?)
+    }
+}
+
+impl std::fmt::Debug for Client {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Client").finish_non_exhaustive()
+    }
+}
+
+pub(super) fn absolute(id: &str) -> String {
+    format!("/{}", id.trim_matches('/'))
+}
+
+/// Returns the error for an id that none of these applications and pods has.
+pub(super) fn unknown(id: &str, all: &[RunSpec]) -> UserError {
+    let ids = all.iter().map(|one| one.id.as_str()).collect::<Vec<_>>();
+    let meant = most_similar(id, &ids).map(|meant| format!("did you mean {meant}? ")).unwrap_or_default();
+    UserError::new(
+        format!("Marathon has no application or pod {}", one_line(id)),
+        format!("{meant}`mesostack apps` lists them"),
+    )
+}

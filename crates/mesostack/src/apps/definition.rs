@@ -1,0 +1,302 @@
+//! Files with Marathon's definitions: their reading, and the checks that Marathon does not make.
+
+use std::{collections::BTreeSet, path::PathBuf};
+
+use mesos::{Constraint, DefinitionKind};
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::{
+    backup::{cleaned, is_id},
+    config::{most_similar, read_text},
+    node::one_line,
+    operations::UserError,
+};
+
+/// Largest definition in bytes. Marathon exits if ZooKeeper refuses a definition for its size.
+const MAX_SIZE: usize = 1_000_000;
+
+/// The fields of applications and of pods in Marathon 1.11. Marathon ignores all others.
+const APP_FIELDS: &str = "id acceptedResourceRoles args backoffFactor backoffSeconds check cmd constraints container cpus dependencies \
+    disk env executor executorResources fetch gpus healthChecks instances ipAddress killSelection labels maxLaunchDelaySeconds mem \
+    networks portDefinitions ports readinessChecks requirePorts residency resourceLimits role secrets storeUrls \
+    taskKillGracePeriodSeconds tty unreachableStrategy upgradeStrategy uris user";
+const POD_FIELDS: &str = "id containers environment executorResources labels legacySharedCgroups linuxInfo networks role scaling \
+    scheduling secrets user volumes";
+
+/// An application, a pod or a group, with an absolute id.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Definition {
+    pub kind: DefinitionKind,
+    pub id: String,
+    pub json: Value,
+}
+
+/// Reads files that each have a definition, or a list of definitions. `-` is standard input.
+///
+/// A group's pods follow the group as definitions of their own, since Marathon ignores them in a group.
+///
+/// # Errors
+/// A file cannot be read, has no definition, or has one that would stop Marathon. An id is there twice.
+pub fn read_definitions(paths: &[PathBuf]) -> Result<Vec<Definition>, UserError> {
+    let mut all = Vec::new();
+    for path in paths {
+        let name = path.display();
+        let text = read_text(if path.as_os_str() == "-" { "/dev/stdin".as_ref() } else { path.as_path() })
+            .map_err(|error| {
+                UserError::new(
+                    format!("cannot read {name}"),
+                    "name a file with a definition in Marathon's JSON",
+                )
+                .caused_by(error)
+            })?;
+        all.extend(
+            parse(&text).map_err(|(problem, help)| UserError::new(format!("{name}: {problem}"), help))?,
+        );
+    }
+    let mut ids = BTreeSet::new();
+    match all.iter().flat_map(Definition::members).find(|one| !ids.insert(one.id.clone())) {
+        Some(twice) => {
+            Err(UserError::new(format!("{} is defined twice", twice.id), "give each definition its own id"))
+        }
+        None => Ok(all),
+    }
+}
+
+/// A problem of a file, and what to do about it.
+type Problem = (String, &'static str);
+
+fn parse(text: &str) -> Result<Vec<Definition>, Problem> {
+    let mut json: Value = serde_json::from_str(text).map_err(|error| {
+        let help = match text.contains(['“', '”', '„']) {
+            true => "replace the typographic quotes by plain ones",
+            false => "JSON needs double quotes, and has no comments and no comma before a closing bracket",
+        };
+        (format!("this is not JSON: {error}"), help)
+    })?;
+    // Marathon's replies have the definitions below these keys.
+    if json.get("id").is_none()
+        && let Some(key) = ["app", "apps"].into_iter().find(|key| json.get(key).is_some())
+    {
+        json = json[key].take();
+    }
+    let mut found = Vec::new();
+    for one in if let Value::Array(list) = json { list } else { vec![json] } {
+        let mut pods = Vec::new();
+        let kind = match () {
+            () if one.get("containers").is_some() => DefinitionKind::Pod,
+            () if ["apps", "groups", "pods"].iter().any(|key| one.get(key).is_some()) => {
+                DefinitionKind::Group
+            }
+            () => DefinitionKind::App,
+        };
+        found.push(Definition::read(kind, one, "", &mut pods)?);
+        found.extend(pods);
+    }
+    if found.is_empty() {
+        Err(("the list has no definition".to_owned(), "add an application, a pod or a group"))
+    } else {
+        Ok(found)
+    }
+}
+
+impl Definition {
+    /// Checks a definition, and makes its ids absolute. Moves the pods of a group to `pods`.
+    fn read(kind: DefinitionKind, json: Value, parent: &str, pods: &mut Vec<Self>) -> Result<Self, Problem> {
+        let given = json["id"]
+            .as_str()
+            .ok_or(("a definition has no id".to_owned(), "add a field such as \"id\": \"/web\""))?;
+        let id = if given.starts_with('/') { given.to_owned() } else { format!("{parent}/{given}") };
+        let id = id.trim_end_matches('/').to_owned();
+        let is_root = kind == DefinitionKind::Group && given == "/";
+        if !is_root && (!is_id(&id) || id.split('/').any(|part| part.starts_with('.'))) {
+            let help =
+                "an id has lower-case letters, digits, hyphens and dots, and slashes between its groups";
+            return Err((format!("`{}` is no id", one_line(given)), help));
+        }
+        let mut json = cleaned(json);
+        let lists =
+            [("apps", DefinitionKind::App), ("groups", DefinitionKind::Group), ("pods", DefinitionKind::Pod)];
+        for (key, of_member) in lists.into_iter().filter(|_| kind == DefinitionKind::Group) {
+            let Some(Value::Array(list)) = json.as_object_mut().and_then(|fields| fields.get_mut(key)) else {
+                continue;
+            };
+            for member in std::mem::take(list) {
+                let member = Self::read(of_member, member, &id, pods)?;
+                if of_member == DefinitionKind::Pod { pods.push(member) } else { list.push(member.json) }
+            }
+        }
+        let id = if is_root { "/".to_owned() } else { id };
+        json["id"] = id.clone().into();
+        let definition = Self { kind, id, json };
+        definition.check().map(|()| definition)
+    }
+
+    /// Refuses what would stop Marathon for all applications.
+    pub(super) fn check(&self) -> Result<(), Problem> {
+        let lists = [&self.json["constraints"], &self.json["scheduling"]["placement"]["constraints"]];
+        let constraints = lists.into_iter().filter_map(Value::as_array).flatten();
+        if constraints.filter_map(|one| Constraint::deserialize(one).ok()).any(|one| one.stops_marathon()) {
+            let problem = format!(
+                "a constraint GROUP_BY of {} has no number, so Marathon would launch nothing any more",
+                self.id
+            );
+            return Err((problem, "write the number of groups, as in [\"hostname\", \"GROUP_BY\", \"3\"]"));
+        }
+        match self.json.to_string().len() {
+            0..=MAX_SIZE => Ok(()),
+            size => Err((
+                format!("{} has {size} bytes, and Marathon stores at most {MAX_SIZE}", self.id),
+                "let the task fetch large files, or deploy a group in parts",
+            )),
+        }
+    }
+
+    /// Lists the applications of a group and of its groups. An application or a pod lists itself.
+    pub fn members(&self) -> Vec<Self> {
+        if self.kind != DefinitionKind::Group {
+            return vec![self.clone()];
+        }
+        let apps = self.listed("apps", DefinitionKind::App).into_iter().flatten();
+        apps.chain(
+            self.listed("groups", DefinitionKind::Group)
+                .into_iter()
+                .flatten()
+                .flat_map(|group| group.members()),
+        )
+        .collect()
+    }
+
+    /// Returns true if Marathon removes an application or a pod when it gets this definition.
+    pub(super) fn removes(&self, kind: DefinitionKind, id: &str) -> bool {
+        let prefix = format!("{}/", self.id.trim_end_matches('/'));
+        let Some(rest) = id.strip_prefix(&prefix).filter(|_| self.kind == DefinitionKind::Group) else {
+            return false;
+        };
+        let find = |key: &str, id: &str| {
+            self.json[key].as_array().map(|list| list.iter().find(|one| one["id"] == id))
+        };
+        match rest.split_once('/') {
+            None => kind == DefinitionKind::App && find("apps", id) == Some(None),
+            Some((name, _)) => {
+                let inner = format!("{prefix}{name}");
+                find("groups", &inner).is_some_and(|group| {
+                    group.is_none_or(|json| {
+                        Self { kind: self.kind, id: inner.clone(), json: json.clone() }.removes(kind, id)
+                    })
+                })
+            }
+        }
+    }
+
+    fn listed(&self, key: &str, kind: DefinitionKind) -> Option<impl Iterator<Item = Self>> {
+        let list = self.json[key].as_array()?.iter();
+        Some(list.map(move |json| Self {
+            kind,
+            id: json["id"].as_str().unwrap_or_default().to_owned(),
+            json: json.clone(),
+        }))
+    }
+
+    /// Names the parts of an application or a pod that Marathon accepts, and that have no effect.
+    pub(super) fn remarks(&self) -> Vec<String> {
+        let known = if self.kind == DefinitionKind::Pod { POD_FIELDS } else { APP_FIELDS }
+            .split(' ')
+            .collect::<Vec<_>>();
+        let fields = self.json.as_object().into_iter().flat_map(|fields| fields.keys());
+        let unknown = fields.filter(|name| !known.contains(&name.as_str())).take(10).map(|name| {
+            let name = one_line(name);
+            let meant = most_similar(&name, &known).map(|meant| format!("; did you mean `{meant}`?"));
+            format!("Marathon ignores the field `{name}`{}", meant.unwrap_or_default())
+        });
+        let mut checks = self.json["healthChecks"].as_array().into_iter().flatten();
+        let lacks_port = checks.any(|check| {
+            check["protocol"] != "COMMAND" && check["portIndex"].is_null() && check["port"].is_null()
+        });
+        unknown
+            .chain(lacks_port.then(|| "a health check has no `portIndex`, so it may never run".to_owned()))
+            .collect()
+    }
+
+    /// Returns true if a label asks for a route.
+    pub(super) fn has_route_labels(&self) -> bool {
+        self.json["labels"]
+            .as_object()
+            .is_some_and(|labels| labels.keys().any(|name| name.to_uppercase().starts_with("HAPROXY_")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn one(json: &Value) -> Definition {
+        parse(&json.to_string()).unwrap().remove(0)
+    }
+
+    #[test]
+    fn a_group_gives_its_members_absolute_ids_and_its_pods_follow_it() {
+        let inner = json!({ "id": "back", "apps": [{ "id": "db", "version": "1" }], "pods": [{ "id": "cache", "containers": [] }] });
+        let all =
+            parse(&json!({ "id": "shop", "apps": [{ "id": "/shop/web" }], "groups": [inner] }).to_string())
+                .unwrap();
+        let members = all.iter().flat_map(Definition::members).collect::<Vec<_>>();
+        assert_eq!(
+            members.iter().map(|one| &*one.id).collect::<Vec<_>>(),
+            ["/shop/web", "/shop/back/db", "/shop/back/cache"]
+        );
+        assert_eq!((&members[1].json, all[1].kind), (&json!({ "id": "/shop/back/db" }), DefinitionKind::Pod));
+    }
+
+    #[test]
+    fn a_group_removes_only_what_one_of_its_lists_lacks() {
+        let group = one(&json!({ "id": "/shop", "apps": [{ "id": "web" }], "groups": [{ "id": "back" }] }));
+        let removed = ["/shop/web", "/shop/old", "/shop/back/db", "/shop/other/db", "/shopping/old"];
+        assert_eq!(
+            removed.map(|id| group.removes(DefinitionKind::App, id)),
+            [false, true, false, true, false]
+        );
+        assert_eq!(
+            ["/shop/pod", "/shop/other/pod"].map(|id| group.removes(DefinitionKind::Pod, id)),
+            [false, true]
+        );
+    }
+
+    #[test]
+    fn what_would_stop_marathon_or_is_no_definition_is_refused() {
+        let placement =
+            json!({ "placement": { "constraints": [{ "fieldName": "hostname", "operator": "GROUP_BY" }] } });
+        for (text, problem) in [
+            (json!({ "id": "a", "constraints": [["hostname", "GROUP_BY"]] }).to_string(), "has no number"),
+            (
+                json!({ "id": "g", "apps": [{ "id": "a", "constraints": [["rack", "group_by", "0"]] }] })
+                    .to_string(),
+                "/g/a has no number",
+            ),
+            (json!({ "id": "a", "containers": [], "scheduling": placement }).to_string(), "has no number"),
+            (json!({ "id": "a", "cmd": "x".repeat(MAX_SIZE) }).to_string(), "stores at most"),
+            (json!({ "id": "/a/../v2?force=true" }).to_string(), "is no id"),
+            (json!({ "id": "/" }).to_string(), "is no id"),
+            ("[1]".to_owned(), "has no id"),
+            ("[]".to_owned(), "no definition"),
+            ("{“id”: 1}".to_owned(), "line 1"),
+        ] {
+            assert!(parse(&text).unwrap_err().0.contains(problem), "{problem}");
+        }
+        assert_eq!(
+            one(&json!({ "app": { "id": "a", "constraints": [["hostname", "GROUP_BY", "3"]] } })).id,
+            "/a"
+        );
+    }
+
+    #[test]
+    fn a_misspelled_field_and_a_check_without_a_port_get_remarks() {
+        let remarks =
+            one(&json!({ "id": "a", "instance": 2, "healthChecks": [{ "protocol": "MESOS_HTTP" }] }))
+                .remarks();
+        assert_eq!(remarks[0], "Marathon ignores the field `instance`; did you mean `instances`?");
+        assert!(remarks[1].contains("portIndex"));
+    }
+}

@@ -1,0 +1,70 @@
+"""Runs a command with the namespaces, cgroups, folder, user and variables of a task of Mesos' own containerizer: TASK COMMAND…
+
+It runs as root. Only the command gets the task's variables, after this program has become the task's user.
+"""
+
+import ctypes
+import os
+import signal
+import sys
+import warnings  # noqa: F401 - os.execvpe imports it, and the container has no Python
+from contextlib import suppress
+from pathlib import Path
+
+
+def first_process(task: str) -> Path:
+    """Finds the task's oldest process. A program can overwrite its variables, so those of its parents count too."""
+    marked, found = set[str](), []
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            fields = (process / "stat").read_bytes().rpartition(b")")[2].decode().split()
+            variables = (process / "environ").read_bytes()
+            is_marked = task.encode() in variables and b"SUDO_COMMAND=" not in variables
+            is_mesos = "mesos-" in (process / "exe").readlink().name
+            found.append((int(fields[19]), int(process.name), fields[1], is_marked, is_mesos))
+    for _, number, parent, is_marked, is_mesos in sorted(found):
+        if is_marked or parent in marked:
+            marked.add(str(number))
+            if not is_mesos:
+                return Path("/proc", str(number))
+    sys.exit("the task has no process: it has not started yet, or has just ended")
+
+
+def main(task: str, *command: str) -> None:
+    process = first_process(task)
+    status = {line.split()[0]: line.split()[1:] for line in (process / "status").read_text().splitlines()}
+    pairs = (entry.partition(b"=") for entry in (process / "environ").read_bytes().split(b"\0"))
+    variables = {b"TERM": os.environb.get(b"TERM", b"dumb")} | {name: value for name, sign, value in pairs if name and sign}
+    for line in (process / "cgroup").read_text().splitlines():
+        _, controllers, path = line.split(":", 2)
+        with suppress(OSError):
+            Path(f"/sys/fs/cgroup/{controllers.removeprefix('name=')}{path}/cgroup.procs").write_text("0")
+    names = [
+        name for name in ("ipc", "uts", "net", "pid", "mnt") if not (process / "ns" / name).samefile(f"/proc/self/ns/{name}")
+    ]
+    root, folder, *namespaces = [
+        os.open(process / path, os.O_RDONLY) for path in ("root", "cwd", *(f"ns/{one}" for one in names))
+    ]
+    setns = ctypes.CDLL(None).setns
+    if any(setns(namespace, 0) for namespace in namespaces):
+        sys.exit("the task's namespaces cannot be entered")
+    os.fchdir(root)
+    os.chroot(".")
+    os.fchdir(folder)
+    os.setgroups(list(map(int, status["Groups:"])))
+    os.setgid(int(status["Gid:"][0]))
+    os.setuid(int(status["Uid:"][0]))
+    # Only a child process is in the task's namespace of process ids.
+    if child := os.fork():
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
+        code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+        os._exit(code if code >= 0 else 128 - code)
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+    try:
+        os.execvpe(command[0], list(command), variables)
+    except OSError as error:
+        print(f"{command[0]}: {error.strerror}", file=sys.stderr, flush=True)
+        os._exit(127)
+
+
+main(*sys.argv[1:])

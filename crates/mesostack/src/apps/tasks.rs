@@ -1,0 +1,118 @@
+//! The tasks of an application or a pod, as the agents know them. Marathon forgets a task when it ends.
+
+use std::net::Ipv4Addr;
+
+use futures::{StreamExt, stream};
+use mesos::{AgentTask, RegisteredAgent, RunSpec};
+use miette::Result;
+use tokio::time::{Duration, Instant};
+
+use super::{Client, client::soon};
+use crate::operations::{ErrorContext, UserError};
+
+/// Largest number of agents of which all are asked. In a larger cluster, only those that Marathon names are.
+const MAX_AGENTS: usize = 20;
+/// Time limit for the state of an agent.
+const AGENT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A task with its agent.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Task {
+    /// Short name: the start of the instance's id, a pod's container, and the number of the launch.
+    pub name: String,
+    /// Host name of the agent.
+    pub host: String,
+    pub(super) address: Ipv4Addr,
+    pub on_agent: AgentTask,
+}
+
+impl Client {
+    /// Lists the tasks that run and those that have ended, the latest change last. Returns the agents that do not answer too.
+    ///
+    /// # Errors
+    /// No master leads.
+    pub async fn tasks(&self, of: &RunSpec) -> Result<(Vec<Task>, Vec<String>)> {
+        let agents = self.gateway.master.agents(soon()).await.context("could not list the agents")?;
+        let mut agents = agents
+            .leading()
+            .ok_or_else(|| UserError::new("no Mesos master leads", "`mesostack status` shows why"))?;
+        if agents.len() > MAX_AGENTS {
+            let now = self
+                .gateway
+                .marathon
+                .run_spec(of.kind, &of.id, soon())
+                .await
+                .context("could not list the instances")?;
+            let now = now.as_ref().unwrap_or(of);
+            let failed_on = now.last_failure.as_ref().and_then(|failure| failure.host.as_ref());
+            agents.retain(|agent| {
+                Some(&agent.hostname) == failed_on || now.instances.iter().any(|one| one.agent_id == agent.id)
+            });
+        }
+        let ask = async |agent: RegisteredAgent| {
+            let Some(address) = agent.ip_address().filter(|_| agent.active || agent.deactivated) else {
+                return Err(agent.hostname);
+            };
+            let tasks = self
+                .gateway
+                .agent(address)
+                .tasks(Instant::now() + AGENT_TIMEOUT)
+                .await
+                .map_err(|_| agent.hostname.clone())?;
+            let own = |on_agent: AgentTask| {
+                Some(Task {
+                    name: short_name(&of.id, &on_agent.id)?,
+                    host: agent.hostname.clone(),
+                    address,
+                    on_agent,
+                })
+            };
+            Ok(tasks.into_iter().filter_map(own).collect::<Vec<_>>())
+        };
+        let (mut tasks, mut silent) = (Vec::new(), Vec::new());
+        for answer in stream::iter(agents).map(ask).buffer_unordered(MAX_AGENTS).collect::<Vec<_>>().await {
+            match answer {
+                Ok(found) => tasks.extend(found),
+                Err(host) => silent.push(host),
+            }
+        }
+        tasks.sort_by(|one, other| one.on_agent.changed_at.total_cmp(&other.on_agent.changed_at));
+        Ok((tasks, silent))
+    }
+}
+
+impl Task {
+    /// Returns true if a user's text is a part of the task's name or of its id.
+    pub fn is_called(&self, text: &str) -> bool {
+        self.name.contains(text) || self.on_agent.id.contains(text)
+    }
+}
+
+/// Shortens the id of a task, such as `shop_web.instance-9b25827b-….server.3`. Returns `None` for another application's task.
+fn short_name(application: &str, task: &str) -> Option<String> {
+    let rest =
+        task.strip_prefix(&application.trim_start_matches('/').replace('/', "_"))?.strip_prefix('.')?;
+    let rest = rest.strip_prefix("instance-").or(rest.strip_prefix("marathon-")).unwrap_or(rest);
+    let (instance, rest) = rest.split_at_checked(36)?;
+    let is_uuid = instance.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-');
+    let is_plain = rest.bytes().all(|byte| byte.is_ascii_graphic()) && !rest.contains(".instance-");
+    (is_uuid && is_plain).then(|| format!("{}{}", &instance[..8], rest.replace("._app", "")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_task_belongs_to_exactly_one_application() {
+        let name = |application, start, end| {
+            short_name(application, &format!("{start}d44be01f-fa86-11f1-98a3-75729e1f4489{end}"))
+        };
+        assert_eq!(name("/shop/web", "shop_web.instance-", "._app.3").unwrap(), "d44be01f.3");
+        assert_eq!(name("/pod", "pod.instance-", ".server.1").unwrap(), "d44be01f.server.1");
+        assert_eq!(name("/web", "web.", "").unwrap(), "d44be01f");
+        for other in ["web.v2.instance-", "web-2.instance-", "shop_web.instance-"] {
+            assert_eq!(name("/web", other, "._app.1"), None, "{other}");
+        }
+    }
+}

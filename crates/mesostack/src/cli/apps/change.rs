@@ -1,0 +1,199 @@
+//! The subcommands of `mesostack apps` that change something: overview, question, and the wait for the deployment.
+
+use std::{fmt::Write, time::Duration};
+
+use mesostack::{
+    apps::{Change, Client, LogReader, Planned, Progress, Stream, Verdict},
+    counted,
+    node::ApplicationProblem,
+};
+use serde_json::json;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::{Opened, TIMEOUT, list, logs::printable};
+use crate::cli::{
+    arguments::ChangeOptions,
+    exit::Exit,
+    report::{Interrupted, UserError},
+    run::Run,
+};
+
+/// Time limit for a deployment. Marathon's default grace period of a health check is five minutes.
+const DEPLOYMENT_TIMEOUT: Duration = Duration::from_secs(600);
+/// Shortest pause between two observations.
+const INTERVAL: Duration = Duration::from_millis(700);
+/// Number of lines of a failed task's stderr that are shown.
+const STDERR_LINES: usize = 10;
+
+pub(super) async fn carry_out(
+    run: &Run,
+    opened: &mut Opened,
+    planned: &Planned,
+    options: ChangeOptions,
+    destroy_volumes: bool,
+) -> miette::Result<Exit> {
+    let changes = &planned.changes;
+    run.print_event("changes", planned, || overview(changes))?;
+    if run.is_dry_run {
+        return Ok(Exit::of_preview(changes.iter().any(Change::has_effect)));
+    }
+    if let Some(change) = changes.iter().find(|change| change.destroys_volumes && !destroy_volumes) {
+        let message = format!("the removal of {} would destroy its persistent volumes", change.id);
+        return Err(UserError::new(
+            message,
+            "add --destroy-volumes, or keep the volumes with `mesostack apps scale ID 0`",
+        )
+        .into());
+    }
+    let removals = changes.iter().filter(|change| change.is_removal()).count();
+    if removals > 0
+        && !options
+            .confirmation
+            .confirm(
+                run,
+                &format!(
+                    "Remove {} of cluster {}?",
+                    counted(removals, "definition"),
+                    opened.cluster.desired.cluster()
+                ),
+            )
+            .await?
+    {
+        return Ok(run.unconfirmed());
+    }
+    run.run_to_completion(opened.client.send(planned, options.force)).await??;
+    let followed = run.stop.run_until_cancelled(follow(run, &mut opened.client, changes)).await;
+    let advice = "Marathon continues the deployment; `mesostack apps` shows the healthy instances";
+    if let Err(problem) = followed.ok_or_else(|| Interrupted::with_advice(advice))?? {
+        return report_failure(run, &opened.client, problem).await;
+    }
+    let mut applications = list::read(run, opened).await?;
+    applications.retain(|one| changes.iter().any(|change| change.id == one.id));
+    let removed =
+        changes.iter().filter(|change| change.is_removal()).map(|change| &*change.id).collect::<Vec<_>>();
+    run.print_result(&json!({ "healthy": true, "applications": applications, "removed": removed }), || {
+        let table = if applications.is_empty() { String::new() } else { list::text(&applications) };
+        removed.iter().map(|id| format!("removed {id}\n")).collect::<String>() + &table
+    })?;
+    Ok(Exit::Done)
+}
+
+fn overview(changes: &[Change]) -> String {
+    let mut text = String::new();
+    for Change { id, kind, action, differences, remarks, destroys_volumes } in changes {
+        let (sign, rest) = match *action {
+            "create" => ('+', ""),
+            "remove" => ('-', if *destroys_volumes { ", with its persistent volumes" } else { "" }),
+            "restart" => ('~', ": new tasks replace all tasks"),
+            "none" => ('=', ": no changes"),
+            _ => ('~', ""),
+        };
+        let _ = writeln!(text, "{sign} {kind} {id}{rest}");
+        text.extend(differences.iter().map(|difference| format!("    {difference}\n")));
+        text.extend(remarks.iter().map(|remark| format!("  ! {remark}\n")));
+    }
+    text
+}
+
+/// Waits for the deployments. The inner error has the problem that ended the wait; at the deadline there may be none.
+async fn follow(
+    run: &Run,
+    client: &mut Client,
+    changes: &[Change],
+) -> miette::Result<Result<(), Option<ApplicationProblem>>> {
+    let (deadline, mut progress, mut shown) =
+        (run.deadline(DEPLOYMENT_TIMEOUT), Progress::default(), Vec::new());
+    let waited = timeout_at(deadline, async {
+        loop {
+            let began = Instant::now();
+            match progress.observe(client, changes).await {
+                Ok(Verdict::Done) => return Ok(Ok(())),
+                Ok(Verdict::Failed(problem)) => return Ok(Err(Some(problem))),
+                Ok(Verdict::Waiting(lines)) => {
+                    for line in lines.iter().filter(|line| !shown.contains(*line)) {
+                        run.print_event("deploying", &json!({ "message": line }), || line.clone())?;
+                    }
+                    shown = lines;
+                }
+                Err(_) => client.reconnect().await,
+            }
+            // The lists of a Marathon with many applications have megabytes.
+            sleep(began.elapsed().clamp(INTERVAL, 10 * INTERVAL)).await;
+        }
+    });
+    let waited = waited.await;
+    waited.unwrap_or_else(|_| Ok(Err(progress.last_problem)))
+}
+
+/// Prints why an application is not healthy, with the end of the stderr of its last task.
+async fn report_failure(
+    run: &Run,
+    client: &Client,
+    problem: Option<ApplicationProblem>,
+) -> miette::Result<Exit> {
+    let mut text =
+        "the deployment has not ended in time, and Marathon continues it; --deadline 30m waits longer"
+            .to_owned();
+    let mut stderr = Vec::new();
+    if let Some(problem) = &problem {
+        let last_lines = async {
+            let (tasks, _) = client.tasks(&client.find(&problem.id).await.ok()?).await.ok()?;
+            let failed =
+                tasks.iter().rfind(|task| !task.on_agent.is_active && problem.cause.has_ended_task());
+            let task = failed.or(tasks.last().filter(|_| problem.cause.has_task()))?;
+            let (lines, _) =
+                LogReader::new(task.clone(), Stream::Stderr, Some(200)).read(client, true).await.ok()?;
+            Some((task.name.clone(), lines))
+        };
+        text = format!("! {problem}\n");
+        if let Ok(Some((task, lines))) =
+            run.until_interrupted(timeout_at(Instant::now() + TIMEOUT, last_lines)).await?
+        {
+            stderr = lines.into_iter().filter(|line| !line.is_from_mesos()).map(|line| line.text).collect();
+            stderr.drain(..stderr.len().saturating_sub(STDERR_LINES));
+            let _ = writeln!(
+                text,
+                "  stderr of task {task}{}",
+                if stderr.is_empty() { " is empty" } else { " ends with:" }
+            );
+            text.extend(stderr.iter().map(|line| format!("    {}\n", printable(line))));
+        }
+        let (id, next) =
+            (&problem.id, problem.cause.next_step().replace(" ID`", &format!(" {}`", problem.id)));
+        let _ = write!(
+            text,
+            "  next: {next}\nMarathon keeps trying. Deploy a corrected definition with --force, or run `mesostack apps rollback {id} --force`"
+        );
+    }
+    run.print_result(&json!({ "healthy": false, "problem": problem, "stderr": stderr }), || text)?;
+    Ok(Exit::Unhealthy)
+}
+
+/// Ends frameworks whose schedulers are not connected.
+pub(super) async fn end_frameworks(
+    run: &Run,
+    client: &Client,
+    ids: &[String],
+    options: ChangeOptions,
+) -> miette::Result<Exit> {
+    let mut frameworks = Vec::new();
+    for id in ids {
+        frameworks.push(run.within(TIMEOUT, client.disconnected_framework(id)).await?);
+    }
+    let changes =
+        ids.iter().map(|id| json!({ "id": id, "kind": "framework", "action": "remove" })).collect::<Vec<_>>();
+    run.print_event("changes", &json!({ "changes": changes }), || {
+        frameworks
+            .iter()
+            .map(|one| format!("- framework {} ({}), with its tasks\n", printable(&one.name), one.id))
+            .collect()
+    })?;
+    if !options.confirmation.confirm(run, &format!("End {}?", counted(ids.len(), "framework"))).await? {
+        return Ok(run.unconfirmed());
+    }
+    for framework in &frameworks {
+        run.run_to_completion(client.end_framework(framework)).await??;
+    }
+    run.print_result(&json!({ "removed": ids }), || format!("removed {}", ids.join(", ")))?;
+    Ok(Exit::Done)
+}

@@ -1,0 +1,164 @@
+//! `mesostack apps logs`: the output of an application's or a pod's tasks.
+
+use std::{
+    collections::BTreeSet,
+    io::{IsTerminal, Write},
+    time::Duration,
+};
+
+use futures::{StreamExt, stream};
+use mesos::RunSpec;
+use mesostack::apps::{Client, Line, LogReader, Stream, Task};
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::{no_task, tasks};
+use crate::cli::{arguments::TaskLogs, exit::Exit, report::ErrorContext, run::Run};
+
+/// Pause between two readings of the files, and the time between two searches for new tasks.
+const INTERVAL: Duration = Duration::from_millis(500);
+const TASKS_INTERVAL: Duration = Duration::from_secs(2);
+/// Largest number of files that are read at the same time.
+const MAX_READERS: usize = 8;
+
+pub(super) async fn logs(
+    run: &Run,
+    client: &mut Client,
+    of: &RunSpec,
+    arguments: &TaskLogs,
+) -> miette::Result<Exit> {
+    let name = arguments.task.as_deref();
+    let all = tasks(run, client, of, name).await?;
+    let mut chosen =
+        all.iter().filter(|task| task.on_agent.is_active && !arguments.ended).collect::<Vec<_>>();
+    if chosen.is_empty()
+        && let Some(last) = all.iter().rfind(|task| !task.on_agent.is_active)
+    {
+        run.print_note(&format!("task {} has ended with {}", last.name, last.on_agent.state));
+        chosen.push(last);
+    }
+    if chosen.is_empty() && !arguments.follow {
+        return Err(no_task(of, if arguments.ended { "ended task" } else { "task" }, name).into());
+    }
+    let mut readers = chosen
+        .into_iter()
+        .flat_map(|task| readers_of(task, arguments, Some(arguments.lines)))
+        .collect::<Vec<_>>();
+    if arguments.follow {
+        let known = all.into_iter().map(|task| task.on_agent.id).collect();
+        let end = run.options.deadline.unwrap_or(Duration::MAX);
+        let _ = run
+            .stop
+            .run_until_cancelled(tokio::time::timeout(
+                end,
+                follow(run, client, (of, arguments), readers, known),
+            ))
+            .await;
+        return Ok(Exit::Done);
+    }
+    for reader in &mut readers {
+        let failed =
+            format!("could not read the output of task {} on {}", reader.task.name, reader.task.host);
+        let (lines, _) =
+            run.within(super::TIMEOUT, async { reader.read(client, true).await.context(failed) }).await?;
+        if !print(run, &lines) {
+            break;
+        }
+    }
+    Ok(Exit::Done)
+}
+
+fn readers_of(task: &Task, arguments: &TaskLogs, last: Option<usize>) -> Vec<LogReader> {
+    let streams = [(Stream::Stdout, !arguments.stderr), (Stream::Stderr, !arguments.stdout)];
+    streams
+        .into_iter()
+        .filter(|(_, is_wanted)| *is_wanted)
+        .map(|(stream, _)| LogReader::new(task.clone(), stream, last))
+        .collect()
+}
+
+/// Prints new lines until standard output is closed. `known` has the ids of the tasks that are not new.
+async fn follow(
+    run: &Run,
+    client: &mut Client,
+    (of, arguments): (&RunSpec, &TaskLogs),
+    mut readers: Vec<LogReader>,
+    mut known: BTreeSet<String>,
+) {
+    let mut search_at = Instant::now() + TASKS_INTERVAL;
+    loop {
+        if Instant::now() >= search_at {
+            match client.tasks(of).await {
+                Ok((tasks, silent)) => {
+                    for reader in readers.iter_mut().filter(|reader| !silent.contains(&reader.task.host)) {
+                        let id = &reader.task.on_agent.id;
+                        reader.task.on_agent.is_active =
+                            tasks.iter().any(|task| task.on_agent.id == *id && task.on_agent.is_active);
+                    }
+                    for task in tasks
+                        .iter()
+                        .filter(|task| arguments.task.as_ref().is_none_or(|name| task.is_called(name)))
+                    {
+                        if known.insert(task.on_agent.id.clone()) {
+                            run.print_note(&format!("task {} has started on {}", task.name, task.host));
+                            readers.extend(readers_of(task, arguments, None));
+                        }
+                    }
+                }
+                Err(_) => client.reconnect().await,
+            }
+            search_at = Instant::now() + TASKS_INTERVAL;
+        }
+        let (shared, mut has_more) = (&*client, false);
+        let read = async |mut reader: LogReader| {
+            let has_ended = !reader.task.on_agent.is_active;
+            // An agent that does not answer is asked again, until its task has ended for Mesos.
+            let (lines, more) = reader.read(shared, has_ended).await.unwrap_or_default();
+            (lines, more, (more || !has_ended).then_some(reader))
+        };
+        let answers = stream::iter(std::mem::take(&mut readers))
+            .map(read)
+            .buffered(MAX_READERS)
+            .collect::<Vec<_>>()
+            .await;
+        for (lines, more, reader) in answers {
+            if !print(run, &lines) {
+                return;
+            }
+            has_more |= more;
+            readers.extend(reader);
+        }
+        if !has_more {
+            sleep(INTERVAL).await;
+        }
+    }
+}
+
+/// Prints lines, each after the names of its task and its output. Returns false if standard output is closed.
+fn print(run: &Run, lines: &[Line]) -> bool {
+    let mut out = std::io::stdout().lock();
+    let is_terminal = out.is_terminal();
+    lines.iter().all(|line| {
+        let written = match (run.options.json, is_terminal) {
+            (true, _) => writeln!(out, "{}", json!(line)),
+            (false, true) => {
+                writeln!(out, "{} {} | {}", line.task, line.stream.name(), printable(&line.text))
+            }
+            (false, false) => writeln!(out, "{} {} | {}", line.task, line.stream.name(), line.text),
+        };
+        written.is_ok()
+    })
+}
+
+/// Removes the characters with which a task could steer the user's terminal.
+pub(super) fn printable(text: &str) -> String {
+    console::strip_ansi_codes(text).chars().filter(|c| *c == '\t' || !c.is_control()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_task_cannot_steer_the_terminal() {
+        assert_eq!(super::printable("\u{1b}[31mred\u{1b}[0m\ta\u{7}\r"), "red\ta");
+    }
+}

@@ -1,0 +1,131 @@
+//! `mesostack apps` and its subcommands.
+
+mod change;
+mod list;
+mod logs;
+mod show;
+
+use std::{io::IsTerminal, time::Duration};
+
+use mesos::RunSpec;
+use mesostack::{
+    apps::{Client, Task, exec_command, read_definitions},
+    node::NodeEndpoint,
+};
+
+use super::{arguments::Apps, cluster::Cluster, exit::Exit, report::UserError, run::Run, ssh};
+
+/// Time limit for the cloud and the masters together.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A cluster whose Marathon answers.
+struct Opened {
+    cluster: Cluster,
+    masters: Vec<NodeEndpoint>,
+    client: Client,
+}
+
+pub(super) async fn apps(run: &Run, command: Option<Apps>) -> miette::Result<Exit> {
+    let definitions = match &command {
+        Some(Apps::Deploy { files, .. }) => read_definitions(files)?,
+        _ => Vec::new(),
+    };
+    let mut opened = run.within(TIMEOUT, open(run)).await?;
+    let client = &opened.client;
+    let find = async |id: &str| run.within(TIMEOUT, client.find(id)).await;
+    let (planned, options, destroy_volumes) = match command.unwrap_or(Apps::List) {
+        Apps::List => return list::list(run, &opened).await,
+        Apps::Show { id, definition } => {
+            return show::show(run, &opened, &find(&id).await?, definition).await;
+        }
+        Apps::Logs(arguments) => {
+            let of = find(&arguments.id).await?;
+            return logs::logs(run, &mut opened.client, &of, &arguments).await;
+        }
+        Apps::Exec { id, task, command } => {
+            return exec(run, client, &find(&id).await?, task.as_deref(), command).await;
+        }
+        Apps::Remove { ids, framework: true, options, .. } => {
+            return change::end_frameworks(run, client, &ids, options).await;
+        }
+        Apps::Remove { ids, destroy_volumes, options, .. } => {
+            (run.within(TIMEOUT, client.plan_removal(&ids)).await?, options, destroy_volumes)
+        }
+        Apps::Deploy { destroy_volumes, options, .. } => {
+            let planned = client.plan_deployment(definitions, opened.cluster.spec().ingress.is_some());
+            (run.within(TIMEOUT, planned).await?, options, destroy_volumes)
+        }
+        Apps::Scale { id, instances, options } => {
+            (client.plan_scale(&find(&id).await?, instances), options, false)
+        }
+        Apps::Restart { id, options } => {
+            (run.within(TIMEOUT, client.plan_restart(&find(&id).await?)).await?, options, false)
+        }
+        Apps::Rollback { id, to, options } => (
+            run.within(TIMEOUT, client.plan_rollback(&find(&id).await?, to.as_deref())).await?,
+            options,
+            false,
+        ),
+    };
+    change::carry_out(run, &mut opened, &planned, options, destroy_volumes).await
+}
+
+async fn open(run: &Run) -> miette::Result<Opened> {
+    let (cluster, observed) = Cluster::open_existing(run).await?;
+    let masters = cluster.inventory(&observed).masters()?;
+    let client = Client::connect(cluster.nodes()?, masters.clone()).await?;
+    Ok(Opened { cluster, masters, client })
+}
+
+/// Lists the tasks of an application or a pod, or those with this text in their names. Names the agents that do not answer.
+async fn tasks(run: &Run, client: &Client, of: &RunSpec, name: Option<&str>) -> miette::Result<Vec<Task>> {
+    let (mut tasks, silent) = run.within(TIMEOUT, client.tasks(of)).await?;
+    if !silent.is_empty() {
+        run.print_note(&format!(
+            "these agents do not answer, so their tasks are missing: {}",
+            silent.join(", ")
+        ));
+    }
+    tasks.retain(|task| name.is_none_or(|name| task.is_called(name)));
+    Ok(tasks)
+}
+
+/// Returns the error for an application or a pod without a task of this kind.
+fn no_task(of: &RunSpec, kind: &str, name: Option<&str>) -> UserError {
+    let named = name.map(|name| format!(" with `{name}` in its name")).unwrap_or_default();
+    let help = format!("`mesostack apps show {}` lists its tasks, and says why they do not start", of.id);
+    UserError::new(format!("{} has no {kind}{named}", of.id), help)
+}
+
+async fn exec(
+    run: &Run,
+    client: &Client,
+    of: &RunSpec,
+    name: Option<&str>,
+    command: Vec<String>,
+) -> miette::Result<Exit> {
+    if command.is_empty() && run.options.json {
+        return Err(UserError::new("a shell has no JSON", "add a command, or leave out --json").into());
+    }
+    let mut running = tasks(run, client, of, name).await?;
+    running.retain(|task| task.on_agent.state == "TASK_RUNNING");
+    let task = running.first().ok_or_else(|| no_task(of, "running task", name))?;
+    if running.len() > 1 {
+        run.print_note(&format!("in task {} on {}; --task chooses another one", task.name, task.host));
+    }
+    let has_terminal = !run.options.json && std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
+    let command =
+        exec_command(task, &if command.is_empty() { vec!["sh".to_owned()] } else { command }, has_terminal);
+    match run.options.json {
+        true => ssh::run_for_json(run, task.host.clone(), &command).await,
+        false => {
+            ssh::attach_to(
+                run,
+                (&task.host, ssh::connect(run, &task.host).await?),
+                Some(&command),
+                has_terminal,
+            )
+            .await
+        }
+    }
+}

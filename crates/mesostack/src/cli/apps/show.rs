@@ -1,0 +1,69 @@
+//! `mesostack apps show`: the state, the tasks and the versions of an application or a pod.
+
+use std::fmt::Write;
+
+use mesos::RunSpec;
+use mesostack::apps::{Task, Version};
+use serde_json::json;
+
+use super::{Opened, TIMEOUT, list, tasks};
+use crate::cli::{
+    exit::Exit,
+    run::Run,
+    table::{first_few, table},
+};
+
+/// Largest number of ended tasks, and of versions, in the text.
+const MAX_EARLIER: usize = 5;
+
+pub(super) async fn show(
+    run: &Run,
+    opened: &Opened,
+    of: &RunSpec,
+    only_definition: bool,
+) -> miette::Result<Exit> {
+    let client = &opened.client;
+    let definition = run.within(TIMEOUT, client.definition(of)).await?;
+    if only_definition {
+        run.print_answer(&definition, || format!("{definition:#}"))?;
+        return Ok(Exit::Done);
+    }
+    let (mut listed, tasks, versions, problem) = tokio::try_join!(
+        list::read(run, opened),
+        tasks(run, client, of, None),
+        run.within(TIMEOUT, client.versions(of)),
+        run.within(TIMEOUT, client.problem(of)),
+    )?;
+    listed.retain(|one| one.id == of.id);
+    let known = tasks.iter().map(|Task { name, host, on_agent, .. }| json!({ "name": name, "id": on_agent.id, "host": host, "state": on_agent.state }));
+    let answer = json!({
+        "application": listed.first(), "problem": problem, "tasks": known.collect::<Vec<_>>(), "versions": versions, "definition": definition,
+    });
+    run.print_answer(&answer, || {
+        let mut text = list::text(&listed);
+        if let Some(problem) = &problem {
+            let _ = write!(text, "\n! {problem}\n  next: {}", problem.cause.next_step());
+        }
+        format!("{text}\n\n{}\n\n{}", tasks_text(&tasks), versions_text(&versions))
+    })?;
+    Ok(Exit::Done)
+}
+
+/// Formats the tasks that run, and then those that have ended last.
+fn tasks_text(tasks: &[Task]) -> String {
+    let ended = tasks.iter().rev().filter(|task| !task.on_agent.is_active).take(MAX_EARLIER);
+    let rows = tasks.iter().filter(|task| task.on_agent.is_active).chain(ended).map(|task| {
+        [task.name.clone(), task.host.clone(), task.on_agent.state.trim_start_matches("TASK_").to_lowercase()]
+    });
+    table(["TASK", "AGENT", "STATE"], &rows.collect::<Vec<_>>())
+}
+
+/// Formats the newest version of each definition.
+fn versions_text(versions: &[Version]) -> String {
+    let newest = versions.chunk_by(|one, other| one.differences == other.differences).map(|same| &same[0]);
+    let rows = newest.take(MAX_EARLIER).map(|Version { version, differences, .. }| {
+        let fields = differences.iter().map(|one| super::logs::printable(&one.field)).collect::<Vec<_>>();
+        [version.clone(), if fields.is_empty() { "nothing".to_owned() } else { first_few(&fields, 4) }]
+    });
+    table(["VERSION", "DIFFERS FROM THE PRESENT DEFINITION IN"], &rows.collect::<Vec<_>>())
+}

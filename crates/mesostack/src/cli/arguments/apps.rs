@@ -1,0 +1,142 @@
+//! Subcommands of `mesostack apps`.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+
+use super::Confirmation;
+
+/// `mesostack apps …`
+#[derive(Debug, Subcommand)]
+pub(crate) enum Apps {
+    /// List the applications and pods; the same as `mesostack apps`
+    #[command(hide = true)]
+    List,
+    /// Create or change applications, pods and groups; exits with 3 if they do not become healthy
+    ///
+    /// Shows what changes, follows the deployment, and prints the addresses. A file has a definition in Marathon's JSON, or a
+    /// list of definitions. It asks for confirmation only if a group's definition removes applications.
+    Deploy {
+        /// Files with definitions; - is standard input
+        #[arg(required = true, value_name = "FILE")]
+        files: Vec<PathBuf>,
+        /// Allow a group's definition to remove applications with persistent volumes
+        #[arg(long)]
+        destroy_volumes: bool,
+        #[command(flatten)]
+        options: ChangeOptions,
+    },
+    /// Show the instances, addresses and versions of an application or a pod
+    Show {
+        /// The id, such as web or /shop/web
+        id: String,
+        /// Print only the definition, as `deploy` takes it
+        #[arg(long)]
+        definition: bool,
+    },
+    /// Print stdout and stderr of the tasks
+    ///
+    /// If no task runs, it prints those of the task that has ended last.
+    Logs(TaskLogs),
+    /// Run a command or a shell in the container of a task
+    Exec {
+        /// The id, such as web or /shop/web
+        id: String,
+        /// A part of the task's name, or the name of a pod's container [default: the first task that runs]
+        #[arg(long, value_name = "NAME")]
+        task: Option<String>,
+        /// The program and its arguments [default: sh]
+        #[arg(trailing_var_arg = true, value_name = "COMMAND")]
+        command: Vec<String>,
+    },
+    /// Change the number of instances
+    Scale {
+        /// The id, such as web or /shop/web
+        id: String,
+        /// The number of instances
+        #[arg(value_parser = clap::value_parser!(u32).range(..=100_000))]
+        instances: u32,
+        #[command(flatten)]
+        options: ChangeOptions,
+    },
+    /// Replace all tasks by new ones, a few at a time
+    Restart {
+        /// The id, such as web or /shop/web
+        id: String,
+        #[command(flatten)]
+        options: ChangeOptions,
+    },
+    /// Return to the previous definition; the number of instances stays
+    Rollback {
+        /// The id, such as web or /shop/web
+        id: String,
+        /// Return to this version, which `show` lists
+        #[arg(long, value_name = "VERSION")]
+        to: Option<String>,
+        #[command(flatten)]
+        options: ChangeOptions,
+    },
+    /// Remove applications, pods or groups, with their tasks
+    Remove {
+        /// The ids, such as web or /shop
+        #[arg(required = true, value_name = "ID")]
+        ids: Vec<String>,
+        /// Allow the removal of persistent volumes
+        #[arg(long)]
+        destroy_volumes: bool,
+        /// Take the ids as those of disconnected frameworks, which `mesostack status` lists
+        #[arg(long, conflicts_with_all = ["destroy_volumes", "force"])]
+        framework: bool,
+        #[command(flatten)]
+        options: ChangeOptions,
+    },
+}
+
+/// Options of the subcommands that change something.
+#[derive(Args, Clone, Copy, Debug)]
+pub(crate) struct ChangeOptions {
+    /// Cancel a deployment that locks the application
+    #[arg(long)]
+    pub(crate) force: bool,
+    #[command(flatten)]
+    pub(crate) confirmation: Confirmation,
+}
+
+/// `mesostack apps logs`
+#[derive(Args, Debug)]
+pub(crate) struct TaskLogs {
+    /// The id, such as web or /shop/web
+    pub(crate) id: String,
+    /// Keep printing new lines, also those of new tasks
+    #[arg(long)]
+    pub(crate) follow: bool,
+    /// Print this many last lines of each output
+    #[arg(long, short = 'n', value_name = "NUMBER", default_value_t = 100)]
+    pub(crate) lines: usize,
+    /// Only the tasks with this text in their names, also if they have ended
+    #[arg(long, value_name = "NAME")]
+    pub(crate) task: Option<String>,
+    /// Print the output of the task that has ended last
+    #[arg(long, visible_alias = "previous", conflicts_with = "follow")]
+    pub(crate) ended: bool,
+    /// Only stdout
+    #[arg(long, conflicts_with = "stderr")]
+    pub(crate) stdout: bool,
+    /// Only stderr
+    #[arg(long)]
+    pub(crate) stderr: bool,
+}
+
+impl Apps {
+    /// Returns the options of a subcommand that changes something.
+    pub(crate) fn change_options(&self) -> Option<ChangeOptions> {
+        match self {
+            Self::Deploy { options, .. }
+            | Self::Scale { options, .. }
+            | Self::Restart { options, .. }
+            | Self::Rollback { options, .. }
+            | Self::Remove { options, .. } => Some(*options),
+            Self::List | Self::Show { .. } | Self::Logs(_) | Self::Exec { .. } => None,
+        }
+    }
+}

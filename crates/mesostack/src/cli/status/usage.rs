@@ -1,0 +1,66 @@
+//! The lines of `mesostack status` about the agents' resources and disconnected frameworks.
+
+use std::fmt::Write;
+
+use mesostack::node::{AgentUse, ResourceUse, Usage};
+
+/// Largest number of frameworks in the text.
+const MAX_FRAMEWORKS: usize = 10;
+
+/// Formats a line for each resource: the sum of all agents, and the most that one task can still get.
+pub(super) fn resources_text(Usage { resources: agents, .. }: &Usage) -> String {
+    let line = |name: &str, of: fn(&AgentUse) -> ResourceUse, divisor: f64, unit: &str| {
+        let (used, total) =
+            agents.iter().map(of).fold((0.0, 0.0), |(used, total), one| (used + one.used, total + one.total));
+        let free = agents.iter().map(of).map(|one| one.total - one.used).fold(0.0, f64::max);
+        let percent = 100.0 * used / f64::max(total, f64::EPSILON);
+        let [used, total, free] = [used, total, free].map(|amount| (amount / divisor * 10.0).round() / 10.0);
+        format!(
+            "{name:10} {used} of {total}{unit} in use ({percent:.0}%); at most {free}{unit} free on one agent\n"
+        )
+    };
+    match agents.is_empty() {
+        true => String::new(),
+        false => {
+            line("processors", |one| one.cpus, 1.0, "")
+                + &line("memory", |one| one.mem, 1024.0, " GiB")
+                + &line("disk", |one| one.disk, 1024.0, " GiB")
+        }
+    }
+}
+
+/// Lists the first disconnected frameworks, and says how to remove them.
+pub(super) fn frameworks_text(Usage { disconnected_frameworks: frameworks, .. }: &Usage) -> String {
+    let mut text = String::new();
+    for framework in frameworks.iter().take(MAX_FRAMEWORKS) {
+        let _ = writeln!(
+            text,
+            "! framework {} ({}) is not connected, and its tasks keep their resources",
+            framework.name, framework.id
+        );
+    }
+    if !frameworks.is_empty() {
+        text += "  next: start its scheduler again, or end the framework with its tasks: `mesostack apps remove --framework ID`\n";
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_resource_has_the_sum_and_the_largest_free_amount() {
+        let agent = |used| {
+            let mem = ResourceUse { used, total: 2048.0 };
+            AgentUse { host: String::new(), cpus: ResourceUse::default(), mem, disk: ResourceUse::default() }
+        };
+        let text =
+            resources_text(&Usage { resources: vec![agent(512.0), agent(1536.0)], ..Usage::default() });
+        assert!(
+            text.contains("memory     2 of 4 GiB in use (50%); at most 1.5 GiB free on one agent\n"),
+            "{text}"
+        );
+        assert!(text.starts_with("processors 0 of 0 in use (0%)"), "{text}");
+    }
+}

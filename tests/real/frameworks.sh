@@ -1,0 +1,70 @@
+# Spark and pymesos inside the cluster, each through a change of the leading master.
+# shellcheck shell=bash disable=SC2154 # the other files set the variables
+
+# PyPI's pyspark has the folders of Spark's own archive. The C part of http-parser does not build with Python 3.11, and its Python part suffices.
+fetch_frameworks() {
+    [ ! -e spark.tgz ] || return 0
+    python3 -m venv pip && pip/bin/pip install --quiet --no-deps --no-compile --target fetched 'pyspark>=3.5,<4' &&
+        pip/bin/pip install --quiet --no-deps --no-compile --target scheduler pymesos==0.3.15 addict six &&
+        pip/bin/pip download --quiet --no-deps http-parser==0.9.0 &&
+        tar -xzf http-parser-0.9.0.tar.gz -C scheduler --strip-components 1 http-parser-0.9.0/http_parser &&
+        tar -C fetched -cf - pyspark | gzip -1 >spark.tgz
+}
+
+# guide_block NUMBER: prints a block of commands of the guide.
+guide_block() { awk -v wanted="$1" '/^```/ { inside = /sh real/ && ++seen == wanted; next } inside' "$here/../../docs/guides/frameworks.md"; }
+run_block() { PATH=$(dirname "$program"):$PATH bash -eu -c "$1" </dev/null; }
+
+leading_master() { mesostack status --json | jq -r .leading_master; }
+change_leader() { mesostack ssh "$(leading_master)" -- sudo systemctl restart mesos-master </dev/null; }
+
+# The guide's job waits for a file before it computes, and the file appears when Spark has registered with the next leader.
+spark_outlasts_leader() {
+    mesostack ssh agent-1 -- "rm -f go; sed '/^    partitions = /i\\    while not __import__(\"os\").path.exists(\"go\"): __import__(\"time\").sleep(1)' \
+        /opt/spark/examples/src/main/python/pi.py >late.py" </dev/null
+    run_block "$(guide_block 3 | sed 's|/opt/spark/examples/.*pi.py|late.py|')" >spark.txt 2>&1 &
+    local job=$! status=0
+    within 120 grep -q 'Framework registered with' spark.txt && change_leader &&
+        within 90 awk '/Framework (re)?registered with/ { seen++ } END { exit seen < 2 }' spark.txt || status=1
+    mesostack ssh agent-1 -- touch go </dev/null
+    wait "$job" && grep -E 'registered with|New master|Pi is roughly' spark.txt && grep -q 'Pi is roughly' spark.txt && [ "$status" = 0 ]
+}
+
+# pymesos_outlasts_leader: the scheduler asks a master that does not lead, and runs one task before and one after the change.
+pymesos_outlasts_leader() {
+    local standby
+    standby=$(mesostack status --json | jq -r 'first(.masters[] | select(.leading | not) | .node)')
+    mesostack ssh agent-1 -- timeout 180 python3 scheduler/scheduler.py "mesos-$standby:5050" spark.secret >pymesos.txt 2>&1 </dev/null &
+    local job=$!
+    within 60 grep -q 'task 1 TASK_FINISHED' pymesos.txt && change_leader
+    wait "$job"
+    cat pymesos.txt
+    grep -q 'task 2 TASK_FINISHED' pymesos.txt
+}
+
+# Succeeds if the web interface and the redirect name no guest address of the leader.
+stays_outside() {
+    local url
+    url=$(mesostack output --json | jq -r '.mesos_url | rtrimstr("/")')
+    [ "$(curl --noproxy '*' --config cluster.curl -sS --max-time 20 -o /dev/null -w '%{redirect_url}' "$url/redirect")" = "$url/" ] &&
+        curl --noproxy '*' --config cluster.curl -fsS --max-time 20 "$url/app/controllers.js" | grep -F "'//' + location.host"
+}
+
+part_frameworks() {
+    local id
+    need "Spark and pymesos from PyPI" fetch_frameworks
+    need "the guide puts Spark on the agents" run_block "$(guide_block 1)"
+    need "the guide makes a login" run_block "$(guide_block 2) >/dev/null"
+    check "the guide's job" ends_with 0 "Pi is roughly 3.1" run_block "$(guide_block 3)"
+    check "Spark outlasts a change of leader" spark_outlasts_leader
+    need "the cluster is healthy" mesostack status --wait-healthy 3m
+    cp "$here/scheduler.py" scheduler/
+    need "the scheduler is on an agent" mesostack copy --recursive scheduler agent-1:
+    check "pymesos finds the leader, and outlasts its change" pymesos_outlasts_leader
+    check "status names the framework that has gone" ends_with 0 "framework example" mesostack status --wait-healthy 3m
+    id=$(mesostack status --json | jq -r '.disconnected_frameworks[0].id')
+    check "it is removed" mesostack apps remove --framework "$id" --yes
+    check "status names no framework" ends_with 0 '"disconnected_frameworks": []' mesostack status --json
+    log_in
+    check "links and redirects lead to the public address" within 30 stays_outside
+}

@@ -1,0 +1,71 @@
+# A user's ordinary week with `mesostack apps`.
+# shellcheck shell=bash disable=SC2154 # the other files set the variables
+
+# write_shop COMMAND [CHANGE]: writes shop.json, with a change in the language of jq.
+write_shop() {
+    jq -n --arg command "$1" '{id: "shop", cmd: $command, cpus: 0.1, mem: 32, instances: 2, env: {GREETING: "hello"},
+        healthChecks: [{protocol: "MESOS_HTTP", portIndex: 0, delaySeconds: 0, intervalSeconds: 2}],
+        labels: {HAPROXY_GROUP: "external", HAPROXY_0_VHOST: "shop.example"}} | '"${2:-.}" >shop.json
+}
+
+shop_answers() {
+    curl --noproxy '*' -fsS --max-time 10 -o /dev/null -H 'Host: shop.example' "http://$(mesostack output --json | jq -r .public_ip)/"
+}
+
+# Succeeds if the output of the two tasks before a restart is followed by that of the two new tasks.
+follows_restart() {
+    "$program" apps logs shop --follow --stdout >followed.txt &
+    local follower=$! status=0
+    mesostack apps restart shop && sleep 4 || status=1
+    kill "$follower"
+    grep opened followed.txt
+    [ "$status" = 0 ] && [ "$(grep -c opened followed.txt)" = 4 ]
+}
+
+# The shell has a terminal only if the user has one.
+has_shell() { echo 'tty; exit 7' | ends_with 7 /dev/pts/ script -qec "$program apps exec shop" /dev/null; }
+
+part_week() {
+    # shellcheck disable=SC2016 # the task's shell expands it
+    local server='echo opened && exec python3 -m http.server $PORT0'
+    write_file 3 2 '[mesos.agent]' 'resources = { cpus = 2, mem = "2GB", disk = "2GB" }' '[tasks]' 'limits = false' 'docker = false' \
+        '[ingress]' "allow = [\"198.18.$number.1\"]"
+    need "image build" build_image "$program"
+    need "apply" mesostack apply --yes
+    write_shop "$server" '.constraints = [["hostname", "GROUP_BY"]]'
+    check "GROUP_BY without a number is refused" ends_with 1 "has no number" mesostack apps deploy shop.json
+    write_shop "$server" '.labels.HAPROXY_0_BACKEND_WEIGHT = "1"'
+    check "a dry run names a label without effect" ends_with 2 BACKEND_WEIGHT mesostack apps deploy shop.json --dry-run
+    write_shop "$server" '.mem = -1'
+    check "Marathon's reason for a refusal is shown" ends_with 1 /mem mesostack apps deploy shop.json
+    write_shop "$server"
+    need "deploy" ends_with 0 http://shop.example/ mesostack apps deploy shop.json
+    check "the application answers" shop_answers
+    check "the same file changes nothing" ends_with 0 "no changes" mesostack apps deploy shop.json --dry-run
+    check "logs" ends_with 0 "stdout | opened" mesostack apps logs shop -n 3
+    check "logs follow a restart" follows_restart
+    # shellcheck disable=SC2016 # the task's shell expands it
+    check "exec has the task's user and variables" ends_with 5 "nobody hello" mesostack apps exec shop -- sh -c 'echo "$(id -un) $GREETING"; exit 5'
+    check "exec opens a shell" has_shell
+    check "scale" ends_with 0 "3 of 3" mesostack apps scale shop 3
+    write_shop 'python3 shop.py' '.instances = 3'
+    check "a failed deployment says why" ends_with 3 "can't open file" mesostack apps deploy shop.json
+    check "the old tasks answer meanwhile" shop_answers
+    check "logs of an ended task" ends_with 0 "can't open file" mesostack apps logs shop --ended --stderr -n 8
+    check "show" ends_with 0 "a task failed" mesostack apps show shop
+    check "a locked application is explained" ends_with 1 --force mesostack apps rollback shop
+    check "rollback" ends_with 0 "3 of 3" mesostack apps rollback shop --force
+    check "status shows how full the agents are" ends_with 0 "of 4 GiB in use" mesostack status
+    check "a pod" ends_with 0 "1 of 1" mesostack apps deploy "$here/applications/pod.json"
+    check "the same pod changes nothing" ends_with 0 "no changes" mesostack apps deploy "$here/applications/pod.json" --dry-run
+    check "logs of a pod's container" ends_with 0 '"GET / HTTP/1.1" 200' mesostack apps logs pod --task server -n 3
+    check "exec in a pod's container" ends_with 0 hello mesostack apps exec pod --task server -- cat site/index.html
+    check "restart of a pod" mesostack apps restart pod
+    jq -n '{id: "jobs", apps: [("a", "b") | {id: ., cmd: "sleep 600", cpus: 0.1, mem: 32}]}' >jobs.json
+    check "a group" ends_with 0 "/jobs/b 1 of 1" mesostack apps deploy jobs.json
+    jq '.apps |= .[:1]' jobs.json >fewer.json
+    check "a group's removals need confirmation" ends_with 1 "- application /jobs/b" mesostack apps deploy fewer.json </dev/null
+    check "a group loses an application" ends_with 0 "removed /jobs/b" mesostack apps deploy fewer.json --yes
+    check "remove" mesostack apps remove shop pod jobs --yes
+    check "nothing is left" ends_with 0 "no applications" mesostack apps
+}
