@@ -39,6 +39,8 @@ pub struct LogReader {
     stream: Stream,
     /// The number of last lines with which the first reading begins. `None` reads from the start.
     last: Option<usize>,
+    /// True to read the lines in which Mesos reports no problem too.
+    with_mesos: bool,
     offset: u64,
     /// The start of a line that has no end yet.
     unfinished: Vec<u8>,
@@ -46,8 +48,8 @@ pub struct LogReader {
 
 impl LogReader {
     /// Creates a reader that begins with the `last` lines, or at the start.
-    pub fn new(task: Task, stream: Stream, last: Option<usize>) -> Self {
-        Self { task, stream, last, offset: 0, unfinished: Vec::new() }
+    pub fn new(task: Task, stream: Stream, last: Option<usize>, with_mesos: bool) -> Self {
+        Self { task, stream, last, with_mesos, offset: 0, unfinished: Vec::new() }
     }
 
     /// Reads new lines, and says whether the file has more. With `is_last`, a last line without an end counts too.
@@ -65,14 +67,15 @@ impl LogReader {
         };
         let (mut bytes, last) = (Vec::new(), self.last);
         if let Some(last) = last {
-            let mut start = size;
-            while start > 0
-                && bytes.len() < MAX_BYTES
-                && bytes.iter().filter(|byte| **byte == b'\n').count() <= last
-            {
+            let (mut start, mut found) = (size, 0);
+            while start > 0 && bytes.len() < MAX_BYTES && found <= last {
                 let length = start.min(Agent::MAX_READ);
                 start -= length;
-                bytes.splice(..0, agent.read_part(&path, start, length, soon()).await?);
+                let part = agent.read_part(&path, start, length, soon()).await?;
+                // The first line of a part can be incomplete.
+                found +=
+                    String::from_utf8_lossy(&part).lines().skip(1).filter(|text| self.shows(text)).count();
+                bytes.splice(..0, part);
             }
             (self.offset, self.last) = (size, None);
         } else {
@@ -86,6 +89,7 @@ impl LogReader {
         }
         let has_more = self.offset < size;
         let mut texts = split(&mut self.unfinished, &bytes, is_last && !has_more);
+        texts.retain(|text| self.shows(text));
         texts.drain(..last.map_or(0, |last| texts.len().saturating_sub(last)));
         let line = |text| Line {
             task: self.task.name.clone(),
@@ -95,16 +99,25 @@ impl LogReader {
         };
         Ok((texts.into_iter().map(line).collect(), has_more))
     }
+
+    fn shows(&self, text: &str) -> bool {
+        self.with_mesos || level_of_mesos(text) != Some('I')
+    }
 }
 
 impl Line {
-    /// Returns true for a line in which Mesos' executor or fetcher reports no error, such as `I1227 08:52:53.1 exec.cpp:164] Version`.
-    pub fn is_from_mesos(&self) -> bool {
-        let head = self.text.split_once(']').map_or("", |(head, _)| head);
-        head.starts_with(['I', 'W'])
-            && head.as_bytes().get(1).is_some_and(u8::is_ascii_digit)
-            && head.contains("pp:")
+    /// Returns true for a warning of Mesos' executor, such as one about a failed health check.
+    pub fn is_warning_of_mesos(&self) -> bool {
+        level_of_mesos(&self.text) == Some('W')
     }
+}
+
+/// Returns the first letter of a line of Mesos' executor or fetcher, such as `I1227 08:52:53.1 454 exec.cpp:164] Version`.
+fn level_of_mesos(text: &str) -> Option<char> {
+    let (head, _) = text.split_once(']')?;
+    head.chars()
+        .next()
+        .filter(|_| head.as_bytes().get(1).is_some_and(u8::is_ascii_digit) && head.contains("pp:"))
 }
 
 /// Adds bytes to an unfinished line, and takes the lines that have ended.
@@ -123,6 +136,16 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn lines_of_mesos_are_told_from_those_of_programs_with_the_same_format() {
+        let lines = [
+            "I1227 09:08:42.750054   454 checker_process.cpp:1154] returned: 200",
+            "I1227 09:08:42.7 1 main.go:7] started",
+            "[1]",
+        ];
+        assert_eq!(lines.map(level_of_mesos), [Some('I'), None, None]);
+    }
 
     proptest! {
         #[test]

@@ -87,7 +87,10 @@ impl Progress {
                         one.instances.iter().map(|instance| (instance.id.clone(), instance.launches)),
                     );
                     if locked.contains(id) || healthy < one.wanted as usize {
-                        waiting.push(format!("{id}: {healthy} healthy, {} wanted", one.wanted));
+                        waiting.push(format!(
+                            "{id}: waiting for the deployment; {healthy} healthy, {} wanted",
+                            one.wanted
+                        ));
                     }
                 }
                 None if locked.contains(id) => waiting.push(format!("{id}: its tasks stop")),

@@ -141,15 +141,21 @@ async fn report_failure(
             let failed =
                 tasks.iter().rfind(|task| !task.on_agent.is_active && problem.cause.has_ended_task());
             let task = failed.or(tasks.last().filter(|_| problem.cause.has_task()))?;
-            let (lines, _) =
-                LogReader::new(task.clone(), Stream::Stderr, Some(200)).read(client, true).await.ok()?;
+            let (lines, _) = LogReader::new(task.clone(), Stream::Stderr, Some(200), false)
+                .read(client, true)
+                .await
+                .ok()?;
             Some((task.name.clone(), lines))
         };
         text = format!("! {problem}\n");
         if let Ok(Some((task, lines))) =
             run.until_interrupted(timeout_at(Instant::now() + TIMEOUT, last_lines)).await?
         {
-            stderr = lines.into_iter().filter(|line| !line.is_from_mesos()).map(|line| line.text).collect();
+            stderr = lines
+                .into_iter()
+                .filter(|line| !(line.is_warning_of_mesos() && problem.cause.has_ended_task()))
+                .map(|line| line.text)
+                .collect();
             stderr.drain(..stderr.len().saturating_sub(STDERR_LINES));
             let _ = writeln!(
                 text,
@@ -158,8 +164,7 @@ async fn report_failure(
             );
             text.extend(stderr.iter().map(|line| format!("    {}\n", printable(line))));
         }
-        let (id, next) =
-            (&problem.id, problem.cause.next_step().replace(" ID`", &format!(" {}`", problem.id)));
+        let (id, next) = (&problem.id, super::next_step(problem));
         let _ = write!(
             text,
             "  next: {next}\nMarathon keeps trying. Deploy a corrected definition with --force, or run `mesostack apps rollback {id} --force`"

@@ -42,7 +42,7 @@ pub(super) async fn logs(
     }
     let mut readers = chosen
         .into_iter()
-        .flat_map(|task| readers_of(task, arguments, Some(arguments.lines)))
+        .flat_map(|task| readers_of(run, task, arguments, Some(arguments.lines)))
         .collect::<Vec<_>>();
     if arguments.follow {
         let known = all.into_iter().map(|task| task.on_agent.id).collect();
@@ -68,12 +68,12 @@ pub(super) async fn logs(
     Ok(Exit::Done)
 }
 
-fn readers_of(task: &Task, arguments: &TaskLogs, last: Option<usize>) -> Vec<LogReader> {
+fn readers_of(run: &Run, task: &Task, arguments: &TaskLogs, last: Option<usize>) -> Vec<LogReader> {
     let streams = [(Stream::Stdout, !arguments.stderr), (Stream::Stderr, !arguments.stdout)];
     streams
         .into_iter()
         .filter(|(_, is_wanted)| *is_wanted)
-        .map(|(stream, _)| LogReader::new(task.clone(), stream, last))
+        .map(|(stream, _)| LogReader::new(task.clone(), stream, last, run.options.verbose > 0))
         .collect()
 }
 
@@ -101,7 +101,7 @@ async fn follow(
                     {
                         if known.insert(task.on_agent.id.clone()) {
                             run.print_note(&format!("task {} has started on {}", task.name, task.host));
-                            readers.extend(readers_of(task, arguments, None));
+                            readers.extend(readers_of(run, task, arguments, None));
                         }
                     }
                 }

@@ -42,7 +42,7 @@ pub(super) async fn show(
     run.print_answer(&answer, || {
         let mut text = list::text(&listed);
         if let Some(problem) = &problem {
-            let _ = write!(text, "\n! {problem}\n  next: {}", problem.cause.next_step());
+            let _ = write!(text, "\n! {problem}\n  next: {}", super::next_step(problem));
         }
         format!("{text}\n\n{}\n\n{}", tasks_text(&tasks), versions_text(&versions))
     })?;
