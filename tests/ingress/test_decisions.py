@@ -131,7 +131,7 @@ class Labels(unittest.TestCase):
             self.assertRegex(haproxy_config.routes_map(backends), r"\A([a-z0-9._-]+/[\w/.%:-]* web:0\n)*\Z")
             self.assertRegex("".join(found.remarks), r"\A[ -~]*\Z")
             lines.update(haproxy_config.configuration(backends, settings()).splitlines())
-        plain = [WEB, WEB | labels(STICKY="true", PORT="10000"), labels(PORT="10000")]
+        plain = [WEB, WEB | labels(PATH="/api", AUTH="x"), WEB | labels(STICKY="true", PORT="10000"), labels(PORT="10000")]
         made = (haproxy_config.backends([entry(application("/web", one, [task(1)]))]) for one in plain)
         self.assertEqual(lines, {line for one in made for line in haproxy_config.configuration(one, settings()).splitlines()})
 

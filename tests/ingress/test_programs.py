@@ -97,6 +97,13 @@ class Programs(WithServers):
         master.await_answers(HOST, 301)
         self.assertEqual((master.request(HOST).headers["Location"], master.answering(HOST, "/a")), ("/a%20b", {self.a}))
 
+    def test_the_path_of_a_closed_route_is_not_served_by_another_route(self) -> None:
+        master = self.serve(self.a)
+        self.marathon.put(application("/admin", labels(VHOST=HOST, PATH="/admin", AUTH="realm:user:secret"), [task(self.b)]))
+        master.await_answers(HOST, 403, path="/admin/users")
+        self.assertEqual(master.answering(HOST), {self.a})
+        until("the report has no route", lambda: master.report().get("/admin", {}).get("routes") == [])
+
     def test_requests_follow_the_healthy_tasks_without_a_reload(self) -> None:
         master = self.serve(self.a, self.b)
         self.marathon.put(application("/other", labels(VHOST="other.example"), [task(self.c)]))

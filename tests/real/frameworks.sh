@@ -24,7 +24,7 @@ spark_outlasts_leader() {
         /opt/spark/examples/src/main/python/pi.py >late.py" </dev/null
     run_block "$(guide_block 3 | sed 's|/opt/spark/examples/.*pi.py|late.py|')" >spark.txt 2>&1 &
     local job=$! status=0
-    within 120 grep -q 'Framework registered with' spark.txt && change_leader &&
+    within 120 grep -qs 'Framework registered with' spark.txt && change_leader &&
         within 90 awk '/Framework (re)?registered with/ { seen++ } END { exit seen < 2 }' spark.txt || status=1
     mesostack ssh agent-1 -- touch go </dev/null
     wait "$job" && grep -E 'registered with|New master|Pi is roughly' spark.txt && grep -q 'Pi is roughly' spark.txt && [ "$status" = 0 ]
@@ -38,7 +38,7 @@ pymesos_outlasts_leader() {
     local job=$!
     within 60 grep -q 'task 1 TASK_FINISHED' pymesos.txt && change_leader
     wait "$job"
-    cat pymesos.txt
+    grep -E '^(registration|task)|redirect' pymesos.txt
     grep -q 'task 2 TASK_FINISHED' pymesos.txt
 }
 

@@ -62,10 +62,29 @@ part_week() {
     check "exec in a pod's container" ends_with 0 hello mesostack apps exec pod --task server -- cat site/index.html
     check "restart of a pod" mesostack apps restart pod
     jq -n '{id: "jobs", apps: [("a", "b") | {id: ., cmd: "sleep 600", cpus: 0.1, mem: 32}]}' >jobs.json
+    sed 's/echo hello/echo changed/' "$here/applications/pod.json" >pod.json
+    check "a changed pod" mesostack apps deploy pod.json
+    check "rollback of a pod" ends_with 0 'echo hello' mesostack apps rollback pod
     check "a group" ends_with 0 "/jobs/b 1 of 1" mesostack apps deploy jobs.json
     jq '.apps |= .[:1]' jobs.json >fewer.json
     check "a group's removals need confirmation" ends_with 1 "- application /jobs/b" mesostack apps deploy fewer.json </dev/null
     check "a group loses an application" ends_with 0 "removed /jobs/b" mesostack apps deploy fewer.json --yes
     check "remove" mesostack apps remove shop pod jobs --yes
     check "nothing is left" ends_with 0 "no applications" mesostack apps
+}
+
+# Commands and logs in containers with their own images, on one agent under QEMU.
+part_containers() {
+    local name
+    start_zone --qemu
+    write_file 1 0 "${with_kernel[@]}"
+    build_with_limits || return 0
+    need "apply" mesostack apply --yes
+    for name in docker image; do
+        sed "s|OPEN_REGISTRY|$open_registry|; s|PRIVATE_REGISTRY|$private_registry|" "$here/applications/$name.json" |
+            jq 'del(.healthChecks) | .cmd = "echo opened; exec sleep 3600"' >"$name.json"
+        check "deploy of $name" mesostack apps deploy "$name.json" --deadline 15m
+        check "logs of $name" within 60 ends_with 0 "stdout | opened" mesostack apps logs "$name" --stdout
+        check "exec in $name" ends_with 0 hello mesostack apps exec "$name" -- cat /www/index.html
+    done
 }

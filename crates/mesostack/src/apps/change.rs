@@ -54,8 +54,9 @@ pub struct Version {
     pub version: String,
     /// What a rollback to this version changes.
     pub differences: Vec<Difference>,
+    /// The definition, which can have passwords.
     #[serde(skip)]
-    json: Value,
+    pub json: Value,
 }
 
 #[derive(Debug)]
@@ -179,8 +180,10 @@ impl Client {
             to: Some(instances.into()),
         };
         let differences = Vec::from_iter((of.wanted != instances).then_some(difference));
+        let remark = "--force cancels its running deployment, after which tasks of the earlier definition can keep running";
+        let remarks = Vec::from_iter(of.is_deploying.then(|| remark.to_owned()));
         Planned::one(
-            Change::between(of.kind, &of.id, differences),
+            Change { remarks, ..Change::between(of.kind, &of.id, differences) },
             Request::Scale(of.kind, of.id.clone(), instances),
         )
     }
@@ -204,9 +207,10 @@ impl Client {
     /// # Errors
     /// Marathon does not answer or has no such version, or that version would stop Marathon.
     pub async fn plan_rollback(&self, of: &RunSpec, version: Option<&str>) -> Result<Planned> {
-        let mut versions = self.versions(of).await?.into_iter();
-        let found = versions
-            .find(|one| version.map_or(!one.differences.is_empty(), |version| one.version == version));
+        let versions = self.versions(of).await?;
+        let is_wanted =
+            |one: &&Version| version.map_or(one.json != versions[0].json, |version| one.version == version);
+        let found = versions.iter().find(is_wanted).cloned();
         let Version { differences, json, .. } = found.ok_or_else(|| {
             let what = version
                 .map_or("earlier definition".to_owned(), |version| format!("version {}", one_line(version)));
@@ -219,7 +223,11 @@ impl Client {
         definition
             .check()
             .map_err(|(problem, _)| UserError::new(problem, "choose another version with --to"))?;
-        Ok(Planned::one(Change::between(of.kind, &of.id, differences), Request::Put(definition)))
+        let action = if definition.json == versions[0].json { "none" } else { "change" };
+        Ok(Planned::one(
+            Change { differences, ..Change::new(of.kind, &of.id, action) },
+            Request::Put(definition),
+        ))
     }
 
     /// Plans the removal of applications, pods and groups.

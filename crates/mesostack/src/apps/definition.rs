@@ -54,8 +54,16 @@ pub fn read_definitions(paths: &[PathBuf]) -> Result<Vec<Definition>, UserError>
             parse(&text).map_err(|(problem, help)| UserError::new(format!("{name}: {problem}"), help))?,
         );
     }
+    let members = all.iter().flat_map(Definition::members).collect::<Vec<_>>();
+    for group in all.iter().filter(|one| one.kind == DefinitionKind::Group) {
+        if let Some(lost) = members.iter().find(|one| group.removes(one.kind, &one.id)) {
+            let message =
+                format!("{} would be removed again, since the group {} does not list it", lost.id, group.id);
+            return Err(UserError::new(message, "move its definition into that of the group"));
+        }
+    }
     let mut ids = BTreeSet::new();
-    match all.iter().flat_map(Definition::members).find(|one| !ids.insert(one.id.clone())) {
+    match members.iter().find(|one| !ids.insert(one.id.clone())) {
         Some(twice) => {
             Err(UserError::new(format!("{} is defined twice", twice.id), "give each definition its own id"))
         }
@@ -136,7 +144,10 @@ impl Definition {
     pub(super) fn check(&self) -> Result<(), Problem> {
         let lists = [&self.json["constraints"], &self.json["scheduling"]["placement"]["constraints"]];
         let constraints = lists.into_iter().filter_map(Value::as_array).flatten();
-        if constraints.filter_map(|one| Constraint::deserialize(one).ok()).any(|one| one.stops_marathon()) {
+        if constraints
+            .filter_map(|one| Constraint::deserialize(cleaned(one.clone())).ok())
+            .any(|one| one.stops_marathon())
+        {
             let problem = format!(
                 "a constraint GROUP_BY of {} has no number, so Marathon would launch nothing any more",
                 self.id
@@ -266,8 +277,7 @@ mod tests {
 
     #[test]
     fn what_would_stop_marathon_or_is_no_definition_is_refused() {
-        let placement =
-            json!({ "placement": { "constraints": [{ "fieldName": "hostname", "operator": "GROUP_BY" }] } });
+        let placement = json!({ "placement": { "constraints": [{ "fieldName": "hostname", "operator": "GROUP_BY", "value": null }] } });
         for (text, problem) in [
             (json!({ "id": "a", "constraints": [["hostname", "GROUP_BY"]] }).to_string(), "has no number"),
             (

@@ -44,7 +44,12 @@ pub(super) fn differences(present: &Value, wanted: &Value) -> Vec<Difference> {
     let mut fields = from.keys().chain(to.keys()).collect::<Vec<_>>();
     fields.sort();
     fields.dedup();
-    let differences = fields.into_iter().filter_map(|field| {
+    let has_check = |field: &str| {
+        field.split_once(']').is_none_or(|(entry, _)| {
+            !entry.starts_with("healthChecks") || to.keys().any(|other| other.starts_with(entry))
+        })
+    };
+    let differences = fields.iter().copied().filter_map(|field| {
         let (from, to) = (from.get(field).copied(), to.get(field).copied());
         let is_within = |parents: &[&str]| field.split('.').any(|part| parents.contains(&part));
         let is_variable = is_within(&["env", "environment"]);
@@ -53,7 +58,7 @@ pub(super) fn differences(present: &Value, wanted: &Value) -> Vec<Difference> {
             ["port", "servicePort"].contains(&name(field)) && !field.starts_with("healthChecks");
         let is_same = match (from, to) {
             (Some(from), Some(to)) if text(from) == text(to) => true,
-            _ if is_free_text => false,
+            _ if is_free_text || !has_check(field) && name(field) == "protocol" => false,
             (Some(_), Some(to)) => is_assigned_port && text(to) == "0",
             (Some(from), None) => {
                 is_assigned_port

@@ -7,6 +7,18 @@ use super::{Client, Task, client::soon};
 
 /// Largest number of bytes in which the last lines are looked for, and the longest line.
 const MAX_BYTES: usize = 4 << 20;
+/// The source files that Mesos names in its lines of a task's stderr. A task can use the same library for its log.
+const SOURCES_OF_MESOS: [&str; 9] = [
+    "exec",
+    "executor",
+    "default_executor",
+    "checker_process",
+    "health_checker",
+    "checker",
+    "fetcher",
+    "logging",
+    "process",
+];
 
 /// An output of a task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -101,7 +113,7 @@ impl LogReader {
     }
 
     fn shows(&self, text: &str) -> bool {
-        self.with_mesos || level_of_mesos(text) != Some('I')
+        self.with_mesos || self.stream == Stream::Stdout || level_of_mesos(text) != Some('I')
     }
 }
 
@@ -115,9 +127,10 @@ impl Line {
 /// Returns the first letter of a line of Mesos' executor or fetcher, such as `I1227 08:52:53.1 454 exec.cpp:164] Version`.
 fn level_of_mesos(text: &str) -> Option<char> {
     let (head, _) = text.split_once(']')?;
-    head.chars()
-        .next()
-        .filter(|_| head.as_bytes().get(1).is_some_and(u8::is_ascii_digit) && head.contains("pp:"))
+    let file = head.rsplit(' ').next()?.split_once(".cpp:")?.0;
+    head.chars().next().filter(|_| {
+        head.as_bytes().get(1).is_some_and(u8::is_ascii_digit) && SOURCES_OF_MESOS.contains(&file)
+    })
 }
 
 /// Adds bytes to an unfinished line, and takes the lines that have ended.
@@ -141,7 +154,7 @@ mod tests {
     fn lines_of_mesos_are_told_from_those_of_programs_with_the_same_format() {
         let lines = [
             "I1227 09:08:42.750054   454 checker_process.cpp:1154] returned: 200",
-            "I1227 09:08:42.7 1 main.go:7] started",
+            "I1227 09:08:42.7 1 server.cpp:7] started",
             "[1]",
         ];
         assert_eq!(lines.map(level_of_mesos), [Some('I'), None, None]);

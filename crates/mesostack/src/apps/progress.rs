@@ -6,7 +6,7 @@ use std::{
 };
 
 use jiff::Timestamp;
-use mesos::RunSpec;
+use mesos::{Health, RunSpec};
 use tokio::time::Instant;
 
 use super::{Change, Client, client::soon};
@@ -26,13 +26,18 @@ pub enum Verdict {
     Waiting(Vec<String>),
     Done,
     Failed(ApplicationProblem),
+    /// Somebody else has changed or removed the application or pod with this id meanwhile.
+    Replaced(String),
 }
 
 /// What earlier observations have shown.
 #[derive(Debug, Default)]
 pub struct Progress {
     failures: BTreeMap<String, BTreeSet<Timestamp>>,
-    problems_since: BTreeMap<String, Instant>,
+    /// The first and the last time at which each problem was seen.
+    problems: BTreeMap<String, (Instant, Instant)>,
+    /// The versions at the first observation.
+    versions: BTreeMap<String, Option<Timestamp>>,
     /// The instances with their numbers of launches, and the time since which all of them are healthy.
     stable: Option<(Vec<(String, u32)>, Instant)>,
     /// The first problem of the last observation.
@@ -56,28 +61,44 @@ impl Progress {
         (all, problems, locked): (&[RunSpec], &[ApplicationProblem], &BTreeSet<String>),
         now: Instant,
     ) -> Verdict {
+        let all = all.iter().map(|one| (&one.id, one)).collect::<BTreeMap<_, _>>();
         let own = changes
             .iter()
             .filter(|change| !change.is_removal())
-            .map(|change| &change.id)
-            .collect::<BTreeSet<_>>();
-        let problems = problems.iter().filter(|problem| own.contains(&problem.id));
+            .map(|change| (&change.id, change))
+            .collect::<BTreeMap<_, _>>();
+        for id in own.keys().copied() {
+            if all.get(id).is_none_or(|one| {
+                *self.versions.entry(id.clone()).or_insert(one.changed_at) != one.changed_at
+            }) {
+                return Verdict::Replaced(id.clone());
+            }
+        }
+        let problems = problems.iter().filter(|problem| own.contains_key(&problem.id));
         self.last_problem = problems.clone().next().cloned();
         for problem in problems {
+            let spec = all[&problem.id];
             let has_failed = match &problem.cause {
                 ApplicationCause::Starting => false,
-                ApplicationCause::Failed(failure) => {
+                // An instance with a volume counts the launches of earlier deployments too, so a slow start looks like a repeated one.
+                ApplicationCause::Unhealthy(_)
+                    if spec.needs.is_resident
+                        && spec.instances.iter().all(|one| one.health != Some(Health::Failing)) =>
+                {
+                    false
+                }
+                // Without a change, Marathon keeps its delay between launches, which can have grown to minutes.
+                ApplicationCause::Failed(failure) if own[&problem.id].has_effect() => {
                     let failures = self.failures.entry(problem.id.clone()).or_default();
                     failures.insert(failure.at);
                     failures.len() >= MAX_FAILURES
                 }
-                _ => self.lasts(problem, now, PATIENCE),
+                _ => self.lasts(problem, now),
             };
             if has_failed {
                 return Verdict::Failed(problem.clone());
             }
         }
-        let all = all.iter().map(|one| (&one.id, one)).collect::<BTreeMap<_, _>>();
         let (mut waiting, mut instances) = (Vec::new(), Vec::new());
         for Change { id, .. } in changes {
             match all.get(id) {
@@ -105,8 +126,14 @@ impl Progress {
         if is_done { Verdict::Done } else { Verdict::Waiting(waiting) }
     }
 
-    fn lasts(&mut self, problem: &ApplicationProblem, now: Instant, time: Duration) -> bool {
-        now - *self.problems_since.entry(problem.id.clone()).or_insert(now) >= time
+    /// Returns true if a problem has lasted too long. A short pause does not end it: a task that fails starts again.
+    fn lasts(&mut self, problem: &ApplicationProblem, now: Instant) -> bool {
+        let (first, last) = self.problems.entry(problem.id.clone()).or_insert((now, now));
+        if now - *last > PATIENCE / 2 {
+            *first = now;
+        }
+        *last = now;
+        now - *first >= PATIENCE
     }
 }
 
@@ -116,7 +143,7 @@ mod tests {
 
     use super::*;
 
-    /// Judges /web at these seconds, each with the launches of its healthy task and the cause of a problem.
+    /// Judges /web at these seconds, each with the launches of its healthy task and the cause of a problem. With no launches, it has another version.
     fn verdicts(observations: Vec<(u64, u32, Option<ApplicationCause>)>) -> Vec<&'static str> {
         let (kind, id) = (DefinitionKind::App, "/web".to_owned());
         let changes = [Change {
@@ -137,7 +164,7 @@ mod tests {
                 wanted: 1,
                 instances,
                 is_deploying: false,
-                changed_at: None,
+                changed_at: (launches == 0).then_some(Timestamp::UNIX_EPOCH),
                 last_failure: None,
                 needs: Default::default(),
             };
@@ -157,6 +184,7 @@ mod tests {
                 Verdict::Waiting(_) => "waits",
                 Verdict::Done => "done",
                 Verdict::Failed(_) => "failed",
+                Verdict::Replaced(_) => "replaced",
             }
         };
         observations.into_iter().map(judge).collect()
@@ -183,15 +211,16 @@ mod tests {
             verdicts(vec![(0, 1, failed(1)), (90, 2, failed(1)), (91, 2, failed(2)), (92, 3, failed(3))]),
             ["waits", "waits", "waits", "failed"]
         );
-        let (starting, no_offer) = (Some(ApplicationCause::Starting), Some(ApplicationCause::NoOffer));
-        assert_eq!(
-            verdicts(vec![
-                (0, 1, starting.clone()),
-                (500, 1, starting),
-                (501, 1, no_offer.clone()),
-                (531, 1, no_offer)
-            ]),
-            ["waits", "waits", "waits", "failed"]
-        );
+        let starting = Some(ApplicationCause::Starting);
+        assert_eq!(verdicts(vec![(0, 1, starting.clone()), (500, 1, starting)]), ["waits", "waits"]);
+        let no_offer = |seconds: [u64; 3]| {
+            verdicts(seconds.map(|second| (second, 1, Some(ApplicationCause::NoOffer))).into())[2]
+        };
+        assert_eq!((no_offer([0, 15, 30]), no_offer([0, 60, 70])), ("failed", "waits"));
+    }
+
+    #[test]
+    fn a_deployment_that_another_one_replaces_is_no_success() {
+        assert_eq!(verdicts(vec![(0, 1, None), (9, 0, None)]), ["waits", "replaced"]);
     }
 }

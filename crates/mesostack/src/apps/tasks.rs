@@ -82,9 +82,9 @@ impl Client {
 }
 
 impl Task {
-    /// Returns true if a user's text is a part of the task's name or of its id.
+    /// Returns true if a user's text is a part of the task's name, or its whole id.
     pub fn is_called(&self, text: &str) -> bool {
-        self.name.contains(text) || self.on_agent.id.contains(text)
+        self.name.contains(text) || self.on_agent.id == text
     }
 }
 

@@ -365,14 +365,19 @@ mod tests {
         let path = format!("{path}{} ", command.get_name());
         let required = command.get_positionals().filter(|argument| argument.is_required_set());
         let own = command.get_arguments().any(|option| option.get_id() == "dry_run");
-        let own = own.then(|| format!("{path}{}--dry-run", "1 ".repeat(required.count())));
+        let own = own.then(|| {
+            format!(
+                "{path}{}--dry-run",
+                required.map(|one| if one.get_id() == "instances" { "1 " } else { "x " }).collect::<String>()
+            )
+        });
         command.get_subcommands().flat_map(|below| dry_runs(below, &path)).chain(own).collect()
     }
 
     #[test]
     fn every_command_that_accepts_a_dry_run_makes_one() {
         let lines = dry_runs(&Cli::command(), "");
-        assert!(lines.contains(&"mesostack image delete 1 --dry-run".to_owned()), "{lines:?}");
+        assert!(lines.contains(&"mesostack image delete x --dry-run".to_owned()), "{lines:?}");
         for line in lines {
             let command = Cli::try_parse_from(line.split(' ')).unwrap().command;
             assert!(command.is_dry_run() && !command.makes_changes(), "{line}");

@@ -185,7 +185,11 @@ pub(super) fn load_balancer_rule(
         // Older servers omit the protocol of TCP rules.
         is_tcp: rule
             .protocol
-            .is_none_or(|protocol| protocol.trim().is_empty() || protocol.eq_ignore_ascii_case(needed)),
+            .as_deref()
+            .map(str::trim)
+            .filter(|name| !name.is_empty())
+            .unwrap_or("tcp")
+            .eq_ignore_ascii_case(needed),
         sources: parse_sources(&rule.cidr_list).unwrap_or_default(),
         members: members.into_iter().map(|machine| machine.id).collect(),
     }

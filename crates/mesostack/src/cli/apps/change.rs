@@ -24,6 +24,10 @@ const DEPLOYMENT_TIMEOUT: Duration = Duration::from_secs(600);
 const INTERVAL: Duration = Duration::from_millis(700);
 /// Number of lines of a failed task's stderr that are shown.
 const STDERR_LINES: usize = 10;
+const FAILED: &str = "the deployment has failed, and Marathon keeps trying. With --force, `mesostack apps deploy` takes a corrected \
+                      definition, and `mesostack apps rollback` returns to an earlier one";
+const LATE: &str =
+    "the deployment has not ended in time, and Marathon continues it; --deadline 30m waits longer";
 
 pub(super) async fn carry_out(
     run: &Run,
@@ -95,12 +99,12 @@ fn overview(changes: &[Change]) -> String {
     text
 }
 
-/// Waits for the deployments. The inner error has the problem that ended the wait; at the deadline there may be none.
+/// Waits for the deployments. The inner error has the last problem, if any, and the reason why the wait has ended.
 async fn follow(
     run: &Run,
     client: &mut Client,
     changes: &[Change],
-) -> miette::Result<Result<(), Option<ApplicationProblem>>> {
+) -> miette::Result<Result<(), (Option<ApplicationProblem>, String)>> {
     let (deadline, mut progress, mut shown) =
         (run.deadline(DEPLOYMENT_TIMEOUT), Progress::default(), Vec::new());
     let waited = timeout_at(deadline, async {
@@ -108,7 +112,13 @@ async fn follow(
             let began = Instant::now();
             match progress.observe(client, changes).await {
                 Ok(Verdict::Done) => return Ok(Ok(())),
-                Ok(Verdict::Failed(problem)) => return Ok(Err(Some(problem))),
+                Ok(Verdict::Failed(problem)) => return Ok(Err((Some(problem), FAILED.to_owned()))),
+                Ok(Verdict::Replaced(id)) => {
+                    return Ok(Err((
+                        None,
+                        format!("somebody else has changed or removed {id} during this deployment"),
+                    )));
+                }
                 Ok(Verdict::Waiting(lines)) => {
                     for line in lines.iter().filter(|line| !shown.contains(*line)) {
                         run.print_event("deploying", &json!({ "message": line }), || line.clone())?;
@@ -122,18 +132,16 @@ async fn follow(
         }
     });
     let waited = waited.await;
-    waited.unwrap_or_else(|_| Ok(Err(progress.last_problem)))
+    waited.unwrap_or_else(|_| Ok(Err((progress.last_problem, LATE.to_owned()))))
 }
 
 /// Prints why an application is not healthy, with the end of the stderr of its last task.
 async fn report_failure(
     run: &Run,
     client: &Client,
-    problem: Option<ApplicationProblem>,
+    (problem, reason): (Option<ApplicationProblem>, String),
 ) -> miette::Result<Exit> {
-    let mut text =
-        "the deployment has not ended in time, and Marathon continues it; --deadline 30m waits longer"
-            .to_owned();
+    let mut text = String::new();
     let mut stderr = Vec::new();
     if let Some(problem) = &problem {
         let last_lines = async {
@@ -164,13 +172,12 @@ async fn report_failure(
             );
             text.extend(stderr.iter().map(|line| format!("    {}\n", printable(line))));
         }
-        let (id, next) = (&problem.id, super::next_step(problem));
-        let _ = write!(
-            text,
-            "  next: {next}\nMarathon keeps trying. Deploy a corrected definition with --force, or run `mesostack apps rollback {id} --force`"
-        );
+        let _ = writeln!(text, "  next: {}", super::next_step(problem));
     }
-    run.print_result(&json!({ "healthy": false, "problem": problem, "stderr": stderr }), || text)?;
+    run.print_result(
+        &json!({ "healthy": false, "message": reason, "problem": problem, "stderr": stderr }),
+        || text + &reason,
+    )?;
     Ok(Exit::Unhealthy)
 }
 

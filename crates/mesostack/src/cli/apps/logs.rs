@@ -112,8 +112,13 @@ async fn follow(
         let (shared, mut has_more) = (&*client, false);
         let read = async |mut reader: LogReader| {
             let has_ended = !reader.task.on_agent.is_active;
-            // An agent that does not answer is asked again, until its task has ended for Mesos.
-            let (lines, more) = reader.read(shared, has_ended).await.unwrap_or_default();
+            // An agent that does not answer is asked again: in each round until its task has ended for Mesos, and then once more.
+            let mut answer = reader.read(shared, has_ended).await;
+            if answer.is_err() && has_ended {
+                sleep(TASKS_INTERVAL).await;
+                answer = reader.read(shared, true).await;
+            }
+            let (lines, more) = answer.unwrap_or_default();
             (lines, more, (more || !has_ended).then_some(reader))
         };
         let answers = stream::iter(std::mem::take(&mut readers))

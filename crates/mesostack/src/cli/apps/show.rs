@@ -23,8 +23,8 @@ pub(super) async fn show(
     only_definition: bool,
 ) -> miette::Result<Exit> {
     let client = &opened.client;
-    let definition = run.within(TIMEOUT, client.definition(of)).await?;
     if only_definition {
+        let definition = run.within(TIMEOUT, client.definition(of)).await?;
         run.print_answer(&definition, || format!("{definition:#}"))?;
         return Ok(Exit::Done);
     }
@@ -37,7 +37,7 @@ pub(super) async fn show(
     listed.retain(|one| one.id == of.id);
     let known = tasks.iter().map(|Task { name, host, on_agent, .. }| json!({ "name": name, "id": on_agent.id, "host": host, "state": on_agent.state }));
     let answer = json!({
-        "application": listed.first(), "problem": problem, "tasks": known.collect::<Vec<_>>(), "versions": versions, "definition": definition,
+        "application": listed.first(), "problem": problem, "tasks": known.collect::<Vec<_>>(), "versions": versions,
     });
     run.print_answer(&answer, || {
         let mut text = list::text(&listed);
@@ -60,7 +60,7 @@ fn tasks_text(tasks: &[Task]) -> String {
 
 /// Formats the newest version of each definition.
 fn versions_text(versions: &[Version]) -> String {
-    let newest = versions.chunk_by(|one, other| one.differences == other.differences).map(|same| &same[0]);
+    let newest = versions.chunk_by(|one, other| one.json == other.json).map(|same| &same[0]);
     let rows = newest.take(MAX_EARLIER).map(|Version { version, differences, .. }| {
         let fields = differences.iter().map(|one| super::logs::printable(&one.field)).collect::<Vec<_>>();
         [version.clone(), if fields.is_empty() { "nothing".to_owned() } else { first_few(&fields, 4) }]

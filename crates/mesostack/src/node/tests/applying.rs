@@ -158,8 +158,8 @@ fn only_services_that_read_what_changed_start_again() {
     let changed = render(&spec, &spec.masters()[0], &elsewhere);
     assert_eq!(machine.check(&changed), "changed");
     let said = machine.apply(&changed).unwrap();
-    assert_eq!(said, "restarted mesos-master.service marathon.service");
-    assert_eq!(machine.take_calls(), ["restart mesos-master.service marathon.service"]);
+    assert_eq!(said, "restarted marathon.service mesos-gateway.service");
+    assert_eq!(machine.take_calls(), ["restart marathon.service mesos-gateway.service"]);
     assert_eq!(machine.check(&changed), "unchanged");
 }
 

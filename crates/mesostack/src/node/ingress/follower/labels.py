@@ -5,7 +5,8 @@ Labels are untrusted. Every value in a `Route` is a constant, a parsed network, 
 
 import json
 import re
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from ipaddress import IPv4Network
 
 from . import restrictions
@@ -30,6 +31,8 @@ _SUPPORTED = {"GROUP", "ENABLED", "VHOST", "PATH", "PORT", "MODE", "STICKY", "RE
 _SUPPORTED |= {_ALLOWED, *_REWRITES}
 _NEEDS_ADDRESSES = "needs `ingress.client_addresses = true` in mesostack.toml"
 _MAX_NETWORKS = 500
+# The admitted networks of a route that only keeps its paths from other routes.
+NOBODY = ("0.0.0.0/32",)
 # Largest number of pairs of a host name and a path for one port.
 _MAX_LOCATIONS = 100
 # Largest number of routes of one workload. Each takes memory in HAProxy, also without tasks.
@@ -109,6 +112,7 @@ def routes(workload: Workload, settings: Settings) -> tuple[list[Route], list[st
             route, about_route = _route(workload.id, index, port, labels, groups, portless, settings)
         except _RefusedError as reason:
             remarks.append(f"port {index} has no route: {reason}")
+            found += _closed_paths(workload.id, index, port, labels, groups, settings)
         else:
             found.append(route)
             remarks += about_route
@@ -117,6 +121,18 @@ def routes(workload: Workload, settings: Settings) -> tuple[list[Route], list[st
         keys_of_file = f"ingress.groups ({public}) or ingress.internal_groups ({internal})"
         return [], [f"it has no route: it has no port whose HAPROXY_GROUP is one of {keys_of_file}"]
     return found, (remarks + list(unsupported.values()))[:_MAX_REMARKS]
+
+
+def _closed_paths(
+    workload_id: str, index: int, port: Port, labels: dict[str, str], groups: set[str], settings: Settings
+) -> list[Route]:
+    """Returns a route that refuses the paths of a port without a route. Another route of the host name could serve them to everybody."""
+    with suppress(_RefusedError):
+        where = {name: labels[name] for name in ("VHOST", "PATH") if name in labels}
+        route, _ = _route(workload_id, index, port, where, groups, "PATH", settings)
+        if paths := tuple(location for location in route.locations if location.partition("/")[2]):
+            return [replace(route, locations=paths, allowed=NOBODY)]
+    return []
 
 
 def _open_without(key: str) -> str:

@@ -4,6 +4,7 @@ import csv
 from collections.abc import Collection
 
 from . import zone
+from .labels import NOBODY
 from .table import Entry
 from .workloads import Json
 
@@ -39,7 +40,9 @@ def _application(entry: Entry, name: str | None) -> Json:
         "wanted": entry.workload.wanted,
         "healthy": len(entry.serving) + len(entry.draining),
         "name": name and f"{name}.marathon.mesos",
-        "routes": [{field: getattr(route, field) for field in _ROUTE_FIELDS} for route in entry.routes],
+        "routes": [
+            {field: getattr(route, field) for field in _ROUTE_FIELDS} for route in entry.routes if route.allowed != NOBODY
+        ],
         "remarks": entry.remarks + ([] if name else ["it has no name in DNS: another id gives the same one"]),
     }
 

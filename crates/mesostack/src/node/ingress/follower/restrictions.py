@@ -9,17 +9,17 @@ import re
 _WORD = r"""(\\ |[^ "'])+|"[^"]*"|'[^']*'"""
 _FIELD = r"\{\w+\}"
 _HOST_ACL, _PATH_ACL = r"host_\{cleanedUpHostname\}", r"path_\{backend\}"
-# An application can admit clients by such a request header. A client could send its own if the line were ignored.
-_IDENTITY = r"(?i:\S*(auth|user|role|cert|client|token)|.*(%\[src|%ci|ssl_c_))"
+# An application can admit clients by any other request header. A client could send its own if the line were ignored.
+_PLAIN_HEADER = r"(?i:x-forwarded-(proto|port|scheme|ssl|prefix)|x-script-name|connection)"
 _SERVER_OPTION = rf"check|(inter|fastinter|downinter|fall|rise|port|id|weight|maxconn|maxqueue|slowstart|cookie) (\w+|{_FIELD}s?)"
 _DIRECTIVES = (
     r"(frontend|backend) \{backend\}|mode (\{mode\}|http|tcp)",
     r"bind (\{bindAddr\}|\*|0\.0\.0\.0)?:(\{servicePort\}|[0-9]+)(\{sslCert\})?(\{bindOptions\})?",
     r"(timeout|balance|hash-type|retries|maxconn|fullconn|cookie|compression|log|http-reuse|http-check|tcp-check) .*",
-    r"(no )?option (forwardfor|httpchk|(http|tcp)log|dontlognull|redispatch|abortonclose|(cli|srv)?tcpka|[a-z-]+-check)( .*)?",
+    r"(no )?option (forwardfor(?!.* header )|httpchk|(http|tcp)log|dontlognull|redispatch|abortonclose|(cli|srv)?tcpka|[a-z-]+-check)( .*)?",
     r"(no )?option (http-keep-alive|http-server-close|http-pretend-keepalive|http-tunnel|httpclose|forceclose)",
-    rf"(http-request (set|add)-header (?!{_IDENTITY})|http-response (set|add)-header )[\w-]+ ({_WORD})( if !?\{{+ ssl_fc \}}+)?",
-    rf"(rspadd|reqadd(?! {_IDENTITY})) ({_WORD})( if !?\{{+ ssl_fc \}}+)?",
+    rf"(http-request (set|add)-header {_PLAIN_HEADER}|http-response (set|add)-header [\w-]+) ({_WORD})( if !?\{{+ ssl_fc \}}+)?",
+    rf"(rspadd|reqadd(?= {_PLAIN_HEADER}:)) ({_WORD})( if !?\{{+ ssl_fc \}}+)?",
     rf"acl {_HOST_ACL} hdr(_beg|_end|_dom)?\(host\) -i \{{hostname\}}|acl {_PATH_ACL} path_beg (-i )?\{{path\}}",
     r"acl network_allowed src \{network_allowed\}",
     rf"use_backend \{{backend\}}( if ({_HOST_ACL}|\{{\{{ ssl_fc_sni (-i )?\{{hostname\}} \}}\}})( {_PATH_ACL})?)?",
@@ -32,9 +32,9 @@ _MAX_LINE = 300
 
 # Names of labels that have no lines, each with its harmless values. Some of these labels are ignored only if they are misspelled.
 _VALUES = {
-    r".*(AUTH|USERLIST).*|GROUP": r"(?!)",
-    r"PATH|HTTP_BACKEND_(PROXYPASS_PATH|REDIR)": r"/?",
-    r"ENABLED": r"true|t|yes|y",
+    r".*(AUTH|USERLIST).*|GROUPS?": r"(?!)",
+    r"PATHS?|HTTP_BACKEND_(PROXYPASS_PATH|REDIR)": r"/?",
+    r"ENABLED?": r"true|t|yes|y",
     r"REDIRECT_TO_HTTPS": r"false|f|no|n|",
     r"BIND_ADDR": r"\*|0\.0\.0\.0",
     # marathon-lb also copies what follows these values, such as `verify required`.
