@@ -154,7 +154,11 @@ h.ThreadingHTTPServer(("", int(os.environ["PORT0"])), Printer).serve_forever()'
         '{id: $id, cpus: 0.1, env: {SERVER: $server}, cmd: "exec python3 -c \"$SERVER\""}') as \$own | . + \$own"
 }
 
-prints() { [ "$("${@:2}" 2>/dev/null)" = "$1" ]; }
+prints() {
+    local said
+    said=$("${@:2}" 2>/dev/null)
+    echo "$said" && [ "$said" = "$1" ]
+}
 # answer_for HOST PORT [COMMAND…]: prints the status that the command's host gets at the public address; 000 for no answer.
 answer_for() { "${@:3}" curl --noproxy '*' -s -o /dev/null -w '%{http_code}' --max-time 20 -H "Host: $1" "http://$public:$2/"; }
 # inside HOST PORT
@@ -172,7 +176,8 @@ part_client_addresses() {
     log_in
     public=$(mesostack output --json | jq -r .public_ip)
     remove printer listed inner
-    start_printer printer '{HAPROXY_0_VHOST: "printer.example"}'
+    # Without a port of its own, the first application would have the listed port 10000 as its service port.
+    start_printer printer '{HAPROXY_0_VHOST: "printer.example", HAPROXY_0_PORT: "10009"}'
     start_printer listed "{HAPROXY_0_VHOST: \"listed.example\", HAPROXY_0_PORT: \"10000\", HAPROXY_0_BACKEND_NETWORK_ALLOWED_ACL: \"$client\"}"
     start_printer inner '{HAPROXY_GROUP: "internal", HAPROXY_0_VHOST: "inner.example", HAPROXY_0_PORT: "10001"}'
     need "a host name" within "$patience" prints 200 answer_for printer.example 80

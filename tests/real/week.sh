@@ -82,8 +82,8 @@ part_containers() {
     need "apply" mesostack apply --yes
     for name in docker image; do
         sed "s|OPEN_REGISTRY|$open_registry|; s|PRIVATE_REGISTRY|$private_registry|" "$here/applications/$name.json" |
-            jq 'del(.healthChecks) | .cmd = "echo opened; exec sleep 3600"' >"$name.json"
-        check "deploy of $name" mesostack apps deploy "$name.json" --deadline 15m
+            jq 'del(.healthChecks) | .cmd = "echo opened; exec sleep 3600"' >"sleeping-$name.json"
+        check "deploy of $name" mesostack apps deploy "sleeping-$name.json" --deadline 15m
         check "logs of $name" within 60 ends_with 0 "stdout | opened" mesostack apps logs "$name" --stdout
         check "exec in $name" ends_with 0 hello mesostack apps exec "$name" -- cat /www/index.html
     done

@@ -126,9 +126,9 @@ def routes(workload: Workload, settings: Settings) -> tuple[list[Route], list[st
 def _closed_paths(
     workload_id: str, index: int, port: Port, labels: dict[str, str], groups: set[str], settings: Settings
 ) -> list[Route]:
-    """Returns a route that refuses the paths of a port without a route. Another route of the host name could serve them to everybody."""
+    """Returns a route that refuses the paths of a port without a route, which another route could serve to everybody."""
     with suppress(_RefusedError):
-        where = {name: labels[name] for name in ("VHOST", "PATH") if name in labels}
+        where: dict[str, str] = {name: labels[name] for name in ("VHOST", "PATH") if name in labels}
         route, _ = _route(workload_id, index, port, where, groups, "PATH", settings)
         if paths := tuple(location for location in route.locations if location.partition("/")[2]):
             return [replace(route, locations=paths, allowed=NOBODY)]
