@@ -32,7 +32,9 @@ pub(super) async fn ssh(run: &Run, arguments: arguments::Ssh) -> miette::Result<
     // Like ssh, this joins the words, and the node's shell parses them.
     let command = (!arguments.command.is_empty()).then(|| arguments.command.join(" "));
     match command {
-        Some(command) if run.options.json => run_for_json(run, arguments.node, &command).await,
+        Some(command) if run.options.json => {
+            run_for_json(run, (&arguments.node, connect(run, &arguments.node).await?), &command).await
+        }
         None if run.options.json => {
             Err(UserError::new("a shell has no JSON", "add a command, or leave out --json").into())
         }
@@ -40,7 +42,7 @@ pub(super) async fn ssh(run: &Run, arguments: arguments::Ssh) -> miette::Result<
     }
 }
 
-pub(super) async fn connect(run: &Run, node: &str) -> miette::Result<Session> {
+async fn connect(run: &Run, node: &str) -> miette::Result<Session> {
     let deadline = run.deadline(TIMEOUT);
     let connecting = async { Cluster::open(run).await?.connect_to_node(node, deadline).await };
     let session = run.run_cancellable(deadline, connecting).await?;
@@ -90,8 +92,11 @@ pub(super) async fn attach_to(
 }
 
 /// Runs a command, and prints its output and its exit status as one document.
-pub(super) async fn run_for_json(run: &Run, node: String, command: &str) -> miette::Result<Exit> {
-    let session = connect(run, &node).await?;
+pub(super) async fn run_for_json(
+    run: &Run,
+    (node, session): (&str, Session),
+    command: &str,
+) -> miette::Result<Exit> {
     let deadline = run.deadline(JSON_TIMEOUT);
     let ended = run.run_cancellable(deadline, async {
         let command = remote::Command::new(command);
@@ -103,7 +108,7 @@ pub(super) async fn run_for_json(run: &Run, node: String, command: &str) -> miet
         ExitStatus::Signal(_) => None,
     };
     let (stdout, stderr) = (output.stdout_text(), output.stderr_text());
-    run.print_answer(&Answer { node, status, stdout, stderr }, String::new)?;
+    run.print_answer(&Answer { node: node.to_owned(), status, stdout, stderr }, String::new)?;
     Ok(exit(status.unwrap_or(u32::MAX)))
 }
 

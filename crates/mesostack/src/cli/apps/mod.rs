@@ -43,7 +43,7 @@ pub(super) async fn apps(run: &Run, command: Option<Apps>) -> miette::Result<Exi
             return logs::logs(run, &mut opened.client, &of, &arguments).await;
         }
         Apps::Exec { id, task, command } => {
-            return exec(run, client, &find(&id).await?, task.as_deref(), command).await;
+            return exec(run, &opened, &find(&id).await?, task.as_deref(), command).await;
         }
         Apps::Remove { ids, framework: true, options, .. } => {
             return change::end_frameworks(run, client, &ids, options).await;
@@ -104,7 +104,7 @@ fn no_task(of: &RunSpec, kind: &str, name: Option<&str>) -> UserError {
 
 async fn exec(
     run: &Run,
-    client: &Client,
+    Opened { cluster, client, .. }: &Opened,
     of: &RunSpec,
     name: Option<&str>,
     command: Vec<String>,
@@ -121,16 +121,10 @@ async fn exec(
     let has_terminal = !run.options.json && std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
     let command =
         exec_command(task, &if command.is_empty() { vec!["sh".to_owned()] } else { command }, has_terminal);
+    let session = run.within(TIMEOUT, cluster.connect_to_node(&task.host, run.deadline(TIMEOUT))).await?;
+    run.progress.finish();
     match run.options.json {
-        true => ssh::run_for_json(run, task.host.clone(), &command).await,
-        false => {
-            ssh::attach_to(
-                run,
-                (&task.host, ssh::connect(run, &task.host).await?),
-                Some(&command),
-                has_terminal,
-            )
-            .await
-        }
+        true => ssh::run_for_json(run, (&task.host, session), &command).await,
+        false => ssh::attach_to(run, (&task.host, session), Some(&command), has_terminal).await,
     }
 }
