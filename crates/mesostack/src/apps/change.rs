@@ -52,7 +52,7 @@ pub struct Change {
 #[derive(Clone, Debug, Serialize)]
 pub struct Version {
     pub version: String,
-    /// What a rollback to this version changes.
+    /// The fields that a rollback to this version changes.
     pub differences: Vec<Difference>,
     /// The definition, which can have passwords.
     #[serde(skip)]

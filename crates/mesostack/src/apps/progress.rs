@@ -17,7 +17,7 @@ const STABLE_TIME: Duration = Duration::from_secs(3);
 /// Number of failed tasks after which a deployment has failed. Marathon replaces a task that fails by chance.
 const MAX_FAILURES: usize = 3;
 /// Time after which any other problem ends the wait.
-const PATIENCE: Duration = Duration::from_secs(30);
+const PROBLEM_TIME: Duration = Duration::from_secs(30);
 
 /// The state of the deployments of a command.
 #[derive(Clone, Debug, PartialEq)]
@@ -30,7 +30,7 @@ pub enum Verdict {
     Replaced(String),
 }
 
-/// What earlier observations have shown.
+/// The results of earlier observations.
 #[derive(Debug, Default)]
 pub struct Progress {
     failures: BTreeMap<String, BTreeSet<Timestamp>>,
@@ -129,11 +129,11 @@ impl Progress {
     /// Returns true if a problem has lasted too long. A short pause does not end it: a task that fails starts again.
     fn lasts(&mut self, problem: &ApplicationProblem, now: Instant) -> bool {
         let (first, last) = self.problems.entry(problem.id.clone()).or_insert((now, now));
-        if now - *last > PATIENCE / 2 {
+        if now - *last > PROBLEM_TIME / 2 {
             *first = now;
         }
         *last = now;
-        now - *first >= PATIENCE
+        now - *first >= PROBLEM_TIME
     }
 }
 

@@ -1,4 +1,4 @@
-//! How full the agents are, and which frameworks are not connected. Neither makes a cluster unhealthy.
+//! The use of the agents' resources, and the frameworks that are not connected. Neither makes a cluster unhealthy.
 
 use mesos::{AgentSummary, Summary};
 use serde::Serialize;
