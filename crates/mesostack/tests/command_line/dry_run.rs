@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::{json, mesostack, plans::TestZone, run};
 
 const BACKUP: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/backup/archive/version-1.tar.gz");
+const DEFINITION: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/real/applications/web.json");
 const COMMANDS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/commands.md");
 
 /// Lists the commands that have the option, according to the generated reference.
@@ -66,7 +67,7 @@ fn no_dry_run_makes_a_writing_call() {
     simulated.finish();
     real.finish();
     // Each case has its exit code, and its row of docs/reference/json.md or a part of its error.
-    let cases: [(_, &str, &[&str], _, _); 16] = [
+    let cases: [(_, &str, &[&str], _, _); 21] = [
         (&empty, "apply", &["--dry-run", "--yes"], 2, "plan"),
         (&simulated, "apply", &["--dry-run"], 0, "plan"),
         (&simulated, "replace", &["agent-1", "--dry-run"], 2, "plan"),
@@ -80,6 +81,11 @@ fn no_dry_run_makes_a_writing_call() {
         (&real, "rotate", &["--dry-run", "--yes"], 2, "rotate --dry-run"),
         (&simulated, "credentials add", &["ann", "--dry-run", "--yes"], 1, "are simulated"),
         (&simulated, "credentials remove", &["ann", "--dry-run"], 1, "are simulated"),
+        (&simulated, "apps deploy", &[DEFINITION, "--dry-run"], 1, "are simulated"),
+        (&simulated, "apps scale", &["web", "2", "--dry-run"], 1, "are simulated"),
+        (&simulated, "apps restart", &["web", "--dry-run"], 1, "are simulated"),
+        (&simulated, "apps rollback", &["web", "--dry-run"], 1, "are simulated"),
+        (&simulated, "apps remove", &["web", "--dry-run"], 1, "are simulated"),
         (&simulated, "image gc", &["--dry-run"], 0, "image gc --dry-run"),
         (&empty, "image delete", &["Debian 12", "--dry-run", "--yes"], 2, "image list"),
         (&simulated, "keypair delete", &["mesostack", "--dry-run", "--yes"], 2, "keypair list"),
