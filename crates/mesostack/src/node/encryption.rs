@@ -15,10 +15,12 @@ use super::{
 };
 
 /// Port for the lists of peers. WireGuard has the next two. Only root can use them.
-const PORT: u16 = 506;
+pub(super) const PORT: u16 = 506;
 /// Folder with the program, its settings, the private keys and the lists of peers.
 pub(super) const FOLDER: &str = "/etc/mesostack/encryption";
-const UNIT: &str = "mesostack-encryption.service";
+pub(super) const UNIT: &str = "mesostack-encryption.service";
+/// Pattern of the units in which the service runs `wireguard-go`, if the kernel has no WireGuard.
+pub(super) const WIREGUARD_GO_UNITS: &str = "mesostack-wg?.service";
 /// Unit that drops unencrypted packets from the start of a boot on, whether or not the program starts.
 const RULES_UNIT: &str = "mesostack-encryption-rules.service";
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 pub(super) use self::report::WatchReport;
 use super::{
-    File, Unit,
+    File, Unit, encryption,
     ingress::{DNS_PORT, STATUS_PORT},
     ports::{
         self, AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT,
@@ -123,7 +123,7 @@ fn settings(node: Inputs<'_>) -> Value {
 
 /// Lists the services of a node, each with a request that it answers without any other service. The numbers are the seconds
 /// between requests, and the seconds without an answer and without work after which the service is killed.
-fn checks(Inputs { spec, own, .. }: Inputs<'_>) -> Vec<Value> {
+fn checks(Inputs { spec, own, facts, .. }: Inputs<'_>) -> Vec<Value> {
     let get =
         |path: &str, header: &str| format!("GET {path} HTTP/1.1\r\n{header}\r\nConnection: close\r\n\r\n");
     let health = get("/health", "Host: mesos");
@@ -155,6 +155,12 @@ fn checks(Inputs { spec, own, .. }: Inputs<'_>) -> Vec<Value> {
             checks.push(("mesostack-follower.service", STATUS_PORT, get("/", "Host: follower"), 5, 15));
             checks.push(("mesostack-names.service", DNS_PORT, query, 5, 15));
         }
+    }
+    // The service itself notices a hang later, and its master would accept requests without a tunnel meanwhile.
+    // No TCP port of `wireguard-go` listens, so it is only killed if a signal has stopped it.
+    if own.role == Role::Master && facts.protection.is_some_and(|it| it.accepted.encryption) {
+        checks.push((encryption::UNIT, encryption::PORT, String::new(), 5, 15));
+        checks.push((encryption::WIREGUARD_GO_UNITS, encryption::PORT + 1, String::new(), 5, 15));
     }
     let checks = checks.into_iter().map(|(unit, port, request, interval, limit)| {
         // Both HAProxies have a `maxconn` of at least 1,000.

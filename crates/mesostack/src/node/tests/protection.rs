@@ -218,3 +218,20 @@ fn the_phases_of_encryption_restart_no_daemon() {
         assert_eq!(states.map(digests).collect::<Vec<_>>(), vec![digests(first); 4]);
     }
 }
+
+#[test]
+fn the_watch_checks_the_services_of_encryption_only_on_a_master_that_has_them() {
+    let spec = spec(3, 1);
+    let watched = |node, encryption| {
+        let measures = Measures { encryption, ..Measures::ALL };
+        let protection =
+            Protection { accepted: measures, ..Protection::of_new_cluster(Measures::ALL).unwrap() };
+        let files = render(&spec, node, &Facts { protection: Some(protection), ..facts() }).files;
+        let settings = files.iter().find(|file| file.path == "/etc/mesostack/watch/settings.json").unwrap();
+        ["mesostack-encryption.service", "mesostack-wg?.service"].map(|unit| settings.contents.contains(unit))
+    };
+    let (masters, agents) = (spec.masters(), spec.agents());
+    assert_eq!(watched(&masters[0], true), [true, true]);
+    assert_eq!(watched(&masters[0], false), [false, false]);
+    assert_eq!(watched(&agents[0], true), [false, false]);
+}
