@@ -10,7 +10,7 @@ from collections.abc import Callable
 from contextlib import ExitStack, closing
 
 from servers import free_ports, process, until
-from watch.decision import Acceptance, Report, Service, link, refusal, should_not_lead
+from watch.decision import Acceptance, Report, Service, link, lost_share, refusal, should_not_lead
 from watch.exchange import Exchange, Relay
 from watch.hangs import Check, hung_processes
 
@@ -71,6 +71,10 @@ class Decisions(unittest.TestCase):
             self.assertFalse(refuses(own, report()) or should_not_lead(own, [report()], True), answered)
             self.assertFalse(refuses(report(link=0), own), "and it does not count as better")
         self.assertTrue(refuses(report(link=link(range(0, 100, 2), 100)), report(link=link(range(100), 100))))
+
+    def test_an_answer_that_may_only_be_late_is_not_lost(self) -> None:
+        self.assertEqual(lost_share(range(11, 21), {3, 11, 13, 16}), 0.3)
+        self.assertEqual(lost_share(range(11, 21), set()), 0)
 
     def test_a_service_at_its_limit_of_connections_keeps_them(self) -> None:
         acceptance = Acceptance(0, return_after=0)
@@ -136,6 +140,22 @@ class Reports(unittest.TestCase):
         until("the third master is silent", lambda: first.silent_masters() == [masters[2]])
         away.add(masters[1])
         until("the first master is alone", lambda: not first.others() and not first.silent_masters())
+
+    def test_only_the_master_that_loses_packets_counts_a_loss(self) -> None:
+        masters = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"]
+
+        class Lossy(Exchange):
+            def send(self, message: object, *addresses: str) -> None:
+                assert isinstance(message, dict)
+                if message["question" if "question" in message else "answer"] % 20 != 5:
+                    super().send(message, *addresses)
+
+        # The fourth master is away.
+        lossy = self.master(masters[0], masters, report(), Lossy)
+        good, _ = (self.master(address, masters, report()) for address in masters[1:3])
+        until("the loss is counted", lambda: lossy.count_loss() == 0.05)
+        until("the other masters are heard", lambda: len(good.others()) == 2)
+        self.assertEqual(good.count_loss(), 0)
 
     def test_an_agent_relays_between_masters_that_do_not_reach_each_other(self) -> None:
         masters = ["127.0.0.1", "127.0.0.2"]

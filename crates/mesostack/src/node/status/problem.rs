@@ -67,6 +67,8 @@ pub enum Cause {
     IngressSilent,
     /// The master reaches no agent with a task of this many routes.
     RoutesUnreachable(u32),
+    /// This percentage of the master's messages to the other masters gets no answer.
+    LosesPackets(u8),
     /// The master refuses connections for Mesos, Marathon or applications, so that the router uses the other masters.
     Refusing {
         service: &'static str,
@@ -144,7 +146,7 @@ impl Cause {
             }
             GatewaySilent(_) | GatewayWithout(_) | LoginsOutdated => "gateway",
             IngressSilent | RoutesUnreachable(_) | Refusing { service: "applications", .. } => "ingress",
-            Refusing { .. } => "gateway",
+            LosesPackets(_) | Refusing { .. } => "gateway",
             ServiceStopped(_) => "service",
             DiskNearlyFull { .. } => "disk",
             ClockDiffers { .. } => "clock",
@@ -241,6 +243,10 @@ impl Problem {
             Cause::RoutesUnreachable(_) => {
                 "check the agents' machines and the network; Marathon replaces the tasks of an agent that stays away".to_owned()
             }
+            Cause::LosesPackets(_) => format!(
+                "requests through this master can fail: check the network of its host, or move the master with \
+                 `mesostack replace {node}`"
+            ),
             Cause::Refusing { .. } => format!(
                 "the other masters serve meanwhile, and this master returns by itself: check its network, and read \
                  `mesostack logs {node}`"
@@ -321,6 +327,12 @@ impl fmt::Display for Problem {
             Cause::IngressSilent => write!(f, "the ingress of {node} does not answer"),
             Cause::RoutesUnreachable(routes) => {
                 write!(f, "the ingress of {node} reaches no task of {routes} of its routes")
+            }
+            Cause::LosesPackets(percent) => {
+                write!(
+                    f,
+                    "{node} loses packets: {percent} % of its messages to the other masters get no answer"
+                )
             }
             Cause::Refusing { service, reason } => {
                 write!(f, "{node} refuses connections for {service}: {reason}")

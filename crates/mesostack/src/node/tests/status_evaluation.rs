@@ -381,6 +381,7 @@ fn a_master_that_fails_or_refuses_requests_makes_the_cluster_unhealthy() {
         evaluate(&spec.agents(), &answers)
     };
     assert!(status(r#"{"refusing": {}, "ingress": {"answers": true, "unreachable_routes": 0}}"#).healthy);
+    assert!(status(r#"{"refusing": {}, "lost_percent": 2}"#).healthy);
     for (report, problem) in [
         (
             r#"{"refusing": {}, "ingress": {"answers": false, "unreachable_routes": 0}}"#,
@@ -393,6 +394,10 @@ fn a_master_that_fails_or_refuses_requests_makes_the_cluster_unhealthy() {
         (
             r#"{"refusing": {"mesos": "it loses packets"}}"#,
             "master-1 refuses connections for Mesos: it loses packets",
+        ),
+        (
+            r#"{"refusing": {}, "lost_percent": 3}"#,
+            "master-1 loses packets: 3 % of its messages to the other masters get no answer",
         ),
     ] {
         assert_eq!(only_problem(&status(report)), problem);

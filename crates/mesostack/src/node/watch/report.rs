@@ -14,6 +14,8 @@ use crate::node::{Cause, one_line};
 
 /// Largest size of a report.
 const MAX_BYTES: u64 = 10_000;
+/// Percentage of lost questions to the other masters from which requests through a master can fail.
+const HARMFUL_LOSS: u8 = 3;
 
 /// State of a master's gateway and ingress, as its watch has just tried them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -21,6 +23,10 @@ pub(in crate::node) struct WatchReport {
     /// Services that refuse connections, with the reasons: `mesos`, `marathon` or `ingress`.
     refusing: BTreeMap<String, String>,
     ingress: Option<IngressState>,
+    /// Percentage of questions that even the best of the other masters has not answered.
+    /// The watch of an older node does not count them.
+    #[serde(default)]
+    lost_percent: u8,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -47,7 +53,8 @@ impl WatchReport {
             IngressState { unreachable_routes: 0, .. } => None,
             IngressState { unreachable_routes, .. } => Some(Cause::RoutesUnreachable(unreachable_routes)),
         });
-        ingress.into_iter().chain(self.refusing.iter().map(|(service, reason)| {
+        let loss = (self.lost_percent >= HARMFUL_LOSS).then_some(Cause::LosesPackets(self.lost_percent));
+        ingress.into_iter().chain(loss).chain(self.refusing.iter().map(|(service, reason)| {
             let service = match service.as_str() {
                 "mesos" => "Mesos",
                 "marathon" => "Marathon",

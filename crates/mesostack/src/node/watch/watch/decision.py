@@ -1,6 +1,6 @@
 """The decisions whether a master refuses connections, and whether it gives up its leaderships."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
 # Shares of answered questions below which a master's link is bad, and from which it is good.
@@ -72,6 +72,12 @@ def link(answered: Collection[int], asked: int) -> float:
     share = sum(number > asked - QUESTIONS for number in answered) / QUESTIONS
     has_returned = all(asked - back in answered for back in range(1, _RETURN_QUESTIONS + 1))
     return max(share, _BAD_LINK) if asked <= QUESTIONS or has_returned else share
+
+
+def lost_share(asked: Sequence[int], answered: Collection[int]) -> float:
+    """Returns the share of questions that lack their answer although a later question has its answer. Others may only be late."""
+    last = max(answered, default=0)
+    return sum(number < last and number not in answered for number in asked) / len(asked)
 
 
 def _loses_packets(one: Report, other: Report) -> bool:

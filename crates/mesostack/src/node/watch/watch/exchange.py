@@ -4,15 +4,17 @@ A question is `{"question": NUMBER}`, and its answer `{"answer": NUMBER, "report
 `{"reports": {ADDRESS: …}}` to each master. Only datagrams from the same port count, and only root can send from that port.
 """
 
+import itertools
 import json
 import socket
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import asdict
 from typing import Any
 
-from .decision import QUESTIONS, Report, Service, link
+from .decision import QUESTIONS, Report, Service, link, lost_share
 
 # Seconds between a master's questions.
 _INTERVAL = 0.2
@@ -20,6 +22,8 @@ _INTERVAL = 0.2
 _REPORT_SECONDS, _AGENT_SECONDS = 2, 4
 # Number of agents that relay in a second, in a large cluster.
 _RELAYS = 20
+# A count of lost packets has this many batches of questions, each of this size. A batch waits this many seconds for its answers.
+_BATCHES, _BATCH, _BATCH_SECONDS = 10, 10, 0.1
 _MALFORMED = (ValueError, OverflowError, LookupError, TypeError, AttributeError)
 
 
@@ -59,6 +63,9 @@ class Exchange(_Socket):
         self._reports: dict[str, tuple[float, Report]] = {}
         self._agents: dict[str, float] = {}
         self.agent_heard_at: float | None = None
+        # The questions of a count of lost packets have negative numbers. Each master's answers are kept without the sign.
+        self._counting, self._probes = threading.Lock(), itertools.count(1)
+        self._probed: dict[str, list[int]] = {}
 
     def run_round(self, own: Report) -> None:
         """Asks the other masters once, and answers all questions for a moment."""
@@ -71,6 +78,8 @@ class Exchange(_Socket):
             with suppress(*_MALFORMED):
                 if "question" in message:
                     self.send({"answer": int(message["question"]), **answer}, sender)
+                elif message.get("answer", 0) < 0:
+                    self._probed[sender].append(-int(message["answer"]))
                 elif "answer" in message:
                     self._answered[sender].add(int(message["answer"]))
                     self._note(sender, message["report"])
@@ -96,6 +105,27 @@ class Exchange(_Socket):
 
     def link(self) -> float:
         return max((link(numbers, self._number) for numbers in self._answered.values()), default=0)
+
+    def count_loss(self) -> float:
+        """Returns the share of questions that get no answer now, even from the best of the other masters.
+
+        The questions of `run_round` are too few to show a small loss soon. Another thread has to run the rounds meanwhile.
+        """
+        with self._counting:
+            asked: list[int] = []
+            self._probed = {master: [] for master in self._answered}
+            probed = self._probed
+            for _ in range(_BATCHES):
+                batch = list(itertools.islice(self._probes, _BATCH))
+                asked += batch
+                for number in batch:
+                    self.send({"question": -number}, *probed)
+                deadline = time.monotonic() + _BATCH_SECONDS
+                while time.monotonic() < deadline and not all(batch[-1] in answers for answers in probed.values()):
+                    time.sleep(0.002)
+                # A master that is away or busy gets no more questions, which would overflow its buffer.
+                probed = {master: answers for master, answers in probed.items() if max(answers, default=0) >= batch[0]}
+            return min((lost_share(asked, set(answers)) for answers in probed.values()), default=0)
 
     def silent_masters(self) -> list[str]:
         """Lists the masters that have stopped answering, if they are a minority."""

@@ -152,12 +152,12 @@ class Master:
             time.sleep(_LEAD_PAUSE_SECONDS)
 
     def _start_server(self) -> None:
-        """Tells each client on loopback what `mesostack status` needs. The ingress is tried anew for each."""
+        """Tells each client on loopback what `mesostack status` needs. The ingress and the link are tried anew for each."""
         master = self
 
         class Handler(socketserver.BaseRequestHandler):
             def handle(self) -> None:
-                document: dict[str, object] = {}
+                document: dict[str, object] = {"lost_percent": round(100 * master._exchange.count_loss())}
                 if "ingress" in master._ports:
                     ingress = master._try_ingress()
                     failures = ingress.failures if ingress else _ALL
