@@ -67,7 +67,7 @@ pub enum Cause {
     IngressSilent,
     /// The master reaches no agent with a task of this many routes.
     RoutesUnreachable(u32),
-    /// This percentage of the master's messages to the other masters gets no answer.
+    /// Percentage of the master's messages to the other masters that get no answer.
     LosesPackets(u8),
     /// The master refuses connections for Mesos, Marathon or applications, so that the router uses the other masters.
     Refusing {
