@@ -19,8 +19,8 @@ pub(super) fn check(
     observed: &Observed,
     machines: &MachineChanges<'_>,
 ) -> Option<Obstacle> {
-    let is_created = |wanted: &WantedMachine| machines.destroys(&wanted.host_name);
-    is_encrypted(desired, observed).then(|| lacking(desired, observed, is_created)).flatten()
+    let is_replaced = |wanted: &WantedMachine| machines.destroys(&wanted.host_name);
+    is_encrypted(desired, observed).then(|| lacking(desired, observed, is_replaced)).flatten()
 }
 
 /// Returns the obstacle to turning encryption on: a node that others have set up, or whose image has no WireGuard.

@@ -144,7 +144,9 @@ impl Healer<'_> {
                     .give_peers(&at, peers, deadline)
                     .await
                     .context(format!("{name}: not restarted"))?;
-                self.nodes.start_stopped_units(&at, deadline).await.ok();
+                if !units.is_empty() {
+                    self.nodes.start_stopped_units(&at, deadline).await.ok();
+                }
             }
             let restarted = match units.is_empty() {
                 true => self.nodes.start_stopped_units(&at, deadline).await,

@@ -91,12 +91,11 @@ impl RunContext<'_> {
         let recorded = self.record.read(|record| record.published_peers());
         let earlier = last.take().as_deref().map(Published::of).or(recorded.clone());
         let changing = Published::changing(recorded).tag();
-        let new = Vec::from_iter(self.known().new_peers.clone());
+        let new = self.known().new_peers.clone();
         if !new.is_empty() {
-            self.update_tags(work, &[&new[..], std::slice::from_ref(&changing)].concat(), &[]).await?;
-            self.known()
-                .new_peers
-                .retain(|key, value| !new.iter().any(|tag| (&tag.0, &tag.1) == (key, value)));
+            let tags = new.clone().into_iter().chain([changing.clone()]).collect::<Vec<_>>();
+            self.update_tags(work, &tags, &[]).await?;
+            self.known().new_peers.retain(|key, value| new.get(key) != Some(value));
         }
         let machines = self.known().machines.keys().cloned().collect::<BTreeSet<_>>();
         let mut list = self.record.read(|record| record.peer_list(|name| machines.contains(name)));
