@@ -1,6 +1,20 @@
 # The seeded run of faults in tests/faults, on a cluster with real programs.
 # shellcheck shell=bash disable=SC2154 # the other files set the variables
 
+# container_after SCRIPT: runs a script on master-1, restarts its Marathon, and prints the id of the running container.
+container_after() {
+    mesostack zone exec --name "$zone" mesos-master-1 -- timeout 120 sh -ec "$1; systemctl restart marathon
+        until podman ps --quiet --filter name=marathon | grep .; do sleep 1; done"
+}
+
+container_is_kept() {
+    local first same other
+    first=$(container_after true) && same=$(container_after true) &&
+        other=$(container_after 'echo "# changed" >>/etc/mesostack/marathon.env') &&
+        container_after 'sed -i "/^# changed/d" /etc/mesostack/marathon.env' >/dev/null &&
+        [ "$same" = "$first" ] && [ "$other" != "$first" ] && mesostack status --wait-healthy 5m
+}
+
 # With KEEP, the cluster stays. A later run applies the file with its own program, and continues with that cluster.
 part_faults() {
     local options
@@ -10,6 +24,7 @@ part_faults() {
         '[ingress]' "allow = [\"198.18.$number.1\"]" ${ENCRYPTION:+'[security]' 'encryption = true'}
     need "image build with [ingress]" build_image "$program"
     need "apply with [ingress] and data disks" mesostack apply --yes
+    if is_clusterd; then check "Marathon's container is kept until its variables change" container_is_kept; fi
     check "faults meet their goals" python3 -B "$here/../faults/main.py" --program "$program" --zone "$zone" \
         ${SEED:+--seed "$SEED"} ${FAULTS:+--count "$FAULTS"} "${options[@]}"
     [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes --delete-data-disks --destroy-volumes

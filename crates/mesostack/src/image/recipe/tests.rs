@@ -145,7 +145,7 @@ fn a_container_image_without_a_digest_causes_a_warning() {
     assert!(pull.script.contains(&format!("MARATHON_IMAGE={name}\n")), "{}", pull.script);
     let unit =
         node::units(&spec.image.packages).into_iter().find(|file| file.path.ends_with("/marathon.service"));
-    assert!(unit.unwrap().contents.contains(&format!(" {name}\n")));
+    assert!(unit.unwrap().contents.contains(&format!(" {name} >/dev/null;")));
 }
 
 #[test]

@@ -229,14 +229,22 @@ pub(crate) const MARATHON_JAVA_VARIABLES: &str = "/usr/lib/mesostack/marathon-ja
 /// so three options save processor time at each start: no second compiler, no full collections while classes are loaded, and no
 /// verification of the classes, which all come from the pulled image.
 ///
-/// It restarts without much of a pause, since its API is away until an instance is back.
+/// A container that has exited is started again, since podman's driver `vfs` takes seconds to delete and to copy a container's
+/// files. A boot, a change of the variables and any other state of the container give a new container.
+///
+/// Marathon restarts without much of a pause, since its API is away until an instance is back.
 fn marathon_section(packages: &Packages) -> String {
     match packages {
         Packages::ClusterD { marathon, .. } => format!(
-            "ExecStart=/usr/bin/podman run --rm --replace --name marathon --pull never --log-driver none --network host \
+            "ExecStart=/bin/sh -ec '\
+             sum=$$(cat /proc/sys/kernel/random/boot_id /etc/mesostack/marathon.env | sha256sum | cut -c-64); \
+             found=$$(podman container inspect --format \"{{{{.State.Status}}}} {{{{.Config.Labels.sum}}}}\" marathon 2>/dev/null) || true; \
+             [ \"$$found\" = \"exited $$sum\" ] || \
+             podman create --replace --name marathon --label sum=$$sum --pull never --log-driver none --network host \
              --user 65534:65534 --volume {log}:{log}:ro --volume /etc/hosts:/etc/hosts:ro \
              --env \"_JAVA_OPTIONS=-XX:TieredStopAtLevel=1 -XX:MetaspaceSize=128m -XX:-BytecodeVerificationRemote\" \
-             --env-file /etc/mesostack/marathon.env {marathon}\n\
+             --env-file /etc/mesostack/marathon.env {marathon} >/dev/null; \
+             exec podman start --attach marathon'\n\
              ExecStop=/usr/bin/podman stop --ignore --time 10 marathon\n\
              RestartSec=500ms\n",
             log = journal::LOGBACK_CONFIG_PATH,

@@ -285,7 +285,7 @@ fn marathon_from_a_container_image_runs_in_a_container() {
     let units = units(&Packages::clusterd());
     let image = ContainerImage::last_marathon_release();
     let marathon = units.iter().find(|file| file.path.ends_with("/marathon.service")).unwrap();
-    assert!(marathon.contents.contains(&format!("--env-file {MARATHON} {image}\n")));
+    assert!(marathon.contents.contains(&format!("--env-file {MARATHON} {image} >/dev/null;")));
 }
 
 #[test]
