@@ -8,8 +8,10 @@ import threading
 import unittest
 from collections.abc import Callable
 from contextlib import ExitStack, closing
+from unittest import mock
 
-from servers import free_ports, process, until
+from servers import Handler, Server, free_ports, process, until
+from watch import start_order
 from watch.decision import Acceptance, Report, Service, link, lost_share, refusal, should_not_lead
 from watch.exchange import Exchange, Relay
 from watch.hangs import Check, hung_processes
@@ -141,6 +143,22 @@ class Reports(unittest.TestCase):
         away.add(masters[1])
         until("the first master is alone", lambda: not first.others() and not first.silent_masters())
 
+    def test_a_master_that_asks_but_gets_no_question_only_sends_until_it_stops(self) -> None:
+        masters = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
+        lost: set[str] = set()
+
+        class Losing(Exchange):
+            def send(self, message: object, *addresses: str) -> None:
+                if not (self._address == masters[2] and any(kind in str(message) for kind in lost)):
+                    super().send(message, *addresses)
+
+        first, *_ = (self.master(address, masters, report(), Losing) for address in masters)
+        until("both others are heard", lambda: len(first.others()) == 2)
+        lost.add("answer")
+        until("the third master only sends", lambda: first.masters_that_only_send() == [masters[2]])
+        lost.add("question")
+        until("the third master is only silent", lambda: first.silent_masters() and not first.masters_that_only_send())
+
     def test_only_the_master_that_loses_packets_counts_a_loss(self) -> None:
         masters = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"]
 
@@ -210,3 +228,34 @@ class Hangs(unittest.TestCase):
             self.assertEqual(hung_processes("127.0.0.1", check, lambda: {starting.pid}), set())
             starting.send_signal(signal.SIGSTOP)
             until("it counts as hung", lambda: hung_processes("127.0.0.1", check, lambda: {starting.pid}))
+
+
+class StartOrder(unittest.TestCase):
+    def seconds_waited(self, is_first: bool, quorum_from: float = 0, leader_from: float = 999) -> float:
+        """Returns the wait on simulated time. The times say from when ZooKeeper has a quorum, and another Marathon leads."""
+        pauses: list[float] = []
+        with mock.patch.object(start_order, "time", mock.Mock(sleep=pauses.append, monotonic=lambda: sum(pauses))):
+            start_order.wait(lambda: is_first if sum(pauses) >= quorum_from else None, lambda: sum(pauses) >= leader_from)
+        return sum(pauses)
+
+    def test_marathon_starts_at_once_if_it_is_the_first_or_another_marathon_leads(self) -> None:
+        self.assertEqual(self.seconds_waited(True), 0)
+        self.assertEqual(self.seconds_waited(False, leader_from=0), 0)
+        self.assertAlmostEqual(self.seconds_waited(True, quorum_from=2), 2, delta=0.3)
+
+    def test_the_others_start_when_the_first_marathon_has_loaded_its_state_or_stays_away(self) -> None:
+        self.assertAlmostEqual(self.seconds_waited(False, leader_from=8), 11, delta=0.3)
+        self.assertAlmostEqual(self.seconds_waited(False), 20, delta=0.3)
+
+    def test_only_a_marathon_that_answers_by_itself_leads(self) -> None:
+        class Ping(Handler):
+            status = 200
+
+            def do_GET(self) -> None:
+                self.reply(self.status if self.headers["X-Marathon-Via"] == f"1.1 127.0.0.1:{server.port}" else 200, "")
+
+        with Server(Ping) as server:
+            self.assertTrue(start_order.leads("127.0.0.1", server.port))
+            Ping.status = 502
+            self.assertFalse(start_order.leads("127.0.0.1", server.port))
+        self.assertFalse(start_order.leads("127.0.0.1", server.port))

@@ -174,10 +174,15 @@ async fn three_masters_survive_the_loss_of_their_leader_and_marathon_starts_a_ne
     assert!(!of_follower.ends_zookeeper_leader());
     of_follower.remove().await.unwrap();
     assert_eq!(ensemble.children(follower, latch[1]).await, [latch[2]], "Marathon runs on");
+    let claims = [follower, old].map(|index| ensemble.claim_first_start(index));
+    assert_eq!(claims, ["True", "False"], "one Marathon starts first");
     let of_leader = EndingCandidates::list(ensemble.data(old, "secret"), &[Unit::ZooKeeper].into()).await;
     ensemble.kill(old);
-    ensemble.wait_until("an ensemble of two", |answers| leads_with(answers, 1)).await;
+    assert_eq!(ensemble.claim_first_start(old), "None");
+    let answers = ensemble.wait_until("an ensemble of two", |answers| leads_with(answers, 1)).await;
     of_leader.remove().await.unwrap();
+    let new = leaders(&answers)[0];
+    assert_eq!(ensemble.claim_first_start(new), "True", "a claim from before the election does not count");
     // With its data and its number, the server returns as a follower.
     ensemble.run(old);
     let answers = ensemble.wait_until("an ensemble of three again", |answers| leads_with(answers, 2)).await;
@@ -229,6 +234,18 @@ impl Ensemble {
         let input = format!("addauth digest mesostack:{password}\n{}\nquit\n", requests.join("\n"));
         client.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
         String::from_utf8(client.wait_with_output().unwrap().stdout).unwrap()
+    }
+
+    /// Lets the watch of a master claim the first start of Marathon, and returns Python's result.
+    fn claim_first_start(&self, index: usize) -> String {
+        let program = "import sys; from watch.start_order import claim; \
+            print(claim((sys.argv[1], 2181), b'mesostack:secret'), end='')";
+        let output = Command::new("python3")
+            .args(["-B", "-c", program, &self.address(index)])
+            .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/node/watch"))
+            .stderr(Stdio::inherit())
+            .output();
+        String::from_utf8(output.unwrap().stdout).unwrap()
     }
 
     /// Lists the children of a node in order, without a password.

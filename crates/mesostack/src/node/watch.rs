@@ -43,7 +43,7 @@ pub(super) const SERVICE: Service = Service {
     }),
 };
 
-const SOURCES: [(&str, &str); 7] = [
+const SOURCES: [(&str, &str); 9] = [
     ("__init__", include_str!("watch/watch/__init__.py")),
     ("__main__", include_str!("watch/watch/__main__.py")),
     ("candidates", include_str!("watch/watch/candidates.py")),
@@ -51,6 +51,8 @@ const SOURCES: [(&str, &str); 7] = [
     ("exchange", include_str!("watch/watch/exchange.py")),
     ("hangs", include_str!("watch/watch/hangs.py")),
     ("master", include_str!("watch/watch/master.py")),
+    ("start_order", include_str!("watch/watch/start_order.py")),
+    ("zookeeper", include_str!("watch/watch/zookeeper.py")),
 ];
 
 fn files(node: Inputs<'_>) -> Vec<File> {
@@ -60,12 +62,16 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         (format!("{DIRECTORY}/settings.json"), format!("{}\n", settings(node))),
         (UNIT_PATH.to_owned(), unit(node.own.role)),
     ];
-    let elected = [(Unit::MesosMaster, "mesos"), (Unit::Marathon, "marathon")];
-    let drop_ins = elected.into_iter().filter(|_| node.own.role == Role::Master).map(|(unit, name)| {
-        let command =
-            format!("/usr/bin/python3 -B {DIRECTORY}/watch/candidates.py {DIRECTORY}/settings.json {name}");
+    let run =
+        |name| format!("-+/usr/bin/env -C {DIRECTORY} /usr/bin/python3 -B -m watch.{name} settings.json");
+    let (candidates, start_order) = (run("candidates"), run("start_order"));
+    let elected = [
+        (Unit::MesosMaster, format!("ExecStopPost={candidates} mesos")),
+        (Unit::Marathon, format!("ExecStartPre={start_order}\nExecStopPost={candidates} marathon")),
+    ];
+    let drop_ins = elected.into_iter().filter(|_| node.own.role == Role::Master).map(|(unit, lines)| {
         let path = format!("/etc/systemd/system/{}.d/mesostack-watch.conf", unit.name());
-        (path, format!("# Written by mesostack\n[Service]\nExecStopPost=-+{command}\n"))
+        (path, format!("# Written by mesostack\n[Service]\n{lines}\n"))
     });
     sources
         .into_iter()

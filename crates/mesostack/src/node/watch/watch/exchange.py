@@ -60,6 +60,7 @@ class Exchange(_Socket):
         # Numbers of the last questions that each other master has answered.
         self._answered: dict[str, set[int]] = {master: set() for master in masters if master != address}
         self._answered_at: dict[str, float] = {}
+        self._asked_at = dict.fromkeys(self._answered, 0.0)
         self._reports: dict[str, tuple[float, Report]] = {}
         self._agents: dict[str, float] = {}
         self.agent_heard_at: float | None = None
@@ -78,6 +79,8 @@ class Exchange(_Socket):
             with suppress(*_MALFORMED):
                 if "question" in message:
                     self.send({"answer": int(message["question"]), **answer}, sender)
+                    if sender in self._asked_at:
+                        self._asked_at[sender] = time.monotonic()
                 elif message.get("answer", 0) < 0:
                     self._probed[sender].append(-int(message["answer"]))
                 elif "answer" in message:
@@ -131,6 +134,10 @@ class Exchange(_Socket):
         """Lists the masters that have stopped answering, if they are a minority."""
         silent = [master for master, at in self._answered_at.items() if time.monotonic() - at > _REPORT_SECONDS]
         return silent if 2 * len(silent) <= len(self._answered) else []
+
+    def masters_that_only_send(self) -> list[str]:
+        """Lists the silent masters whose own questions still arrive. So they run, but receive nothing from this master."""
+        return [master for master in self.silent_masters() if time.monotonic() - self._asked_at[master] < _REPORT_SECONDS / 2]
 
     def hears_agents(self) -> bool:
         return self.agent_heard_at is not None and time.monotonic() - self.agent_heard_at < _AGENT_SECONDS

@@ -73,6 +73,9 @@ class Master:
             if acceptance.reason
             for port in self._ports[name]
         )
+        # Such a master's votes would still arrive. It could win ZooKeeper's election, although no server can connect to it.
+        if senders := ",".join(self._exchange.masters_that_only_send()):
+            rules += f"ip saddr {{{senders}}} meta l4proto tcp drop\n"
         # Mesos would spend its whole session waiting for a ZooKeeper server that is away, if the others are electing a leader.
         if silent := ",".join(self._exchange.silent_masters()):
             rules += "}\nchain output {\ntype filter hook output priority filter\n"
