@@ -20,7 +20,9 @@ pub(crate) struct Firewalls {
 
 impl Firewalls {
     pub(crate) fn replace_rules(&mut self, at: &NodeEndpoint, configuration: &Configuration) {
-        let mut lines = configuration.files.iter().flat_map(|file| file.contents.lines());
+        // The source of the watch has rules too, for faults.
+        let files = configuration.files.iter().filter(|file| !file.path.starts_with("/etc/mesostack/watch/"));
+        let mut lines = files.flat_map(|file| file.contents.lines());
         let rule = lines.find(|line| line.contains("ip saddr"));
         self.rules.extend(rule.map(|rule| (at.node.name(), rule.to_owned())));
     }
