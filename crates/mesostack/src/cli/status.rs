@@ -28,6 +28,8 @@ const LOW_DISK_MB: u64 = 100;
 const MAX_APPLICATIONS: usize = 10;
 /// Interval for reading the applications of a cluster that is watched. Their list can have megabytes.
 const APPLICATIONS_INTERVAL: Duration = Duration::from_secs(30);
+/// Time after which a healthy result is read again before it is printed.
+const MAX_AGE: Duration = Duration::from_secs(3);
 
 /// Health of a cluster, and its applications that lack healthy instances.
 #[derive(Debug, Serialize)]
@@ -63,24 +65,47 @@ pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::R
     }
     let until = arguments.wait_healthy.map(|limit| Instant::now() + limit);
     let report = loop {
-        let report = reader.read(&cluster).await;
-        // A cluster that is being created or repaired may not answer yet.
-        let is_done = match &report {
-            Ok(report) => report.status.healthy,
-            Err(error) => error.is::<SimulatedMachines>(),
-        } || run.stop.is_cancelled();
-        match until.filter(|until| !is_done && Instant::now() + INTERVAL < *until) {
-            Some(_) => run.until_interrupted(sleep(INTERVAL)).await?,
-            None => break report?,
+        let asked_at = Instant::now();
+        let health = reader.read(&cluster).await;
+        let is_last = until.is_none_or(|until| Instant::now() + INTERVAL >= until) || run.stop.is_cancelled();
+        let report = match health {
+            Ok(health) if health.status.healthy || is_last => {
+                complete(&cluster, &mut reader, health, asked_at).await
+            }
+            other => other.map(|health| Report::new(health, None)),
+        };
+        match report {
+            Ok(report) if report.health.status.healthy || is_last => break report,
+            Err(error) if error.is::<SimulatedMachines>() || is_last => return Err(error),
+            // A cluster that is being created or repaired may not answer yet.
+            _ => run.until_interrupted(sleep(INTERVAL)).await?,
         }
     };
-    let (applications, usage) = tokio::join!(
-        read_applications(&cluster, &reader, &report),
-        reader.read_usage(&cluster, &report.status)
-    );
-    let report = Report { usage: usage.unwrap_or_default(), ..Report::new(report, applications?) };
     run.print_answer(&report, || text(&report))?;
     Ok(if report.health.status.healthy { Exit::Done } else { Exit::Unhealthy })
+}
+
+/// Adds the applications and the use of the agents to the health.
+async fn complete(
+    cluster: &Cluster,
+    reader: &mut HealthReader<'_>,
+    health: HealthReport,
+    asked_at: Instant,
+) -> miette::Result<Report> {
+    let (applications, usage) =
+        tokio::join!(read_applications(cluster, reader, &health), reader.read_usage(cluster, &health.status));
+    let applications = applications?;
+    let health = recent(health, asked_at, reader.read(cluster)).await?;
+    Ok(Report { usage: usage.unwrap_or_default(), ..Report::new(health, applications) })
+}
+
+/// Replaces a healthy result that has become old. Questions wait while a leader changes, so a slow run can have missed a fault.
+async fn recent(
+    health: HealthReport,
+    asked_at: Instant,
+    read_again: impl Future<Output = miette::Result<HealthReport>>,
+) -> miette::Result<HealthReport> {
+    if health.status.healthy && asked_at.elapsed() > MAX_AGE { read_again.await } else { Ok(health) }
 }
 
 async fn read_applications(
@@ -222,6 +247,23 @@ mod tests {
     };
 
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_cluster_that_fails_during_a_slow_run_is_not_called_healthy() {
+        let health = |healthy| HealthReport {
+            status: Status { healthy, ..Status::default() },
+            ..HealthReport::default()
+        };
+        let asked_at = Instant::now();
+        let printed = async |first, second| {
+            recent(health(first), asked_at, async { Ok(health(second)) }).await.unwrap().status.healthy
+        };
+        assert!(printed(true, false).await, "a quick run asks once");
+        sleep(Duration::from_secs(8)).await;
+        assert!(!printed(true, false).await);
+        assert!(printed(true, true).await);
+        assert!(!printed(false, true).await, "a problem that was seen is printed");
+    }
 
     #[test]
     fn a_status_has_services_then_problems_with_next_steps_then_log_lines() {
