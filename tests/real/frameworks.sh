@@ -13,6 +13,8 @@ fetch_frameworks() {
 
 # guide_block NUMBER: prints a block of commands of the guide.
 guide_block() { awk -v wanted="$1" '/^```/ { inside = /sh real/ && ++seen == wanted; next } inside' "$here/../../docs/guides/frameworks.md"; }
+# job_block: prints the guide's job, with the library that use_apache_library has copied.
+job_block() { guide_block 3 | sed "s|/usr/lib/libmesos.so|${libmesos:-&}|"; }
 run_block() { PATH=$(dirname "$program"):$PATH bash -eu -c "$1" </dev/null; }
 
 leading_master() { mesostack status --json | jq -r .leading_master; }
@@ -22,7 +24,7 @@ change_leader() { mesostack ssh "$(leading_master)" -- sudo systemctl restart me
 spark_outlasts_leader() {
     mesostack ssh agent-1 -- "rm -f go; sed '/^    partitions = /i\\    while not __import__(\"os\").path.exists(\"go\"): __import__(\"time\").sleep(1)' \
         /opt/spark/examples/src/main/python/pi.py >late.py" </dev/null
-    run_block "$(guide_block 3 | sed 's|/opt/spark/examples/.*pi.py|late.py|')" >spark.txt 2>&1 &
+    run_block "$(job_block | sed 's|/opt/spark/examples/.*pi.py|late.py|')" >spark.txt 2>&1 &
     local job=$! status=0
     within 120 grep -qs 'Framework registered with' spark.txt && change_leader &&
         within 90 awk '/Framework (re)?registered with/ { seen++ } END { exit seen < 2 }' spark.txt || status=1
@@ -38,7 +40,7 @@ pymesos_outlasts_leader() {
     local job=$!
     within 60 grep -q 'task 1 TASK_FINISHED' pymesos.txt && change_leader
     wait "$job"
-    grep -E '^(registration|task)|redirect' pymesos.txt
+    grep -E '^(registration|task|a new driver)|redirect' pymesos.txt
     grep -q 'task 2 TASK_FINISHED' pymesos.txt
 }
 
@@ -50,13 +52,27 @@ stays_outside() {
         curl --noproxy '*' --config cluster.curl -fsS --max-time 20 "$url/app/controllers.js" | grep -F "'//' + location.host"
 }
 
+# ClusterD's library cannot be used from Java, so Spark's driver gets the library of Apache Mesos.
+use_apache_library() {
+    mesostack copy --recursive "$LIBMESOS" agent-1:apache &&
+        libmesos=$(mesostack ssh agent-1 -- realpath apache/libmesos.so </dev/null)
+}
+
 part_frameworks() {
-    local id
+    local id libmesos=''
     need "Spark and pymesos from PyPI" fetch_frameworks
     need "the guide puts Spark on the agents" run_block "$(guide_block 1)"
     need "the guide makes a login" run_block "$(guide_block 2) >/dev/null"
-    check "the guide's job" ends_with 0 "Pi is roughly 3.1" run_block "$(guide_block 3)"
-    check "Spark outlasts a change of leader" spark_outlasts_leader
+    if is_clusterd; then
+        check "ClusterD's library fails as the guide says" ends_with 1 UnsatisfiedLinkError run_block "$(job_block)"
+        [ -z "${LIBMESOS:-}" ] || need "Apache's library is on the agent" use_apache_library
+    fi
+    if is_clusterd && [ -z "$libmesos" ]; then
+        note "Spark was left out: with ClusterD, it needs the variable LIBMESOS"
+    else
+        check "the guide's job" ends_with 0 "Pi is roughly 3.1" run_block "$(job_block)"
+        check "Spark outlasts a change of leader" spark_outlasts_leader
+    fi
     need "the cluster is healthy" mesostack status --wait-healthy 3m
     cp "$here/scheduler.py" scheduler/
     need "the scheduler is on an agent" mesostack copy --recursive scheduler agent-1:

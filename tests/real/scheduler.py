@@ -43,4 +43,13 @@ class Example(Scheduler):  # type: ignore[misc]
 
 
 framework = {"user": getpass.getuser(), "name": "example", "principal": "spark", "failover_timeout": 3600}
-MesosSchedulerDriver(Example(), framework, sys.argv[1], principal="spark", secret=Path(sys.argv[2]).read_text()).run()
+example = Example()
+while True:
+    try:
+        MesosSchedulerDriver(example, framework, sys.argv[1], principal="spark", secret=Path(sys.argv[2]).read_text()).run()
+        break
+    except RuntimeError as error:
+        # A master that starts answers 404 for a moment. The driver has added the framework's id to `framework`.
+        if "HTTP 404" not in str(error):
+            raise
+        print("a new driver after", error, flush=True)
