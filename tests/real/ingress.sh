@@ -46,8 +46,10 @@ serves_without_marathon() {
 }
 
 bad_labels_are_named() {
-    start_with_labels command '{HAPROXY_0_VHOST: "a\n    bind :9 \"", HAPROXY_0_BACKEND_HEAD: "x"}' &&
-        within "$patience" ends_with 0 'which is no host name' mesostack status && says_hello routed web.example && remove command
+    start_with_labels command '{HAPROXY_0_VHOST: "a\n    bind :9 \""}' &&
+        within "$patience" ends_with 0 'which is no host name' mesostack status && says_hello routed web.example && remove command &&
+        start_with_labels command '{HAPROXY_0_VHOST: "a.example", HAPROXY_0_BACKEND_HEAD: "a\n    bind :9 \""}' &&
+        within "$patience" ends_with 0 'which can keep clients out' mesostack status && says_hello routed web.example && remove command
 }
 
 # Starts a new application, and notes how long after its first passed health check it has its route and its name.
