@@ -174,9 +174,12 @@ pub(super) fn judge(check: CheckName, probe: &Probe, seen: &Observation) -> Verd
 }
 
 /// The executor can report the kill by the kernel before the agent learns that the limit was the cause.
+/// If the executor ends too, Mesos names no cause, and only the task's shell reports the kill.
 fn is_ended_for_memory(probe: &Probe, seen: &Observation) -> bool {
     seen.failure.as_deref().is_some_and(|message| {
-        let is_killed = message.contains("status 137") || message.contains("signal Killed");
+        let is_killed = message.contains("status 137")
+            || message.contains("signal Killed")
+            || seen.stderr.lines().any(|line| line == "Killed");
         message.contains("Memory limit exceeded") || is_killed && seen.printed(probe, "takes").is_some()
     })
 }
@@ -360,6 +363,20 @@ mod tests {
                 .message
                 .ends_with("was not ended")
         );
+    }
+
+    #[test]
+    fn an_executor_that_ends_passes_the_memory_limit_only_if_the_shell_has_reported_the_kill() {
+        let probe = probe(Kind::Memory);
+        let ended = |words, stderr: &str| Observation {
+            failure: Some("Executor terminated".to_owned()),
+            stderr: stderr.to_owned(),
+            ..running(&probe, words)
+        };
+        let verdict = judge(CheckName::MemoryLimit, &probe, &ended("takes", "Killed\n"));
+        assert!(matches!(verdict, Verdict::Passed(_)), "{verdict:?}");
+        failure(CheckName::MemoryLimit, &probe, &ended("takes", ""));
+        failure(CheckName::MemoryLimit, &probe, &ended("", "Killed\n"));
     }
 
     #[test]
