@@ -35,6 +35,7 @@ def settings(**changes: Any) -> Settings:
         "state_directory": "",
         "run_directory": "",
         "refusing_file": "",
+        "avoided_file": "",
     }
     return Settings(**(values | changes))
 

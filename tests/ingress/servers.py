@@ -89,8 +89,8 @@ class Handler(BaseHTTPRequestHandler):
 
 
 class Server(ThreadingHTTPServer):
-    def __init__(self, handler: type[Handler]) -> None:
-        super().__init__(("127.0.0.1", 0), handler)
+    def __init__(self, handler: type[Handler], address: str = "127.0.0.1") -> None:
+        super().__init__((address, 0), handler)
         self.port = self.server_address[1]
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
@@ -108,7 +108,7 @@ class Task(Server):
     The request's header `Redirect-To` becomes the reply's `Location`.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, address: str = "127.0.0.1") -> None:
         self.has_slow_request, self.released = threading.Event(), threading.Event()
         # If set, the task closes its connections without an answer, as at its end.
         self.is_ending = False
@@ -135,7 +135,7 @@ class Task(Server):
 
             do_POST = do_GET
 
-        super().__init__(Requests)
+        super().__init__(Requests, address)
 
 
 class Marathon(Server):
@@ -205,7 +205,7 @@ class Master(ExitStack):
         http_port, https_port, listed, status_port, dns_port, agent_port, *proxy_ports = free_ports(9)
         values = {"http_port": http_port, "https_port": https_port, "ports": [listed], "status_port": status_port}
         folders = {"state_directory": str(self.folder), "run_directory": str(self.folder)}
-        values |= {"agent_port": agent_port, "proxy_ports": proxy_ports}
+        values |= {"agent_port": agent_port, "proxy_ports": proxy_ports, "avoided_file": str(self.folder / "avoided")}
         self.settings = definitions.settings(**(values | folders | changes), dns_port=dns_port, leaders_port=leaders_port)
         (self.folder / "settings.json").write_text(json.dumps(dataclasses.asdict(self.settings)))
         self.programs = self.enter_context(ExitStack())

@@ -5,6 +5,7 @@ import re
 import tempfile
 import unittest
 from collections.abc import Collection
+from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
@@ -61,6 +62,13 @@ class Tasks(unittest.TestCase):
         self.assertEqual(ports(entry(application("/web", WEB, [*away["tasks"], task(2)]), memory)), [2])
         entries, _ = build(away, application("/x", {}, [task(1, id="other")]), memory=memory)
         self.assertEqual(ports(entries[0]), [])
+
+    def test_agents_that_lose_packets_get_no_requests_unless_they_have_most_tasks(self) -> None:
+        web = entry(application("/web", WEB, [task(1)]))
+        serving = [table.Target(f"10.0.0.{number}", (number,)) for number in (1, 2, 3, 4)]
+        for avoided, expected in [(1, [2, 3, 4]), (2, [3, 4]), (3, [1, 2, 3, 4]), (4, [1, 2, 3, 4])]:
+            addresses = [target.address for target in serving[:avoided]]
+            self.assertEqual(ports(replace(web, serving=serving, avoided=addresses)), expected)
 
     def test_tasks_stay_healthy_while_a_new_leader_has_no_results(self) -> None:
         _, memory = build(application("/web", WEB, [task(1), task(2)]))

@@ -121,6 +121,15 @@ class Programs(WithServers):
         self.assertIn('mesostack_ingress_tasks{application="/web",port="0"} 0\n', metrics)
         self.assertIn('mesostack_ingress_tasks{application="/other",port="0"} 1\n', metrics)
 
+    def test_an_agent_gets_no_requests_while_the_watch_names_it(self) -> None:
+        master, other = self.serve(self.a), self.stack.enter_context(Task("127.0.0.2")).port
+        self.marathon.put(application("/web", WEB, [task(self.a), task(other, host="127.0.0.2")]))
+        master.await_answers(HOST, self.a, other)
+        (master.folder / "avoided").write_text("127.0.0.2")
+        master.await_answers(HOST, self.a)
+        (master.folder / "avoided").unlink()
+        master.await_answers(HOST, self.a, other)
+
     def test_a_request_waits_for_a_task_before_it_fails(self) -> None:
         self.marathon.put(application("/web", WEB, []))
         master = self.master()

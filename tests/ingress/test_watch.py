@@ -175,6 +175,26 @@ class Reports(unittest.TestCase):
         until("the other masters are heard", lambda: len(good.others()) == 2)
         self.assertEqual(good.count_loss(), 0)
 
+    def test_an_agent_that_loses_packets_is_avoided_while_the_loss_lasts_and_all_other_agents_are_heard(self) -> None:
+        masters, losing, away = ["127.0.0.1", "127.0.0.2"], {"127.0.0.8"}, set[str]()
+
+        class Lossy(Relay):
+            def send(self, message: object, *addresses: str) -> None:
+                assert isinstance(message, dict)
+                address = self._socket.getsockname()[0]
+                if address not in away and not (address in losing and message.get("question", 0) % 5 == 3):
+                    super().send(message, *addresses)
+
+        first, _ = (self.master(address, masters, report()) for address in masters)
+        for address in ("127.0.0.8", "127.0.0.9"):
+            self.keep_running(self.stack.enter_context(closing(Lossy(address, masters, self.port))).run_round)
+        until("the loss is counted", lambda: first.lossy_agents() == {"127.0.0.8": 20})
+        until("the agent is avoided", lambda: first.avoided_agents() == ["127.0.0.8"])
+        away.add("127.0.0.9")
+        until("the agent is only named", lambda: first.lossy_agents() and not first.avoided_agents())
+        losing.clear()
+        until("the loss has ended", lambda: not first.lossy_agents())
+
     def test_an_agent_relays_between_masters_that_do_not_reach_each_other(self) -> None:
         masters = ["127.0.0.1", "127.0.0.2"]
 

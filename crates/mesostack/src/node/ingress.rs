@@ -122,6 +122,7 @@ fn files(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Vec<File> {
         "state_directory": format!("/var/lib/{USER}"),
         "run_directory": format!("/run/{USER}"),
         "refusing_file": watch::REFUSING_FILE,
+        "avoided_file": watch::AVOIDED_FILE,
     });
     files.push(file("settings.json", format!("{settings:#}\n")));
     files.extend(OF_MASTERS.iter().map(|(name, text)| file(name, *text)));

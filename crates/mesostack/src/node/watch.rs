@@ -23,6 +23,8 @@ use crate::config::{Ingress, Role};
 const PORT: u16 = 505;
 /// File with the names of the services that refuse connections.
 pub(super) const REFUSING_FILE: &str = "/run/mesostack-watch/refusing";
+/// File with the addresses of the agents that the ingress avoids, because they lose packets.
+pub(super) const AVOIDED_FILE: &str = "/run/mesostack-watch/avoided";
 
 const DIRECTORY: &str = "/etc/mesostack/watch";
 const UNIT_PATH: &str = "/etc/systemd/system/mesostack-watch.service";
@@ -124,6 +126,7 @@ fn settings(node: Inputs<'_>) -> Value {
         "zookeeper_login_file": ZOOKEEPER_URL_FILE,
         "login_file": ports::OPERATOR_FILE,
         "refusing_file": REFUSING_FILE,
+        "avoided_file": AVOIDED_FILE,
     })
 }
 

@@ -59,6 +59,11 @@ pub(in crate::node) fn evaluate(
     if listed.is_none() {
         findings.add_general(Cause::AgentsUnknown);
     }
+    for agent in agents {
+        if let Some(percent) = answers.iter().filter_map(|answer| answer.watch.loss_of(agent.address)).max() {
+            findings.add(&agent.name(), Cause::AgentLosesPackets(percent));
+        }
+    }
     let (agents, unexpected_agents) = evaluate_agents(agents, listed, &mut findings);
     let marathon = evaluate_marathon(answers, &mut findings);
     let leading_marathon =

@@ -69,6 +69,8 @@ pub enum Cause {
     RoutesUnreachable(u32),
     /// Percentage of the master's messages to the other masters that get no answer.
     LosesPackets(u8),
+    /// This percentage of the agent's messages to the masters gets no answer.
+    AgentLosesPackets(u8),
     /// The master refuses connections for Mesos, Marathon or applications, so that the router uses the other masters.
     Refusing {
         service: &'static str,
@@ -140,7 +142,7 @@ impl Cause {
             RegistryBehind => "registry",
             AgentsUnknown | AgentMissing | AgentReturning | AgentUnreachable | AgentGone
             | AgentDisconnected | AgentDraining | AgentDrained(_) | AgentDeactivated(_)
-            | UnexpectedAgent(_) => "agent",
+            | AgentLosesPackets(_) | UnexpectedAgent(_) => "agent",
             MarathonSilent(_) | MarathonLeaderless | NoLeadingMarathon | SeveralLeadingMarathons(_) => {
                 "marathon"
             }
@@ -243,6 +245,10 @@ impl Problem {
             Cause::RoutesUnreachable(_) => {
                 "check the agents' machines and the network; Marathon replaces the tasks of an agent that stays away".to_owned()
             }
+            Cause::AgentLosesPackets(_) => format!(
+                "requests to the tasks of this agent can fail: check the network of its host, or move the agent with \
+                 `mesostack replace {node}`"
+            ),
             Cause::LosesPackets(_) => format!(
                 "requests through this master can fail: check the network of its host, or move the master with \
                  `mesostack replace {node}`"
@@ -327,6 +333,9 @@ impl fmt::Display for Problem {
             Cause::IngressSilent => write!(f, "the ingress of {node} does not answer"),
             Cause::RoutesUnreachable(routes) => {
                 write!(f, "the ingress of {node} reaches no task of {routes} of its routes")
+            }
+            Cause::AgentLosesPackets(percent) => {
+                write!(f, "{node} loses packets: {percent} % of its messages to the masters get no answer")
             }
             Cause::LosesPackets(percent) => {
                 write!(

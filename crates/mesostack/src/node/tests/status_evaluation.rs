@@ -373,6 +373,21 @@ fn an_interrupted_set_up_is_named_in_place_of_the_services_that_do_not_run_yet()
 }
 
 #[test]
+fn an_agent_that_loses_packets_is_named_once_and_an_unknown_address_is_not() {
+    let spec = spec(3, 2);
+    let mut answers = healthy_answers(&spec);
+    for (answer, percent) in answers.iter_mut().zip([48, 51]) {
+        let lossy = serde_json::json!({ spec.agents()[1].address.to_string(): percent, "192.0.2.1": 9 });
+        answer.watch =
+            serde_json::from_value(serde_json::json!({ "refusing": {}, "lossy_agents": lossy })).unwrap();
+    }
+    assert_eq!(
+        only_problem(&evaluate(&spec.agents(), &answers)),
+        "agent-2 loses packets: 51 % of its messages to the masters get no answer"
+    );
+}
+
+#[test]
 fn a_master_that_fails_or_refuses_requests_makes_the_cluster_unhealthy() {
     let spec = spec(3, 1);
     let status = |report: &str| {

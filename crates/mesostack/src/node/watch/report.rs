@@ -1,6 +1,6 @@
 //! The report of a master's watch: whether the master serves the public.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use mesos::Connect;
 use serde::Deserialize;
@@ -27,6 +27,9 @@ pub(in crate::node) struct WatchReport {
     /// The watch of an older node does not count them.
     #[serde(default)]
     lost_percent: u8,
+    /// Agents that have told this master that they lose packets, each with its percentage.
+    #[serde(default)]
+    lossy_agents: BTreeMap<Ipv4Addr, u8>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -44,6 +47,11 @@ impl WatchReport {
             serde_json::from_slice(&text).ok()
         };
         timeout_at(deadline, asked).await.ok().flatten().unwrap_or_default()
+    }
+
+    /// Returns the percentage of an agent's questions that the masters have not answered, if that loss is harmful.
+    pub(in crate::node) fn loss_of(&self, agent: Ipv4Addr) -> Option<u8> {
+        self.lossy_agents.get(&agent).copied()
     }
 
     /// Lists the reasons for which requests to this master fail or are refused.

@@ -94,6 +94,7 @@ class Follower:
         self._agents = Agents(settings.network, addresses)
         self._leaders = Leaders()
         self._drains = drain.Drains(settings)
+        self._avoided: set[str] = set()
         self._is_published = False
         self._problems: dict[str, str | None] = {}
         self._entries: list[table.Entry] = []
@@ -117,7 +118,8 @@ class Follower:
         with suppress(*marathon.ERRORS):
             leaders = marathon.leaders(self._settings.leaders_port)
         self._leaders = Leaders(leaders.mesos or self._leaders.mesos, leaders.marathon or self._leaders.marathon)
-        changes = [self._leaders != before, self._drains.read()]
+        avoided_before, self._avoided = self._avoided, _words_of_watch(self._settings.avoided_file)
+        changes = [self._leaders != before, self._drains.read(), self._avoided != avoided_before]
         has_read = False
         try:
             changes.append(self._reader.read(leaders.marathon))
@@ -157,7 +159,7 @@ class Follower:
         addresses = self._agents.addresses
         drained = self._drains.task_ids({task.id for workload in workloads.values() for task in workload.tasks})
         entries, self._memory = table.build(workloads.values(), settings, self._memory, addresses, drained, opened)
-        self._entries = entries
+        self._entries = entries = [replace(entry, avoided=self._avoided) for entry in entries]
         try:
             self._haproxy.serve(entries)
         finally:
@@ -176,9 +178,7 @@ class Follower:
         statistics = None
         with suppress(OSError):
             statistics = self._haproxy.ask("show stat -1 2 -1")
-        refusing = []
-        with suppress(OSError):
-            refusing = Path(self._settings.refusing_file).read_text().split()
+        refusing = _words_of_watch(self._settings.refusing_file)
         behind = time.monotonic() - self._reader.answered_at
         return report.metrics(statistics, behind, self._unreachable_routes, "ingress" not in refusing)
 
@@ -189,6 +189,14 @@ class Follower:
         self._unreachable_routes = unreachable = connections.unreachable_routes(routes, self._settings.agent_port)
         is_current = self._follows and time.monotonic() - self._reader.answered_at < _CURRENT_SECONDS
         return json.dumps({"routes": len(routes), "unreachable_routes": unreachable, "is_current": is_current})
+
+
+def _words_of_watch(path: str) -> set[str]:
+    """Reads a file of the watch. A watch that does not run has no files."""
+    try:
+        return set(Path(path).read_text().split())
+    except OSError:
+        return set()
 
 
 def _notify_watchdog() -> None:

@@ -46,6 +46,8 @@ class Settings:
     run_directory: str
     # File with the names of the services that refuse connections, because another master does better.
     refusing_file: str
+    # File with the addresses of the agents that lose packets.
+    avoided_file: str
 
     @staticmethod
     def read(path: Path) -> "Settings":

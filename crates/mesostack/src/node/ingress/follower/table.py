@@ -62,9 +62,14 @@ class Entry:
     unreachable: list[Target]
     # Tasks without a health check that wait for a first connection, by id. Each has only the ports that ask for routes.
     unopened: dict[str, Target]
+    # Addresses of agents that lose packets. Their tasks get no new requests, unless more than half of the tasks are there.
+    avoided: Collection[str] = ()
 
     def servers(self, route: Route) -> list[str]:
-        return sorted({server for target in self.serving or self.unreachable if (server := target.server(route.index))})
+        targets = self.serving or self.unreachable
+        others = [target for target in targets if target.address not in self.avoided]
+        chosen = others if 2 * len(others) >= len(targets) else targets
+        return sorted({server for target in chosen if (server := target.server(route.index))})
 
 
 def build(

@@ -5,6 +5,8 @@ from dataclasses import dataclass, field
 
 # Shares of answered questions below which a master's link is bad, and from which it is good.
 _BAD_LINK, _GOOD_LINK = 0.8, 0.95
+# Percentage of lost questions from which requests to an agent can fail. report.rs has the same limit for masters.
+HARMFUL_LOSS = 3
 # Number of questions by which a link is judged, and the number of answers in a row which show that it has returned.
 QUESTIONS, _RETURN_QUESTIONS = 25, 9
 # Seconds for which another master has to do better before new connections are refused, and before open ones are reset.

@@ -1,7 +1,8 @@
 """The exchange of reports between masters, over UDP. Agents relay the reports, for masters that cannot reach each other.
 
 A question is `{"question": NUMBER}`, and its answer `{"answer": NUMBER, "report": …, "pause": SECONDS}`. An agent then sends
-`{"reports": {ADDRESS: …}}` to each master. Only datagrams from the same port count, and only root can send from that port.
+`{"reports": {ADDRESS: …}}` to each master, and `{"lost_percent": NUMBER}` when it has counted its lost packets.
+Only datagrams from the same port count, and only root can send from that port.
 """
 
 import itertools
@@ -9,12 +10,12 @@ import json
 import socket
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import asdict
 from typing import Any
 
-from .decision import QUESTIONS, Report, Service, link, lost_share
+from .decision import HARMFUL_LOSS, QUESTIONS, Report, Service, link, lost_share
 
 # Seconds between a master's questions.
 _INTERVAL = 0.2
@@ -24,6 +25,8 @@ _REPORT_SECONDS, _AGENT_SECONDS = 2, 4
 _RELAYS = 20
 # A count of lost packets has this many batches of questions, each of this size. A batch waits this many seconds for its answers.
 _BATCHES, _BATCH, _BATCH_SECONDS = 10, 10, 0.1
+# Number of an agent's questions to each master in a round. A gap in the answers leads to a count.
+_SAMPLE = 5
 _MALFORMED = (ValueError, OverflowError, LookupError, TypeError, AttributeError)
 
 
@@ -31,6 +34,9 @@ class _Socket:
     def __init__(self, address: str, port: int) -> None:
         self._port, self._socket = port, socket.socket(type=socket.SOCK_DGRAM)
         self._socket.bind((address, port))
+        # The questions of a count of lost packets have negative numbers. Each master's answers are kept without the sign.
+        self._probes = itertools.count(1)
+        self._probed: dict[str, list[int]] = {}
 
     def send(self, message: object, *addresses: str) -> None:
         for address in addresses:
@@ -46,6 +52,27 @@ class _Socket:
                 data, (sender, port) = self._socket.recvfrom(65535)
                 if port == self._port:
                     yield sender, json.loads(data)
+
+    def _probe(self, masters: Iterable[str], number: int) -> list[int]:
+        """Sends this number of questions to each master, and returns the questions' numbers."""
+        batch = list(itertools.islice(self._probes, number))
+        for one in batch:
+            self.send({"question": -one}, *masters)
+        return batch
+
+    def _count_loss(self, masters: Iterable[str], wait: Callable[[float], object]) -> float:
+        """Returns the share of questions that even the best master does not answer. Answers have to arrive during `wait`."""
+        asked: list[int] = []
+        probed = self._probed = {master: [] for master in masters}
+        for _ in range(_BATCHES):
+            batch = self._probe(probed, _BATCH)
+            asked += batch
+            deadline = time.monotonic() + _BATCH_SECONDS
+            while time.monotonic() < deadline and not all(batch[-1] in answers for answers in probed.values()):
+                wait(0.002)
+            # A master that is away or busy gets no more questions, which would overflow its buffer.
+            probed = {master: answers for master, answers in probed.items() if max(answers, default=0) >= batch[0]}
+        return min((lost_share(asked, set(answers)) for answers in probed.values()), default=0)
 
     def close(self) -> None:
         self._socket.close()
@@ -64,9 +91,9 @@ class Exchange(_Socket):
         self._reports: dict[str, tuple[float, Report]] = {}
         self._agents: dict[str, float] = {}
         self.agent_heard_at: float | None = None
-        # The questions of a count of lost packets have negative numbers. Each master's answers are kept without the sign.
-        self._counting, self._probes = threading.Lock(), itertools.count(1)
-        self._probed: dict[str, list[int]] = {}
+        # The last count of each agent: its time, and the percentage of lost questions.
+        self._losses: dict[str, tuple[float, int]] = {}
+        self._counting = threading.Lock()
 
     def run_round(self, own: Report) -> None:
         """Asks the other masters once, and answers all questions for a moment."""
@@ -87,6 +114,8 @@ class Exchange(_Socket):
                     self._answered[sender].add(int(message["answer"]))
                     self._note(sender, message["report"])
                     self._answered_at[sender] = time.monotonic()
+                elif "lost_percent" in message:
+                    self._losses = self._losses | {sender: (time.monotonic(), min(int(message["lost_percent"]), 100))}
                 elif self._address in message["reports"]:
                     self._agents[sender] = self.agent_heard_at = time.monotonic()
                     for master in self._answered.keys() & message["reports"].keys():
@@ -115,20 +144,21 @@ class Exchange(_Socket):
         The questions of `run_round` are too few to show a small loss soon. Another thread has to run the rounds meanwhile.
         """
         with self._counting:
-            asked: list[int] = []
-            self._probed = {master: [] for master in self._answered}
-            probed = self._probed
-            for _ in range(_BATCHES):
-                batch = list(itertools.islice(self._probes, _BATCH))
-                asked += batch
-                for number in batch:
-                    self.send({"question": -number}, *probed)
-                deadline = time.monotonic() + _BATCH_SECONDS
-                while time.monotonic() < deadline and not all(batch[-1] in answers for answers in probed.values()):
-                    time.sleep(0.002)
-                # A master that is away or busy gets no more questions, which would overflow its buffer.
-                probed = {master: answers for master, answers in probed.items() if max(answers, default=0) >= batch[0]}
-            return min((lost_share(asked, set(answers)) for answers in probed.values()), default=0)
+            return self._count_loss(self._answered, time.sleep)
+
+    def lossy_agents(self) -> dict[str, int]:
+        """Returns the percentages of the agents that lose packets, by address."""
+        since = time.monotonic() - self._agent_seconds()
+        return {agent: percent for agent, (at, percent) in self._losses.items() if at > since and percent >= HARMFUL_LOSS}
+
+    def avoided_agents(self) -> list[str]:
+        """Lists the agents that the ingress should avoid. While another agent is silent, its tasks may be the worse choice."""
+        lossy, since = self.lossy_agents(), time.monotonic() - self._agent_seconds()
+        return [] if any(at < since for agent, at in self._agents.items() if agent not in lossy) else sorted(lossy)
+
+    def _agent_seconds(self) -> float:
+        """Returns the time in which each agent has at least two rounds."""
+        return _AGENT_SECONDS + 2 * len(self._agents) / _RELAYS
 
     def silent_masters(self) -> list[str]:
         """Lists the masters that have stopped answering, if they are a minority."""
@@ -148,19 +178,29 @@ class Relay(_Socket):
 
     def __init__(self, address: str, masters: list[str], port: int) -> None:
         super().__init__(address, port)
-        self._masters, self._next_at = masters, 0.0
+        self._masters, self._next_at, self._lost_percent = masters, 0.0, 0
 
     def run_round(self) -> None:
-        """Relays the masters' reports, unless they have asked for a longer pause. Takes a second at most."""
+        """Relays the masters' reports, unless they have asked for a longer pause. Takes little more than a second at most."""
         if (left := self._next_at - time.monotonic()) > 0:
             time.sleep(min(left, 1))
             return
-        self.send({"question": 0}, *self._masters)
-        reports, pauses = {}, []
-        for sender, message in self.receive(_INTERVAL):
-            with suppress(*_MALFORMED):
-                if sender in self._masters:
-                    reports[sender] = message["report"]
-                    pauses.append(float(message["pause"]))
+        self._probed = {master: [] for master in self._masters}
+        asked = self._probe(self._masters, _SAMPLE)
+        reports, pause = self._receive_answers(_INTERVAL)
         self.send({"reports": reports}, *reports)
-        self._next_at = time.monotonic() + min(max([0.8, *pauses]), 60)
+        self._next_at = time.monotonic() + min(max(0.8, pause), 60)
+        with_gap = sum(lost_share(asked, self._probed[master]) > 0 for master in reports)
+        if self._lost_percent or 2 * with_gap > len(reports):
+            self._lost_percent = round(100 * self._count_loss(self._masters, self._receive_answers))
+            # This message can be lost too.
+            self.send({"lost_percent": self._lost_percent}, *self._masters * 3)
+
+    def _receive_answers(self, seconds: float) -> tuple[dict[str, Any], float]:
+        """Returns the masters' reports of this time, and the longest pause for which the masters ask."""
+        reports, pause = {}, 0.0
+        for sender, message in self.receive(seconds):
+            with suppress(*_MALFORMED):
+                self._probed[sender].append(-int(message["answer"]))
+                reports[sender], pause = message["report"], max(pause, float(message["pause"]))
+        return reports, pause

@@ -25,6 +25,8 @@ _INGRESS_RETURN_SECONDS = 3
 _LEAD_SECONDS, _LEAD_PAUSE_SECONDS = 3, 120
 # Failures of an ingress whose routes are not known.
 _ALL = 1_000_000
+# Largest number of agents in a report for `mesostack status`.
+_MAX_NAMED_AGENTS = 100
 
 
 class Master:
@@ -42,6 +44,7 @@ class Master:
         self._silent = dict.fromkeys(self._ports, False)
         self._refusing: dict[str, str] = {}
         self._rules, self._may_lead_at = "", now
+        self._avoided: list[str] = []
         for name in self._ports:
             hangs.repeat(partial(self._try, name), 1)
         hangs.repeat(self._give_up_leading, 0.5)
@@ -61,6 +64,7 @@ class Master:
             if bool(before) != bool(acceptance.reason):
                 logging.info("%s: %s", name, f"refuses connections, since {acceptance.reason}" if not before else "accepts again")
         self._write_rules()
+        self._write_avoided_agents()
         if not decision.should_not_lead(self._own, others, exchange.agent_heard_at is not None):
             self._may_lead_at = now
         self._now = now
@@ -91,6 +95,14 @@ class Master:
             Path(self._settings["refusing_file"]).write_text(" ".join(self._refusing))
         except (OSError, subprocess.CalledProcessError) as error:
             logging.warning("the rules were not changed: %s. An image without nft needs `image build` and `upgrade`", error)
+
+    def _write_avoided_agents(self) -> None:
+        """Tells the follower of the ingress which agents lose packets."""
+        if (avoided := self._exchange.avoided_agents()) != self._avoided:
+            self._avoided = avoided
+            logging.info("agents that the ingress avoids, since they lose packets: %s", ", ".join(avoided) or "none")
+            with suppress(OSError):
+                Path(self._settings["avoided_file"]).write_text(" ".join(avoided))
 
     def _get(self, port: int, path: str, seconds: float = 2, **headers: str) -> tuple[int, bytes] | None:
         """Requests a page of this master. Returns status 0 without an answer, and None if nothing listens."""
@@ -166,6 +178,7 @@ class Master:
                     failures = ingress.failures if ingress else _ALL
                     document["ingress"] = {"answers": failures < _ALL, "unreachable_routes": failures % _ALL}
                 document["refusing"] = master._refusing
+                document["lossy_agents"] = dict(sorted(master._exchange.lossy_agents().items())[:_MAX_NAMED_AGENTS])
                 with suppress(OSError):
                     self.request.sendall(json.dumps(document).encode())
 
