@@ -195,6 +195,21 @@ class Reports(unittest.TestCase):
         losing.clear()
         until("the loss has ended", lambda: not first.lossy_agents())
 
+    def test_the_loss_of_a_single_master_is_not_blamed_on_its_agent(self) -> None:
+        sent: list[object] = []
+
+        class Lossy(Relay):
+            def send(self, message: object, *addresses: str) -> None:
+                assert isinstance(message, dict)
+                sent.extend(message)
+                if message.get("question", 0) % 5 != 3:
+                    super().send(message, *addresses)
+
+        self.master("127.0.0.1", ["127.0.0.1"], report())
+        self.keep_running(self.stack.enter_context(closing(Lossy("127.0.0.9", ["127.0.0.1"], self.port))).run_round)
+        until("the agent has finished two rounds", lambda: sent.count("reports") > 2)
+        self.assertNotIn("lost_percent", sent)
+
     def test_an_agent_relays_between_masters_that_do_not_reach_each_other(self) -> None:
         masters = ["127.0.0.1", "127.0.0.2"]
 

@@ -66,10 +66,9 @@ class Entry:
     avoided: Collection[str] = ()
 
     def servers(self, route: Route) -> list[str]:
-        targets = self.serving or self.unreachable
-        others = [target for target in targets if target.address not in self.avoided]
-        chosen = others if 2 * len(others) >= len(targets) else targets
-        return sorted({server for target in chosen if (server := target.server(route.index))})
+        every = {server: one.address for one in self.serving or self.unreachable if (server := one.server(route.index))}
+        others = [server for server, address in every.items() if address not in self.avoided]
+        return sorted(others if 2 * len(others) >= len(every) else every)
 
 
 def build(

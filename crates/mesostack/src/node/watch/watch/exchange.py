@@ -1,7 +1,7 @@
 """The exchange of reports between masters, over UDP. Agents relay the reports, for masters that cannot reach each other.
 
 A question is `{"question": NUMBER}`, and its answer `{"answer": NUMBER, "report": …, "pause": SECONDS}`. An agent then sends
-`{"reports": {ADDRESS: …}}` to each master, and `{"lost_percent": NUMBER}` when it has counted its lost packets.
+`{"reports": {ADDRESS: …}}` to each master, and `{"lost_percent": NUMBER}` when it has counted a harmful loss.
 Only datagrams from the same port count, and only root can send from that port.
 """
 
@@ -27,6 +27,8 @@ _RELAYS = 20
 _BATCHES, _BATCH, _BATCH_SECONDS = 10, 10, 0.1
 # Number of an agent's questions to each master in a round. A gap in the answers leads to a count.
 _SAMPLE = 5
+# Number of rounds after a harmful loss in which an agent counts again, whatever the sample shows.
+_RECOUNTS = 3
 _MALFORMED = (ValueError, OverflowError, LookupError, TypeError, AttributeError)
 
 
@@ -91,7 +93,7 @@ class Exchange(_Socket):
         self._reports: dict[str, tuple[float, Report]] = {}
         self._agents: dict[str, float] = {}
         self.agent_heard_at: float | None = None
-        # The last count of each agent: its time, and the percentage of lost questions.
+        # The last harmful count of each agent: its time, and the percentage of lost questions.
         self._losses: dict[str, tuple[float, int]] = {}
         self._counting = threading.Lock()
 
@@ -147,9 +149,9 @@ class Exchange(_Socket):
             return self._count_loss(self._answered, time.sleep)
 
     def lossy_agents(self) -> dict[str, int]:
-        """Returns the percentages of the agents that lose packets, by address."""
+        """Returns the percentages of the agents that lose packets, by address. A single good count does not end a loss."""
         since = time.monotonic() - self._agent_seconds()
-        return {agent: percent for agent, (at, percent) in self._losses.items() if at > since and percent >= HARMFUL_LOSS}
+        return {agent: percent for agent, (at, percent) in self._losses.items() if at > since}
 
     def avoided_agents(self) -> list[str]:
         """Lists the agents that the ingress should avoid. While another agent is silent, its tasks may be the worse choice."""
@@ -178,7 +180,7 @@ class Relay(_Socket):
 
     def __init__(self, address: str, masters: list[str], port: int) -> None:
         super().__init__(address, port)
-        self._masters, self._next_at, self._lost_percent = masters, 0.0, 0
+        self._masters, self._next_at, self._counts_left = masters, 0.0, 0
 
     def run_round(self) -> None:
         """Relays the masters' reports, unless they have asked for a longer pause. Takes little more than a second at most."""
@@ -191,10 +193,13 @@ class Relay(_Socket):
         self.send({"reports": reports}, *reports)
         self._next_at = time.monotonic() + min(max(0.8, pause), 60)
         with_gap = sum(lost_share(asked, self._probed[master]) > 0 for master in reports)
-        if self._lost_percent or 2 * with_gap > len(reports):
-            self._lost_percent = round(100 * self._count_loss(self._masters, self._receive_answers))
-            # This message can be lost too.
-            self.send({"lost_percent": self._lost_percent}, *self._masters * 3)
+        # With a single master, the agent cannot tell which of the two nodes loses the packets.
+        if len(self._masters) > 1 and (self._counts_left or 2 * with_gap > len(reports)):
+            percent = round(100 * self._count_loss(self._masters, self._receive_answers))
+            self._counts_left = _RECOUNTS if percent >= HARMFUL_LOSS else max(self._counts_left - 1, 0)
+            if percent >= HARMFUL_LOSS:
+                # This message can be lost too.
+                self.send({"lost_percent": percent}, *self._masters * 3)
 
     def _receive_answers(self, seconds: float) -> tuple[dict[str, Any], float]:
         """Returns the masters' reports of this time, and the longest pause for which the masters ask."""
