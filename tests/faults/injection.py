@@ -156,10 +156,12 @@ class Injection:
             self.await_services([], units)
         elif kind == "destroy":
             # A master needs its address again, which a destroyed machine keeps until it is expunged.
-            expunge = str(node in cluster.masters).lower()
-            self.hold_between(
-                lambda: cluster.cloud("destroyVirtualMachine", id=cluster.machines[node], expunge=expunge), self.heal
-            )
+            machine, is_master = cluster.machines[node], node in cluster.masters
+            expunge = str(is_master).lower()
+            self.hold_between(lambda: cluster.cloud("destroyVirtualMachine", id=machine, expunge=expunge), self.heal)
+            if not is_master:
+                # The cloud would otherwise refuse to delete the cluster's network at the end.
+                cluster.cloud("expungeVirtualMachine", id=machine)
         else:
             self.start = time.time()
             cluster.cloud("restartNetwork", id=cluster.network, cleanup="true")
