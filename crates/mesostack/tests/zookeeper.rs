@@ -174,8 +174,8 @@ async fn three_masters_survive_the_loss_of_their_leader_and_marathon_starts_a_ne
     assert!(!of_follower.ends_zookeeper_leader());
     of_follower.remove().await.unwrap();
     assert_eq!(ensemble.children(follower, latch[1]).await, [latch[2]], "Marathon runs on");
-    let claims = [follower, old].map(|index| ensemble.claim_first_start(index));
-    assert_eq!(claims, ["True", "False"], "one Marathon starts first");
+    let claims = [follower, old, follower].map(|index| ensemble.claim_first_start(index));
+    assert_eq!(claims, ["True", "False", "True"], "one Marathon starts first, also if its master asks again");
     let of_leader = EndingCandidates::list(ensemble.data(old, "secret"), &[Unit::ZooKeeper].into()).await;
     ensemble.kill(old);
     assert_eq!(ensemble.claim_first_start(old), "None");

@@ -26,11 +26,14 @@ def claim(server: tuple[str, int], login: bytes) -> bool | None:
     """Returns true if no other master has claimed the first start since ZooKeeper's election, and None without a quorum.
 
     The claim is an ephemeral node. Its session stays open, so that ZooKeeper deletes the node when the others stop waiting.
+    The node has the master's address, because a slow server can create the node after the master has given up its request.
     """
     with suppress(*zookeeper.ERRORS), zookeeper.connect(server, login, _PATIENCE) as session:
         path = buffer(b"/marathon/first-start-%d" % session.ask(zookeeper.PING).epoch)
         readable, ephemeral = struct.pack(">ii", 1, 1) + buffer(b"world") + buffer(b"anyone"), struct.pack(">i", 1)
-        return session.ask(zookeeper.CREATE, path + buffer(b"") + readable + ephemeral).error != zookeeper.NODE_EXISTS
+        own = buffer(server[0].encode())
+        is_taken = session.ask(zookeeper.CREATE, path + own + readable + ephemeral).error == zookeeper.NODE_EXISTS
+        return not is_taken or session.ask(zookeeper.GET_DATA, path + b"\0").body.startswith(own)
     return None
 
 
