@@ -72,12 +72,16 @@ pub(super) fn files(spec: &Spec, masters: u16, own: &Node, protection: Option<Pr
 ///
 /// The servers give up a silent leader after `syncLimit` ticks, which is 6 s. That is when clients give up a silent server too, so
 /// the new leader is there before the sessions of Mesos end.
+///
+/// A follower tries five times to connect to a new leader, by default within half a second. If a busy leader opens its port later,
+/// the ensemble has no quorum for `initLimit` ticks. The longer delay between the tries gives the leader 3 s.
 fn configuration(masters: &[Node], own: &Node) -> String {
     let mut text = format!(
         "# Written by mesostack\n\
          tickTime=2000\n\
          initLimit=10\n\
          syncLimit=3\n\
+         leaderConnectDelayDuringRetryMs=750\n\
          dataDir={}\n\
          clientPort={ZOOKEEPER_PORT}\n\
          clientPortAddress={}\n\
