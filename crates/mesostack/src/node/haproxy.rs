@@ -95,8 +95,9 @@ pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
     });
     let ingress_metrics = spec.ingress.as_ref().map(|_| ingress::metrics()).unwrap_or_default();
     let lua = marathon::too_large() + &marathon::await_leader() + &metrics::service() + &ingress_metrics;
-    // The comments are left out, since user-data has a size limit.
-    let code = lua.split_inclusive('\n').filter(|line| !line.trim_start().starts_with("--")).collect();
+    // Comments and indentation are left out, since user-data has a size limit.
+    let code =
+        lua.split_inclusive('\n').map(str::trim_start).filter(|line| !line.starts_with("--")).collect();
     let mut files = vec![File { secret, ..file("gateway.cfg", configuration) }, file("gateway.lua", code)];
     let Some(protection) = facts.protection.filter(|protection| protection.accepted.tls) else {
         return files;

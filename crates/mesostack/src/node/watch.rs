@@ -83,16 +83,18 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         .collect()
 }
 
-/// Empties the lines of comments and docstrings, since user-data has a size limit. The other lines keep their numbers.
+/// Empties the lines of comments and docstrings, and indents with tabs, since user-data has a size limit.
+/// The other lines keep their numbers.
 fn without_comments(python: &str) -> String {
     let mut in_docstring = false;
     let lines = python.lines().map(|line| {
         let is_comment =
             in_docstring || line.trim_start().starts_with('#') || line.trim_start().starts_with("\"\"\"");
         in_docstring ^= line.matches("\"\"\"").count() == 1;
-        if is_comment { "" } else { line }
+        let code = line.trim_start();
+        if is_comment { "\n".to_owned() } else { "\t".repeat((line.len() - code.len()) / 4) + code + "\n" }
     });
-    lines.flat_map(|line| [line, "\n"]).collect()
+    lines.collect()
 }
 
 /// Creates the unit. systemd's watchdog restarts the watch itself. A master whose watch has stopped accepts all connections.
