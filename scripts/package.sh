@@ -133,7 +133,7 @@ install -d "$debian/DEBIAN"
 mv "$tree" "$debian/usr"
 # Debian's zsh looks here, and its tools expect this name for the licence.
 mv "$debian/usr/share/zsh/site-functions" "$debian/usr/share/zsh/vendor-completions"
-mv "$debian/usr/share/doc/mesostack/LICENSE-MIT" "$debian/usr/share/doc/mesostack/copyright"
+cp "$debian/usr/share/doc/mesostack/LICENSE-MIT" "$debian/usr/share/doc/mesostack/copyright"
 architecture=$(dpkg --print-architecture)
 cat >"$debian/DEBIAN/control" <<END
 Package: mesostack
