@@ -69,7 +69,7 @@ pub enum Cause {
     RoutesUnreachable(u32),
     /// Percentage of the master's messages to the other masters that get no answer.
     LosesPackets(u8),
-    /// This percentage of the agent's messages to the masters gets no answer.
+    /// A percentage of the agent's messages to the masters gets no answer.
     AgentLosesPackets(u8),
     /// The master refuses connections for Mesos, Marathon or applications, so that the router uses the other masters.
     Refusing {
