@@ -15,7 +15,8 @@ all | quick)
     ;;
 long)
     loopback_profile=long-loopback
-    export MESOSTACK_TEST_LONG=1
+    # The repetitions take longer than the build, so optimising the workspace's crates saves time.
+    export MESOSTACK_TEST_LONG=1 CARGO_PROFILE_DEV_OPT_LEVEL=1
     ;;
 *) echo "usage: $0 [quick | long]" >&2 && exit 64 ;;
 esac
