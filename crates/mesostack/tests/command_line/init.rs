@@ -37,6 +37,8 @@ fn the_files_of_2015_become_a_cluster() {
     let (code, output, errors) = run(&from);
     assert_eq!(code, 0, "{errors}");
     assert!(output.contains("mesostack.json:25: provisioner \"shell\""), "{output}");
+    let url = keys["api_url"].as_str().unwrap();
+    assert!(output.contains(&format!("the cloud at {url} (from variable CLOUDSTACK_API_URL)")), "{output}");
     let text = std::fs::read_to_string(folder.path().join("mesostack.toml")).unwrap();
     for line in ["name = \"vm\"", "first_master_port = 1222", "base = \"Debian 12\"", "# user = \"debian\""] {
         assert!(text.contains(line), "{line}: {text}");
@@ -66,6 +68,7 @@ fn a_small_network_gets_addresses_that_fit() {
     assert_eq!(code, 0, "{errors}");
     assert!(output.contains("cluster.first_agent = 30: the default does not fit"), "{output}");
     assert!(output.contains("  mesostack image build\n") && output.contains("  mesostack adopt"), "{output}");
+    assert!(output.contains("add the section [ingress] before `image build`"), "{output}");
 }
 
 #[test]

@@ -70,6 +70,9 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
         if !has_source && environment::has_api_key() {
             interview.proposal.set("cloud.api_url", client.endpoint().as_str());
         }
+        if let Some(connected) = interview.run.connected.get().filter(|_| !has_source) {
+            interview.chosen.push(format!("the cloud at {}", connected.address));
+        }
         interview.proposal.forget_missing("cloud.api_url");
         let zone = choose_zone(interview, found).await?;
         choose_rest(interview, client).await?;

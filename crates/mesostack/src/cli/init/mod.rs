@@ -11,7 +11,7 @@ mod profile;
 use std::path::Path;
 
 use mesostack::{
-    config::Document,
+    config::{Document, Spec},
     import::{Proposal, Sources, import, import_cmk, to_toml},
     parent_folder,
 };
@@ -75,7 +75,9 @@ pub(super) async fn init(run: &Run, arguments: Init) -> miette::Result<Exit> {
         not_carried_over: proposal.remarks().iter().map(|remark| printable(&remark.to_string())).collect(),
         warnings,
     };
-    run.print_answer(&written, || describe(&written, is_simulated, arguments.from_terraform.is_some()))?;
+    run.print_answer(&written, || {
+        describe(&written, &document.spec, is_simulated, arguments.from_terraform.is_some())
+    })?;
     Ok(Exit::Done)
 }
 
@@ -132,7 +134,7 @@ fn write(path: &Path, text: &str, force: bool) -> std::io::Result<()> {
     written.map(drop).map_err(|error| error.error)
 }
 
-fn describe(written: &Written, is_simulated: bool, is_from_terraform: bool) -> String {
+fn describe(written: &Written, spec: &Spec, is_simulated: bool, is_from_terraform: bool) -> String {
     let mut text = format!("wrote {}\n", written.file);
     for (heading, lines) in [
         ("chosen", &written.chosen),
@@ -156,6 +158,11 @@ fn describe(written: &Written, is_simulated: bool, is_from_terraform: bool) -> S
         ),
         false => ("next", &["image build", "validate", "apply"]),
     };
+    if spec.ingress.is_none() && !is_simulated {
+        text.push_str(
+            "\nTo reach applications from outside, add the section [ingress] before `image build`.\n",
+        );
+    }
     text.push_str(&format!("\n{heading}:\n"));
     text.extend(commands.iter().map(|command| format!("  mesostack{file} {command}\n")));
     if is_from_terraform {
