@@ -175,7 +175,7 @@ fn addresses(planned: &Planned, applied: &Applied, scope: Scope) -> String {
     let protection = planned.desired.protection(&planned.observed);
     let url = |port| interface_url(address, port, protection);
     let password = match protection.is_some_and(|protection| protection.required.password) {
-        true => ", and `mesostack credentials` the password of the interfaces",
+        true => ", and `mesostack credentials` prints the password for Mesos and Marathon",
         false => "",
     };
     format!(

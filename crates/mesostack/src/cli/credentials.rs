@@ -160,7 +160,8 @@ async fn read(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
 async fn read_from_masters(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
     let (cluster, observed) = Cluster::open_existing(run).await?;
     let Some(protection) = observed.protection() else {
-        let message = format!("the interfaces of cluster {} have no password", cluster.spec().cluster.name);
+        let message =
+            format!("Mesos and Marathon in cluster {} have no password", cluster.spec().cluster.name);
         return Err(UserError::new(message, "`mesostack apply --secure` protects them").into());
     };
     let output = cluster::output(&cluster.desired, &observed).ok_or_else(|| cluster.no_address())?;

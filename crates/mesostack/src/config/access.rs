@@ -124,7 +124,7 @@ fn read_allow(keys: &mut Section<'_, '_>) -> Vec<Ipv4Net> {
             Ok(range) if allow.contains(&range) => {}
             Ok(range) => {
                 if range.prefix_len() == 0 {
-                    let message = "SSH and both user interfaces are open to the whole internet";
+                    let message = "SSH, Mesos and Marathon are open to the whole internet";
                     keys.found.warn_at(span, message);
                 }
                 allow.push(range);

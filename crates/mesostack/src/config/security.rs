@@ -111,7 +111,10 @@ impl Security {
         }
         if measures.password && !measures.tls {
             let span = if keys.contains("tls") { keys.found.spans.of("security.tls") } else { keys.span() };
-            keys.found.warn_at(span, "without TLS, the password of the interfaces can be read on the way");
+            keys.found.warn_at(
+                span,
+                "without TLS, others on the network can read the password for Mesos and Marathon",
+            );
         }
         keys.reject_unknown_keys();
         let certificate = certificate.map(|certificate| GivenCertificate::new(certificate, private_key));

@@ -224,7 +224,7 @@ fn allow_is_required() {
 fn risky_values_cause_warnings_with_a_line() {
     let warnings = |text: &str| accepted(text).warnings.iter().map(ToString::to_string).collect::<Vec<_>>();
     let world = warnings(&with(&["access: allow = [\"0.0.0.0/0\"]"]));
-    assert_eq!(world, ["mesostack.toml:4: SSH and both user interfaces are open to the whole internet"]);
+    assert_eq!(world, ["mesostack.toml:4: SSH, Mesos and Marathon are open to the whole internet"]);
     let even = warnings(&with(&["cluster: masters = 4"]));
     assert_eq!(
         even,

@@ -60,7 +60,7 @@ async fn master(connect: Arc<dyn Connect>, own: Ipv4Addr) -> Result<(), Missing>
     }
     // Before that, the master answers but has no vote, so the next master must not restart yet.
     if !master.metrics(soon()).await.is_ok_and(|metrics| metrics.log_recovered()) {
-        return Err("its registry to catch up with the other masters'".to_owned());
+        return Err("the Mesos master to copy the other masters' state".to_owned());
     }
     let marathon = Marathon::new(Arc::clone(&connect), here(MARATHON_PORT));
     match marathon.ping(soon()).await {

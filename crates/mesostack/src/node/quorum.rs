@@ -70,7 +70,7 @@ impl Status {
         match self.masters.iter().find(of) {
             _ if !self.zookeeper_serves(master) => Some("ZooKeeper's quorum".to_owned()),
             Some(own) if own.recovered => None,
-            Some(own) if own.answers => Some("its registry to catch up with the other masters'".to_owned()),
+            Some(own) if own.answers => Some("the Mesos master to copy the other masters' state".to_owned()),
             _ => Some("the Mesos master to answer".to_owned()),
         }
     }

@@ -72,7 +72,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
         let current = protection_of(&planned);
         if !current.required.password && matches!(change, LoginChange::Add(..)) {
             let help = "remove `password = false` from [security], and run `mesostack apply --secure`";
-            return Err(UserError::new("the interfaces of this cluster ask for no login", help).into());
+            return Err(UserError::new("Mesos and Marathon in this cluster ask for no login", help).into());
         }
         let has_principals = current.frameworks && current.required.authentication;
         if !has_principals && matches!(change, LoginChange::Add(_, LoginKind::Framework)) {

@@ -79,7 +79,7 @@ impl Overview {
         text.extend(self.removed.iter().map(|line| format!("  removed: {line}\n")));
         if self.has_passwords {
             text.push_str(
-                "  new: password and certificate of the user interfaces. `mesostack credentials` prints them, and \
+                "  new: password and certificate for Mesos and Marathon. `mesostack credentials` prints them, and \
                  `mesostack export` the files for Prometheus\n",
             );
         }

@@ -145,9 +145,9 @@ pub struct Estimate {
     /// Expected duration.
     #[serde(rename = "seconds", with = "crate::events::seconds")]
     pub takes: Duration,
-    /// Number of earlier runs behind the estimate. With 0, it uses only built-in durations.
+    /// Number of earlier runs behind the estimate. With 0, it uses only default durations.
     pub runs: usize,
-    /// True if some kinds of steps were in none of the runs. They have built-in durations.
+    /// True if some kinds of steps were in none of the runs. They have default durations.
     pub partly: bool,
 }
 
@@ -155,11 +155,11 @@ impl fmt::Display for Estimate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "about {}, from ", RoughDuration(self.takes))?;
         match (self.runs, self.partly) {
-            (0, _) => f.write_str("built-in durations"),
+            (0, _) => f.write_str("default durations, since no earlier run is recorded"),
             (1, _) => f.write_str("an earlier run"),
             (runs, _) => write!(f, "{runs} earlier runs"),
         }?;
-        if self.partly { f.write_str(" and built-in durations") } else { Ok(()) }
+        if self.partly { f.write_str(" and default durations for new kinds of steps") } else { Ok(()) }
     }
 }
 
@@ -264,17 +264,23 @@ mod tests {
     }
 
     #[test]
-    fn durations_are_medians_of_earlier_runs_or_built_in() {
+    fn durations_are_medians_of_earlier_runs_or_defaults() {
         let records = [earlier(9000), earlier(8000), earlier(70_000)];
         let steps = [graph_step(0, None, vec![])];
         let here = StepDurations::of(&records, "", "here").estimate(&steps, &BTreeMap::new());
         assert_eq!(here.to_string(), "about 9 s, from 3 earlier runs");
         let elsewhere = StepDurations::of(&records, "", "there").estimate(&steps, &BTreeMap::new());
-        assert_eq!(elsewhere.to_string(), "about 30 s, from built-in durations");
+        assert_eq!(
+            elsewhere.to_string(),
+            "about 30 s, from default durations, since no earlier run is recorded"
+        );
         let mut steps = steps.to_vec();
         steps.push(GraphStep { kind: "set_up".into(), ..graph_step(1, None, vec![0]) });
         let partly = StepDurations::of(&records[..1], "", "here").estimate(&steps, &BTreeMap::new());
-        assert_eq!(partly.to_string(), "about 30 s, from an earlier run and built-in durations");
+        assert_eq!(
+            partly.to_string(),
+            "about 30 s, from an earlier run and default durations for new kinds of steps"
+        );
     }
 
     #[test]

@@ -122,7 +122,7 @@ pub(super) fn judge(check: CheckName, probe: &Probe, seen: &Observation) -> Verd
         }
         CheckName::Pod => health(probe, seen, "a pod runs, and its command check passes"),
         CheckName::Log => match seen.printed(probe, "user") {
-            Some(_) => Verdict::Passed("the task's stdout is read through the gateway".to_owned()),
+            Some(_) => Verdict::Passed("the task's output can be read at the public address".to_owned()),
             None => no_output(probe, seen),
         },
         CheckName::User => match seen.printed(probe, "user") {

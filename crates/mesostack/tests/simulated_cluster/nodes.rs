@@ -234,7 +234,7 @@ impl Nodes for FakeNodes {
             return Ok(Health::WaitingFor("the agent to answer".to_owned()));
         }
         if at.node.role == Role::Master && !self.voters.lock().expect("no panic").master_votes(at) {
-            return Ok(Health::WaitingFor("its registry to catch up with the other masters'".to_owned()));
+            return Ok(Health::WaitingFor("the Mesos master to copy the other masters' state".to_owned()));
         }
         if at.node.role == Role::Agent && at.masters.is_empty() {
             return Ok(Health::WaitingFor("a leading master to answer".to_owned()));

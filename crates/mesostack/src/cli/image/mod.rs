@@ -60,10 +60,12 @@ async fn validate_image(run: &Run) -> miette::Result<Exit> {
             "remarks": source.remarks,
         });
         run.print_answer(&answer, || {
-            let (name, digest) = (&spec.image.name, recipe.digest());
+            let name = &spec.image.name;
+            let recipe =
+                format!("digest of the recipe (what the build installs and runs): {}", recipe.digest());
             match simulated {
-                Some(obstacle) => format!("image {name} is valid, but {}; recipe {digest}", obstacle.message),
-                None => format!("image {name} can be built; recipe {digest}"),
+                Some(obstacle) => format!("image {name} is valid, but {}\n{recipe}", obstacle.message),
+                None => format!("image {name} can be built\n{recipe}"),
             }
         })
     })
