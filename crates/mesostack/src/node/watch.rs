@@ -4,6 +4,8 @@
 
 mod report;
 
+use std::sync::LazyLock;
+
 use serde_json::{Value, json};
 
 pub(super) use self::report::WatchReport;
@@ -57,9 +59,12 @@ const SOURCES: [(&str, &str); 9] = [
     ("zookeeper", include_str!("watch/watch/zookeeper.py")),
 ];
 
+/// The paths and texts of the sources as nodes get them. They are computed once, since every plan renders the nodes' files.
+static DELIVERED: LazyLock<[(String, String); SOURCES.len()]> = LazyLock::new(|| {
+    SOURCES.map(|(name, text)| (format!("{DIRECTORY}/watch/{name}.py"), without_comments(text)))
+});
+
 fn files(node: Inputs<'_>) -> Vec<File> {
-    let sources =
-        SOURCES.map(|(name, text)| (format!("{DIRECTORY}/watch/{name}.py"), without_comments(text)));
     let others = [
         (format!("{DIRECTORY}/settings.json"), format!("{}\n", settings(node))),
         (UNIT_PATH.to_owned(), unit(node.own.role)),
@@ -75,8 +80,9 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         let path = format!("/etc/systemd/system/{}.d/mesostack-watch.conf", unit.name());
         (path, format!("# Written by mesostack\n[Service]\n{lines}\n"))
     });
-    sources
-        .into_iter()
+    DELIVERED
+        .iter()
+        .cloned()
         .chain(others)
         .chain(drop_ins)
         .map(|(path, text)| File::public(path, text, &[]))
