@@ -28,6 +28,7 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     counts::note,
     crashes::{kill_after_polls, seeds},
+    stock_accounts::advises_destruction,
     test_cluster::{Request, TestCluster, file, file_with_bastion, stock_settings},
     transport::{CallObserver, NetworkFaults, TestTransport},
 };
@@ -369,6 +370,11 @@ async fn interleave(seed: u64) -> (usize, usize, usize) {
     let observed = std::mem::take(&mut *referee.0.lock().expect("no panic"));
     assert!(observed.violations.is_empty(), "seed {seed}:\n{}", observed.violations.join("\n"));
     let last = file(2, 2).into();
+    // An account that may not expunge has to finish an interrupted destruction, as the refusal of `apply` advises.
+    let (plan, ..) = cluster.plan(&cluster.client(), &last).await;
+    if plan.obstacles.iter().any(advises_destruction) {
+        cluster.try_run(cluster.client(), None, &last).await.expect("the rest of a destruction");
+    }
     cluster
         .try_run(cluster.client(), Some(&last), &last)
         .await

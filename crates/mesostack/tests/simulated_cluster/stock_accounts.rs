@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use cloudstack::{Effect, JobLength, resource::*};
 use devcloud::faults::{Faults, JobFault, When};
-use tokio::time::Instant;
+use mesostack::cluster::Obstacle;
+use tokio::time::{Instant, sleep};
 
 use crate::{
     data_disks::file_with_disks,
@@ -226,6 +227,7 @@ async fn the_only_master_is_created_at_another_address_as_the_refusal_advises() 
         plan.obstacles[0].help.as_ref().is_some_and(|help| help.contains("cluster.first_master")),
         "{plan}"
     );
+    assert!(!advises_destruction(&plan.obstacles[0]), "{plan}");
     let moved = file(1, 1) + "first_master = 30\n";
     cluster.apply(&moved).await;
     cluster.assert_complete(&moved).await;
@@ -262,4 +264,29 @@ async fn a_destroyed_cluster_is_created_again_at_once_and_a_later_destruction_re
     cluster.expunge_destroyed_machines().await;
     cluster.destroy(&file(3, 1)).await;
     assert!(cluster.inventory().await.values().all(|count| *count == 0));
+}
+
+/// Returns true if the obstacle's help is to finish an interrupted `destroy`.
+pub(crate) fn advises_destruction(obstacle: &Obstacle) -> bool {
+    obstacle.help.as_ref().is_some_and(|help| help.contains("run `mesostack destroy` again"))
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_apply_after_an_interrupted_destruction_advises_to_finish_the_destruction() {
+    let (cluster, file) = (TestCluster::new().await, &file(3, 1));
+    cluster.apply(file).await;
+    let are_machines_gone = async {
+        while !cluster.client().list(&ListVirtualMachines::new()).await.expect("a list").is_empty() {
+            sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::select! {
+        destroyed = cluster.destroy(file) => panic!("the destruction has ended: {destroyed:?}"),
+        () = are_machines_gone => {}
+    }
+    let (plan, ..) = cluster.plan(&cluster.client(), file).await;
+    assert!(!plan.obstacles.is_empty() && plan.obstacles.iter().all(advises_destruction), "{plan}");
+    cluster.destroy(file).await;
+    cluster.apply(file).await;
+    cluster.assert_complete(file).await;
 }

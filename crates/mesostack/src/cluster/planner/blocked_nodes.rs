@@ -128,10 +128,14 @@ impl<'a> BlockedNodes<'a> {
         let are_all_new = changes.recovers
             || desired.spec.cluster.masters == 1
             || !has_served && observed.machines.is_empty();
-        let help = match are_all_new {
+        let mut help = match are_all_new {
             true => format!("{remedy}. Or give all masters unused addresses with `cluster.first_master`"),
             false => remedy.to_owned(),
         };
+        // `destroy` removes the masters' tags first, and its last step lets `apply` create another network.
+        if !changes.recovers && observed.record().keys_of_ensemble(desired.cluster()).is_empty() {
+            help += ". If `mesostack destroy` was interrupted, run `mesostack destroy` again to free the addresses";
+        }
         let obstacle = Obstacle::new("cluster.first_master", what.clone()).with_help(help);
         let is_requested =
             changes.replaces(&wanted.node) || changes.only.is_some() && changes.include(&wanted.node);
