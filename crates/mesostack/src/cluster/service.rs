@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{
     desired::Desired,
-    moves::{address_of, empty_copy, forecast, take_back},
+    moves::{address_of, empty_copy, forecast, full_groups, take_back},
     plan::Plan,
     planner::new_id_reason,
     state::{Observed, Obstacle, join_first_few},
@@ -36,7 +36,11 @@ pub(super) async fn inspect_service(
         let agents = if desired.machine(host_name).is_some() { &mut replaced } else { &mut removed };
         agents.extend(running_agent(desired, observed, host_name));
     }
-    if removed.is_empty() && replaced.is_empty() {
+    let needing_room = match desired.moves.surge {
+        true => replaced.iter().cloned().chain(unmarked_agents(plan, desired, observed)).collect(),
+        false => Vec::new(),
+    };
+    if removed.is_empty() && replaced.is_empty() && needing_room.is_empty() {
         return;
     }
     if desired.moves.allows_outage {
@@ -58,25 +62,25 @@ pub(super) async fn inspect_service(
     take_back(&records, &mut capacity.agents, &mut run_specs);
     let offered = capacity.agents.iter().filter(|agent| agent.agent.takes_tasks());
     let offered = offered.filter_map(address_of).collect::<BTreeSet<_>>();
-    let mut found = forecast(&capacity.agents, &run_specs, &removed, &replaced);
-    if desired.moves.surge && !replaced.is_empty() && !found.full_groups.is_empty() {
-        let Some(extra_agents) = desired.choose_extra_agents(observed, &found.full_groups) else {
+    let mut agents = capacity.agents;
+    let full = (!needing_room.is_empty()).then(|| full_groups(&agents, &run_specs, &removed, &needing_room));
+    if let Some(full) = full.filter(|full| !full.is_empty()) {
+        let Some(extra_agents) = desired.choose_extra_agents(observed, &full) else {
             let message = "no address or no port is left for an extra agent";
             plan.obstacles.push(
                 Obstacle::new("cluster.first_agent", message).with_help("run the command without --surge"),
             );
             return;
         };
-        let mut agents = capacity.agents;
         let alike = extra_agents.iter().filter_map(|extra| {
-            let model = replaced.iter().find(|other| other.group == extra.group)?;
+            let model = needing_room.iter().find(|other| other.group == extra.group)?;
             empty_copy(&agents, &run_specs, model, extra)
         });
         agents.extend(alike.collect::<Vec<_>>());
         removed.retain(|agent| extra_agents.iter().all(|extra| extra.number != agent.number));
-        found = forecast(&agents, &run_specs, &removed, &replaced);
         plan.service.extra_agents = extra_agents;
     }
+    let found = forecast(&agents, &run_specs, &removed, &replaced);
     plan.service.instance_losses = found.losses;
     // The room on new agents is not known yet. The run checks it when they are there.
     let is_new = |action: &Action| match action {
@@ -98,6 +102,18 @@ pub(super) async fn inspect_service(
         );
         plan.obstacles.push(Obstacle::new("cluster.agents", message).with_help(help));
     }
+}
+
+/// Lists the running agents that the plan sets up again, and whose set-up marks an interrupted run has removed.
+///
+/// Without its mark, the plan cannot tell whether an agent needs a new id, for which the agent's tasks have to move.
+fn unmarked_agents(plan: &Plan, desired: &Desired, observed: &Observed) -> Vec<Node> {
+    let set_up_again = plan.steps.iter().filter_map(|step| match &step.action {
+        Action::SetUp(step) if !step.fresh => Some(step.host_name.as_str()),
+        _ => None,
+    });
+    let unmarked = set_up_again.filter(|host_name| observed.record().set_up_mark(host_name).is_none());
+    unmarked.filter_map(|host_name| running_agent(desired, observed, host_name)).collect()
 }
 
 /// Returns an agent with the address and the group that its machine has.

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use cloudstack::{
-    Client, Id, JobLength,
-    resource::{CreateFirewallRule, ListFirewallRules, Protocol},
+    Client, Id, JobLength, TagList,
+    resource::{CreateFirewallRule, DeleteTags, ListFirewallRules, Protocol},
 };
 use mesos::DefinitionKind::App;
 use mesostack::{
@@ -110,4 +110,24 @@ async fn the_port_of_an_extra_agent_is_open_before_its_set_up_and_closed_at_the_
     assert!(position("open tcp 2224") < position("set up mesos-agent-3"), "{steps:?}");
     assert_eq!(cluster.inventory().await["firewall rules"], rules);
     cluster.assert_complete(file(3, 2)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn surge_gives_room_to_agents_whose_marks_an_interrupted_run_has_removed() {
+    let cluster = TestCluster::running(&in_rack("a")).await;
+    cluster.start_application("/web", Application::new(App, 8)).await;
+    let (.., observed) = cluster.plan(&cluster.client(), in_rack("a")).await;
+    let marks = [1, 2].map(|number| format!("mesostack.node.mesos-agent-{number}"));
+    let removal = DeleteTags::new(vec![observed.network.expect("a network").reference.id], "Network")
+        .tags(TagList::keys(marks));
+    let soon = Instant::now() + Duration::from_secs(600);
+    cluster.client().run(&removal, JobLength::Short, soon).await.expect("no marks");
+    let command = TestCommand::of(&cluster);
+    let plan = cluster.apply_with_surge(&command, cluster.client(), in_rack("b").into()).await.expect("room");
+    assert!(
+        plan.service.extra_agents.len() == 1 && plan.to_string().contains("never seen healthy"),
+        "{plan}"
+    );
+    cluster.assert_complete(in_rack("b")).await;
+    cluster.assert_instances("/web", 8, 8);
 }

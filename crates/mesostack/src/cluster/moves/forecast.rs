@@ -82,8 +82,8 @@ pub(in crate::cluster) struct Forecast {
     pub(in crate::cluster) losses: Vec<InstanceLoss>,
     /// Applications whose tasks cannot move, each with an agent that they run on.
     pub(in crate::cluster) unmovable: BTreeMap<String, String>,
-    /// The groups in which another agent would give room; `None` stands for the agents without a group.
-    pub(in crate::cluster) full_groups: BTreeSet<Option<String>>,
+    /// The groups of the agents whose tasks have no room.
+    full_groups: BTreeSet<Option<String>>,
 }
 
 /// Finds the effects of removing `removed` together, and of replacing `replaced` one after another.
@@ -124,6 +124,23 @@ pub(in crate::cluster) fn forecast(
         }
     }
     forecast
+}
+
+/// Returns the groups in which another agent would give room; `None` stands for the agents without a group.
+pub(in crate::cluster) fn full_groups(
+    agents: &[AgentCapacity],
+    run_specs: &[RunSpec],
+    removed: &[Node],
+    replaced: &[Node],
+) -> BTreeSet<Option<String>> {
+    let mut groups = forecast(agents, run_specs, removed, replaced).full_groups;
+    // Tasks of removed agents can move to an agent that is replaced later. A group's agents are alike, so one is checked for each.
+    let one_of_each = replaced.iter().map(|node| (&node.group, node)).collect::<BTreeMap<_, _>>();
+    for node in one_of_each.into_values().filter(|_| !removed.is_empty()) {
+        let together = removed.iter().chain([node]).cloned().collect::<Vec<_>>();
+        groups.extend(forecast(agents, run_specs, &together, &[]).full_groups);
+    }
+    groups
 }
 
 /// Returns true if a complete application would lose more than one instance, or one for good.

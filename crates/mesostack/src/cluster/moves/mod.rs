@@ -17,7 +17,7 @@ pub(crate) use self::departure::{Capacity, Verdict, Way, resources_of_other_fram
 pub use self::forecast::{InstanceLoss, LossCause};
 pub(crate) use self::spread::{Crowded, crowded};
 pub(super) use self::{
-    forecast::{empty_copy, forecast, take_back},
+    forecast::{empty_copy, forecast, full_groups, take_back},
     mover::{Departure, MoveFailure, Mover},
     room::address_of,
 };

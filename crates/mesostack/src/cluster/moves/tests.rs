@@ -6,7 +6,7 @@ use mesos::{
     Address, AgentCapacity, Amounts, Constraint, DefinitionKind, Instance, Needs, RegisteredAgent, RunSpec,
 };
 
-use super::forecast;
+use super::{forecast, full_groups};
 use crate::{
     cluster::{
         record::{MoveRecord, Record},
@@ -97,6 +97,16 @@ fn room_counts_only_on_agents_that_meet_the_constraints() {
     ] {
         assert_eq!(cost(&all, web(on, constraint)), expected, "{on:?} {constraint:?}");
     }
+}
+
+#[test]
+fn a_group_is_full_if_the_tasks_of_a_removed_agent_fit_only_on_a_replaced_agent() {
+    let full = |unused_of_second| {
+        let all = agents(&[("a", 2.0), ("a", unused_of_second), ("a", 0.0)]);
+        full_groups(&all, &[web(&[3, 3], &[])], &[node(3)], &[node(1)])
+    };
+    assert_eq!(full(1.0), [None].into());
+    assert_eq!(full(2.0), [].into());
 }
 
 #[test]
