@@ -306,6 +306,6 @@ mod tests {
         let status = status(&[(true, true), (true, false), (false, true)]);
         assert_eq!(status.missing_for_vote("master-1"), None);
         let lacks = |name| status.missing_for_vote(name).expect("something");
-        assert!(lacks("master-2").contains("registry") && lacks("master-3").contains("ZooKeeper"));
+        assert!(lacks("master-2").contains("to copy") && lacks("master-3").contains("ZooKeeper"));
     }
 }
