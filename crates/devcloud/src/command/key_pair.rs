@@ -3,7 +3,7 @@
 use base64::Engine;
 use md5::{Digest, Md5};
 use russh::keys::ssh_key;
-use russh::keys::{Algorithm, PrivateKey, PublicKey};
+use russh::keys::{PrivateKey, PublicKey};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Value, json};
 
@@ -88,8 +88,8 @@ impl GeneratedKey {
         let failed = |what: &dyn std::fmt::Display| {
             ApiError::internal(format!("Could not create SSH key pair: {what}"))
         };
-        let key = PrivateKey::random(&mut rand::rng(), Algorithm::Rsa { hash: None })
-            .map_err(|error| failed(&error))?;
+        let pair = ssh_key::private::RsaKeypair::random(&mut rand::rng(), 2048);
+        let key = PrivateKey::from(pair.map_err(|error| failed(&error))?);
         let mut pkcs8 = Vec::new();
         russh::keys::encode_pkcs8_pem(&key, &mut pkcs8).map_err(|error| failed(&error))?;
         let pkcs8 = String::from_utf8(pkcs8).map_err(|error| failed(&error))?;

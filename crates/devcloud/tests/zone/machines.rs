@@ -245,6 +245,7 @@ async fn a_created_key_pair_has_the_format_of_cloudstack() {
     assert_eq!(found["fingerprint"], made["fingerprint"]);
     assert!(found.get("privatekey").is_none() && found.get("publickey").is_none());
     assert_eq!(key.algorithm(), russh::keys::Algorithm::Rsa { hash: None });
+    assert_eq!(key.key_data().rsa().map(|pair| pair.key_size()), Some(2048));
     let (status, finer, why) = user.refused("createSSHKeyPair", &[("name", "made")]).await;
     assert_eq!(
         (status, finer, why.as_str()),
