@@ -13,11 +13,16 @@ const PAGE: &str = include_str!("../../../../docs/start/coming-from-packer-and-t
 pub(crate) const MEASURES: [&str; 4] = ["tls", "password", "authentication", "firewall"];
 
 /// Commands that give the cluster a certificate of the user's, which `status` has to report because it expires soon.
+///
+/// `status` reads the certificate over SSH, and waits only briefly. On an overloaded host, the command is repeated.
 pub(crate) const OWN_CERTIFICATE: &str = r#"
 openssl req -x509 -newkey rsa:2048 -nodes -days 3 -subj /CN=mesos -keyout own.key -out own.pem
 sed -i 's/^\[security\].*/&\ncertificate = "own.pem"\nprivate_key = "own.key"/' mesostack.toml
 mesostack apply --yes
-mesostack status | tee status.txt
+for attempt in 1 2 3 4 5; do
+    mesostack status | tee status.txt
+    grep -q 'no answer over SSH' status.txt || break
+done
 grep -q 'certificate of the gateway of master-1 expires within 3 days' status.txt
 "#;
 
