@@ -218,7 +218,7 @@ class Master(ExitStack):
         self.follower = self.programs.enter_context(process(*self.command("follow")))
         until("the follower has written its files", (folder / "report.json").exists)
         haproxy = process("haproxy", "-W", "-S", folder / "haproxy-master.sock", "-f", folder / "haproxy.cfg")
-        self.haproxy = self.programs.enter_context(haproxy)
+        self._haproxy = self.programs.enter_context(haproxy)
         self.programs.enter_context(process("nsd", "-d", "-c", folder / "nsd.conf"))
         until("HAProxy answers", lambda: self.request("nothing.example").status == 404)
 
@@ -244,13 +244,23 @@ class Master(ExitStack):
         address, port = self.settings.address, self.settings.dns_port
         until(f"{name} has {answers}", lambda: dig(address, port, name, kind) == sorted(answers))
 
+    def _ask(self, name: str, command: str) -> list[str]:
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.settimeout(TIMEOUT)
+            connection.connect(str(self.folder / name))
+            connection.sendall(f"{command}\n".encode())
+            connection.shutdown(socket.SHUT_WR)
+            with connection.makefile() as reply:
+                return reply.readlines()
+
     def worker(self) -> str:
         """Returns the id of the process of HAProxy that takes new connections."""
-        with socket.socket(socket.AF_UNIX) as connection:
-            connection.connect(str(self.folder / "haproxy.sock"))
-            connection.sendall(b"show info\n")
-            with connection.makefile() as reply:
-                return next(line for line in reply.readlines() if line.startswith("Pid:"))
+        return next(line for line in self._ask("haproxy.sock", "show info") if line.startswith("Pid:"))
+
+    def signal_haproxy(self, number: signal.Signals) -> None:
+        """Sends a signal when HAProxy's master process answers. After a start or a reload, it loses signals until then."""
+        until("HAProxy's master process answers", lambda: self._ask("haproxy-master.sock", "show proc"))
+        self._haproxy.send_signal(number)
 
     def state(self) -> Json:
         """Returns what the follower tells the watch."""

@@ -212,8 +212,11 @@ class Programs(WithServers):
 
     def test_a_stopping_haproxy_refuses_new_connections_and_finishes_its_requests(self) -> None:
         master = self.serve(self.a)
+        # The follower reloads an HAProxy that has just started. The reload has ended when the follower reports a later change.
+        self.marathon.put(application("/without-route", {}, [task(self.c)]))
+        until("the follower has reloaded HAProxy", lambda: "/without-route" in master.report())
         reply = self.slow_request(master)
-        master.haproxy.send_signal(signal.SIGUSR1)
+        master.signal_haproxy(signal.SIGUSR1)
 
         def is_refused() -> bool:
             with socket.socket() as connection:
