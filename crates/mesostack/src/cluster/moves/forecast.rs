@@ -127,6 +127,9 @@ pub(in crate::cluster) fn forecast(
 }
 
 /// Returns the groups in which another agent would give room; `None` stands for the agents without a group.
+///
+/// Assumes the worst order, in which the removed agents leave first. [`forecast`] must not assume that order: it would refuse
+/// plans whose run replaces an agent first, such as the `apply` after a killed `upgrade --surge`.
 pub(in crate::cluster) fn full_groups(
     agents: &[AgentCapacity],
     run_specs: &[RunSpec],
