@@ -47,6 +47,7 @@ export CLIENTS_TEMPLATE="Debian 12" CLIENTS_OS_TYPE="Debian GNU/Linux 12 (64-bit
 [ "$kind" != machines ] || export CLIENTS_MACHINES=real
 # Ansible starts Python for each task, which would compile the same modules each time.
 export PYTHONPATH=tests/clients PYTHONPYCACHEPREFIX=$PWD/$venv/cache
+unset PYTHONDONTWRITEBYTECODE
 export ANSIBLE_PIPELINING=True ANSIBLE_LOCALHOST_WARNING=False ANSIBLE_DEPRECATION_WARNINGS=False ANSIBLE_STDOUT_CALLBACK=default
 
 failed=0
