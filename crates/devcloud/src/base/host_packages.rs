@@ -4,6 +4,7 @@ use std::fs;
 use std::net::{IpAddr, Ipv4Addr, ToSocketAddrs};
 use std::path::Path;
 use std::process::Command;
+use std::sync::LazyLock;
 
 use serde::Serialize;
 
@@ -27,8 +28,14 @@ pub(super) struct HostPackages {
 }
 
 impl HostPackages {
-    /// Reads the settings of this host. On another distribution or suite, uses Debian's own mirrors.
+    /// Returns the settings of this host. A process reads them once, since apt takes half a second for its answer.
     pub(super) fn find() -> Self {
+        static FOUND: LazyLock<HostPackages> = LazyLock::new(HostPackages::read);
+        FOUND.clone()
+    }
+
+    /// Reads the settings of this host. On another distribution or suite, uses Debian's own mirrors.
+    fn read() -> Self {
         let targets = output("apt-get", &["indextargets", "--format", TARGET_FORMAT, "Created-By: Packages"]);
         let dump = output("apt-config", &["dump"]);
         let environment: Vec<_> = std::env::vars().collect();
