@@ -86,7 +86,7 @@ fn data_archive(installed: &[Installed<'_>]) -> io::Result<Vec<u8>> {
 type Archive = Builder<flate2::write::GzEncoder<Vec<u8>>>;
 
 fn archive() -> Archive {
-    Builder::new(GzBuilder::new().mtime(0).write(Vec::new(), Compression::default()))
+    Builder::new(GzBuilder::new().mtime(0).write(Vec::new(), Compression::fast()))
 }
 
 fn header(kind: EntryType, mode: u32, size: u64) -> Header {
