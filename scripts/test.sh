@@ -10,11 +10,11 @@ mode=${1:-all}
 [ "$mode" != all ] || [ -z "${MESOSTACK_TEST_LONG:-}" ] || mode=long
 case $mode in
 all | quick)
-    loopback_profile=loopback
+    profile_prefix=
     export PROPTEST_CASES=64 PROPTEST_RNG_SEED=${MESOSTACK_SEED:-1}
     ;;
 long)
-    loopback_profile=long-loopback
+    profile_prefix=long-
     # The repetitions take longer than the build, so optimising the workspace's crates saves time.
     export MESOSTACK_TEST_LONG=1 CARGO_PROFILE_DEV_OPT_LEVEL=1
     ;;
@@ -23,6 +23,8 @@ esac
 export PATH=$PATH:/usr/sbin:/sbin RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/clippy-wrapper CARGO_TERM_COLOR=never
 # Incremental compilation makes the first build slower. `make check` has it, and its own files in target.
 [ "$mode" = quick ] || export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
+# nextest would start each test through a second copy of itself, only to be safe from a Ctrl-Z at that moment.
+export NEXTEST_DOUBLE_SPAWN=0
 work=$(mktemp -d)
 # The tests of simulated clusters append the numbers of their repeated scenarios to this file.
 export MESOSTACK_COUNTS=$work/counts
@@ -127,7 +129,9 @@ if part "build with clippy" build; then
         ! machines_can_run || uses_machines=yes
         # Machines and daemons wait much of their time, so these parts run side by side.
         part "tests on machines" run_tests machines "$on_machines" &
-        part "tests on loopback" run_tests "$loopback_profile" "not ($on_machines)" "${only_loopback[@]}"
+        # Simulated clusters never wait and have no deadline in real time, so they get the processor time that the others leave.
+        part "tests of simulated clusters" run_tests "${profile_prefix}simulated" "$simulated" scripts/test/low-priority.sh "${only_loopback[@]}" &
+        part "tests on loopback" run_tests "${profile_prefix}loopback" "not ($on_machines or $simulated)" "${only_loopback[@]}"
         part "documentation tests" recorded timeout 600 "${only_loopback[@]}" cargo test --locked --workspace --doc
         part "third-party clients" clients
         part "the ingress' follower" ingress

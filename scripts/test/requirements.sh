@@ -2,6 +2,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # test.sh sets and reads the variables
 # The filters are nextest's filtersets.
 on_machines='binary(=end_to_end) or binary(=machines) or test(/^(guests|killed::hosted)::/)'
+simulated='binary(=simulated_cluster)'
 # Other tests start the first two as processes, and `make test-cloud` starts the third.
 no_tests='test(=killed::serves_until_it_is_killed) or test(=login::log_in_with_the_agent) or test(=life::on_the_cloud_of_the_environment)'
 
