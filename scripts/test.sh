@@ -42,6 +42,7 @@ finish() {
     stop_jobs
     remove_loopback_namespace
     remove_test_zones
+    kill_processes_with "MESOSTACK_COUNTS=$MESOSTACK_COUNTS"
     rm -rf "$work"
 }
 trap finish EXIT

@@ -44,6 +44,12 @@ stop_jobs() {
     wait
 }
 
+# kill_processes_with NAME=VALUE: kills the processes that have inherited this variable from the run.
+# The command of an interrupted test would go on for minutes, since it tries to clean up in a zone that is gone.
+kill_processes_with() {
+    grep -lszxF -- "$1" /proc/[0-9]*/environ | cut -d / -f 3 | xargs -r kill -KILL 2>/dev/null
+}
+
 # Prints what a test could leave on the host, one line each.
 host_state() {
     {
