@@ -47,7 +47,10 @@ stop_jobs() {
 # kill_processes_with NAME=VALUE: kills the processes that have inherited this variable from the run.
 # The command of an interrupted test would go on for minutes, since it tries to clean up in a zone that is gone.
 kill_processes_with() {
-    grep -lszxF -- "$1" /proc/[0-9]*/environ | cut -d / -f 3 | xargs -r kill -KILL 2>/dev/null
+    local file
+    while read -r file; do
+        kill -KILL "${file//[^0-9]/}" 2>/dev/null
+    done < <(grep -lszxF -- "$1" /proc/[0-9]*/environ)
 }
 
 # Prints what a test could leave on the host, one line each.
