@@ -26,8 +26,6 @@ export PATH=$PATH:/usr/sbin:/sbin RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/clippy-wr
 # nextest would start each test through a second copy of itself, only to be safe from a Ctrl-Z at that moment.
 export NEXTEST_DOUBLE_SPAWN=0
 work=$(mktemp -d)
-# The tests of simulated clusters append the numbers of their repeated scenarios to this file.
-export MESOSTACK_COUNTS=$work/counts
 touch "$work"/{counts,parts,results,skips,left-out}
 
 # shellcheck source=scripts/test/host.sh
@@ -42,7 +40,7 @@ finish() {
     stop_jobs
     remove_loopback_namespace
     remove_test_zones
-    kill_processes_with "MESOSTACK_COUNTS=$MESOSTACK_COUNTS"
+    kill_processes_with "MESOSTACK_COUNTS=$work/counts"
     rm -rf "$work"
 }
 trap finish EXIT
@@ -120,6 +118,9 @@ part "scripts" scripts/lint-scripts.sh
 part "the goals of faults" python3 -B -m unittest discover --quiet --start-directory tests/faults
 if part "build with clippy" build; then
     part "no warnings" no_warnings
+    # The tests of simulated clusters append the numbers of their repeated scenarios to this file.
+    # `finish` also recognises the processes of tests by this variable, so the build must not have it.
+    export MESOSTACK_COUNTS=$work/counts
     host_before=$(host_state)
     make_loopback_namespace
     if [ "$mode" = quick ]; then
@@ -130,7 +131,7 @@ if part "build with clippy" build; then
         ! machines_can_run || uses_machines=yes
         # Machines and daemons wait much of their time, so these parts run side by side.
         part "tests on machines" run_tests machines "$on_machines" &
-        # Simulated clusters never wait and have no deadline in real time, so they get the processor time that the others leave.
+        # Simulated clusters never sleep and have no deadline in real time, so they get the processor time that the others leave.
         part "tests of simulated clusters" run_tests "${profile_prefix}simulated" "$simulated" scripts/test/low-priority.sh "${only_loopback[@]}" &
         part "tests on loopback" run_tests "${profile_prefix}loopback" "not ($on_machines or $simulated)" "${only_loopback[@]}"
         part "documentation tests" recorded timeout 600 "${only_loopback[@]}" cargo test --locked --workspace --doc

@@ -45,7 +45,7 @@ stop_jobs() {
 }
 
 # kill_processes_with NAME=VALUE: kills the processes that have inherited this variable from the run.
-# The command of an interrupted test would go on for minutes, since it tries to clean up in a zone that is gone.
+# A mesostack that an interrupted test has started would go on for minutes, since it tries to clean up in a zone that is gone.
 kill_processes_with() {
     local file
     while read -r file; do

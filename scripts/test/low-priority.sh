@@ -3,6 +3,6 @@
 #
 # If Linux has autogroups, it first divides the processors among sessions, and `nice` only counts within a session.
 if [ -w /proc/self/autogroup ]; then
-    exec setsid --wait sh -c 'echo 19 >/proc/self/autogroup; exec nice "$@"' sh "$@"
+    exec setsid --wait sh -c 'echo 19 >/proc/self/autogroup; exec nice -n 19 "$@"' sh "$@"
 fi
-exec nice "$@"
+exec nice -n 19 "$@"

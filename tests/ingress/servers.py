@@ -258,7 +258,7 @@ class Master(ExitStack):
         return next(line for line in self._ask("haproxy.sock", "show info") if line.startswith("Pid:"))
 
     def signal_haproxy(self, number: signal.Signals) -> None:
-        """Sends a signal when HAProxy's master process answers. After a start or a reload, it loses signals until then."""
+        """Waits for an answer of HAProxy's master process, and signals it. It loses signals just after a start or a reload."""
         until("HAProxy's master process answers", lambda: self._ask("haproxy-master.sock", "show proc"))
         self._haproxy.send_signal(number)
 

@@ -212,7 +212,8 @@ class Programs(WithServers):
 
     def test_a_stopping_haproxy_refuses_new_connections_and_finishes_its_requests(self) -> None:
         master = self.serve(self.a)
-        # The follower reloads an HAProxy that has just started. The reload has ended when the follower reports a later change.
+        # The follower reloads an HAProxy that has just started. That reload has ended when the follower reports
+        # the following application, which needs no reload of its own.
         self.marathon.put(application("/without-route", {}, [task(self.c)]))
         until("the follower has reloaded HAProxy", lambda: "/without-route" in master.report())
         reply = self.slow_request(master)

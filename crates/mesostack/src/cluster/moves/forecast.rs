@@ -128,8 +128,8 @@ pub(in crate::cluster) fn forecast(
 
 /// Returns the groups in which another agent would give room; `None` stands for the agents without a group.
 ///
-/// Assumes the worst order, in which the removed agents leave first. [`forecast`] must not assume that order: it would refuse
-/// plans whose run replaces an agent first, such as the `apply` after a killed `upgrade --surge`.
+/// Assumes the worst order, in which the removed agents leave first. [`forecast`] must not assume that order, since a run can
+/// also replace an agent while a removed agent still holds tasks. The `apply` after a killed `upgrade --surge` needs that room.
 pub(in crate::cluster) fn full_groups(
     agents: &[AgentCapacity],
     run_specs: &[RunSpec],
