@@ -246,8 +246,8 @@ impl LoadClient {
                     disks.iter().for_each(|disk| self.note_attached(disk, Attached::To(None)));
                 }
                 (7, Some(network), ..) => {
-                    let (reply, job) =
-                        self.begin(phone, "associateIpAddress", &[("networkid", &network)]).await?;
+                    let begun = self.begin(phone, "associateIpAddress", &[("networkid", &network)]).await;
+                    let (reply, job) = begun.inspect_err(|_| self.doubt_released_addresses(&network))?;
                     let id = reply["id"].as_str().expect("an id").to_owned();
                     self.note(&id, "listPublicIpAddresses", Expected::Present(None), &[&network]);
                     self.end(phone, &job).await?;
@@ -441,6 +441,16 @@ impl LoadClient {
         let of = of.iter().map(|id| (*id).to_owned()).collect();
         let thing = Resource { list, held, hand: self.hand, of };
         self.ledger.lock().expect("the ledger").things.insert(id.to_owned(), thing);
+    }
+
+    /// Accepts both states for a network's released addresses. A call without a response can have acquired such an address again.
+    fn doubt_released_addresses(&self, network: &str) {
+        for thing in self.ledger.lock().expect("the ledger").things.values_mut() {
+            let is_released = thing.list == "listPublicIpAddresses" && thing.held == Expected::Absent;
+            if is_released && thing.of == [network] {
+                thing.held = Expected::Unknown;
+            }
+        }
     }
 
     fn set(&self, id: &str, held: Expected) {
