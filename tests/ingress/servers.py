@@ -21,6 +21,7 @@ from typing import Any
 import definitions
 import follower
 from definitions import Json
+from follower.daemons import Haproxy
 from follower.marathon import get
 
 # Folder with the follower's package and the resolver's configuration.
@@ -244,22 +245,13 @@ class Master(ExitStack):
         address, port = self.settings.address, self.settings.dns_port
         until(f"{name} has {answers}", lambda: dig(address, port, name, kind) == sorted(answers))
 
-    def _ask(self, name: str, command: str) -> list[str]:
-        with socket.socket(socket.AF_UNIX) as connection:
-            connection.settimeout(TIMEOUT)
-            connection.connect(str(self.folder / name))
-            connection.sendall(f"{command}\n".encode())
-            connection.shutdown(socket.SHUT_WR)
-            with connection.makefile() as reply:
-                return reply.readlines()
-
     def worker(self) -> str:
         """Returns the id of the process of HAProxy that takes new connections."""
-        return next(line for line in self._ask("haproxy.sock", "show info") if line.startswith("Pid:"))
+        return next(line for line in Haproxy(self.settings).ask("show info").splitlines() if line.startswith("Pid:"))
 
     def signal_haproxy(self, number: signal.Signals) -> None:
         """Waits for an answer of HAProxy's master process, and signals it. It loses signals just after a start or a reload."""
-        until("HAProxy's master process answers", lambda: self._ask("haproxy-master.sock", "show proc"))
+        until("HAProxy's master process answers", lambda: Haproxy(self.settings).ask("show proc", "haproxy-master.sock"))
         self._haproxy.send_signal(number)
 
     def state(self) -> Json:
