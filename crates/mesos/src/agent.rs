@@ -3,6 +3,7 @@
 
 mod sandboxes;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -77,6 +78,14 @@ impl Agent {
         Ok(Some(state.id).filter(|id| !id.is_empty()))
     }
 
+    /// Returns the agent's flags that have a value. Returns none if the user may not see them.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`](crate::Master::metrics).
+    pub async fn flags(&self, deadline: Instant) -> Result<BTreeMap<String, String>, Error> {
+        Ok(self.get("/state", deadline).await?.json::<FlagsReply>()?.flags)
+    }
+
     /// Returns the executors of all frameworks. Those that have ended come first, the oldest first.
     ///
     /// # Errors
@@ -121,6 +130,12 @@ struct StateReply {
     id: String,
     frameworks: Vec<FrameworkReply>,
     completed_frameworks: Vec<FrameworkReply>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct FlagsReply {
+    flags: BTreeMap<String, String>,
 }
 
 #[derive(Default, Deserialize)]

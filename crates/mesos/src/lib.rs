@@ -43,8 +43,8 @@ pub use connect::{Connect, Stream, TcpConnect};
 pub use credentials::BasicCredentials;
 pub use error::{Error, Peer, Service};
 pub use marathon::{
-    ChangeReply, Constraint, DefinitionKind, Health, Instance, LocalVolume, Marathon, MarathonInfo, Needs,
-    Ping, Queue, QueueEntry, RunSpec, TaskFailure,
+    ChangeReply, Conflict, Constraint, DefinitionKind, Health, IgnoredField, Instance, LocalVolume, Marathon,
+    MarathonInfo, Needs, Ping, Queue, QueueEntry, RunSpec, StoredDefinitions, TaskFailure,
 };
 pub use master::{
     AgentCapacity, AgentList, AgentResources, AgentSummary, AgentVolumes, Capacity, Drain, Framework,

@@ -7,6 +7,8 @@ mod needs;
 mod queue;
 mod run_specs;
 mod scaling;
+mod stored;
+mod validation;
 mod volumes;
 
 use std::sync::Arc;
@@ -22,6 +24,7 @@ pub use self::definitions::{ChangeReply, DefinitionKind};
 pub use self::needs::Needs;
 pub use self::queue::{Constraint, Queue, QueueEntry};
 pub use self::run_specs::{Health, Instance, RunSpec, TaskFailure};
+pub use self::stored::{Conflict, IgnoredField, StoredDefinitions};
 pub use self::volumes::LocalVolume;
 
 /// A client for one Marathon instance.

@@ -1,5 +1,7 @@
 //! Definitions of groups, applications and pods, as Marathon's API returns and accepts them.
 
+use std::collections::BTreeSet;
+
 use hyper::StatusCode;
 use serde::Deserialize;
 use serde_json::Value;
@@ -127,13 +129,18 @@ impl Marathon {
 
     /// Changes fields of several applications in one deployment, which replaces their running deployments.
     ///
-    /// Each update has an `id`, and the fields that change.
+    /// Each update has an `id`, and the fields that change. The other fields stay.
     ///
     /// # Errors
     /// See [`Marathon::create`].
     pub async fn update_apps(&self, updates: &[Value], deadline: Instant) -> Result<ChangeReply, Error> {
         let path = "/v2/apps?partialUpdate=true&force=true";
-        change_reply(self.daemon.put(path, &updates.into(), deadline).await?)
+        let apps = self.apps(deadline).await?;
+        let updates = updates.iter().map(|update| {
+            let present = apps.iter().find(|app| app["id"] == update["id"]);
+            with_erased_fields(update.clone(), present.unwrap_or(&Value::Null))
+        });
+        change_reply(self.daemon.put(path, &updates.collect(), deadline).await?)
     }
 
     /// Returns the leader's `--mesos_role`. Releases before 1.9 have none by default.
@@ -157,6 +164,16 @@ struct RefusalReply {
     message: String,
     /// Deployments that lock the application.
     deployments: Vec<Value>,
+}
+
+/// Adds the two fields of an application that Marathon erases if a partial update omits them.
+pub(super) fn with_erased_fields(mut update: Value, present: &Value) -> Value {
+    for name in ["resourceLimits", "executorResources"] {
+        if let (Some(fields), Some(value)) = (update.as_object_mut(), present.get(name)) {
+            fields.entry(name).or_insert_with(|| value.clone());
+        }
+    }
+    update
 }
 
 /// Returns true if this release does not have the path. Marathon answers 500 for most of them.
@@ -188,7 +205,9 @@ fn details(body: &[u8]) -> Option<String> {
         let errors = detail["errors"].as_array().into_iter().flatten().filter_map(Value::as_str);
         format!("{}: {}", detail["path"].as_str().unwrap_or("/"), errors.collect::<Vec<_>>().join(", "))
     });
-    let text = format!("{}: {}", reply["message"].as_str()?, details.take(10).collect::<Vec<_>>().join("; "));
+    // Marathon's order can differ between two replies with the same reasons.
+    let details = details.collect::<BTreeSet<_>>().into_iter().take(10).collect::<Vec<_>>();
+    let text = format!("{}: {}", reply["message"].as_str()?, details.join("; "));
     Some(text.chars().filter(|c| !c.is_control()).take(2000).collect())
 }
 
@@ -213,7 +232,7 @@ mod tests {
     #[test]
     fn a_refusal_names_each_field_with_its_reasons() {
         let body = br#"{"message":"Object is not valid","details":[{"path":"/mem","errors":["a","b"]},{"path":"/","errors":["c"]}]}"#;
-        assert_eq!(details(body).unwrap(), "Object is not valid: /mem: a, b; /: c");
+        assert_eq!(details(body).unwrap(), "Object is not valid: /: c; /mem: a, b");
         assert_eq!(details(br#"{"message":"Invalid JSON","details":"text"}"#), None);
     }
 

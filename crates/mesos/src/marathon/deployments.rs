@@ -35,6 +35,23 @@ impl Marathon {
         change_reply(self.daemon.put(&(kind.path_of(id) + query), definition, deadline).await?)
     }
 
+    /// Changes the fields of an application that `update` has. `force` cancels its running deployment.
+    ///
+    /// Marathon erases `resourceLimits` and `executorResources` if `update` omits them, and keeps all other fields.
+    ///
+    /// # Errors
+    /// See [`Marathon::create`].
+    pub async fn patch(
+        &self,
+        id: &str,
+        update: &Value,
+        force: bool,
+        deadline: Instant,
+    ) -> Result<ChangeReply, Error> {
+        let path = format!("{}?force={force}", DefinitionKind::App.path_of(id));
+        change_reply(self.daemon.patch(&path, update, deadline).await?)
+    }
+
     /// Replaces all tasks of an application, as its `upgradeStrategy` says. `force` cancels its running deployment.
     ///
     /// # Errors
@@ -100,8 +117,16 @@ impl Marathon {
     /// # Errors
     /// See [`Marathon::apps`].
     pub async fn locked(&self, deadline: Instant) -> Result<BTreeSet<String>, Error> {
+        Ok(self.locked_by_deployment(deadline).await?.into_iter().flatten().collect())
+    }
+
+    /// Returns for each running deployment the ids of the applications and pods that it locks.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn locked_by_deployment(&self, deadline: Instant) -> Result<Vec<Vec<String>>, Error> {
         let deployments: Vec<AffectedReply> = self.daemon.get("/v2/deployments", deadline).await?.json()?;
-        Ok(deployments.into_iter().flat_map(|one| [one.affected_apps, one.affected_pods].concat()).collect())
+        Ok(deployments.into_iter().map(|one| [one.affected_apps, one.affected_pods].concat()).collect())
     }
 }
 

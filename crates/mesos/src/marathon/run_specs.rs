@@ -1,6 +1,6 @@
 //! States of applications and pods. Marathon calls both run specs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hyper::StatusCode;
 use jiff::Timestamp;
@@ -91,13 +91,38 @@ impl Marathon {
     /// # Errors
     /// See [`Marathon::apps`].
     pub async fn run_specs(&self, deadline: Instant) -> Result<Vec<RunSpec>, Error> {
+        self.run_specs_while_deploying(&BTreeSet::new(), deadline).await
+    }
+
+    /// Returns the same as [`Marathon::run_specs`]. For these ids, instances of earlier versions have no [`Instance::health`].
+    ///
+    /// A deployment keeps such instances until the new ones are healthy, so their health says nothing about the deployment.
+    ///
+    /// # Errors
+    /// See [`Marathon::apps`].
+    pub async fn run_specs_while_deploying(
+        &self,
+        ids: &BTreeSet<String>,
+        deadline: Instant,
+    ) -> Result<Vec<RunSpec>, Error> {
         let (apps, pods) = tokio::try_join!(
             self.daemon.get("/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure", deadline),
             self.daemon.get("/v2/pods/::status", deadline),
         )?;
         let apps = apps.json::<AppsReply>()?.apps;
         let pods: Vec<PodReply> = if is_unknown_path(&pods) { Vec::new() } else { pods.json()? };
-        Ok(apps.into_iter().map(RunSpec::from).chain(pods.into_iter().map(RunSpec::from)).collect())
+        let apps = apps.into_iter().map(|app| (app.earlier_instances(), RunSpec::from(app)));
+        let all = apps.chain(pods.into_iter().map(|pod| (pod.earlier_instances(), RunSpec::from(pod))));
+        let without_earlier_health = |(earlier, mut spec): (BTreeSet<String>, RunSpec)| {
+            if ids.contains(&spec.id) {
+                spec.instances
+                    .iter_mut()
+                    .filter(|one| earlier.contains(&one.id))
+                    .for_each(|one| one.health = None);
+            }
+            spec
+        };
+        Ok(all.map(without_earlier_health).collect())
     }
 
     /// Returns the state of an application or a pod, or `None` if it does not exist.
@@ -163,6 +188,14 @@ struct TaskReply {
     health_check_results: Vec<HealthReply>,
     slave_id: String,
     started_at: Option<Timestamp>,
+    version: Option<Timestamp>,
+}
+
+impl AppReply {
+    fn earlier_instances(&self) -> BTreeSet<String> {
+        let earlier = self.tasks.iter().filter(|task| task.version.is_some() && task.version < self.version);
+        earlier.map(|task| task.id.clone()).collect()
+    }
 }
 
 impl TaskReply {
@@ -273,6 +306,18 @@ struct PodInstanceReply {
     agent_id: String,
     agent_hostname: String,
     containers: Vec<ContainerReply>,
+    /// Path of the instance's version, such as `/v2/pods/web::versions/2026-12-26T02:12:09.161Z`.
+    spec_reference: String,
+}
+
+impl PodReply {
+    fn earlier_instances(&self) -> BTreeSet<String> {
+        let version =
+            |one: &PodInstanceReply| one.spec_reference.rsplit('/').next()?.parse::<Timestamp>().ok();
+        let earlier =
+            self.instances.iter().filter(|one| version(one).is_some() && version(one) < self.spec.version);
+        earlier.map(|one| one.id.clone()).collect()
+    }
 }
 
 #[derive(Default, Deserialize)]
@@ -385,6 +430,22 @@ mod tests {
         assert!(!is_ready(json!([])));
         assert!(!is_ready(json!([{ "alive": true, "lastSuccess": "2026-12-26T02:11:54.646Z" }])));
         assert!(is_ready(json!([{ "alive": true, "lastSuccess": "2026-12-26T02:12:14.685Z" }])));
+    }
+
+    #[test]
+    fn instances_of_earlier_versions_are_found() {
+        let (old, new) = ("2026-12-26T02:11:54.646Z", "2026-12-26T02:12:09.161Z");
+        let tasks =
+            json!([{ "id": "old", "version": old }, { "id": "new", "version": new }, { "id": "unknown" }]);
+        let app: AppReply = serde_json::from_value(json!({ "version": new, "tasks": tasks })).unwrap();
+        let instance =
+            |id, version| json!({ "id": id, "specReference": format!("/v2/pods/a/b::versions/{version}") });
+        let pod =
+            json!({ "spec": { "version": new }, "instances": [instance("old", old), instance("new", new)] });
+        let pod: PodReply = serde_json::from_value(pod).unwrap();
+        for earlier in [app.earlier_instances(), pod.earlier_instances()] {
+            assert_eq!(Vec::from_iter(earlier), ["old"]);
+        }
     }
 
     #[test]

@@ -4,12 +4,12 @@ use hyper::StatusCode;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::definitions::change_reply;
+use super::definitions::{change_reply, with_erased_fields};
 use super::{ChangeReply, DefinitionKind, Marathon};
 use crate::Error;
 
 impl Marathon {
-    /// Sets the number of instances of an application or a pod. `force` cancels its running deployment.
+    /// Sets the number of instances of an application or a pod, and keeps its other fields. `force` cancels its running deployment.
     ///
     /// For a lower number, Marathon kills running instances before it gives up those that wait for an agent.
     ///
@@ -22,12 +22,12 @@ impl Marathon {
         force: bool,
         deadline: Instant,
     ) -> Result<ChangeReply, Error> {
-        let path = format!("{}?force={force}", kind.path_of(id));
         if kind != DefinitionKind::Pod {
-            return change_reply(
-                self.daemon.patch(&path, &json!({ "instances": instances }), deadline).await?,
-            );
+            let present = self.definition((kind, id), None, deadline).await?;
+            let update = with_erased_fields(json!({ "instances": instances }), &present);
+            return self.patch(id, &update, force, deadline).await;
         }
+        let path = format!("{}?force={force}", kind.path_of(id));
         let answer = self.daemon.get(&kind.path_of(id), deadline).await?;
         let mut pod: serde_json::Map<String, Value> = answer.json()?;
         pod.insert("scaling".to_owned(), json!({ "kind": "fixed", "instances": instances }));

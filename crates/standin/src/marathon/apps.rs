@@ -13,7 +13,7 @@ mod views;
 
 pub(super) use self::views::Embed;
 
-use self::definition::{Definition, with_defaults};
+use self::definition::{Definition, add_port_indices, with_defaults};
 use crate::task::{Status, Task};
 
 /// All applications, by id.
@@ -149,13 +149,35 @@ impl Apps {
         Ok(id)
     }
 
-    /// Creates or changes an application. Returns true for a new application.
+    /// Creates or changes an application as a `PUT` or a `PATCH` does. Returns true for a new application.
     pub(super) fn update(
         &mut self,
         id: &str,
-        given: Map<String, Value>,
+        mut given: Map<String, Value>,
         change: &Change,
     ) -> Result<bool, Refused> {
+        add_port_indices(&mut given);
+        // Marathon erases these fields if an update omits them, and a complete definition never sets the second one.
+        given.entry("resourceLimits").or_insert(Value::Null);
+        let executor = given.remove("executorResources").filter(|_| change.partial);
+        given.insert("executorResources".to_owned(), executor.into());
+        self.merge(id, given, change)
+    }
+
+    /// Creates or changes a member of a group's definition.
+    pub(super) fn update_member(
+        &mut self,
+        id: &str,
+        mut given: Map<String, Value>,
+        change: &Change,
+    ) -> Result<bool, Refused> {
+        if given.contains_key("portDefinitions") {
+            add_port_indices(&mut given);
+        }
+        self.merge(id, given, change)
+    }
+
+    fn merge(&mut self, id: &str, given: Map<String, Value>, change: &Change) -> Result<bool, Refused> {
         let known = self.apps.get(id).map(|app| app.definition.clone());
         let is_new = known.is_none();
         let mut definition = known.filter(|_| change.partial).unwrap_or_default();
@@ -196,7 +218,7 @@ impl Apps {
                     "instances".to_owned(),
                     app.instances.saturating_sub(own.len()).into(),
                 )]);
-                changed.update(id, instances, change)?;
+                changed.merge(id, instances, change)?;
             }
             killed.extend(own);
         }

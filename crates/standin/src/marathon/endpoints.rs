@@ -40,7 +40,10 @@ pub(super) fn router(marathon: &Arc<Marathon>) -> Router {
         .route("/v2/apps/", get(list))
         .route("/v2/apps/{*id}", get(show).put(update).patch(patch).delete(delete).post(restart))
         .route("/v2/groups/{*id}", axum::routing::put(replace_group).delete(delete_group))
-        .route("/v2/groups", get(|State(marathon): Shared| async move { Json(marathon.apps().groups()) }))
+        .route(
+            "/v2/groups",
+            get(|State(marathon): Shared| async move { Json(marathon.apps().groups()) }).put(replace_root),
+        )
         .route("/v2/pods", get(no_pods).post(refuse_pod))
         .route("/v2/pods/", get(no_pods).post(refuse_pod))
         .route("/v2/pods/{*id}", get(pod).delete(pod).put(refuse_pod))
@@ -285,12 +288,27 @@ async fn replace_group(
     headers: HeaderMap,
     body: Bytes,
 ) -> Response {
-    match definition::<Value>(&headers, &body) {
-        Ok(group) => change_all(&marathon, &parameters, |apps, change| {
-            groups::replace(apps, &absolute(&id), &group, &Change { partial: false, ..change.clone() })
-        }),
-        Err(refused) => refused.into_response(),
+    let group = match definition::<Value>(&headers, &body) {
+        Ok(group) => group,
+        Err(refused) => return refused.into_response(),
+    };
+    let id = absolute(group["id"].as_str().filter(|own| own.starts_with('/')).unwrap_or(&id));
+    let replace = |apps: &mut Apps, change: &Change| {
+        groups::replace(apps, &id, &group, &Change { partial: false, ..change.clone() })
+    };
+    if parameters.get("dryRun").is_none_or(|dry_run| dry_run != "true") {
+        return change_all(&marathon, &parameters, replace);
     }
+    let before = marathon.apps().clone();
+    let mut after = before.clone();
+    match replace(&mut after, &Change { force: true, ..change(&marathon, &parameters) }) {
+        Ok(()) => Json(groups::steps(&before.below(&id), &after.below(&id))).into_response(),
+        Err(refused) => refusal(&refused),
+    }
+}
+
+async fn replace_root(state: Shared, parameters: Parameters, headers: HeaderMap, body: Bytes) -> Response {
+    replace_group(state, Path(String::new()), parameters, headers, body).await
 }
 
 async fn delete_group(

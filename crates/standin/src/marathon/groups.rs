@@ -22,10 +22,23 @@ pub(super) fn replace(apps: &mut Apps, id: &str, group: &Value, change: &Change)
         }
     }
     for app in group["apps"].as_array().into_iter().flatten() {
-        apps.update(&id_of(app), app.as_object().cloned().unwrap_or_default(), change)?;
+        apps.update_member(&id_of(app), app.as_object().cloned().unwrap_or_default(), change)?;
     }
     let mut groups = group["groups"].as_array().into_iter().flatten();
     groups.try_for_each(|inner| replace(apps, &id_of(inner), inner, change))
+}
+
+/// Returns the reply to a dry run, from the ids in the group before and after. Marathon announces a restart also for an unchanged application.
+pub(super) fn steps(before: &[String], after: &[String]) -> Value {
+    let action = |name: &str, id: &String| json!({ "action": format!("{name}Application"), "app": id });
+    let steps: [Vec<Value>; 3] = [
+        before.iter().filter(|id| !after.contains(id)).map(|id| action("Stop", id)).collect(),
+        after.iter().filter(|id| !before.contains(id)).map(|id| action("Start", id)).collect(),
+        after.iter().map(|id| action(if before.contains(id) { "Restart" } else { "Scale" }, id)).collect(),
+    ];
+    let steps =
+        steps.into_iter().filter(|actions| !actions.is_empty()).map(|actions| json!({ "actions": actions }));
+    json!({ "steps": steps.collect::<Value>() })
 }
 
 /// Returns the group `/` with all groups of these applications below it.

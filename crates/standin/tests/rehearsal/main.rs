@@ -6,6 +6,7 @@
 
 mod authentication;
 mod daemon;
+mod definitions;
 mod drain;
 mod election;
 mod facts;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::daemon::{Daemon, Plan};
 use super::relay::Relay;
 use super::zookeeper::ZooKeeper;
-use super::{active_agents, facts, marathon_at, master, soon, until};
+use super::{active_agents, definitions, facts, marathon_at, master, soon, until};
 
 /// The indices of the leader and of the instance that forwards to it.
 async fn roles(instances: &[Daemon; 2]) -> (usize, usize) {
@@ -87,6 +87,9 @@ async fn the_next_leading_marathon_keeps_framework_and_applications() {
 
     assert_eq!(next.ask("DELETE", "/v2/apps/sleep", &Value::Null).0, 200);
     assert_eq!(next.ask("GET", "/v2/apps/sleep", &Value::Null).0, 404);
+
+    definitions::are_validated_without_a_change(&next).await;
+    definitions::keep_their_limits(&next).await;
 
     // Abdication and the loss of ZooKeeper end Marathon with the real exit codes.
     assert_eq!(next.ask("DELETE", "/v2/leader", &Value::Null).0, 200);

@@ -116,6 +116,7 @@ pub(super) fn with_defaults(given: &Map<String, Value>) -> Map<String, Value> {
 impl Definition {
     pub(super) fn read(given: &Map<String, Value>) -> Result<Self, Refused> {
         let fields = &with_defaults(given);
+        check_unreachable_strategy(fields)?;
         refuse_unsupported(fields)?;
         let number = |name: &str| match fields.get(name).and_then(Value::as_f64) {
             Some(number) if number >= 0.0 => Ok(number),
@@ -191,6 +192,30 @@ impl HealthCheck {
 fn field<T: DeserializeOwned + Default>(fields: &Map<String, Value>, name: &str) -> Result<T, Refused> {
     let read = fields.get(name).map_or_else(|| Ok(T::default()), T::deserialize);
     read.map_err(|error| Refused::json(&format!("/{name}"), &error.to_string()))
+}
+
+/// Gives the first port to each health check that names no port. For a member of a group, Marathon does so only with `portDefinitions`.
+pub(super) fn add_port_indices(definition: &mut Map<String, Value>) {
+    let checks = definition.get_mut("healthChecks").and_then(Value::as_array_mut).into_iter().flatten();
+    for check in checks.filter_map(Value::as_object_mut) {
+        if !check.contains_key("command") && !check.contains_key("port") {
+            check.entry("portIndex").or_insert(0.into());
+        }
+    }
+}
+
+fn check_unreachable_strategy(fields: &Map<String, Value>) -> Result<(), Refused> {
+    let seconds =
+        |name| fields.get("unreachableStrategy").and_then(|given| given[name].as_u64()).unwrap_or(0);
+    let (inactive, expunge) = (seconds("inactiveAfterSeconds"), seconds("expungeAfterSeconds"));
+    let error = format!(
+        "inactiveAfterSeconds ({inactive}) must be less or equal to expungeAfterSeconds, which is {expunge}"
+    );
+    if inactive > expunge {
+        Err(Refused::invalid("/unreachableStrategy/inactiveAfterSeconds", &error))
+    } else {
+        Ok(())
+    }
 }
 
 fn refuse_unsupported(fields: &Map<String, Value>) -> Result<(), Refused> {
