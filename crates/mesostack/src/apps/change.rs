@@ -1,18 +1,19 @@
-//! Changes of applications, pods and groups: what each does, and its requests to Marathon.
+//! The planning of changes of applications, pods and groups: what each command reads from Marathon, and which requests it needs.
 
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use mesos::{ChangeReply, DefinitionKind, RunSpec};
+use mesos::{DefinitionKind, RunSpec, StoredDefinitions};
 use miette::Result;
 use remote::Command;
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::{
-    Client, Definition, Difference,
+    Action, Change, Client, Definition, Difference, Planned,
     client::{absolute, soon, unknown},
     difference::differences,
+    requests::Request,
 };
 use crate::{
     backup::cleaned,
@@ -25,38 +26,6 @@ const RESTART_LABEL: &str = "MESOSTACK_RESTARTED_AT";
 /// Largest number of versions that are read.
 const MAX_VERSIONS: usize = 50;
 
-/// The requests of a command, with their effects.
-#[derive(Debug, Default, Serialize)]
-pub struct Planned {
-    pub changes: Vec<Change>,
-    #[serde(skip)]
-    requests: Vec<Request>,
-}
-
-/// The effect of a command on an application or a pod.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Change {
-    pub id: String,
-    pub kind: &'static str,
-    pub action: Action,
-    pub differences: Vec<Difference>,
-    /// Fields and labels without an effect.
-    pub remarks: Vec<String>,
-    /// True if the change destroys persistent volumes.
-    pub destroys_volumes: bool,
-}
-
-/// The kind of a change.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Action {
-    Create,
-    Change,
-    Restart,
-    Remove,
-    None,
-}
-
 /// A definition that an application or a pod has had.
 #[derive(Clone, Debug, Serialize)]
 pub struct Version {
@@ -66,51 +35,6 @@ pub struct Version {
     /// The definition, which can have passwords.
     #[serde(skip)]
     pub json: Value,
-}
-
-#[derive(Debug)]
-enum Request {
-    Put(Definition),
-    Scale(DefinitionKind, String, u32),
-    Restart(String),
-    Delete(DefinitionKind, String),
-}
-
-impl Change {
-    fn new(kind: DefinitionKind, id: &str, action: Action) -> Self {
-        Self {
-            id: id.to_owned(),
-            kind: kind.name(),
-            action,
-            differences: Vec::new(),
-            remarks: Vec::new(),
-            destroys_volumes: false,
-        }
-    }
-
-    fn between(kind: DefinitionKind, id: &str, differences: Vec<Difference>) -> Self {
-        let action = if differences.is_empty() { Action::None } else { Action::Change };
-        Self { differences, ..Self::new(kind, id, action) }
-    }
-
-    fn removal(of: &RunSpec) -> Self {
-        Self { destroys_volumes: of.needs.is_resident, ..Self::new(of.kind, &of.id, Action::Remove) }
-    }
-
-    pub fn is_removal(&self) -> bool {
-        self.action == Action::Remove
-    }
-
-    /// Returns false if the definition stays as it is.
-    pub fn has_effect(&self) -> bool {
-        self.action != Action::None
-    }
-}
-
-impl Planned {
-    fn one(change: Change, request: Request) -> Self {
-        Self { changes: vec![change], requests: vec![request] }
-    }
 }
 
 impl Client {
@@ -123,40 +47,34 @@ impl Client {
         mut definitions: Vec<Definition>,
         has_ingress: bool,
     ) -> Result<Planned> {
-        let (marathon, failed) = (&self.gateway.marathon, "could not read Marathon's definitions");
-        let mut all = marathon.apps(soon()).await.context(failed)?;
-        all.extend(marathon.pods(soon()).await.context(failed)?);
-        let all = all.into_iter().map(cleaned).collect::<Vec<_>>();
-        let present =
-            all.iter().filter_map(|one| Some((one["id"].as_str()?, one))).collect::<BTreeMap<_, _>>();
+        let stored = self.stored().await?;
         for pod in definitions.iter_mut().filter(|one| one.kind == DefinitionKind::Pod) {
-            keep_restart_label(&mut pod.json, present.get(pod.id.as_str()).copied().unwrap_or(&Value::Null));
+            keep_restart_label(&mut pod.json, stored.get(pod.kind, &pod.id).unwrap_or(&Value::Null));
         }
         let members = definitions.iter().flat_map(Definition::members).collect::<Vec<_>>();
         let mut of_labels =
             if has_ingress { self.remarks_of_ingress(&members).await } else { BTreeMap::new() };
-        let mut changes = Vec::new();
-        for member in &members {
-            let Definition { kind, id, json } = member;
-            let change = match present.get(id.as_str()) {
-                Some(present) => Change::between(*kind, id, differences(present, json)),
-                None => Change::new(*kind, id, Action::Create),
-            };
-            let mut remarks = member.remarks();
-            remarks.extend(of_labels.remove(id).unwrap_or_default().iter().map(|remark| one_line(remark)));
+        let mut planned = Planned::of(&stored, definitions.into_iter().map(Request::Put).collect());
+        for (member, Change { remarks, .. }) in members.iter().zip(&mut planned.changes) {
+            remarks.extend(member.remarks());
+            remarks.extend(
+                of_labels.remove(&member.id).unwrap_or_default().iter().map(|remark| one_line(remark)),
+            );
             if !has_ingress && member.has_route_labels() {
                 remarks.push(
                     "its labels HAPROXY_… have no effect, since mesostack.toml has no [ingress]".to_owned(),
                 );
             }
-            changes.push(Change { remarks, ..change });
         }
-        let is_removed =
-            |one: &&RunSpec| definitions.iter().any(|definition| definition.removes(one.kind, &one.id));
-        if definitions.iter().any(|one| one.kind == DefinitionKind::Group) {
-            changes.extend(self.list().await?.iter().filter(is_removed).map(Change::removal));
-        }
-        Ok(Planned { changes, requests: definitions.into_iter().map(Request::Put).collect() })
+        Ok(planned)
+    }
+
+    async fn stored(&self) -> Result<StoredDefinitions> {
+        self.gateway
+            .marathon
+            .stored_definitions(soon())
+            .await
+            .context("could not read Marathon's definitions")
     }
 
     /// Asks the follower of the first master that answers. The followers of earlier releases name labels only after a deployment.
@@ -180,7 +98,31 @@ impl Client {
         BTreeMap::new()
     }
 
-    /// Plans another number of instances.
+    /// Plans another number of instances. Also lists the fields that Marathon completes with any change, which restarts the tasks.
+    ///
+    /// # Errors
+    /// Marathon does not answer.
+    pub async fn plan_scaling(&self, of: &RunSpec, instances: u32) -> Result<Planned> {
+        let mut scaling = self.plan_scale(of, instances);
+        if of.wanted == instances {
+            return Ok(scaling);
+        }
+        let mut definition =
+            Definition { kind: of.kind, id: of.id.clone(), json: self.definition(of).await? };
+        let request = if of.kind == DefinitionKind::Pod {
+            definition.json["scaling"]["instances"] = instances.into();
+            Request::Put(definition)
+        } else {
+            definition.json["instances"] = instances.into();
+            Request::Patch(definition)
+        };
+        let mut planned = Planned::of(&self.stored().await?, vec![request]);
+        let others = planned.changes[0].differences.drain(..).filter(|one| !one.is_of_instances());
+        scaling.changes[0].differences.extend(others);
+        Ok(Planned { changes: scaling.changes, requests: scaling.requests, ..planned })
+    }
+
+    /// Plans another number of instances, without the checks that need the definition.
     pub fn plan_scale(&self, of: &RunSpec, instances: u32) -> Planned {
         let difference = Difference {
             field: "instances".to_owned(),
@@ -220,7 +162,7 @@ impl Client {
         };
         let versions = self.versions(of, is_wanted).await?;
         let found = versions.last().filter(|last| is_wanted(last, &versions[0])).cloned();
-        let Version { differences, json, .. } = found.ok_or_else(|| {
+        let Version { json, .. } = found.ok_or_else(|| {
             let what = version
                 .map_or("earlier definition".to_owned(), |version| format!("version {}", one_line(version)));
             UserError::new(
@@ -232,11 +174,11 @@ impl Client {
         definition
             .check()
             .map_err(|(problem, _)| UserError::new(problem, "choose another version with --to"))?;
-        let action = if definition.json == versions[0].json { Action::None } else { Action::Change };
-        Ok(Planned::one(
-            Change { differences, ..Change::new(of.kind, &of.id, action) },
-            Request::Put(definition),
-        ))
+        let request = match partial_update(&versions[0].json, &definition.json) {
+            Some(json) if of.kind == DefinitionKind::App => Request::Patch(Definition { json, ..definition }),
+            _ => Request::Put(definition),
+        };
+        Ok(Planned::of(&self.stored().await?, vec![request]))
     }
 
     /// Plans the removal of applications, pods and groups.
@@ -253,7 +195,9 @@ impl Client {
             let first = *members.peek().ok_or_else(|| unknown(&id, &all))?;
             // An earlier id can be that of its group.
             if planned.changes.iter().all(|change| change.id != first.id) {
-                planned.changes.extend(members.map(Change::removal));
+                planned
+                    .changes
+                    .extend(members.map(|one| Change::removal(one.kind, &one.id, one.needs.is_resident)));
                 planned.requests.push(Request::Delete(
                     if first.id == id { first.kind } else { DefinitionKind::Group },
                     id,
@@ -285,6 +229,7 @@ impl Client {
     ) -> Result<Vec<Version>> {
         let (marathon, present) = (&self.gateway.marathon, self.definition(of).await?);
         let failed = || format!("could not read the versions of {}", of.id);
+        let form = |json: &Value| StoredDefinitions::form_of(of.kind, json);
         let mut versions = Vec::new();
         let names = marathon.versions((of.kind, &of.id), soon()).await.context(failed())?;
         for version in names.into_iter().take(MAX_VERSIONS) {
@@ -296,73 +241,33 @@ impl Client {
                 fields.insert(number.to_owned(), present[number].clone());
             }
             keep_restart_label(&mut json, &present);
-            versions.push(Version { version, differences: differences(&present, &json), json });
+            versions.push(Version { version, differences: differences(&form(&present), &form(&json)), json });
             if is_last(&versions[versions.len() - 1], &versions[0]) {
                 break;
             }
         }
         Ok(versions)
     }
+}
 
-    /// Sends the requests in their order. `force` cancels the deployments that lock their applications.
-    ///
-    /// # Errors
-    /// An application is locked, or Marathon refuses a request. Earlier requests keep their effect.
-    pub async fn send(&self, planned: &Planned, force: bool) -> Result<()> {
-        let marathon = &self.gateway.marathon;
-        let locked = |what: &str| {
-            let help = "Marathon allows one deployment at a time for each application: wait for its end, or add --force to cancel it. \
-                        `mesostack status` shows why a deployment does not end";
-            UserError::new(format!("{what} is locked by a deployment that has not ended"), help)
+/// Returns the partial update that gives an application a stored definition with `executorResources`, which a complete one drops.
+///
+/// Returns `None` for other definitions, and if the present one has a field that a partial update cannot remove.
+fn partial_update(present: &Value, wanted: &Value) -> Option<Value> {
+    let mut update = wanted.as_object().filter(|fields| fields.contains_key("executorResources"))?.clone();
+    for name in
+        present.as_object()?.keys().filter(|name| wanted.get(name).is_none() && *name != "resourceLimits")
+    {
+        let empty = match name.as_str() {
+            "args" | "constraints" | "dependencies" | "fetch" | "healthChecks" | "readinessChecks" => {
+                json!([])
+            }
+            "env" | "secrets" => json!({}),
+            _ => return None,
         };
-        let ids = marathon.locked(soon()).await.context("could not list the deployments")?;
-        if let Some(change) =
-            planned.changes.iter().find(|one| !force && one.has_effect() && ids.contains(&one.id))
-        {
-            return Err(locked(&change.id).into());
-        }
-        for (sent, request) in planned.requests.iter().enumerate() {
-            let (id, reply) = match request {
-                Request::Put(Definition { kind, id, json }) => {
-                    let is_new_pod = *kind == DefinitionKind::Pod
-                        && planned.changes.iter().any(|one| one.id == *id && one.action == Action::Create);
-                    match is_new_pod {
-                        true => (id, marathon.create(*kind, json, soon()).await),
-                        false => (id, marathon.put((*kind, id), json, force, soon()).await),
-                    }
-                }
-                Request::Scale(kind, id, instances) => {
-                    (id, marathon.scale((*kind, id), *instances, force, soon()).await)
-                }
-                Request::Restart(id) => (id, marathon.restart(id, force, soon()).await),
-                Request::Delete(kind, id) => (id, marathon.delete((*kind, id), force, soon()).await),
-            };
-            let earlier = if sent == 0 { "" } else { "; the definitions before it have been sent" };
-            let error = match reply {
-                Ok(ChangeReply::Accepted) => continue,
-                Ok(ChangeReply::Busy { reason }) if reason.contains("locked") => locked(id),
-                Ok(ChangeReply::Busy { reason }) => UserError::new(
-                    format!("Marathon is too busy for {id}: {}", one_line(&reason)),
-                    format!("run the command again later{earlier}"),
-                ),
-                Ok(ChangeReply::Exists) => UserError::new(
-                    format!("something else has the id {id}"),
-                    format!("remove that first, or choose another id{earlier}"),
-                ),
-                Err(mesos::Error::Status { status: 400..500, text, .. }) => UserError::new(
-                    format!("Marathon refuses {id}: {text}"),
-                    format!("correct the definition{earlier}"),
-                ),
-                Err(error) => UserError::new(
-                    format!("Marathon has not confirmed the change of {id}"),
-                    "run the command again",
-                )
-                .caused_by(error),
-            };
-            return Err(error.into());
-        }
-        Ok(())
+        update.insert(name.clone(), empty);
     }
+    Some(update.into())
 }
 
 /// Gives a definition the present label of the last restart, so that this label is no difference.

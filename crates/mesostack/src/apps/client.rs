@@ -1,8 +1,8 @@
 //! The connection to Marathon and Mesos, which moves to another master when its own fails.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
-use mesos::{FrameworkSummary, RunSpec};
+use mesos::{Connect, FrameworkSummary, RunSpec};
 use miette::Result;
 use tokio::time::Instant;
 
@@ -36,7 +36,12 @@ impl Client {
         let connect = nodes.gateway(&masters, soon()).await;
         let connect =
             connect.ok_or_else(|| UserError::new("no Marathon leads", "`mesostack status` shows why"))?;
-        Ok(Self { nodes, masters, gateway: Gateway::new(connect) })
+        Ok(Self::with_connection(nodes, masters, connect))
+    }
+
+    /// Creates a client whose requests take an existing way to a gateway.
+    pub fn with_connection(nodes: SshNodes, masters: Vec<NodeEndpoint>, connect: Arc<dyn Connect>) -> Self {
+        Self { nodes, masters, gateway: Gateway::new(connect) }
     }
 
     /// Returns the SSH client, which has sessions with the masters.

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
-use mesos::{Constraint, DefinitionKind};
+use mesos::{Constraint, DefinitionKind, IgnoredField};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -15,14 +15,6 @@ use crate::{
 
 /// Largest definition in bytes. Marathon exits if ZooKeeper refuses a definition for its size.
 const MAX_SIZE: usize = 1_000_000;
-
-/// The fields of applications and of pods in Marathon 1.11. Marathon ignores all others.
-const APP_FIELDS: &str = "id acceptedResourceRoles args backoffFactor backoffSeconds check cmd constraints container cpus dependencies \
-    disk env executor executorResources fetch gpus healthChecks instances ipAddress killSelection labels maxLaunchDelaySeconds mem \
-    networks portDefinitions ports readinessChecks requirePorts residency resourceLimits role secrets storeUrls \
-    taskKillGracePeriodSeconds tty unreachableStrategy upgradeStrategy uris user";
-const POD_FIELDS: &str = "id containers environment executorResources labels legacySharedCgroups linuxInfo networks role scaling \
-    scheduling secrets user volumes";
 
 /// An application, a pod or a group, with an absolute id.
 #[derive(Clone, Debug, PartialEq)]
@@ -154,6 +146,13 @@ impl Definition {
             );
             return Err((problem, "write the number of groups, as in [\"hostname\", \"GROUP_BY\", \"3\"]"));
         }
+        if self.json["check"]["exec"]["command"]["argv"].is_array() {
+            let problem = format!(
+                "the `check` of {} has `argv`, so Marathon could not list any application any more",
+                self.id
+            );
+            return Err((problem, "write the command of the check as {\"shell\": \"…\"}"));
+        }
         match self.json.to_string().len() {
             0..=MAX_SIZE => Ok(()),
             size => Err((
@@ -179,7 +178,7 @@ impl Definition {
     }
 
     /// Returns true if Marathon removes an application or a pod when it gets this definition.
-    pub(super) fn removes(&self, kind: DefinitionKind, id: &str) -> bool {
+    fn removes(&self, kind: DefinitionKind, id: &str) -> bool {
         let prefix = format!("{}/", self.id.trim_end_matches('/'));
         let Some(rest) = id.strip_prefix(&prefix).filter(|_| self.kind == DefinitionKind::Group) else {
             return false;
@@ -211,14 +210,11 @@ impl Definition {
 
     /// Names the parts of an application or a pod that Marathon accepts, and that have no effect.
     pub(super) fn remarks(&self) -> Vec<String> {
-        let known = if self.kind == DefinitionKind::Pod { POD_FIELDS } else { APP_FIELDS }
-            .split(' ')
-            .collect::<Vec<_>>();
-        let fields = self.json.as_object().into_iter().flat_map(|fields| fields.keys());
-        let unknown = fields.filter(|name| !known.contains(&name.as_str())).take(10).map(|name| {
-            let name = one_line(name);
-            let meant = most_similar(&name, &known).map(|meant| format!("; did you mean `{meant}`?"));
-            format!("Marathon ignores the field `{name}`{}", meant.unwrap_or_default())
+        let unknown = IgnoredField::all_of(self.kind, &self.json).into_iter().take(10).map(|field| {
+            let path = one_line(&field.path);
+            let meant = most_similar(path.rsplit('.').next().unwrap_or_default(), &field.known);
+            let meant = meant.map(|meant| format!("; did you mean `{meant}`?"));
+            format!("Marathon ignores the field `{path}`{}", meant.unwrap_or_default())
         });
         let mut checks = self.json["healthChecks"].as_array().into_iter().flatten();
         let lacks_port = checks.any(|check| {
@@ -286,6 +282,10 @@ mod tests {
                 "/g/a has no number",
             ),
             (json!({ "id": "a", "containers": [], "scheduling": placement }).to_string(), "has no number"),
+            (
+                json!({ "id": "a", "check": { "exec": { "command": { "argv": ["true"] } } } }).to_string(),
+                "could not list",
+            ),
             (json!({ "id": "a", "cmd": "x".repeat(MAX_SIZE) }).to_string(), "stores at most"),
             (json!({ "id": "/a/../v2?force=true" }).to_string(), "is no id"),
             (json!({ "id": "/" }).to_string(), "is no id"),

@@ -1,7 +1,4 @@
-//! The fields in which a user's definition differs from the definition that Marathon has.
-//!
-//! Marathon adds defaults and assigns ports. A field that only Marathon's definition has counts if it is neither of the two.
-//! The result is only shown: Marathon gets each definition, and decides itself what restarts.
+//! The fields in which two definitions differ. Both definitions have the form in which Marathon stores them.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -10,21 +7,6 @@ use serde_json::Value;
 
 use crate::node::one_line;
 
-/// Marathon's defaults that are not zero, false or empty, by the last part of a field's name.
-const DEFAULTS: &str = "backoffFactor=1.15 backoffSeconds=1 backoff=1 cpus=1 mem=128 instances=1 maxLaunchDelaySeconds=300 \
-    maxLaunchDelay=300 killSelection=YOUNGEST_FIRST maximumOverCapacity=1 minimumHealthCapacity=1 mode=host name=default protocol=tcp \
-    protocol=HTTP kind=fixed gracePeriodSeconds=300 intervalSeconds=60 timeoutSeconds=20 maxConsecutiveFailures=3 delaySeconds=15 \
-    ipProtocol=IPv4 scheme=HTTP path=/ extract=true type=root type=DOCKER type=MESOS";
-/// Beginnings of the names of fields that Marathon sets if a definition omits them.
-const ASSIGNED: [&str; 6] = [
-    "role",
-    "residency",
-    "unreachableStrategy",
-    "scheduling.unreachableStrategy",
-    "executorResources",
-    "acceptedResourceRoles",
-];
-
 /// A field that changes.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Difference {
@@ -32,7 +14,7 @@ pub struct Difference {
     pub field: String,
     /// The present value; none if the field is new.
     pub from: Option<Value>,
-    /// The next value; none if the field is removed, or gets its default.
+    /// The next value; none if the field is removed.
     pub to: Option<Value>,
 }
 
@@ -44,42 +26,29 @@ pub(super) fn differences(present: &Value, wanted: &Value) -> Vec<Difference> {
     let mut fields = from.keys().chain(to.keys()).collect::<Vec<_>>();
     fields.sort();
     fields.dedup();
-    let has_check = |field: &str| {
-        field.split_once(']').is_none_or(|(entry, _)| {
-            !entry.starts_with("healthChecks") || to.keys().any(|other| other.starts_with(entry))
-        })
-    };
-    let differences = fields.iter().copied().filter_map(|field| {
+    let differences = fields.into_iter().filter_map(|field| {
         let (from, to) = (from.get(field).copied(), to.get(field).copied());
-        let is_within = |parents: &[&str]| field.split('.').any(|part| parents.contains(&part));
-        let is_variable = is_within(&["env", "environment"]);
-        let is_free_text = is_variable || is_within(&["labels"]);
-        let is_assigned_port =
-            ["port", "servicePort"].contains(&name(field)) && !field.starts_with("healthChecks");
-        let is_same = match (from, to) {
-            (Some(from), Some(to)) if text(from) == text(to) => true,
-            _ if is_free_text || !has_check(field) && name(field) == "protocol" => false,
-            (Some(_), Some(to)) => is_assigned_port && text(to) == "0",
-            (Some(from), None) => {
-                is_assigned_port
-                    || is_default(field, from)
-                    || ASSIGNED.iter().any(|start| field.starts_with(start))
-            }
-            (None, to) => to.is_none_or(|to| is_default(field, to)),
-        };
-        let shown = |value: &Value| if is_variable { "(hidden)".into() } else { value.clone() };
-        (!is_same).then(|| Difference { field: field.clone(), from: from.map(shown), to: to.map(shown) })
+        let shown = |value: &Value| if is_variable(field) { "(hidden)".into() } else { value.clone() };
+        (from != to).then(|| Difference { field: field.clone(), from: from.map(shown), to: to.map(shown) })
     });
     differences.collect()
 }
 
+/// Returns true for a variable of an application, of a pod, or of a pod's container.
+fn is_variable(field: &str) -> bool {
+    let in_container = field.strip_prefix("containers[").and_then(|rest| rest.split_once("]."));
+    let field = in_container.map_or(field, |(_, field)| field);
+    field.starts_with("env.") || field.starts_with("environment.")
+}
+
+/// Lists the values by field. An empty object is a value, since Marathon distinguishes it from an omitted one.
 fn flatten<'a>(path: String, value: &'a Value, leaves: &mut BTreeMap<String, &'a Value>) {
     match value {
         Value::Null => {}
         Value::Array(list) => {
             list.iter().enumerate().for_each(|(at, one)| flatten(format!("{path}[{at}]"), one, leaves))
         }
-        Value::Object(fields) => {
+        Value::Object(fields) if !fields.is_empty() => {
             let dot = if path.is_empty() { "" } else { "." };
             fields.iter().for_each(|(name, one)| flatten(format!("{path}{dot}{name}"), one, leaves));
         }
@@ -87,24 +56,10 @@ fn flatten<'a>(path: String, value: &'a Value, leaves: &mut BTreeMap<String, &'a
     }
 }
 
-/// Returns the last part of a field's name, without an index.
-fn name(field: &str) -> &str {
-    field.rsplit('.').next().and_then(|last| last.split('[').next()).unwrap_or_default()
-}
-
-/// Returns a value as text, in which 1 and 1.0 are the same.
-fn text(value: &Value) -> String {
-    value
-        .as_f64()
-        .map(|number| number.to_string())
-        .or(value.as_str().map(str::to_owned))
-        .unwrap_or_else(|| value.to_string())
-}
-
-fn is_default(field: &str, value: &Value) -> bool {
-    let (name, value) = (name(field), text(value));
-    let is_empty = ["", "0", "false"].contains(&&*value) && !["instances", "cpus", "mem"].contains(&name);
-    is_empty || DEFAULTS.split(' ').any(|default| default.split_once('=') == Some((name, &value)))
+impl Difference {
+    pub(super) fn is_of_instances(&self) -> bool {
+        matches!(&*self.field, "instances" | "scaling.instances")
+    }
 }
 
 impl fmt::Display for Difference {
@@ -122,39 +77,31 @@ mod tests {
 
     use super::*;
 
-    /// Marathon 1.11.24 returns these fields for `{"id": "/a", "cmd": "x", "mem": 16}`.
-    fn present() -> Value {
-        json!({
-            "id": "/a", "backoffFactor": 1.15, "backoffSeconds": 1, "cmd": "x", "cpus": 1.0, "disk": 0.0, "executor": "", "instances": 1,
-            "labels": {}, "maxLaunchDelaySeconds": 300, "mem": 16.0, "gpus": 0, "networks": [{ "mode": "host" }], "role": "*",
-            "portDefinitions": [{ "port": 10000, "name": "default", "protocol": "tcp" }], "requirePorts": false,
-            "upgradeStrategy": { "maximumOverCapacity": 1.0, "minimumHealthCapacity": 1.0 }, "killSelection": "YOUNGEST_FIRST",
-        })
+    fn lines(present: &Value, wanted: &Value) -> Vec<String> {
+        differences(present, wanted).iter().map(ToString::to_string).collect()
     }
 
     #[test]
-    fn defaults_and_assigned_ports_are_no_differences() {
+    fn changed_new_and_omitted_fields_are_listed() {
+        let (present, wanted) =
+            (json!({ "args": ["a"], "mem": 16, "tty": false }), json!({ "args": ["a", "0"], "mem": 128 }));
         assert_eq!(
-            differences(
-                &present(),
-                &json!({ "id": "/a", "cmd": "x", "mem": 16, "portDefinitions": [{ "port": 0 }] })
-            ),
-            []
+            lines(&present, &wanted),
+            [r#"args[1]: (not set) → "0""#, "mem: 16 → 128", "tty: false → (not set)"]
         );
     }
 
     #[test]
-    fn changed_new_and_omitted_fields_are_listed_without_the_values_of_variables() {
-        let wanted =
-            json!({ "id": "/a", "cmd": "y", "env": { "PASSWORD": "secret" }, "labels": { "mode": "host" } });
-        assert_eq!(
-            differences(&present(), &wanted).iter().map(ToString::to_string).collect::<Vec<_>>(),
-            [
-                r#"cmd: "x" → "y""#,
-                r#"env.PASSWORD: (not set) → "(hidden)""#,
-                r#"labels.mode: (not set) → "host""#,
-                "mem: 16.0 → (not set)"
-            ]
-        );
+    fn the_values_of_variables_are_hidden_and_those_of_labels_are_not() {
+        let fields = json!({ "environment": { "A": "secret" }, "labels": { "env": "test", "a.environment.b": "test" } });
+        let wanted = json!({ "env": { "A": "secret" }, "environment": fields["environment"], "labels": fields["labels"], "containers": [fields] });
+        let lines = lines(&json!({ "id": null }), &wanted);
+        assert_eq!(lines.len(), 7);
+        for line in lines {
+            assert!(
+                line.ends_with(if line.contains("labels") { r#""test""# } else { r#""(hidden)""# }),
+                "{line}"
+            );
+        }
     }
 }

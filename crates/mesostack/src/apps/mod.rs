@@ -1,23 +1,27 @@
 //! Everyday work with Marathon's applications and pods: definitions, deployments, logs and commands in tasks.
 //!
-//! `definition`, `difference` and `progress` are pure. All requests go through a master's gateway.
+//! `definition`, `difference`, `planned` and `progress` are pure. All requests go through a master's gateway.
 
+mod agent_needs;
 mod change;
 mod client;
 mod definition;
 mod difference;
 mod exec;
 mod logs;
+mod planned;
 mod progress;
+mod requests;
 mod tasks;
 
 pub use self::{
-    change::{Action, Change, Planned, Version},
+    change::Version,
     client::Client,
     definition::{Definition, read_definitions},
     difference::Difference,
     exec::exec_command,
     logs::{Line, LogReader, Stream},
+    planned::{Action, Change, Planned},
     progress::{Progress, Verdict},
     tasks::Task,
 };

@@ -51,7 +51,7 @@ impl Progress {
     /// Marathon does not answer.
     pub async fn observe(&mut self, client: &Client, changes: &[Change]) -> Result<Verdict, mesos::Error> {
         let locked = client.gateway.marathon.locked(soon()).await?;
-        let (all, problems) = read_applications(&client.gateway.marathon, soon()).await?;
+        let (all, problems) = read_applications(&client.gateway.marathon, &locked, soon()).await?;
         Ok(self.judge(changes, (&all, &problems, &locked), Instant::now()))
     }
 
@@ -64,7 +64,7 @@ impl Progress {
         let all = all.iter().map(|one| (&one.id, one)).collect::<BTreeMap<_, _>>();
         let own = changes
             .iter()
-            .filter(|change| !change.is_removal())
+            .filter(|change| !change.is_removal() && !change.is_of_group())
             .map(|change| (&change.id, change))
             .collect::<BTreeMap<_, _>>();
         for id in own.keys().copied() {

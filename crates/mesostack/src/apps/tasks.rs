@@ -11,9 +11,9 @@ use super::{Client, client::soon};
 use crate::operations::{ErrorContext, UserError};
 
 /// Largest number of agents of which all are asked. In a larger cluster, only those that Marathon names are.
-const MAX_AGENTS: usize = 20;
+pub(super) const MAX_AGENTS: usize = 20;
 /// Time limit for the state of an agent.
-const AGENT_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const AGENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A task with its agent.
 #[derive(Clone, Debug, PartialEq)]

@@ -92,7 +92,8 @@ pub(crate) fn cleaned(definition: Value) -> Value {
     let Value::Object(mut fields) = definition else { return definition };
     fields.retain(|name, value| !ADDED.contains(&name.as_str()) && !value.is_null());
     for (older, newer) in REPLACED {
-        if fields.contains_key(*newer) {
+        let is_empty = |name: &str| fields.get(name).and_then(Value::as_array).is_some_and(Vec::is_empty);
+        if fields.contains_key(*newer) && (!is_empty(newer) || is_empty(older)) {
             fields.remove(*older);
         }
     }

@@ -32,12 +32,13 @@ const LATE: &str =
 pub(super) async fn carry_out(
     run: &Run,
     opened: &mut Opened,
-    planned: &Planned,
+    plan: impl AsyncFn(&Opened) -> miette::Result<Planned>,
     options: ChangeOptions,
     destroy_volumes: bool,
 ) -> miette::Result<Exit> {
+    let mut planned = run.within(TIMEOUT, plan(opened)).await?;
     let changes = &planned.changes;
-    run.print_event("changes", planned, || overview(changes))?;
+    run.print_event("changes", &planned, || overview(changes))?;
     if run.is_dry_run {
         return Ok(Exit::of_preview(changes.iter().any(Change::has_effect)));
     }
@@ -49,23 +50,25 @@ pub(super) async fn carry_out(
         )
         .into());
     }
-    let removals = changes.iter().filter(|change| change.is_removal()).count();
-    if removals > 0
-        && !options
-            .confirmation
-            .confirm(
-                run,
-                &format!(
-                    "Remove {} of cluster {}?",
-                    counted(removals, "definition"),
-                    opened.cluster.desired.cluster()
-                ),
-            )
-            .await?
-    {
-        return Ok(run.unconfirmed());
+    let removals = changes.iter().filter(|change| change.is_removal() && !change.is_of_group()).count();
+    if removals > 0 {
+        let question = format!(
+            "Remove {} of cluster {}?",
+            counted(removals, "definition"),
+            opened.cluster.desired.cluster()
+        );
+        if !options.confirmation.confirm(run, &question).await? {
+            return Ok(run.unconfirmed());
+        }
+        // Others can have deployed something during the question.
+        let confirmed = std::mem::replace(&mut planned, run.within(TIMEOUT, plan(opened)).await?);
+        planned.check_removals(&confirmed)?;
+        if planned.changes != confirmed.changes {
+            run.print_event("changes", &planned, || overview(&planned.changes))?;
+        }
     }
-    run.run_to_completion(opened.client.send(planned, options.force)).await??;
+    let changes = &planned.changes;
+    run.run_to_completion(opened.client.send(&planned, options.force)).await??;
     let followed = run.stop.run_until_cancelled(follow(run, &mut opened.client, changes)).await;
     let advice = "Marathon continues the deployment; `mesostack apps` shows the healthy instances";
     if let Err(problem) = followed.ok_or_else(|| Interrupted::with_advice(advice))?? {
@@ -84,13 +87,13 @@ pub(super) async fn carry_out(
 
 fn overview(changes: &[Change]) -> String {
     let mut text = String::new();
-    for Change { id, kind, action, differences, remarks, destroys_volumes } in changes {
+    for change @ Change { id, kind, action, differences, remarks, destroys_volumes } in changes {
         let (sign, rest) = match *action {
             Action::Create => ('+', ""),
             Action::Remove => ('-', if *destroys_volumes { ", with its persistent volumes" } else { "" }),
-            Action::Restart => ('~', ": new tasks replace all tasks"),
             Action::None => ('=', ": no changes"),
-            Action::Change => ('~', ""),
+            _ if change.restarts_tasks() => ('~', ": new tasks replace all tasks"),
+            Action::Change | Action::Restart => ('~', ": no task restarts"),
         };
         let _ = writeln!(text, "{sign} {kind} {id}{rest}");
         text.extend(differences.iter().map(|difference| format!("    {difference}\n")));

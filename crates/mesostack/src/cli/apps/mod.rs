@@ -9,7 +9,7 @@ use std::{io::IsTerminal, time::Duration};
 
 use mesos::RunSpec;
 use mesostack::{
-    apps::{Client, Task, exec_command, read_definitions},
+    apps::{Client, Planned, Task, exec_command, read_definitions},
     cluster::Observed,
 };
 
@@ -33,7 +33,8 @@ pub(super) async fn apps(run: &Run, command: Option<Apps>) -> miette::Result<Exi
     let mut opened = run.within(TIMEOUT, open(run)).await?;
     let client = &opened.client;
     let find = async |id: &str| run.within(TIMEOUT, client.find(id)).await;
-    let (planned, options, destroy_volumes) = match command.unwrap_or(Apps::List) {
+    let command = command.unwrap_or(Apps::List);
+    let (options, destroy_volumes) = match command {
         Apps::List => return list::list(run, &opened).await,
         Apps::Show { id, definition } => {
             return show::show(run, &opened, &find(&id).await?, definition).await;
@@ -48,26 +49,28 @@ pub(super) async fn apps(run: &Run, command: Option<Apps>) -> miette::Result<Exi
         Apps::Remove { ids, framework: true, options, .. } => {
             return change::end_frameworks(run, client, &ids, options).await;
         }
-        Apps::Remove { ids, destroy_volumes, options, .. } => {
-            (run.within(TIMEOUT, client.plan_removal(&ids)).await?, options, destroy_volumes)
+        Apps::Remove { destroy_volumes, options, .. } | Apps::Deploy { destroy_volumes, options, .. } => {
+            (options, destroy_volumes)
         }
-        Apps::Deploy { destroy_volumes, options, .. } => {
-            let planned = client.plan_deployment(definitions, opened.cluster.spec().ingress.is_some());
-            (run.within(TIMEOUT, planned).await?, options, destroy_volumes)
+        Apps::Scale { options, .. } | Apps::Restart { options, .. } | Apps::Rollback { options, .. } => {
+            (options, false)
         }
-        Apps::Scale { id, instances, options } => {
-            (client.plan_scale(&find(&id).await?, instances), options, false)
-        }
-        Apps::Restart { id, options } => {
-            (run.within(TIMEOUT, client.plan_restart(&find(&id).await?)).await?, options, false)
-        }
-        Apps::Rollback { id, to, options } => (
-            run.within(TIMEOUT, client.plan_rollback(&find(&id).await?, to.as_deref())).await?,
-            options,
-            false,
-        ),
     };
-    change::carry_out(run, &mut opened, &planned, options, destroy_volumes).await
+    let plan = async |Opened { cluster, client, .. }: &Opened| -> miette::Result<Planned> {
+        let planned = match &command {
+            Apps::Remove { ids, .. } => client.plan_removal(ids).await,
+            Apps::Scale { id, instances, .. } => {
+                client.plan_scaling(&client.find(id).await?, *instances).await
+            }
+            Apps::Restart { id, .. } => client.plan_restart(&client.find(id).await?).await,
+            Apps::Rollback { id, to, .. } => {
+                client.plan_rollback(&client.find(id).await?, to.as_deref()).await
+            }
+            _ => client.plan_deployment(definitions.clone(), cluster.spec().ingress.is_some()).await,
+        }?;
+        client.check(&planned, options.force).await.map(|()| planned)
+    };
+    change::carry_out(run, &mut opened, plan, options, destroy_volumes).await
 }
 
 async fn open(run: &Run) -> miette::Result<Opened> {

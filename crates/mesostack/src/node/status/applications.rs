@@ -85,12 +85,15 @@ pub(crate) async fn read_problems(
     marathon: &Marathon,
     deadline: Instant,
 ) -> Result<Vec<ApplicationProblem>, mesos::Error> {
-    Ok(read_applications(marathon, deadline).await?.1)
+    Ok(read_applications(marathon, &BTreeSet::new(), deadline).await?.1)
 }
 
 /// Returns all applications and pods, and their problems. Asks in the order in which an instance passes the lists, so that it is in one of them.
+///
+/// For the ids in `deploying`, only the health of new instances counts.
 pub(crate) async fn read_applications(
     marathon: &Marathon,
+    deploying: &BTreeSet<String>,
     deadline: Instant,
 ) -> Result<(Vec<RunSpec>, Vec<ApplicationProblem>), mesos::Error> {
     let mut scaling = marathon.scaling(deadline).await?;
@@ -98,7 +101,7 @@ pub(crate) async fn read_applications(
         scaling.clear();
         Queue { read_at: Timestamp::now(), entries: Vec::new() }
     });
-    let run_specs = marathon.run_specs(deadline).await?;
+    let run_specs = marathon.run_specs_while_deploying(deploying, deadline).await?;
     let problems = evaluate(&run_specs, &queue, &scaling);
     Ok((run_specs, problems))
 }

@@ -1,0 +1,69 @@
+use std::io::Write;
+
+use super::*;
+use crate::apps::read_definitions;
+
+fn plan(before: &StoredDefinitions, file: &Value) -> Planned {
+    let mut written = tempfile::NamedTempFile::new().unwrap();
+    write!(written, "{file}").unwrap();
+    let definitions = read_definitions(&[written.path().to_owned()]).unwrap();
+    Planned::of(before, definitions.into_iter().map(Request::Put).collect())
+}
+
+fn with_apps(apps: &[Value]) -> StoredDefinitions {
+    StoredDefinitions::of(&json!({ "mesos_role": "marathon" }), &json!({ "id": "/" }), apps, &[])
+}
+
+/// Each line has the definitions of a real Marathon 1.11.24, a file, and what Marathon did with the file.
+/// `tests/real/definitions/compare.py --record` writes the lines.
+#[test]
+fn a_plan_says_what_the_real_marathon_did() {
+    let lines = include_str!("recorded.jsonl").lines();
+    assert!(lines.clone().count() > 100);
+    for line in lines {
+        let pair: Value = serde_json::from_str(line).unwrap();
+        let list = |name: &str| pair[name].as_array().unwrap();
+        let before = StoredDefinitions::of(&pair["settings"], &pair["root"], list("apps"), list("pods"));
+        let planned = plan(&before, &pair["file"]);
+        let is_refused = planned.conflicts.iter().any(|conflict| !conflict.yields_to_force);
+        assert_eq!(is_refused, pair["refused"].is_string(), "{:?} in {line}", planned.conflicts);
+        let ids = |is_listed: fn(&Change) -> bool| {
+            json!(
+                planned
+                    .changes
+                    .iter()
+                    .filter(|one| is_listed(one))
+                    .map(|one| &one.id)
+                    .collect::<BTreeSet<_>>()
+            )
+        };
+        if !is_refused {
+            assert_eq!(ids(Change::has_effect), pair["changed"], "{:?} in {line}", planned.changes);
+            assert_eq!(ids(Change::restarts_tasks), pair["restarted"], "{:?} in {line}", planned.changes);
+        }
+    }
+}
+
+#[test]
+fn a_second_plan_may_not_remove_what_was_deployed_during_the_question() {
+    let (old, group) = (json!({ "id": "/shop/old" }), json!({ "id": "/shop", "apps": [] }));
+    let with_volume = |id| json!({ "id": id, "container": { "volumes": [{ "persistent": { "size": 1 } }] } });
+    let confirmed = plan(&with_apps(std::slice::from_ref(&old)), &group);
+    let checked = |apps: &[Value]| {
+        plan(&with_apps(apps), &group).check_removals(&confirmed).map_err(|error| error.to_string())
+    };
+    assert_eq!(checked(&[old.clone(), json!({ "id": "/other" })]), Ok(()));
+    assert_eq!(checked(&[]), Ok(()));
+    assert!(
+        checked(&[old, with_volume("/shop/db")]).unwrap_err().contains("/shop/db has been deployed since")
+    );
+    assert!(checked(&[with_volume("/shop/old")]).is_err());
+}
+
+#[test]
+fn executor_resources_get_a_remark_where_marathon_drops_them() {
+    let app = json!({ "id": "/shop/a", "executorResources": { "cpus": 0.2 } });
+    let remarks = |file: &Value| plan(&with_apps(&[]), file).changes.remove(0).remarks;
+    assert!(remarks(&app)[0].contains("executorResources"));
+    assert_eq!(remarks(&json!({ "id": "/shop", "apps": [app] })), [""; 0]);
+}

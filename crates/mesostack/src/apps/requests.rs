@@ -1,0 +1,203 @@
+//! The requests of a planned change to Marathon, and the checks before the first of them is sent.
+
+use mesos::{ChangeReply, DefinitionKind, StoredDefinitions};
+use miette::Result;
+use serde_json::Value;
+
+use super::{Action, Change, Client, Definition, Planned, client::soon};
+use crate::{
+    backup::cleaned,
+    node::one_line,
+    operations::{ErrorContext, UserError},
+};
+
+#[derive(Debug)]
+pub(super) enum Request {
+    Put(Definition),
+    /// A partial update that has all fields of an application.
+    Patch(Definition),
+    Scale(DefinitionKind, String, u32),
+    Restart(String),
+    Delete(DefinitionKind, String),
+}
+
+impl Request {
+    fn id(&self) -> &str {
+        match self {
+            Self::Put(Definition { id, .. }) | Self::Patch(Definition { id, .. }) => id,
+            Self::Scale(_, id, _) | Self::Restart(id) | Self::Delete(_, id) => id,
+        }
+    }
+}
+
+impl Client {
+    /// Finds the reasons for which Marathon would refuse a request, or no agent could run a task. Changes nothing.
+    ///
+    /// # Errors
+    /// The first such reason, or Marathon does not answer.
+    pub async fn check(&self, planned: &Planned, force: bool) -> Result<()> {
+        let groups = planned.definitions.iter().filter(|one| one.kind == DefinitionKind::Group);
+        let members =
+            groups.flat_map(Definition::members).map(|member| without_group(member, &planned.after));
+        let all = members.chain(planned.definitions.iter().cloned()).collect::<Vec<_>>();
+        for kind in [DefinitionKind::App, DefinitionKind::Pod, DefinitionKind::Group] {
+            let (ids, json): (Vec<_>, Vec<Value>) =
+                all.iter().filter(|one| one.kind == kind).map(|one| (&one.id, one.json.clone())).unzip();
+            let refused = self.gateway.marathon.validate(kind, &json, soon()).await;
+            if let Some((at, reason)) = refused.context("could not let Marathon check the definitions")? {
+                return Err(refusal(ids[at], &reason).into());
+            }
+        }
+        if let Some(conflict) = planned.conflicts.iter().find(|one| !(force && one.yields_to_force)) {
+            return Err(refusal(&conflict.id, &one_line(&conflict.reason)).into());
+        }
+        self.check_agents(planned).await?;
+        self.ids_to_force(planned, force).await.map(drop)
+    }
+
+    async fn ids_to_force(&self, planned: &Planned, force: bool) -> Result<Vec<String>> {
+        let deployments = self.gateway.marathon.locked_by_deployment(soon()).await;
+        Ok(ids_to_force(&planned.changes, deployments.context("could not list the deployments")?, force)?)
+    }
+
+    /// Sends the requests that change something, in their order. `force` cancels the deployments that lock their applications.
+    ///
+    /// # Errors
+    /// An application is locked, or Marathon refuses a request. Earlier requests keep their effect.
+    pub async fn send(&self, planned: &Planned, force: bool) -> Result<()> {
+        let (marathon, forced) = (&self.gateway.marathon, self.ids_to_force(planned, force).await?);
+        let has_effect = |request: &&Request| {
+            planned.changes.iter().any(|change| change.has_effect() && is_within(&change.id, request.id()))
+        };
+        for (sent, request) in planned.requests.iter().filter(has_effect).enumerate() {
+            let id = request.id();
+            let force = force || forced.iter().any(|locked| is_within(locked, id));
+            let is_new = planned.changes.iter().any(|one| one.id == id && one.action == Action::Create);
+            let reply = match request {
+                Request::Put(Definition { kind: kind @ DefinitionKind::Pod, json, .. }) if is_new => {
+                    marathon.create(*kind, json, soon()).await
+                }
+                Request::Put(Definition { kind, json, .. }) => {
+                    marathon.put((*kind, id), json, force, soon()).await
+                }
+                Request::Patch(Definition { json, .. }) => marathon.patch(id, json, force, soon()).await,
+                Request::Scale(kind, _, instances) => {
+                    marathon.scale((*kind, id), *instances, force, soon()).await
+                }
+                Request::Restart(_) => marathon.restart(id, force, soon()).await,
+                Request::Delete(kind, _) => marathon.delete((*kind, id), force, soon()).await,
+            };
+            let earlier = if sent == 0 { "" } else { "; the definitions before it have been sent" };
+            let error = match reply {
+                Ok(ChangeReply::Accepted) => continue,
+                Ok(ChangeReply::Busy { reason }) if reason.contains("locked") => locked(id),
+                Ok(ChangeReply::Busy { reason }) => UserError::new(
+                    format!("Marathon is too busy for {id}: {}", one_line(&reason)),
+                    format!("run the command again later{earlier}"),
+                ),
+                Ok(ChangeReply::Exists) => UserError::new(
+                    format!("something else has the id {id}"),
+                    format!("remove that first, or choose another id{earlier}"),
+                ),
+                Err(mesos::Error::Status { status: 400..500, text, .. }) => UserError::new(
+                    format!("Marathon refuses {id}: {text}"),
+                    format!("correct the definition{earlier}"),
+                ),
+                Err(error) => UserError::new(
+                    format!("Marathon has not confirmed the change of {id}"),
+                    "run the command again",
+                )
+                .caused_by(error),
+            };
+            return Err(error.into());
+        }
+        Ok(())
+    }
+}
+
+/// Makes a member of a group's definition valid by itself. The dry run of the group checks the fields that this changes.
+fn without_group(mut member: Definition, after: &StoredDefinitions) -> Definition {
+    member.json["role"] = after.get(member.kind, &member.id).map(|form| form["role"].clone()).into();
+    member.json["dependencies"].take();
+    member.json["residency"].take();
+    Definition { json: cleaned(member.json), ..member }
+}
+
+/// Returns the ids that running deployments lock, and whose requests may cancel those deployments.
+///
+/// Without `force`, a deployment is cancelled only if the plan removes everything that the deployment changes.
+fn ids_to_force(
+    changes: &[Change],
+    deployments: Vec<Vec<String>>,
+    force: bool,
+) -> Result<Vec<String>, UserError> {
+    let change_of = |id: &String| changes.iter().find(|one| one.id == *id && one.has_effect());
+    let mut forced = Vec::new();
+    for ids in deployments {
+        let Some(change) = ids.iter().find_map(change_of) else { continue };
+        if !force && !ids.iter().all(|id| change_of(id).is_some_and(Change::is_removal)) {
+            return Err(locked(&change.id));
+        }
+        forced.extend(ids);
+    }
+    Ok(forced)
+}
+
+fn refusal(id: &str, reason: &str) -> UserError {
+    let advice = match reason.contains("enforceRole cannot be modified") {
+        true => {
+            "Marathon 1.11 also says this for every definition of an inner group that exists already. Deploy the applications as \
+                 a list, without their groups"
+        }
+        false => "Correct the definition",
+    };
+    UserError::new(format!("Marathon refuses {id}: {reason}"), format!("nothing has been changed. {advice}"))
+}
+
+fn locked(id: &str) -> UserError {
+    let help = "Marathon allows one deployment at a time for each application: wait for its end, or add --force to cancel it. \
+                `mesostack status` shows why a deployment does not end";
+    UserError::new(format!("{id} is locked by a deployment that has not ended"), help)
+}
+
+/// Returns true if an id is the other id, or lies in the group with the other id.
+fn is_within(id: &str, other: &str) -> bool {
+    id.strip_prefix(other.trim_end_matches('/')).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_removal_cancels_a_deployment_only_if_nothing_else_belongs_to_that_deployment() {
+        let change = |id, action| Change::new(DefinitionKind::App, id, action);
+        let changes = [
+            change("/a", Action::Remove),
+            change("/b", Action::Remove),
+            change("/c", Action::Change),
+            change("/d", Action::None),
+        ];
+        let forced = |ids: &[&str], force| {
+            let deployment = ids.iter().map(|id| (*id).to_owned()).collect();
+            ids_to_force(&changes, vec![deployment], force)
+                .map(|ids| ids.concat())
+                .map_err(|error| error.to_string())
+        };
+        assert_eq!(forced(&["/a"], false).unwrap(), "/a");
+        assert_eq!(forced(&["/a", "/b"], false).unwrap(), "/a/b");
+        assert_eq!(forced(&["/d", "/other"], false).unwrap(), "");
+        for ids in [&["/a", "/other"][..], &["/a", "/d"], &["/c"]] {
+            assert!(forced(ids, false).unwrap_err().contains("is locked"), "{ids:?}");
+            assert_eq!(forced(ids, true).unwrap(), ids.concat());
+        }
+    }
+
+    #[test]
+    fn an_id_lies_within_itself_and_its_groups() {
+        assert_eq!(
+            ["/", "/shop", "/shop/web", "/sho", "/shop/web/a"].map(|other| is_within("/shop/web", other)),
+            [true, true, true, false, false]
+        );
+    }
+}
