@@ -43,6 +43,7 @@ test-long: setup-test
 
 test-real: build
 	scripts/host-setup.sh real
+	cargo build $(WORKSPACE) --example plan_apps
 	tests/real/run.sh "$(PACKAGES)" $(PARTS)
 
 test-cloud: build

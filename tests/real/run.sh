@@ -12,7 +12,7 @@ fi
 packages=$(realpath "$1")
 shift
 parts=("$@")
-[ ${#parts[@]} != 0 ] || parts=(plain tasks operations limits kernel)
+[ ${#parts[@]} != 0 ] || parts=(definitions plain tasks operations limits kernel)
 program=$(realpath "${MESOSTACK_PROGRAM:-$here/../../target/debug/mesostack}")
 work=${KEEP:-$(mktemp -d)}
 mkdir -p "$work"
@@ -48,6 +48,8 @@ cd "$work"
 . "$here/networks.sh"
 # shellcheck source=tests/real/week.sh
 . "$here/week.sh"
+# shellcheck source=tests/real/definitions.sh
+. "$here/definitions.sh"
 # shellcheck source=tests/real/frameworks.sh
 . "$here/frameworks.sh"
 # shellcheck source=tests/real/encryption.sh
