@@ -5,14 +5,15 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 use cloudstack::{
     Client, Error, Id,
     resource::{
-        ListNetworks, ListPublicIpAddresses, ListVirtualMachines, ListVolumes, Network, VirtualMachine,
+        ListLoadBalancerRules, ListNetworks, ListPublicIpAddresses, ListVirtualMachines, ListVolumes,
+        Network, VirtualMachine,
     },
 };
 use jiff::Timestamp;
 use serde::Serialize;
 
 use crate::{
-    cluster::{Record, data_disks::tagged_agent, host_name_of, left_by, node_of, tags_of},
+    cluster::{Record, add_deleted_tags, data_disks::tagged_agent, host_name_of, left_by, node_of, tags_of},
     config::Role,
 };
 
@@ -37,13 +38,16 @@ pub struct ClusterSummary {
     pub created: Option<Timestamp>,
 }
 
-/// Lists the account's clusters in all zones, by name. Two calls, and one more for each further page.
+/// Lists the account's clusters in all zones, by name. Three calls, and one more for each further page.
 ///
 /// # Errors
 /// The first call that failed.
 pub async fn clusters(client: &Client) -> Result<Vec<ClusterSummary>, Error> {
-    let (networks, machines) = (ListNetworks::new(), ListVirtualMachines::new());
-    let (networks, machines) = tokio::try_join!(client.list(&networks), client.list(&machines))?;
+    let (networks, machines, rules) =
+        (ListNetworks::new(), ListVirtualMachines::new(), ListLoadBalancerRules::new());
+    let (mut networks, machines, rules) =
+        tokio::try_join!(client.list(&networks), client.list(&machines), client.list(&rules))?;
+    add_deleted_tags(&mut networks, &rules);
     Ok(summarize(&networks, &machines))
 }
 
@@ -136,9 +140,9 @@ fn summarize(networks: &[Network], machines: &[VirtualMachine]) -> Vec<ClusterSu
         .filter_map(|network| {
             let tags = tags_of(network);
             let record = Record::of(&tags);
-            let (name, adopted) = (record.cluster()?.to_owned(), record.adopted_host_names());
+            let (name, marked) = (record.cluster()?.to_owned(), record.marked_host_names());
             let nodes = by_network.get(&network.id).into_iter().flatten().filter_map(|machine| {
-                let host_name = adopted.get(machine.id.as_str()).copied();
+                let host_name = marked.get(machine.id.as_str()).copied();
                 let host_name = host_name.unwrap_or_else(|| host_name_of(machine));
                 let node = node_of(&name, host_name)?;
                 Some((node.role, machine.state.as_str() == "Running", record.group(host_name)))

@@ -108,6 +108,8 @@ reply_struct! {
         "domainid" domain_id: Id,
         /// Time of creation.
         "created" created: Option<jiff::Timestamp>,
+        /// Time of the last change of its state or of its host.
+        "lastupdated" last_updated: Option<jiff::Timestamp>,
     }
 }
 

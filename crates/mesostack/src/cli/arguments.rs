@@ -148,7 +148,7 @@ pub(crate) enum Command {
     /// Create new masters for a cluster that has lost most of them
     ///
     /// Saves the data of the remaining masters, says what is lost, and asks for confirmation. The new masters get the saved
-    /// data. Tasks keep running.
+    /// data. Tasks keep running. With --tags, the command only writes back the deleted tags of the cluster's network.
     Recover(Recover),
     /// Print the public address, SSH ports and user interfaces of the cluster
     Output,

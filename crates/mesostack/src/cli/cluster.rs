@@ -5,7 +5,7 @@ use std::{net::Ipv4Addr, sync::OnceLock, time::Duration};
 use futures::{FutureExt, future::select_ok};
 pub(super) use mesostack::operations::allowed_networks_hint;
 use mesostack::{
-    cluster::{Desired, MachineState, Observed, OperatorKey, RequestedChanges},
+    cluster::{Desired, MachineState, Observed, Obstacle, OperatorKey, RequestedChanges},
     config::{Access, Document, InvalidNodeName, Node, NodeName, Spec},
     node::{self, FailingService, NodeEndpoint, SshNodes, Status},
     operations::{self, Inventory},
@@ -44,6 +44,7 @@ impl Cluster {
     pub(crate) async fn open_existing(run: &Run) -> miette::Result<(Self, Observed)> {
         let cluster = Self::open(run).await?;
         let observed = cluster.observe_existing().await?;
+        note_deleted_tags(run, &observed);
         Ok((cluster, observed))
     }
 
@@ -80,6 +81,7 @@ impl Cluster {
         if observed.network.is_some() {
             return Ok(observed);
         }
+        operations::check_obstacles(&observed.record_obstacles(), &self.document.source)?;
         let message =
             format!("there is no cluster {} in zone {} yet", self.desired.cluster(), self.spec().cloud.zone);
         let help = "`mesostack apply` creates it, and `mesostack list` shows the account's clusters";
@@ -239,6 +241,13 @@ impl Cluster {
     /// Returns the addresses and the host key of a node. Simulated nodes have none.
     pub(super) fn endpoint(&self, observed: &Observed, node: Node) -> miette::Result<NodeEndpoint> {
         self.inventory(observed).endpoint(node)
+    }
+}
+
+/// Tells the user if others have deleted the cluster's tags. A command that only reads continues with their copy.
+pub(super) fn note_deleted_tags(run: &Run, observed: &Observed) {
+    if let Some(Obstacle { message, help, .. }) = observed.deleted_tags() {
+        run.print_note(&format!("warning: {message}. {}", help.unwrap_or_default()));
     }
 }
 

@@ -80,7 +80,11 @@ impl<'a> HealthReader<'a> {
         let (run, deadline) = (self.run, self.run.deadline(TIMEOUT));
         // A cloud that does not answer leaves the last state. A destroyed cluster ends the command.
         let reading = run.run_cancellable(deadline, cluster.observe_any());
+        let is_first = self.cloud.observed().is_none();
         let observed = cluster.check_exists(self.cloud.observe(reading).await?)?;
+        if is_first {
+            super::cluster::note_deleted_tags(run, &observed);
+        }
         let read = run.run_cancellable(deadline, self.ask_nodes(cluster, &observed, deadline)).await;
         let problems = read.as_ref().ok().map(|report| report.status.problems.as_slice());
         self.cloud.note_problems(problems);

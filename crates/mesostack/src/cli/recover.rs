@@ -1,14 +1,25 @@
-//! `mesostack recover`: new masters for a cluster that has lost most of them, with the data that is left.
+//! `mesostack recover`: new masters for a cluster that has lost most of them, with the data that is left; or its deleted tags.
 
 use std::path::Path;
 
 use mesostack::operations::recover::{self, Recovered, Request};
 use serde_json::json;
 
-use super::{arguments::Recover, exit::Exit, restore::print_restored, run::Run, terminal::Terminal};
+use super::{
+    apply::{Scope, print_outcome},
+    arguments::Recover,
+    exit::Exit,
+    restore::print_restored,
+    run::Run,
+    terminal::Terminal,
+};
 
 pub(super) async fn recover(run: &Run, arguments: Recover) -> miette::Result<Exit> {
     let terminal = Terminal::open(run, arguments.confirmation, arguments.lease_options).await?;
+    if arguments.tags {
+        let outcome = recover::recover_tags(&terminal.operation("recover")).await?;
+        return print_outcome(&terminal, outcome, Scope::Steps).await;
+    }
     let request = Request { folder: Path::new(""), without_data: arguments.without_data };
     let recovered = recover::recover(&terminal.operation("recover"), request).await?;
     let Some(Recovered { restored }) = recovered else { return Ok(run.unconfirmed()) };

@@ -44,7 +44,7 @@ pub(super) fn address(address: resource::PublicIpAddress) -> Option<PublicAddres
     Some(PublicAddress { address: address.ip_address?, id: address.id, source_nat: address.is_source_nat })
 }
 
-/// Converts the network's machines. Adopted ones get the host names of their nodes.
+/// Converts the network's machines. Adopted and renamed machines get the host names of their nodes.
 pub(super) fn virtual_machines(
     machines: Vec<resource::VirtualMachine>,
     network: &Network,

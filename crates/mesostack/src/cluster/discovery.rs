@@ -4,11 +4,12 @@
 //!
 //! - The first round finds the cluster's network, and what new machines would need: templates, key pairs and
 //!   service offerings. It also lists the account's load balancer rules, so that their members can be
-//!   requested in the second round.
+//!   requested in the second round. One of these rules has the copy of the network's tags.
 //! - The second round reads the network: machines, addresses, three kinds of rules, and the members of the
 //!   two load balancer rules.
 //! - A third round reads the account's limits, only if something is missing. The root disks are listed only if the file
-//!   gives them a size.
+//!   gives them a size, or if a machine was stopped or migrated since the last set-up.
+//! - The zone's machines are listed only if the network lacks a node's machine, or if the cluster's tags may be deleted.
 //! - Data disks take one more call, and another two if a disk is missing.
 //! - A given public address takes up to two more calls while the cluster does not have it.
 //! - A tier has no egress rules, and takes up to three more calls: for VPCs, for ACL lists and for the server's version.
@@ -27,13 +28,14 @@ mod offerings;
 mod project;
 mod removed;
 mod root_disks;
+mod separated_machines;
 mod surroundings;
 
 use cloudstack::{
     Client, Id, ListCommand,
     resource::{self, *},
 };
-use futures::{TryFutureExt, future, try_join};
+use futures::{future, try_join};
 
 pub(super) use self::catalogue::read_for_validation;
 pub use self::{adoption::NetworkChoice, catalogue::find_zone, project::in_project};
@@ -46,13 +48,13 @@ use super::{
     convert,
     desired::Desired,
     error::Error,
-    record::templates::is_simulator,
+    record::{self, templates::is_simulator},
     state::{
         AffinityGroup, Catalogue, LoadBalancerRule, Observed, OpenPortRange, RulesBeingRemoved, identity,
         names::{find_newest, find_only, resource_ref, unsuitable},
     },
 };
-use crate::config::AntiAffinity;
+use crate::config::{AntiAffinity, MESOS_PORT};
 
 impl Observed {
     /// Reads the cluster's resources, and the offerings and templates for new ones.
@@ -65,7 +67,7 @@ impl Observed {
         Self::read_details(client, desired, existing, &made_from).await
     }
 
-    /// Reads the cluster's resources without the network's rules, in up to 5 calls. That is enough for
+    /// Reads the cluster's resources without the network's rules, in up to 6 calls. That is enough for
     /// showing and for removing a cluster: rules are deleted with their network.
     ///
     /// If the cluster does not exist, `catalogue.problems` says whether the zone does.
@@ -73,17 +75,18 @@ impl Observed {
     /// # Errors
     /// The API keys are rejected, or a list call fails.
     pub async fn read_existing(client: &Client, desired: &Desired) -> Result<Self, Error> {
-        let mut observed = Self::read_network_and_key_pair(client, desired).await?;
+        let ClusterResources { mut observed, mut balancers } =
+            ClusterResources::read(client, desired).await?;
         if let Some(id) = observed.network.as_ref().map(|network| network.reference.id.clone()) {
             // In an existing network, the cluster's address is released alone, and others may have rules on it.
             let rules = async {
-                if !observed.is_in_existing_network() {
-                    return Ok((Vec::new(), Vec::new()));
+                match observed.is_in_existing_network() {
+                    true => list_all(client, ListPortForwardingRules::new().network_id(&id)).await,
+                    false => Ok(Vec::new()),
                 }
-                let forwards = list_all(client, ListPortForwardingRules::new().network_id(&id));
-                try_join!(forwards, list_all(client, ListLoadBalancerRules::new().network_id(&id)))
             };
-            let (machines, addresses, (mut forwards, balancers)) = try_join!(
+            balancers.retain(|rule| rule.network_id == id && observed.is_in_existing_network());
+            let (machines, addresses, mut forwards) = try_join!(
                 list_all(client, ListVirtualMachines::new().network_id(&id)),
                 list_all(client, observed.network_kind().list_addresses(&id)),
                 rules,
@@ -92,6 +95,7 @@ impl Observed {
             observed.add_addresses(addresses);
             observed.add_machines(machines, &mut forwards);
             observed.separate_load_balancer_rules(&balancers);
+            observed.find_moved_machines(client).await?;
         } else {
             // Another network of the account may have named the zone.
             let zones = list_zones_unless(client, observed.catalogue.zone.is_some());
@@ -101,20 +105,10 @@ impl Observed {
                 observed.catalogue.look_up_zone(&desired.spec.cloud.zone, &zones);
             }
         }
-        observed.data_disks = data_disks::read(client, desired, &observed).await?;
+        observed.find_machines_without_record(client, desired).await?;
+        observed.read_data_disks(client, desired).await?;
         observed.given_address = given_address::read(client, desired, &observed).await?;
         Ok(observed)
-    }
-
-    /// Finds the cluster's network and the file's key pair, in 2 calls. A VPC takes 2 more.
-    async fn read_network_and_key_pair(client: &Client, desired: &Desired) -> Result<Self, Error> {
-        let (networks, key_pairs, vpcs) = try_join!(
-            list_all(client, ListNetworks::new()),
-            list_all(client, ListSshKeyPairs::new()),
-            surroundings::Vpcs::read(client, desired),
-        )?;
-        let found = network::find(desired, &networks)?.with_surroundings(desired, &networks, &vpcs);
-        Ok(found.with_key_pairs(desired, key_pairs))
     }
 
     /// Adds the public addresses that the network can use, without those that are the user's.
@@ -167,7 +161,6 @@ impl Observed {
         match observed.present_network().map(|network| (network.reference.id.clone(), network.zone.clone())) {
             Some((id, zone)) => {
                 observed.read_network(client, desired, &id, balancers).await?;
-                observed.read_root_disks(client, desired).await?;
                 if adds_resources(&desired.with_existing_agents(&observed), &observed) {
                     let needs_address = observed.public_address().is_none();
                     observed.allowance = account::allowance(client, Some(&zone.id), needs_address).await?;
@@ -222,7 +215,12 @@ impl Observed {
             observed.is_simulated = candidates.any(|template| is_simulator(&template.hypervisor));
         }
         observed.catalogue = catalogue;
-        observed.data_disks = data_disks::read_with_offerings(client, desired, &observed).await?;
+        let names = &observed.surroundings.machine_names;
+        let has_names_of_nodes = names.iter().any(|name| identity::is_node_name(desired.cluster(), name));
+        if observed.network.is_some() || has_names_of_nodes || !observed.networks_of_same_name.is_empty() {
+            observed.find_machines_without_record(client, desired).await?;
+        }
+        observed.read_data_disks_and_offerings(client, desired).await?;
         observed.given_address = given_address::read(client, desired, &observed).await?;
         Ok(observed)
     }
@@ -253,7 +251,10 @@ impl Observed {
         )?;
         self.affinity_group = find_affinity_group(client, desired, &machines).await?;
         self.add_addresses(addresses);
-        self.add_machines(machines, &mut forwards);
+        self.add_machines(machines.clone(), &mut forwards);
+        self.note_other_default_networks(&machines);
+        self.read_root_disks(client, desired, &machines).await?;
+        self.find_moved_machines(client).await?;
         self.replaces_adopted_rules =
             self.record().adopted_address().is_some() && desired.changes.replace_rules;
         let ours = self.public_address().map(|address| address.id.clone());
@@ -267,6 +268,12 @@ impl Observed {
                 self.separate_egress_rules();
             }
         }
+        self.choose_rule_for_copy(ours.as_ref());
+        let denying = firewall.iter().filter(|rule| rule.denies_ssh && !desired.changes.prune);
+        self.changes_of_others.unresolved.extend(denying.map(|rule| {
+            let remedy = "mesostack cannot reach the nodes; `mesostack apply --prune` removes the rule";
+            (format!("ACL rule {} denies SSH", rule.text()), remedy.to_owned())
+        }));
         let (going, firewall): (Vec<_>, Vec<_>) =
             firewall.into_iter().partition(|rule| rule.is_being_removed);
         let (going_forwards, forwards): (Vec<_>, Vec<_>) =
@@ -285,9 +292,37 @@ impl Observed {
         self.port_forwarding_rules = forwards.into_iter().map(convert::port_forwarding_rule).collect();
         Ok(())
     }
+
+    /// Chooses the cluster's load balancer rule for Mesos for the copy of the network's tags, if no rule has the copy yet.
+    fn choose_rule_for_copy(&mut self, address: Option<&Id>) {
+        if self.record_copy.rule.is_none() && self.network.is_some() && !self.keeps_adopted_rules() {
+            let mut rules = self.load_balancer_rules.iter();
+            let rule = rules.find(|rule| Some(&rule.address) == address && rule.public_port == MESOS_PORT);
+            self.record_copy.rule = rule.map(|rule| rule.id.clone());
+        }
+    }
+
+    /// Notes the nodes whose default route leads into another network. Their answers to the public address take that route.
+    fn note_other_default_networks(&mut self, machines: &[VirtualMachine]) {
+        let Some(network) = &self.network else { return };
+        let (own, marked) = (&network.reference, network.record().marked_host_names());
+        for machine in machines.iter().filter(|machine| marked.contains_key(machine.id.as_str())) {
+            if let Some(other) = machine.nic.iter().find(|nic| nic.is_default && nic.network_id != own.id) {
+                let what = format!(
+                    "virtual machine {}: its default network is {}",
+                    machine.name, other.network_name
+                );
+                let remedy = format!(
+                    "the node cannot be reached from outside; make {} its default network again in CloudStack",
+                    own.name
+                );
+                self.changes_of_others.unresolved.push((what, remedy));
+            }
+        }
+    }
 }
 
-/// First round: the resources that show whether the cluster exists. 3 calls.
+/// First round: the resources that show whether the cluster exists. 3 calls, and 2 more for a VPC.
 struct ClusterResources {
     /// The cluster with its network and its key pair, and nothing else yet.
     observed: Observed,
@@ -297,9 +332,15 @@ struct ClusterResources {
 
 impl ClusterResources {
     async fn read(client: &Client, desired: &Desired) -> Result<Self, Error> {
-        let balancers = list_all(client, ListLoadBalancerRules::new()).err_into();
-        let (observed, balancers) =
-            try_join!(Observed::read_network_and_key_pair(client, desired), balancers)?;
+        let (mut networks, key_pairs, balancers, vpcs) = try_join!(
+            list_all(client, ListNetworks::new()),
+            list_all(client, ListSshKeyPairs::new()),
+            list_all(client, ListLoadBalancerRules::new()),
+            surroundings::Vpcs::read(client, desired),
+        )?;
+        let copies = record::add_deleted_tags(&mut networks, &balancers);
+        let found = network::find(desired, &networks)?.with_surroundings(desired, &networks, &vpcs);
+        let observed = found.with_key_pairs(desired, key_pairs).with_record_copy(copies);
         Ok(Self { observed, balancers })
     }
 }

@@ -50,7 +50,9 @@ pub(crate) use self::planner::{
     encryption_obstacle, plan_spreading, plan_upgrade_tags, protection_obstacle, root_disk_obstacles,
     spread_after_replacement, upgrade_target_remark,
 };
-pub(crate) use self::record::{Record, Soak, builds, data_disks, host_name_of, left_by, tags_of, templates};
+pub(crate) use self::record::{
+    Record, Soak, add_deleted_tags, builds, data_disks, host_name_of, left_by, tags_of, templates,
+};
 pub(crate) use self::state::identity::node_of;
 pub(crate) use self::state::names::{find_newest, find_only, resource_ref, unsuitable};
 pub use self::{
@@ -68,15 +70,15 @@ pub use self::{
     planner::{
         AdoptedNode, after_adoption, after_masters_removal, has_lost_masters, plan, plan_adoption,
         plan_agent_replacements, plan_destruction, plan_keeping_marathon, plan_marathon,
-        plan_masters_removal, plan_recovery_end,
+        plan_masters_removal, plan_record_repair, plan_recovery_end,
     },
     record::{host_key_tag, is_network_of},
     saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
     state::{
-        AffinityGroup, Allowance, Catalogue, DataDisk, DataDisks, DiskOfferingChoice, EgressRule,
-        FirewallRule, GivenAddress, HasName, LimitedResource, LoadBalancerRule, MachineState, NameIndex,
-        Network, NetworkState, Observed, Obstacle, OfferedSizes, OpenPortRange, PersistentVolume,
-        PortForwardingRule, PublicAddress, Quota, Removed, ResourceRef, RulesBeingRemoved, Size,
+        AffinityGroup, Allowance, Catalogue, ChangesOfOthers, DataDisk, DataDisks, DiskOfferingChoice,
+        EgressRule, FirewallRule, GivenAddress, HasName, LimitedResource, LoadBalancerRule, MachineState,
+        NameIndex, Network, NetworkState, Observed, Obstacle, OfferedSizes, OpenPortRange, PersistentVolume,
+        PortForwardingRule, PublicAddress, Quota, RecordCopy, Removed, ResourceRef, RulesBeingRemoved, Size,
         Surroundings, Tier, VirtualMachine, VolumeLoss, VolumesAtRisk, obstacles_error,
     },
     steps::{Action, Phase, RuleKind, Sign, Stage, typical_duration},

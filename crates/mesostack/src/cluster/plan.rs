@@ -309,16 +309,15 @@ impl fmt::Display for Plan {
         for obstacle in &self.obstacles {
             writeln!(f, "  ✗ {}", obstacle.message)?;
         }
+        let left = self.unresolved_drift().count();
         match (self.obstacles.len(), self.is_empty()) {
+            (0, true) if left > 0 => write!(f, "cluster {}: differs from the file", self.cluster)?,
             (0, true) => write!(f, "cluster {}: no changes", self.cluster)?,
             (0, false) => write!(f, "cluster {}: {}", self.cluster, self.totals())?,
             (many, _) => {
                 return write!(f, "cluster {}: nothing can be changed ({many} in the way)", self.cluster);
             }
         }
-        match self.unresolved_drift().count() {
-            0 => Ok(()),
-            left => write!(f, ", {left} not corrected by apply"),
-        }
+        if left > 0 { write!(f, ", {left} not corrected by apply") } else { Ok(()) }
     }
 }

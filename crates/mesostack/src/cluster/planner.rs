@@ -37,6 +37,7 @@ mod moves;
 mod network;
 mod obsolete_agent_rules;
 mod reasons;
+mod record_repair;
 mod recovery;
 mod removal;
 mod root_disks;
@@ -63,6 +64,7 @@ pub use self::{
     agent_replacements::plan_agent_replacements,
     destruction::plan_destruction,
     marathon::{plan_keeping_marathon, plan_marathon},
+    record_repair::plan_record_repair,
     recovery::{after_masters_removal, has_lost_masters, plan_masters_removal, plan_recovery_end},
 };
 use super::{
@@ -82,6 +84,11 @@ use crate::{
 pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     let desired = &desired.with_existing_agents(observed);
     let mut plan = empty_plan(desired, observed);
+    plan.obstacles.extend(observed.changes_of_others.lost_record.clone());
+    if observed.record().own_keys().next().is_none() && !plan.obstacles.is_empty() {
+        // Without the record, all other findings would be wrong.
+        return plan;
+    }
     let mut obstacles = std::mem::take(&mut plan.obstacles);
     network::check(desired, observed, &mut obstacles);
     recovery::check(desired, observed, &mut obstacles);
@@ -134,6 +141,9 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
         data_disks::insert_steps(desired, observed, &mut plan);
         hosts::add_step(desired, observed, &mut plan);
         encryption::add_step(desired, observed, &mut plan);
+        if desired.changes.only.is_none() {
+            record_repair::add_step(desired, observed, &mut plan);
+        }
         plan.remarks.extend(rules::closed_for_a_moment(observed, &plan));
         delete_protection::refuse(observed, &mut plan);
     }
@@ -329,7 +339,7 @@ fn protection_remark(desired: &Desired, observed: &Observed) -> Option<String> {
     })
 }
 
-/// Creates a plan without steps. Each plan starts from it, so tags that this version cannot read are an obstacle to each.
+/// Creates a plan without steps. Each plan starts from it, so a deleted or unreadable record is an obstacle to each.
 fn empty_plan(desired: &Desired, observed: &Observed) -> Plan {
     Plan {
         cluster: desired.cluster().to_owned(),
@@ -339,7 +349,7 @@ fn empty_plan(desired: &Desired, observed: &Observed) -> Plan {
             .iter()
             .filter_map(|machine| Some((machine.reference.name.clone(), machine.name_in_cloud.clone()?)))
             .collect(),
-        obstacles: Vec::from_iter(observed.unreadable_tags()),
+        obstacles: observed.record_obstacles(),
         ..Plan::default()
     }
 }
@@ -413,6 +423,9 @@ fn describe_drift(
 ) -> unmanaged::Unmanaged {
     let mut unmanaged = unmanaged::Unmanaged::default();
     machines.blocked.describe(plan);
+    for (what, remedy) in &observed.changes_of_others.unresolved {
+        plan.add_unresolved(what, remedy);
+    }
     let builds = image_builds::ImageBuilds::of(observed);
     drift::describe_machines(desired, observed, machines, &builds, &mut unmanaged, plan);
     data_disks::describe(desired, observed, machines, plan);

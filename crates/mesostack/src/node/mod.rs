@@ -109,7 +109,7 @@ pub use tunnel::Tunnel;
 pub(crate) use unit::image_files;
 pub use unit::{Unit, units};
 pub use user_data::user_data;
-pub(crate) use user_data::{SUDO_RULE, login, user_data_with_disk};
+pub(crate) use user_data::{SUDO_RULE, is_user_data_of_node, login, user_data_with_disk};
 pub use volumes::FrameworkVolumes;
 pub use workloads::{ChangeOutcome, WorkloadChange, Workloads};
 pub(crate) use zookeeper::listed_servers;

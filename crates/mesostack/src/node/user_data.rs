@@ -87,6 +87,11 @@ pub(crate) fn user_data_with_disk(
     format!("#cloud-config\n{text}\n").into()
 }
 
+/// Returns true if a text is the user-data of a node, from any version of mesostack. Other tools write YAML that is not JSON.
+pub(crate) fn is_user_data_of_node(text: &str) -> bool {
+    text.starts_with("#cloud-config\n{") && text.contains(r#""ed25519_private":"#)
+}
+
 /// Returns true if a flag of a program, or of a group of agents, names a local file.
 fn has_flag_with_file(spec: &Spec) -> bool {
     let flags = &spec.program_flags;

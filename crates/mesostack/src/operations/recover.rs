@@ -1,4 +1,4 @@
-//! New masters for a cluster that has lost most of them, with the data that is left.
+//! New masters for a cluster that has lost most of them, with the data that is left; and the tags of a network that has lost them.
 
 use std::path::{Path, PathBuf};
 
@@ -8,15 +8,16 @@ use serde::Serialize;
 
 use super::{
     OBSERVE_TIMEOUT, Operation, Planned, UserError,
+    apply::{Outcome, apply_plan},
     change::{Confirmed, Proposal, running_image},
-    check_machines_are_real,
+    check_machines_are_real, check_obstacles,
     restore::{self, Prepared, Restored, end_recovery, read_backup},
 };
 use crate::{
     backup::{self, BackupSource},
     cluster::{
         MachineState, Observed, RequestedChanges, Sign, after_masters_removal, has_lost_masters, node_of,
-        plan_masters_removal,
+        plan_masters_removal, plan_record_repair,
     },
     config::Role,
 };
@@ -97,6 +98,7 @@ pub async fn recover(operation: &Operation<'_>, request: Request<'_>) -> Result<
         Operation { desired: operation.desired.clone().with_changes(changes), ..operation.clone() };
     let recovering = operation.run(async |operation| {
         let (desired, observed) = (&operation.desired, operation.observe(&operation.desired).await?);
+        check_obstacles(&observed.record_obstacles(), &operation.source)?;
         let is_lost = has_lost_masters(desired, &observed);
         let planned = check(operation, &observed, is_lost, request).await?;
         let remaining = masters_in(operation, &observed, MachineState::Running);
@@ -128,6 +130,25 @@ pub async fn recover(operation: &Operation<'_>, request: Request<'_>) -> Result<
         }))
     });
     recovering.await
+}
+
+/// Writes the tags back that others have deleted from the cluster's network, and changes nothing else. Returns `None` if the user
+/// does not want that.
+///
+/// # Errors
+/// There is no cluster or no copy of its tags, or the tags could not be written.
+pub async fn recover_tags(operation: &Operation<'_>) -> Result<Option<Outcome>> {
+    apply_plan(operation, "Write these tags?", async |operation| {
+        let desired = &operation.desired;
+        let (plan, observed) = plan_record_repair(desired, operation.observe_existing().await?);
+        if observed.network.is_none() && plan.obstacles.is_empty() {
+            let message =
+                format!("the cloud has neither tags nor machines of a cluster {}", desired.cluster());
+            return Err(UserError::new(message, "`mesostack list` shows the account's clusters").into());
+        }
+        Ok(Planned::new(desired, observed, plan))
+    })
+    .await
 }
 
 /// Applies the plan that creates the new masters, and gives them the data of `backup`.

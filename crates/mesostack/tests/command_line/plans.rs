@@ -301,7 +301,7 @@ fn apply_fails_while_differences_remain() {
     let (code, output, errors) = place.run(&["plan"]);
     assert_eq!(code, 2, "{errors}");
     assert!(
-        output.contains(difference) && output.contains("no changes, 1 not corrected by apply"),
+        output.contains(difference) && output.contains("differs from the file, 1 not corrected by apply"),
         "{output}"
     );
     let (code, _, errors) = place.run(&["apply", "--yes"]);

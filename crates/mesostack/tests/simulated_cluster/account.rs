@@ -6,7 +6,7 @@ use cloudstack::{Client, Effect, Id, JobLength, resource::*};
 use mesostack::{
     cluster::{
         Context, Desired, Limits, Observed, OperatorKey, Plan, RequestedChanges, apply, plan,
-        plan_destruction,
+        plan_destruction, plan_record_repair,
     },
     config::Document,
     events::NullListener,
@@ -242,6 +242,13 @@ impl Account {
         assert!(next.is_empty() && next.obstacles.is_empty() && next.drift.is_empty(), "{next}");
         assert_eq!(observed.machines.len(), desired.machines.len());
         observed
+    }
+
+    /// Writes back the tags that others have deleted from the network.
+    pub(crate) async fn recover_tags(&self, file: &str) {
+        let (_, desired, observed) = self.plan_destruction(file).await;
+        let (plan, observed) = plan_record_repair(&desired, observed);
+        self.carry_out((plan, desired, observed)).await;
     }
 
     pub(crate) async fn destroy(&self, file: &str) {

@@ -6,7 +6,10 @@ use cloudstack::{JobLength, TagList, resource::DeleteTags};
 use mesostack::cluster::{Sign, output};
 use tokio::time::Instant;
 
-use crate::test_cluster::{TestCluster, file, file_with_bastion};
+use crate::{
+    call_limits::COPY_OF_TAGS,
+    test_cluster::{TestCluster, file, file_with_bastion},
+};
 
 #[tokio::test(start_paused = true)]
 async fn an_agent_behind_the_bastion_takes_one_call_and_no_rule() {
@@ -19,7 +22,7 @@ async fn an_agent_behind_the_bastion_takes_one_call_and_no_rule() {
         look_and_lease + applied.calls - applied.polls
     );
     assert!(
-        look_and_lease + applied.calls - applied.polls <= 3 * 3 + 3 + 24,
+        look_and_lease + applied.calls - applied.polls - COPY_OF_TAGS <= 3 * 3 + 3 + 24,
         "{:?}",
         applied.calls_by_command
     );
@@ -40,7 +43,11 @@ async fn a_hundred_agents_behind_the_bastion_take_one_call_each() {
     let applied = cluster.apply(&file_with_bastion(3, 100)).await;
     cluster.assert_complete(&file_with_bastion(3, 100)).await;
     // The lease is renewed once during the run.
-    assert!(9 + 2 + applied.calls - applied.polls <= 3 * 3 + 100 + 26, "{:?}", applied.calls_by_command);
+    assert!(
+        9 + 2 + applied.calls - applied.polls - COPY_OF_TAGS <= 3 * 3 + 100 + 26,
+        "{:?}",
+        applied.calls_by_command
+    );
     println!(
         "first apply of 3 + 100 behind the masters: {} calls without {} polls, {:.1} s simulated",
         applied.calls - applied.polls,

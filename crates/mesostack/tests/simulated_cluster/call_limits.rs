@@ -2,6 +2,9 @@
 
 use crate::test_cluster::{Request, TestCluster, file};
 
+/// The calls of a first apply that write the copy of the network's tags. The limits of a first apply do not include them.
+pub(crate) const COPY_OF_TAGS: u64 = 2;
+
 #[tokio::test(start_paused = true)]
 async fn a_plan_after_a_removal_by_name_takes_no_more_calls() {
     let cluster = TestCluster::new().await;
@@ -19,7 +22,7 @@ fn polling_seconds(seconds: f64) -> u64 {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_first_apply_takes_three_calls_a_node_and_25_more() {
+async fn a_first_apply_takes_three_calls_a_node_25_more_and_two_for_the_copy_of_the_tags() {
     for (agents, may_expunge) in [(3, true), (20, true), (3, false)] {
         let (nodes, file) = (u64::from(3 + agents), file(3, agents));
         let cluster = if may_expunge { TestCluster::with_expunge().await } else { TestCluster::new().await };
@@ -28,7 +31,9 @@ async fn a_first_apply_takes_three_calls_a_node_and_25_more() {
         // The calls for the lease and the plan are included.
         let calls = client.counts();
         let (all, polls) = (calls.total(), calls.polls());
-        assert!(all - polls <= 3 * nodes + 25, "{:?}", calls.by_command);
+        // The network's tags are written twice, and so is their copy.
+        assert_eq!(calls.by_command["createTags"], 2 + COPY_OF_TAGS);
+        assert!(all - polls - COPY_OF_TAGS <= 3 * nodes + 25, "{:?}", calls.by_command);
         assert!(all <= 5 * nodes + 40 + polling_seconds(applied.seconds), "{all}: {:?}", calls.by_command);
 
         let client = cluster.client();

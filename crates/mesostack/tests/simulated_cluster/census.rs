@@ -200,11 +200,14 @@ impl IdNames {
     }
 }
 
-/// Replaces a host key, which is random, and a digest of it by placeholders.
+/// Replaces a host key, which is random, a digest of it, and the time of the last set-up by placeholders.
 fn tag(members: &mut serde_json::Map<String, Value>) {
     let Some(key) = members.get("key").and_then(Value::as_str).map(str::to_owned) else { return };
     if key.starts_with("mesostack.hosts.") {
         members.insert("value".to_owned(), Value::from("<digest>"));
+    }
+    if key == "mesostack.set-up" {
+        members.insert("value".to_owned(), Value::from("<time>"));
     }
     if key.starts_with("mesostack.hostkey.") {
         let is_key = members["value"].as_str().is_some_and(|value| value.starts_with("ssh-ed25519 "));

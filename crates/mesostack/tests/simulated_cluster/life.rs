@@ -1,6 +1,6 @@
 //! The cloud's side of a cluster's life in each kind of network: on devcloud, and with `make test-cloud` on any CloudStack.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use cloudstack::{Client, Credentials, Effect, Id, JobLength, resource::*};
 use devcloud::ZoneConfig;
@@ -109,6 +109,28 @@ async fn live(account: &Account, place: Place, mut passed: impl FnMut(&str)) {
     assert_ne!(root_disk(&account.client, &id(&observed, "mesos-agent-1")).await, old_disk);
     assert_guarded(account, &observed, place, &["192.0.2.0/25"]).await;
     passed("a replaced or reinstalled machine");
+
+    let network = observed.network.as_ref().expect("a network");
+    account.run(DeleteTags::new(vec![network.reference.id.clone()], "Network")).await;
+    for (plan, ..) in [account.plan(&file, nothing()).await, account.plan_destruction(&file).await] {
+        let advice =
+            plan.obstacles.iter().filter_map(|obstacle| obstacle.help.as_deref()).collect::<String>();
+        assert!(plan.is_empty() && advice.contains("`mesostack recover --tags`"), "{plan}");
+    }
+    account.recover_tags(&file).await;
+    let listed =
+        account.client.list(&ListTags::new().resource_id(&network.reference.id)).await.expect("tags");
+    assert_eq!(listed.into_iter().map(|tag| (tag.key, tag.value)).collect::<BTreeMap<_, _>>(), network.tags);
+    passed("deleted tags of the network");
+
+    let agent = id(&observed, "mesos-agent-2");
+    // The times of a machine and of its first disk count as equal for some seconds.
+    sleep(Duration::from_secs(6)).await;
+    account.run(RestoreVirtualMachine::new(&agent)).await;
+    let (plan, ..) = account.plan(&file, nothing()).await;
+    assert!(plan.to_string().contains("node mesos-agent-2: set up, since its root disk is newer"), "{plan}");
+    assert_eq!(id(&account.apply(&file, nothing()).await, "mesos-agent-2"), agent);
+    passed("a machine that somebody else has reinstalled");
 
     with_kills(async || account.destroy(&file).await).await;
     let after = account.resources().await;

@@ -19,7 +19,10 @@ use mesostack::{
 };
 use tokio::time::Instant;
 
-use crate::test_cluster::{Request, TestCluster, file};
+use crate::{
+    call_limits::COPY_OF_TAGS,
+    test_cluster::{Request, TestCluster, file},
+};
 
 #[tokio::test(start_paused = true)]
 async fn a_first_apply_makes_the_cluster_and_a_second_finds_nothing_to_do() {
@@ -46,7 +49,11 @@ async fn a_first_apply_makes_the_cluster_and_a_second_finds_nothing_to_do() {
 
     // 3 calls for each virtual machine and 26 others, including the lists and the lease, without polls.
     let (look, lease) = (9, 2);
-    assert!(lease + look + applied.calls - applied.polls <= 3 * 6 + 26, "{:?}", applied.calls_by_command);
+    assert!(
+        lease + look + applied.calls - applied.polls - COPY_OF_TAGS <= 3 * 6 + 26,
+        "{:?}",
+        applied.calls_by_command
+    );
     println!(
         "first apply of 3 + 3: {lease} calls for the lease, {look} to look, {} more without {} polls, {} \
          jobs, {:.1} s simulated",
@@ -80,7 +87,7 @@ async fn destroying_leaves_nothing_behind() {
     cluster.assert_empty().await;
     assert!(cluster.destroy(&file(3, 3)).await.steps == 0, "a second destruction has nothing to do");
     // 5 lists, and 3 calls for the lease and the remains of earlier ones.
-    assert!(5 + 3 + applied.calls - applied.polls <= 6 + 15, "{:?}", applied.calls_by_command);
+    assert!(5 + 3 + applied.calls - applied.polls - COPY_OF_TAGS <= 6 + 15, "{:?}", applied.calls_by_command);
     println!(
         "destroy of 3 + 3: {} calls without {} polls, {} jobs, {:.1} s simulated",
         applied.calls - applied.polls,
@@ -247,7 +254,11 @@ async fn a_hundred_agents_take_three_calls_each() {
     let applied = cluster.apply(&file(3, 100)).await;
     cluster.assert_complete(&file(3, 100)).await;
     // One call sets up to a hundred tags.
-    assert!(8 + 2 + applied.calls - applied.polls <= 3 * 103 + 26, "{:?}", applied.calls_by_command);
+    assert!(
+        8 + 2 + applied.calls - applied.polls - COPY_OF_TAGS <= 3 * 103 + 26,
+        "{:?}",
+        applied.calls_by_command
+    );
     println!(
         "first apply of 3 + 100: {} calls without {} polls, {:.1} s simulated",
         applied.calls - applied.polls,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cloudstack::{
     JobLength, TagList,
-    resource::{CreateTags, DeleteSshKeyPair, DeleteTags, ListSshKeyPairs, RegisterSshKeyPair},
+    resource::{CreateTags, DeleteSshKeyPair, ListSshKeyPairs, RegisterSshKeyPair},
 };
 use mesostack::cluster::{OperatorKey, Plan, host_key_tag};
 use remote::Identity;
@@ -14,11 +14,7 @@ use crate::test_cluster::{Request, TestCluster, file};
 
 impl TestCluster {
     async fn lose_host_keys(&self, host_names: &[&str]) {
-        let network = self.network().await.expect("a network").id;
-        let tags = TagList::keys(host_names.iter().map(|name| host_key_tag(name)).collect::<Vec<_>>());
-        let lose = DeleteTags::new(vec![network], "Network").tags(tags);
-        let soon = Instant::now() + Duration::from_secs(60);
-        self.client().run(&lose, JobLength::Short, soon).await.expect("lost");
+        self.lose_tags(&host_names.iter().map(|name| host_key_tag(name)).collect::<Vec<_>>()).await;
     }
 
     async fn key_pairs(&self) -> Vec<String> {

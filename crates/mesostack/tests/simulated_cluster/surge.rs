@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use cloudstack::{
-    Client, Id, JobLength, TagList,
-    resource::{CreateFirewallRule, DeleteTags, ListFirewallRules, Protocol},
+    Client, Id, JobLength,
+    resource::{CreateFirewallRule, ListFirewallRules, Protocol},
 };
 use mesos::DefinitionKind::App;
 use mesostack::{
@@ -116,12 +116,7 @@ async fn the_port_of_an_extra_agent_is_open_before_its_set_up_and_closed_at_the_
 async fn surge_gives_room_to_agents_whose_marks_an_interrupted_run_has_removed() {
     let cluster = TestCluster::running(&in_rack("a")).await;
     cluster.start_application("/web", Application::new(App, 8)).await;
-    let (.., observed) = cluster.plan(&cluster.client(), in_rack("a")).await;
-    let marks = [1, 2].map(|number| format!("mesostack.node.mesos-agent-{number}"));
-    let removal = DeleteTags::new(vec![observed.network.expect("a network").reference.id], "Network")
-        .tags(TagList::keys(marks));
-    let soon = Instant::now() + Duration::from_secs(600);
-    cluster.client().run(&removal, JobLength::Short, soon).await.expect("no marks");
+    cluster.lose_tags(&[1, 2].map(|number| format!("mesostack.node.mesos-agent-{number}"))).await;
     let command = TestCommand::of(&cluster);
     let plan = cluster.apply_with_surge(&command, cluster.client(), in_rack("b").into()).await.expect("room");
     assert!(

@@ -10,7 +10,7 @@ use crate::cluster::{
     convert,
     desired::Desired,
     error::Error,
-    record::Entry,
+    record::{Entry, add_deleted_tags},
     state::{DataDisk, Network, Observed, Obstacle},
 };
 
@@ -44,8 +44,9 @@ impl Observed {
                 (list_all(client, ListNetworks::new()), list_all(client, ListLoadBalancerRules::new()));
             Ok(try_join!(networks, balancers, list_all(client, ListSshKeyPairs::new()))?)
         };
-        let ((networks, balancers, key_pairs), made_from) =
+        let ((mut networks, balancers, key_pairs), made_from) =
             try_join!(existing, TemplatesAndOfferings::read(client))?;
+        let copies = add_deleted_tags(&mut networks, &balancers);
         let networks = networks.iter().map(convert::network).collect::<Vec<_>>();
         let mut network = match choose_network(desired, networks, choice) {
             Ok(network) => network,
@@ -69,7 +70,7 @@ impl Observed {
         let unchanged = network.clone();
         network.change_record(&[Entry::AdoptedAddress(&address).tag()], &[]);
         let observed = Self { network: Some(network), ..Self::default() }.with_key_pairs(desired, key_pairs);
-        let existing = ClusterResources { observed, balancers };
+        let existing = ClusterResources { observed: observed.with_record_copy(copies), balancers };
         let mut observed = Self::read_details(client, desired, existing, &made_from).await?;
         observed.set_root_disks(&volumes);
         let disks = volumes.iter().filter(|volume| volume.type_ == "DATADISK").map(DataDisk::of);

@@ -16,49 +16,60 @@ use crate::cluster::{
 
 const OFFERING_KEY: &str = "cluster.data_disk_offering";
 
-/// Reads the disks in one call. Makes none unless the file, the cluster or the command has to do with data disks.
-pub(super) async fn read(
-    client: &Client,
-    desired: &Desired,
-    observed: &Observed,
-) -> Result<DataDisks, cloudstack::Error> {
-    let cluster = &desired.spec.cluster;
-    let is_needed = cluster.agent_data_disk.is_some()
-        || cluster.groups.iter().any(|group| group.data_disk.is_some())
-        || desired.changes.delete_data_disks
-        || observed.record().has(TagKind::DataDisk);
-    let zone = observed.network.as_ref().map(|network| &network.zone).or(observed.catalogue.zone.as_ref());
-    let Some(zone) = zone.filter(|_| is_needed) else { return Ok(DataDisks::default()) };
-    let volumes = client.list(&ListVolumes::new().type_("DATADISK").zone_id(&zone.id)).await?;
-    let protected = volumes.iter().filter(|volume| volume.delete_protection).map(|volume| volume.id.clone());
-    Ok(DataDisks { protected: protected.collect(), ..DataDisks::among(desired.cluster(), &volumes) })
-}
-
-/// Reads the disks, and in two more calls the disk offerings and their limits if an agent lacks its disk.
-pub(super) async fn read_with_offerings(
-    client: &Client,
-    desired: &Desired,
-    observed: &Observed,
-) -> Result<DataDisks, cloudstack::Error> {
-    let mut disks = read(client, desired, observed).await?;
-    let desired = desired.with_existing_agents(observed);
-    let lacking = desired.machines.iter().filter(|wanted| !disks.by_agent.contains_key(&wanted.host_name));
-    let sizes = lacking.filter_map(|wanted| desired.data_disk_gib(&wanted.node)).collect::<BTreeSet<_>>();
-    if let Some(zone) = observed.catalogue.zone.as_ref().filter(|_| !sizes.is_empty()) {
-        let (offerings, capabilities) = (ListDiskOfferings::new().zone_id(&zone.id), ListCapabilities::new());
-        let (offerings, limits) = futures::try_join!(client.list(&offerings), client.call(&capabilities))?;
-        let custom = limits.custom_disk_offering_min_size.unwrap_or(1)
-            ..=limits.custom_disk_offering_max_size.unwrap_or(u64::MAX);
-        let named = desired.spec.cluster.data_disk_offering.as_deref();
-        let key = |gib| {
-            let agent =
-                desired.machines.iter().find(|wanted| desired.data_disk_gib(&wanted.node) == Some(gib));
-            desired.spec.cluster.agent_data_disk_of(agent.and_then(|agent| agent.node.group.as_deref())).0
-        };
-        let chosen = |gib| choose_within(&offerings, named, (&key(gib), gib), &custom);
-        disks.offerings = sizes.into_iter().map(|gib| (gib, chosen(gib))).collect();
+impl Observed {
+    /// Reads the disks in one call. Makes none unless the file, the cluster or the command has to do with data disks.
+    pub(super) async fn read_data_disks(
+        &mut self,
+        client: &Client,
+        desired: &Desired,
+    ) -> Result<(), cloudstack::Error> {
+        let cluster = &desired.spec.cluster;
+        let is_needed = cluster.agent_data_disk.is_some()
+            || cluster.groups.iter().any(|group| group.data_disk.is_some())
+            || desired.changes.delete_data_disks
+            || self.record().has(TagKind::DataDisk);
+        let zone = self.network.as_ref().map(|network| &network.zone).or(self.catalogue.zone.as_ref());
+        let Some(zone) = zone.filter(|_| is_needed) else { return Ok(()) };
+        let mut volumes = client.list(&ListVolumes::new().type_("DATADISK").zone_id(&zone.id)).await?;
+        self.changes_of_others.untagged_disks = self.record().add_deleted_disk_tags(&mut volumes);
+        let protected =
+            volumes.iter().filter(|volume| volume.delete_protection).map(|volume| volume.id.clone());
+        self.data_disks =
+            DataDisks { protected: protected.collect(), ..DataDisks::among(desired.cluster(), &volumes) };
+        Ok(())
     }
-    Ok(disks)
+
+    /// Reads the disks, and in two more calls the disk offerings and their limits if an agent lacks its disk.
+    pub(super) async fn read_data_disks_and_offerings(
+        &mut self,
+        client: &Client,
+        desired: &Desired,
+    ) -> Result<(), cloudstack::Error> {
+        self.read_data_disks(client, desired).await?;
+        let desired = desired.with_existing_agents(self);
+        let lacking = desired
+            .machines
+            .iter()
+            .filter(|wanted| !self.data_disks.by_agent.contains_key(&wanted.host_name));
+        let sizes = lacking.filter_map(|wanted| desired.data_disk_gib(&wanted.node)).collect::<BTreeSet<_>>();
+        if let Some(zone) = self.catalogue.zone.as_ref().filter(|_| !sizes.is_empty()) {
+            let (offerings, capabilities) =
+                (ListDiskOfferings::new().zone_id(&zone.id), ListCapabilities::new());
+            let (offerings, limits) =
+                futures::try_join!(client.list(&offerings), client.call(&capabilities))?;
+            let custom = limits.custom_disk_offering_min_size.unwrap_or(1)
+                ..=limits.custom_disk_offering_max_size.unwrap_or(u64::MAX);
+            let named = desired.spec.cluster.data_disk_offering.as_deref();
+            let key = |gib| {
+                let agent =
+                    desired.machines.iter().find(|wanted| desired.data_disk_gib(&wanted.node) == Some(gib));
+                desired.spec.cluster.agent_data_disk_of(agent.and_then(|agent| agent.node.group.as_deref())).0
+            };
+            let chosen = |gib| choose_within(&offerings, named, (&key(gib), gib), &custom);
+            self.data_disks.offerings = sizes.into_iter().map(|gib| (gib, chosen(gib))).collect();
+        }
+        Ok(())
+    }
 }
 
 /// Chooses an offering for the size that the key `path` gives. A custom offering counts only for the sizes in `custom`.

@@ -1,13 +1,15 @@
 //! Finds the cluster's network, and the networks that could be mistaken for it.
 
-use cloudstack::{is_same_name, resource};
+use std::collections::BTreeMap;
+
+use cloudstack::{Id, is_same_name, resource};
 
 use crate::cluster::{
     convert,
     desired::Desired,
     error::Error,
     record::is_left_network,
-    state::{Observed, identity},
+    state::{Observed, RecordCopy, identity},
 };
 
 /// Finds the cluster's network among those of the account. The result also has the zone, if a network names it.
@@ -40,6 +42,9 @@ pub(super) fn find(desired: &Desired, networks: &[resource::Network]) -> Result<
             continue;
         }
         found.catalogue.zone.get_or_insert_with(|| network.zone.clone());
+        if network.record().cluster().is_none() {
+            found.changes_of_others.untagged_networks.insert(network.reference.id.clone());
+        }
         let same_name = is_same_name(&network.reference.name, &spec.network.name);
         match (network.record().cluster(), &found.network) {
             (Some(cluster), Some(other)) if cluster == desired.cluster() => {
@@ -68,4 +73,12 @@ pub(super) fn find(desired: &Desired, networks: &[resource::Network]) -> Result<
     found.network = found.network.or_else(|| described.next());
     found.duplicate_networks = described.map(|network| network.reference.id).collect();
     Ok(found)
+}
+
+impl Observed {
+    /// Adds the copy of the tags of the cluster's network, from the copies of all networks.
+    pub(super) fn with_record_copy(self, mut copies: BTreeMap<Id, RecordCopy>) -> Self {
+        let own = self.network.as_ref().and_then(|network| copies.remove(&network.reference.id));
+        Self { record_copy: own.unwrap_or_default(), ..self }
+    }
 }

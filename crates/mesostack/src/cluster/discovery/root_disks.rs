@@ -1,25 +1,64 @@
-//! Sizes of the machines' root disks. CloudStack hides a machine's detail `rootdisksize` from users, so the volumes are listed.
+//! The machines' root disks: their sizes, and the disks that others have replaced. Lists of machines show neither.
 
 use std::collections::BTreeMap;
 
 use cloudstack::{
-    Client, Error,
-    resource::{ListVolumes, Volume},
+    Client, Error, Id,
+    resource::{ListVolumes, VirtualMachine, Volume},
 };
+use jiff::{SignedDuration, Timestamp};
 
 use super::catalogue::bytes_to_gib;
-use crate::cluster::{desired::Desired, state::Observed};
+use crate::cluster::{desired::Desired, record::Entry, state::Observed};
+
+/// The longest time between the creation of a machine and the creation of its first root disk.
+const FIRST_DISK_DELAY: SignedDuration = SignedDuration::from_secs(5);
 
 impl Observed {
-    /// Reads the sizes if the file has one to compare them with. At most 1 call.
-    pub(super) async fn read_root_disks(&mut self, client: &Client, desired: &Desired) -> Result<(), Error> {
+    /// Reads the root disks if the file has a size to compare them with, or if a machine was stopped, started or migrated since the
+    /// last set-up. At most 1 call.
+    pub(super) async fn read_root_disks(
+        &mut self,
+        client: &Client,
+        desired: &Desired,
+        machines: &[VirtualMachine],
+    ) -> Result<(), Error> {
         let has_size = desired.machines.iter().any(|wanted| wanted.root_disk.is_some());
-        if let Some(network) = self.network.as_ref().filter(|_| has_size && !self.machines.is_empty()) {
+        let (last_set_up, marked) = (self.last_set_up(), self.record().marked_host_names());
+        // A machine that is reinstalled is stopped meanwhile.
+        let restarted = machines.iter().filter_map(|machine| {
+            let last_set_up = last_set_up.filter(|time| machine.last_updated > Some(*time))?;
+            let first_disk = machine.created?.checked_add(FIRST_DISK_DELAY).ok()?;
+            Some((&machine.id, ((*marked.get(machine.id.as_str())?).to_owned(), last_set_up.max(first_disk))))
+        });
+        let restarted = restarted.collect::<BTreeMap<_, _>>();
+        let is_needed = (has_size || !restarted.is_empty()) && !self.machines.is_empty();
+        if let Some(network) = self.network.as_ref().filter(|_| is_needed) {
             let roots = ListVolumes::new().type_("ROOT").zone_id(&network.zone.id);
             let volumes = client.list_with_size_hint(&roots, self.machines.len()).await?;
-            self.set_root_disks(&volumes);
+            if has_size {
+                self.set_root_disks(&volumes);
+            }
+            self.note_reinstalled(&volumes, &restarted);
         }
         Ok(())
+    }
+
+    /// Marks the configuration of a node as unknown if its root disk was created after the given time.
+    ///
+    /// A migration to other storage also gives a disk a later time. So the node still counts as one that has its data, and a
+    /// set-up that finds nothing to change does no harm.
+    fn note_reinstalled(&mut self, roots: &[Volume], nodes: &BTreeMap<&Id, (String, Timestamp)>) {
+        for root in roots {
+            let node = root.virtual_machine_id.as_ref().and_then(|machine| nodes.get(machine));
+            let Some((host_name, _)) = node.filter(|(_, time)| root.created > Some(*time)) else { continue };
+            let mark = self.record().set_up_mark(host_name).filter(|mark| !mark.is_adopted());
+            if let Some((network, mark)) = self.network.as_mut().zip(mark) {
+                network.change_record(&[Entry::SetUp(host_name, &mark.reconfiguring()).tag()], &[]);
+                self.changes_of_others.reinstalled.insert(host_name.clone());
+                self.record_copy.newest_root_disk = self.record_copy.newest_root_disk.max(root.created);
+            }
+        }
     }
 
     /// Gives each machine the size of its root volume, if that is among `volumes`.

@@ -82,17 +82,19 @@ impl Observed {
     /// Takes the machines and the port forwarding rules of others out of these lists, and notes what they occupy.
     ///
     /// A machine is the cluster's if it has a node's name and a recorded host key. The tag is written before the machine is
-    /// created, and removed after the machine is gone or retired.
+    /// created, and removed after the machine is gone or retired. A machine that was set up as a node is the cluster's under any name.
     pub(in crate::cluster) fn separate_others(
         &mut self,
         network: &Id,
         machines: &mut Vec<VirtualMachine>,
         forwards: &mut Vec<PortForwardingRule>,
     ) {
+        let marked = self.record().marked_host_names();
         let is_ours = |machine: &VirtualMachine| {
             let (record, name) = (self.record(), record::host_name_of(machine));
-            record.cluster().is_some_and(|cluster| identity::is_node_name(cluster, name))
-                && (record.host_key(name).is_some() || record::is_retired(machine))
+            marked.contains_key(machine.id.as_str())
+                || record.cluster().is_some_and(|cluster| identity::is_node_name(cluster, name))
+                    && (record.host_key(name).is_some() || record::is_retired(machine))
         };
         let others = machines.extract_if(.., |machine| !is_ours(machine)).collect::<Vec<_>>();
         let address = self.public_address().map(|address| address.id.clone());

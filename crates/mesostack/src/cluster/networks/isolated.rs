@@ -48,7 +48,12 @@ impl NetworkKind for Isolated {
         let listed = |rule: resource::FirewallRule| {
             let address = Some(rule.ip_address_id.clone());
             let is_being_removed = convert::is_being_removed(&rule.state);
-            ListedRule { rule: convert::firewall_rule(rule, address.as_ref()), address, is_being_removed }
+            ListedRule {
+                rule: convert::firewall_rule(rule, address.as_ref()),
+                address,
+                is_being_removed,
+                denies_ssh: false,
+            }
         };
         Ok(client
             .list(&ListFirewallRules::new().network_id(network))

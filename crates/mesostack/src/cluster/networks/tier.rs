@@ -59,7 +59,14 @@ impl NetworkKind for VpcTier {
 
     async fn firewall_rules(&self, client: &Client, _: &Id) -> Result<Vec<ListedRule>, Error> {
         let own = self.acl_list.as_ref().filter(|_| !self.is_existing);
-        Ok(acl_rules(client, own).await?.iter().map(listed).collect())
+        let rules = acl_rules(client, own).await?;
+        let is_for_ssh =
+            |rule: &&NetworkAcl| matched(rule).is_some_and(|ports| (ports.first..=ports.last).contains(&SSH));
+        let denying = rules.iter().filter(is_for_ssh).take_while(|rule| !allows(rule)).collect::<Vec<_>>();
+        Ok(rules
+            .iter()
+            .map(|rule| ListedRule { denies_ssh: denying.contains(&rule), ..listed(rule) })
+            .collect())
     }
 
     async fn egress_rules(&self, _: &Client, _: &Id, _: Ipv4Net) -> Result<Option<Vec<EgressRule>>, Error> {
@@ -146,6 +153,7 @@ fn listed(rule: &NetworkAcl) -> ListedRule {
         // ACL rules may overlap, so no source conflicts with a new rule.
         rule: FirewallRule { id: rule.id.clone(), open_ports, listed_sources: Vec::new(), text },
         address: None,
+        denies_ssh: false,
         is_being_removed: convert::is_being_removed(&rule.state),
     }
 }

@@ -63,7 +63,7 @@ impl<'a> BlockedNodes<'a> {
     fn add_other_address(&mut self, wanted: &'a WantedMachine, address: Ipv4Addr) {
         let (name, node, right) = (&wanted.host_name, wanted.node.name(), wanted.node.address);
         let note = format!(
-            "not changed, because a machine keeps its address. Restore the address in the file, or run \
+            "not changed, because a machine keeps its address. Restore the address in the file or in CloudStack, or run \
              `mesostack replace {node}`"
         );
         self.add(
@@ -73,7 +73,7 @@ impl<'a> BlockedNodes<'a> {
         if wanted.is_master() {
             let message = format!("{name} has the address {address}, but the file says {right}");
             let help = "a machine keeps its address, and every node needs the masters' addresses: restore \
-                        the old ones in the file";
+                        the old ones in the file or in CloudStack";
             self.moved_masters.push(Obstacle::new("cluster.first_master", message).with_help(help));
         }
     }

@@ -74,11 +74,22 @@ pub(super) fn describe(
         let (name, gib) = (&wanted.host_name, desired.data_disk_gib(&wanted.node));
         let stays = observed.machine(name).is_some() && !machines.destroys(name);
         let mounted = observed.mounted_data_disk(name);
+        if let Some(elsewhere) =
+            mounted.filter(|_| stays).and_then(|disk| in_use_elsewhere(name, disk, observed))
+        {
+            let note =
+                "the agent cannot work without its disk; unmount and detach the disk there, and apply again";
+            plan.add_unresolved(elsewhere.message, note);
+            continue;
+        }
         let disk = if stays { mounted } else { mounted.or(gib.and(observed.data_disks.by_agent.get(name))) };
         let difference = match (disk, gib) {
             (None, _) if stays && observed.record().data_disk(name).is_some() => {
-                let note =
-                    format!("the agent cannot start; `mesostack replace {}` corrects it", wanted.node.name());
+                let note = format!(
+                    "the agent cannot start. CloudStack can recover a destroyed volume until it expunges the volume; otherwise \
+                     `mesostack replace {}` gives the agent an empty disk",
+                    wanted.node.name()
+                );
                 plan.add_unresolved(format!("the data disk of {name} is gone"), note);
                 continue;
             }

@@ -13,6 +13,9 @@ use crate::cluster::{
     state::{MachineState, Observed, ResourceRef, VirtualMachine, identity},
 };
 
+/// The end of each advice to replace a machine. Lists do not show whether the file or the machine has changed.
+const UNDO: &str = "; a change that somebody made in CloudStack can be undone there instead";
+
 /// Reports machines that differ from the file, and collects unmanaged ones.
 pub(super) fn describe_machines(
     desired: &Desired,
@@ -92,12 +95,12 @@ pub(super) fn describe_machines(
 fn replace_one_hint(nodes: &[String]) -> String {
     match nodes {
         [one] => replace_hint(one),
-        _ => "`mesostack replace NODE` corrects one of them".to_owned(),
+        _ => format!("`mesostack replace NODE` corrects one of them{UNDO}"),
     }
 }
 
 fn replace_hint(name: &str) -> String {
-    format!("`mesostack replace {name}` corrects it")
+    format!("`mesostack replace {name}` corrects it{UNDO}")
 }
 
 /// A machine that is in another network too is protected: somebody else may need it.

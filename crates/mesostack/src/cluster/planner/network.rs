@@ -38,7 +38,7 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
     {
         let message = format!("the network has the range {range}, which cannot be changed");
         let help = match observed.network {
-            Some(_) => "restore the range in the file, or destroy the cluster first".to_owned(),
+            Some(_) => "restore the range in the file, or undo a reservation of addresses in CloudStack. For another range, destroy the cluster first".to_owned(),
             None => format!("write `range = \"{range}\"` into [network]"),
         };
         obstacles.push(Obstacle::new("network.range", message).with_help(help));
@@ -125,8 +125,9 @@ pub(super) fn taken_ports(observed: &Observed, is_needed: impl Fn(&u16) -> bool)
     let taken = observed.surroundings.taken_ports.iter().filter(|(port, _)| is_needed(port));
     let rules = join_first_few(taken.map(|(port, machine)| format!("{port} → {machine}")));
     let message = format!("the cluster's public address has rules that are not the cluster's: {rules}");
-    (!rules.is_empty())
-        .then(|| Obstacle::new("network.name", message).with_help("move these rules to another address"))
+    let help = "move these rules to another address. If somebody has renamed a load balancer rule of the cluster, give the rule \
+                its earlier name again";
+    (!rules.is_empty()).then(|| Obstacle::new("network.name", message).with_help(help))
 }
 
 /// Returns the lowest offset in the range from which all nodes of a role get free addresses.

@@ -60,6 +60,9 @@ pub(super) fn for_configuring(
         _ if observed.has_outdated_logins(name) => {
             "it has missed the removal of a login; it returns to the load balancer rules afterwards"
         }
+        _ if observed.changes_of_others.reinstalled.contains(name) => {
+            "its root disk is newer than its set-up: somebody has reinstalled the machine, or has migrated the disk"
+        }
         _ if to_configure.started_machines.contains(name) => "its machine did not run",
         None => "it was never seen healthy",
         Some(_) if !observed.was_set_up(name) => "its machine is not the one that was set up",

@@ -253,7 +253,9 @@ pub(super) fn load_balancer_steps(
     for wanted in rules {
         let sources = guard.balancer_sources(desired, wanted.public_port);
         let present = load_balancer_rule_at(observed, wanted.public_port);
-        if present.is_some_and(|rule| !has_other_sources(desired, &rule.sources, sources.as_deref())) {
+        if present.is_some_and(|rule| {
+            !has_other_sources(desired, (rule.public_port, &rule.sources), sources.as_deref())
+        }) {
             continue;
         }
         let private_port = present.map_or(wanted.private_port, |rule| rule.private_port);
@@ -281,10 +283,18 @@ pub(super) fn load_balancer_creation(
     }
 }
 
-/// Returns true if a rule in a tier has to be replaced, since it accepts other sources than `wanted`. A limited plan leaves the
-/// sources as they are.
-fn has_other_sources(desired: &Desired, present: &[Ipv4Net], wanted: Option<&[Ipv4Net]>) -> bool {
-    desired.changes.only.is_none() && wanted.is_some_and(|wanted| wanted != present)
+/// Returns true if the rule of a public port has to be replaced, since it accepts other sources than `wanted`. Where a firewall rule
+/// decides instead, the rule only has to accept all sources that the file allows. A limited plan leaves the sources as they are.
+fn has_other_sources(
+    desired: &Desired,
+    (port, present): (u16, &[Ipv4Net]),
+    wanted: Option<&[Ipv4Net]>,
+) -> bool {
+    let openings = desired.open_ports.iter().filter(|open| (open.first..=open.last).contains(&port));
+    let is_refused =
+        |allowed: &Ipv4Net| !present.is_empty() && !present.iter().any(|source| source.contains(allowed));
+    let refuses_allowed = || openings.flat_map(|open| &open.sources).any(is_refused);
+    desired.changes.only.is_none() && wanted.map_or_else(refuses_allowed, |wanted| wanted != present)
 }
 
 /// Adds steps that assign masters to these load balancer rules.
@@ -339,7 +349,7 @@ pub(super) fn port_forwarding_steps(
         let existing = port_forwarding_rule_at(observed, public_port);
         let stale = existing.and_then(|forward| match is_stale(observed, wanted, forward) {
             true => Some((forward, "its machine is destroyed")),
-            false => has_other_sources(desired, &forward.sources, sources.as_deref())
+            false => has_other_sources(desired, (public_port, &forward.sources), sources.as_deref())
                 .then_some((forward, "its sources are not those of access.allow")),
         });
         // `access.allow` holds for a blocked node too.
@@ -395,7 +405,10 @@ pub(super) fn add_unmanaged_rules(
     }
     let by_protocol =
         !observed.egress_rules.iter().any(|rule| rule.allows_all) && observed.is_egress_open_by_protocol();
-    let needed = |rule: &EgressRule| rule.allows_all || by_protocol && rule.open_protocol.is_some();
+    // Where outgoing traffic is allowed by default, each egress rule denies traffic.
+    let denies = observed.network.as_ref().is_some_and(|network| network.egress_allowed);
+    let needed =
+        |rule: &EgressRule| !denies && (rule.allows_all || by_protocol && rule.open_protocol.is_some());
     for rule in observed.egress_rules.iter().filter(|rule| !needed(rule)) {
         let text = format!("egress rule {}", rule.text);
         unmanaged.add(UnmanagedKind::Rule(RuleKind::Egress, rule.id.clone()), text);

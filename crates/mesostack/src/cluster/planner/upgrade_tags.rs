@@ -1,6 +1,6 @@
 //! Steps that record an upgrade for later runs.
 
-use super::empty_plan;
+use super::{empty_plan, record_repair};
 use crate::{
     cluster::{
         desired::Desired,
@@ -26,6 +26,10 @@ pub(crate) fn plan_upgrade_tags(desired: &Desired, observed: &Observed, soak: Op
     let written = (!set.is_empty()).then(|| plan.add(WriteTags::setting(set), [], []));
     if !drop.is_empty() {
         plan.add(WriteTags::removing(drop), written, []);
+    }
+    // An upgrade that was killed during its last change of tags has left the copy incomplete.
+    if plan.is_empty() {
+        record_repair::add_step(desired, observed, &mut plan);
     }
     plan
 }

@@ -3,12 +3,14 @@
 //! A volume is an agent's if its tag names the agent. It outlasts the agent and the cluster. A tag of the network says that the
 //! agent's present machine mounts it.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use cloudstack::{
     Id, TagList,
-    resource::{CreateTags, Volume},
+    resource::{CreateTags, Tag, Volume},
 };
 
-use super::kind::PREFIX;
+use super::{Record, TagKind, kind::PREFIX};
 use crate::cluster::state::{DataDisk, DataDisks, MachineState, Obstacle, ResourceRef, identity};
 
 /// Volume tag with the host name of the agent as its value.
@@ -40,6 +42,24 @@ fn intended_agent(volume: &Volume) -> Option<&str> {
     let is_unused =
         volume.tags.is_empty() && volume.state == "Allocated" && volume.virtual_machine_id.is_none();
     volume.name.strip_suffix(NAME_SUFFIX).filter(|_| is_unused)
+}
+
+impl Record<'_> {
+    /// Gives a listed volume its tag again if an agent's machine mounts the volume, and no volume has that agent's tag. Returns
+    /// the host names of these agents.
+    pub(crate) fn add_deleted_disk_tags(self, volumes: &mut [Volume]) -> Vec<String> {
+        let tagged = volumes.iter().filter_map(tagged_agent).collect::<BTreeSet<_>>();
+        let mounted = self.all(TagKind::DataDisk).filter(|(agent, _)| !tagged.contains(agent));
+        let agents = mounted.map(|(agent, id)| (id, agent)).collect::<BTreeMap<_, _>>();
+        let untagged =
+            volumes.iter_mut().filter(|volume| tagged_agent(volume).is_none() && !is_deleted(volume));
+        let restored = untagged.filter_map(|volume| {
+            let agent = (*agents.get(volume.id.as_str())?).to_owned();
+            volume.tags.push(Tag { key: AGENT_TAG.to_owned(), value: agent.clone(), ..Tag::default() });
+            Some(agent)
+        });
+        restored.collect()
+    }
 }
 
 impl DataDisks {

@@ -59,22 +59,23 @@ pub(crate) fn is_left_network(network: &resource::Network, cluster: &str) -> boo
 }
 
 impl<'a> Record<'a> {
-    /// Returns the host names of the nodes that others set up, by the ids of their machines. These machines can have other names.
-    pub(crate) fn adopted_host_names(self) -> BTreeMap<String, &'a str> {
+    /// Returns the host names of the nodes that were set up, by the ids of their machines. A machine can have another name: others
+    /// have created it, or have renamed it.
+    pub(crate) fn marked_host_names(self) -> BTreeMap<String, &'a str> {
         // An interrupted adoption leaves marks, which count only when the network is adopted.
-        let marks = self.all(TagKind::SetUp).filter(|_| self.is_adopted());
-        let marks = marks.map(|(host_name, mark)| (host_name, SetUpMark(mark.to_owned())));
-        let adopted = marks.filter(|(_, mark)| mark.is_adopted());
-        adopted.filter_map(|(host_name, mark)| Some((mark.word(0)?.to_owned(), host_name))).collect()
+        let is_adopted = self.is_adopted();
+        let marks = self.all(TagKind::SetUp).map(|(host_name, mark)| (host_name, SetUpMark(mark.to_owned())));
+        let marks = marks.filter(|(_, mark)| !mark.is_empty_replica() && (is_adopted || !mark.is_adopted()));
+        marks.filter_map(|(host_name, mark)| Some((mark.word(0)?.to_owned(), host_name))).collect()
     }
 }
 
-/// Gives adopted machines the host names of their nodes.
+/// Gives adopted and renamed machines the host names of their nodes.
 pub(crate) fn with_node_names(
     mut machines: Vec<VirtualMachine>,
     record: Record<'_>,
 ) -> NameIndex<VirtualMachine> {
-    let names = record.adopted_host_names();
+    let names = record.marked_host_names();
     let taken = machines.iter().filter_map(|machine| names.get(machine.reference.id.as_str()).copied());
     let taken = taken.collect::<BTreeSet<_>>();
     for machine in &mut machines {
@@ -98,9 +99,9 @@ mod tests {
     #[test]
     fn the_marks_of_an_interrupted_adoption_rename_no_machine() {
         let mut tags = BTreeMap::from([("mesostack.node.mesos-agent-1".to_owned(), "7 adopted".to_owned())]);
-        assert_eq!(Record::of(&tags).adopted_host_names(), BTreeMap::new());
+        assert_eq!(Record::of(&tags).marked_host_names(), BTreeMap::new());
         tags.insert("mesostack.adopted".to_owned(), "mesos".to_owned());
-        assert_eq!(Record::of(&tags).adopted_host_names(), [("7".to_owned(), "mesos-agent-1")].into());
+        assert_eq!(Record::of(&tags).marked_host_names(), [("7".to_owned(), "mesos-agent-1")].into());
     }
 
     #[test]

@@ -5,11 +5,12 @@
 //!
 //! - [`Record`] reads the tags of the cluster's network, and [`Observed::roster`] joins them with the machines to a list of nodes.
 //! - [`Entry`] spells a tag, and [`TagKind`] the key of a tag to remove. Plans carry both as text, which they never look into.
-//! - [`Recorder`] changes the tags during a run.
+//! - [`Recorder`] changes the tags during a run, and keeps a [copy] of them on a load balancer rule.
 //!
 //! [`Observed::roster`]: super::Observed::roster
 
 pub(crate) mod builds;
+mod copy;
 pub(crate) mod data_disks;
 mod display_names;
 mod entry;
@@ -27,6 +28,7 @@ mod unreadable;
 mod upgrades;
 
 pub(crate) use self::{
+    copy::add_deleted_tags,
     display_names::{host_name_of, left_by},
     network::{Record, Tags, tags_of},
     upgrades::Soak,

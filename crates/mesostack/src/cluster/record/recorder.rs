@@ -1,4 +1,4 @@
-//! Changes the tags of the cluster's network during a run, and knows their present values.
+//! Changes the tags of the cluster's network and their copy during a run, and knows their present values.
 
 use std::{
     collections::BTreeSet,
@@ -7,12 +7,18 @@ use std::{
 };
 
 use cloudstack::{
-    Id, JobLength, TagList,
-    resource::{CreateTags, DeleteTags, ListTags},
+    Error, Id, JobLength, TagList,
+    resource::{CreateTags, DeleteTags, ListLoadBalancerRules, ListTags},
 };
-use tokio::time::timeout;
+use jiff::Timestamp;
+use tokio::{sync::Mutex as AsyncMutex, time::timeout};
 
-use super::{Record, Tag, TagKind, Tags, queue::TagQueue};
+use super::{
+    Record, Tag, TagKind, Tags,
+    copy::{LAST_SET_UP, own_tags},
+    kind::PREFIX,
+    queue::TagQueue,
+};
 use crate::{
     cluster::{
         engine::{
@@ -27,19 +33,50 @@ use crate::{
 /// The most tags in one call. The form then has about 40 kB, and fewer than the 1,000 keys that a server may accept.
 const TAGS_PER_CALL: usize = 400;
 /// The resource type of a network in tag calls.
-const RESOURCE_TYPE: &str = "Network";
+const NETWORK: &str = "Network";
+/// The resource type of a load balancer rule in tag calls.
+const RULE: &str = "LoadBalancer";
 
 /// The network's tags during a run.
 #[derive(Debug)]
 pub(in crate::cluster) struct Recorder {
     tags: Mutex<Tags>,
+    /// The lock is held while tags are written.
+    stored: AsyncMutex<StoredTags>,
     queue: TagQueue,
+    /// The earliest time that the copy may give as that of the last set-up.
+    earliest_set_up: Mutex<Option<Timestamp>>,
+}
+
+/// The tags of mesostack that the cloud is known to have.
+#[derive(Debug)]
+struct StoredTags {
+    network: Tags,
+    /// The load balancer rule with the copy, while there is such a rule.
+    rule: Option<Id>,
+    copy: Tags,
+    /// False if updates delete the copy.
+    keeps_copy: bool,
+}
+
+/// One half of a change. CloudStack cannot change a tag, so a tag with another value is deleted first.
+#[derive(Clone, Copy, Debug)]
+enum TagCall {
+    Delete,
+    Create,
 }
 
 impl Recorder {
     pub(in crate::cluster) fn new(observed: &Observed) -> Self {
-        let tags = observed.network.as_ref().map(|network| network.tags.clone());
-        Self { tags: Mutex::new(tags.unwrap_or_default()), queue: TagQueue::default() }
+        let mut tags = observed.network.as_ref().map(|network| network.tags.clone()).unwrap_or_default();
+        tags.retain(|key, _| key.starts_with(PREFIX));
+        let copy = observed.record_copy.clone();
+        let last_set_up = copy.tags.get(LAST_SET_UP).and_then(|time| time.parse().ok());
+        let earliest_set_up = Mutex::new(last_set_up.max(copy.newest_root_disk));
+        let network = copy.on_network.unwrap_or_else(|| tags.clone());
+        let stored =
+            AsyncMutex::new(StoredTags { network, rule: copy.rule, copy: copy.tags, keeps_copy: true });
+        Self { tags: Mutex::new(tags), stored, queue: TagQueue::default(), earliest_set_up }
     }
 
     /// Reads the record with the changes that this run has written so far.
@@ -52,8 +89,34 @@ impl Recorder {
         self.read(|record| record.keys(kind).collect())
     }
 
+    /// Notes the server's time at which this run has given a machine a new root disk. Later plans then take that disk for ours.
+    pub(in crate::cluster) fn note_root_disk(&self, created: Option<Timestamp>) {
+        let mut earliest = self.earliest_set_up.lock().unwrap_or_else(PoisonError::into_inner);
+        *earliest = created.max(*earliest);
+    }
+
+    /// Makes the next update write the copy to another rule. Deletes the copy from the earlier rule.
+    pub(in crate::cluster) async fn move_copy(&self, engine: &Engine, rule: Id) {
+        let mut stored = self.stored.lock().await;
+        // The earlier rule is usually gone.
+        stored.change_copy(engine, TagCall::Delete, &Tags::new()).await.ok();
+        (stored.rule, stored.copy) = (Some(rule), Tags::new());
+    }
+
+    /// Makes later updates leave the copy as it is, since its rule is deleted.
+    pub(in crate::cluster) async fn forget_copy(&self) {
+        self.stored.lock().await.rule = None;
+    }
+
+    /// Makes the next update delete the whole copy, which saves the calls for later changes of the copy.
+    pub(in crate::cluster) async fn delete_copy(&self) {
+        self.stored.lock().await.keeps_copy = false;
+    }
+
     /// Gives the network the tags in `set`, and removes the other tags whose keys are in `drop`. With a `delay`, the change waits
     /// that long for another change that takes it along.
+    ///
+    /// Every update also writes the tags that others have deleted, and completes the copy.
     pub(in crate::cluster) async fn update(
         &self,
         (engine, work): (&Engine, &Work),
@@ -66,8 +129,10 @@ impl Recorder {
             timeout(delay, engine.stop_token.cancelled()).await.ok();
         }
         let write = async |set: &Tags, drop: &[String]| {
-            let mut attempt = 1;
-            while let Err(error) = self.write(engine, network, set, drop).await {
+            let (mut stored, mut attempt) = (self.stored.lock().await, 1);
+            let earliest = *self.earliest_set_up.lock().unwrap_or_else(PoisonError::into_inner);
+            let now = engine.client.now().max(earliest.unwrap_or_default());
+            while let Err(error) = self.write(engine, (network, &mut stored), (set, drop), now).await {
                 let pause = match retry_policy::verdict(&error, attempt) {
                     Verdict::FailStep | Verdict::StopRun => None,
                     Verdict::Adopt => retry_policy::LOOKUP_DELAYS.get(attempt as usize - 1).copied(),
@@ -75,11 +140,13 @@ impl Recorder {
                 };
                 let Some(pause) = pause else { return Err(error.into()) };
                 engine.wait_before_retry(work, error, pause).await?;
-                let listed = engine
-                    .client
-                    .list(&ListTags::new().resource_type(RESOURCE_TYPE).resource_id(network))
-                    .await?;
-                *self.tags() = listed.into_iter().map(|tag| (tag.key, tag.value)).collect();
+                let listed =
+                    engine.client.list(&ListTags::new().resource_type(NETWORK).resource_id(network)).await?;
+                stored.network = own_tags(&listed);
+                // Others may have deleted tags since the plan was made.
+                let mut tags = self.tags();
+                tags.retain(|key, value| stored.copy.get(key) == Some(value));
+                tags.extend(stored.network.clone());
                 attempt += 1;
             }
             Ok(())
@@ -87,36 +154,85 @@ impl Recorder {
         self.queue.write(change, write).await
     }
 
-    /// Makes the calls for a change. CloudStack cannot change a tag, so a tag with another value is removed first.
+    /// Makes the calls for a change, in the order that [`copy`](super::copy) explains.
     async fn write(
         &self,
         engine: &Engine,
-        network: &Id,
-        set: &Tags,
-        drop: &[String],
-    ) -> Result<(), cloudstack::Error> {
-        let list = |tags: &[Tag]| tags.iter().cloned().collect::<TagList>();
-        let drop = BTreeSet::from_iter(drop);
-        let is_obsolete =
-            |(key, value): &Tag| set.get(key).map_or_else(|| drop.contains(key), |wanted| wanted != value);
-        // The call names the values too: if it arrives late or twice, it does not remove what was written since.
-        let obsolete = self.tags().clone().into_iter().filter(is_obsolete).collect::<Vec<_>>();
-        for tags in obsolete.chunks(TAGS_PER_CALL) {
-            let command = DeleteTags::new(vec![network.clone()], RESOURCE_TYPE).tags(list(tags));
-            engine.client.run(&command, JobLength::Short, engine.short_job_deadline()).await?;
-            self.tags().retain(|key, _| tags.iter().all(|(removed, _)| removed != key));
-        }
-        let missing =
-            set.clone().into_iter().filter(|(key, _)| !self.tags().contains_key(key)).collect::<Vec<_>>();
-        for tags in missing.chunks(TAGS_PER_CALL) {
-            let command = CreateTags::new(vec![network.clone()], RESOURCE_TYPE, list(tags));
-            engine.client.run(&command, JobLength::Short, engine.short_job_deadline()).await?;
-            self.tags().extend(tags.iter().cloned());
-        }
-        Ok(())
+        (network, stored): (&Id, &mut StoredTags),
+        (set, drop): (&Tags, &[String]),
+        now: Timestamp,
+    ) -> Result<(), Error> {
+        let (mut wanted, drop) = (self.tags().clone(), BTreeSet::from_iter(drop));
+        wanted.retain(|key, _| !drop.contains(key));
+        wanted.extend(set.clone());
+        let has_marks = |tags: &Tags| Record::of(tags).has(TagKind::SetUp);
+        let last_set_up = stored.copy.get(LAST_SET_UP).filter(|_| !has_marks(set)).cloned();
+        let last_set_up = last_set_up.or_else(|| has_marks(&wanted).then(|| now.to_string()));
+        let mut copy = wanted.clone();
+        copy.extend(last_set_up.map(|time| (LAST_SET_UP.to_owned(), time)));
+        copy.retain(|_, _| stored.keeps_copy);
+
+        stored.change_copy(engine, TagCall::Delete, &copy).await?;
+        TagCall::Delete.send(engine, (NETWORK, network), &mut stored.network, &wanted).await?;
+        self.tags().retain(|key, value| wanted.get(key) == Some(value));
+        TagCall::Create.send(engine, (NETWORK, network), &mut stored.network, &wanted).await?;
+        *self.tags() = wanted;
+        stored.change_copy(engine, TagCall::Create, &copy).await
     }
 
     fn tags(&self) -> MutexGuard<'_, Tags> {
         self.tags.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl StoredTags {
+    /// Makes one half of a change to the copy. Does nothing if the rule is gone: the step that creates the next rule writes the copy.
+    async fn change_copy(&mut self, engine: &Engine, call: TagCall, wanted: &Tags) -> Result<(), Error> {
+        let Some(id) = self.rule.clone() else { return Ok(()) };
+        let Err(error) = call.send(engine, (RULE, &id), &mut self.copy, wanted).await else { return Ok(()) };
+        let Ok(rules) = engine.client.list(&ListLoadBalancerRules::new()).await else { return Err(error) };
+        match rules.into_iter().find(|rule| rule.id == id) {
+            Some(rule) => self.copy = own_tags(&rule.tags),
+            // Lists can show a new rule late.
+            None if error.is_outcome_unknown() || error.is_conflict() => {}
+            None => self.rule = None,
+        }
+        if self.rule.is_some() { Err(error) } else { Ok(()) }
+    }
+}
+
+impl TagCall {
+    /// Deletes the tags of a resource that are not `wanted`, or creates the wanted tags that it lacks. Keeps `present` true.
+    async fn send(
+        self,
+        engine: &Engine,
+        (kind, id): (&str, &Id),
+        present: &mut Tags,
+        wanted: &Tags,
+    ) -> Result<(), Error> {
+        let (from, other) = match self {
+            Self::Delete => (&*present, wanted),
+            Self::Create => (wanted, &*present),
+        };
+        let differing = from.clone().into_iter().filter(|(key, value)| other.get(key) != Some(value));
+        for tags in differing.collect::<Vec<_>>().chunks(TAGS_PER_CALL) {
+            let (ids, list) = (vec![id.clone()], tags.iter().cloned().collect::<TagList>());
+            let deadline = engine.short_job_deadline();
+            match self {
+                Self::Delete => {
+                    // The call names the values too: if it arrives late or twice, it does not remove what was written since.
+                    engine
+                        .client
+                        .run(&DeleteTags::new(ids, kind).tags(list), JobLength::Short, deadline)
+                        .await?;
+                    present.retain(|key, _| tags.iter().all(|(removed, _)| removed != key));
+                }
+                Self::Create => {
+                    engine.client.run(&CreateTags::new(ids, kind, list), JobLength::Short, deadline).await?;
+                    present.extend(tags.iter().cloned());
+                }
+            }
+        }
+        Ok(())
     }
 }

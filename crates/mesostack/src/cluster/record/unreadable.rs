@@ -12,9 +12,15 @@ use super::{
 use crate::cluster::state::{Observed, Obstacle, identity::node_of, join_first_few};
 
 impl Observed {
+    /// Lists the obstacles to every change: the record is deleted, cannot be read, or no longer leads to all machines.
+    pub fn record_obstacles(&self) -> Vec<Obstacle> {
+        let separated = self.changes_of_others.separated_machines.iter().cloned();
+        self.deleted_tags().into_iter().chain(self.unreadable_tags()).chain(separated).collect()
+    }
+
     /// Returns the obstacle to every change if the cluster's network or a data disk has a tag of mesostack that this version
     /// cannot read.
-    pub(crate) fn unreadable_tags(&self) -> Option<Obstacle> {
+    fn unreadable_tags(&self) -> Option<Obstacle> {
         // The tags of a network that belongs to no cluster are from an interrupted adoption, and the next adoption removes them.
         let cluster = self.record().cluster();
         let own = self.record().texts().filter(|(key, _)| key.starts_with(PREFIX));

@@ -1,6 +1,7 @@
 //! Plain data about a cluster and its cloud. These modules import nothing else of `cluster`.
 
 mod allowance;
+mod changes_of_others;
 mod data_disks;
 mod first_few;
 mod given_address;
@@ -11,6 +12,7 @@ mod observed;
 mod obstacle;
 mod offered_sizes;
 pub(in crate::cluster) mod open_ports;
+mod record_copy;
 pub(in crate::cluster) mod removed;
 mod surroundings;
 mod volumes;
@@ -18,6 +20,7 @@ mod volumes;
 pub(in crate::cluster) use self::first_few::join_first_few;
 pub use self::{
     allowance::{Allowance, LimitedResource, Quota, Size},
+    changes_of_others::ChangesOfOthers,
     data_disks::{DataDisk, DataDisks, DiskOfferingChoice},
     given_address::GivenAddress,
     name_index::{HasName, NameIndex},
@@ -29,6 +32,7 @@ pub use self::{
     obstacle::{Obstacle, obstacles_error},
     offered_sizes::OfferedSizes,
     open_ports::OpenPortRange,
+    record_copy::RecordCopy,
     removed::Removed,
     surroundings::{Surroundings, Tier},
     volumes::{PersistentVolume, VolumeLoss, VolumesAtRisk},

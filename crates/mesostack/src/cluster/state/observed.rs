@@ -10,8 +10,8 @@ use ipnet::Ipv4Net;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Allowance, DataDisks, GivenAddress, HasName, NameIndex, Obstacle, OfferedSizes, OpenPortRange, Removed,
-    Size, Surroundings, Tier, identity,
+    Allowance, ChangesOfOthers, DataDisks, GivenAddress, HasName, NameIndex, Obstacle, OfferedSizes,
+    OpenPortRange, RecordCopy, Removed, Size, Surroundings, Tier, identity,
 };
 use crate::config::{Role, TaskFeatures};
 
@@ -20,6 +20,10 @@ use crate::config::{Role, TaskFeatures};
 pub struct Observed {
     pub network: Option<Network>,
     pub surroundings: Surroundings,
+    /// The copy of the network's tags.
+    pub record_copy: RecordCopy,
+    /// Changes by another user or tool that a comparison with the file does not show.
+    pub changes_of_others: ChangesOfOthers,
     /// ACL lists that were created for the cluster's tier. The first one counts; a repeated API call has created the others.
     pub acl_lists: Vec<Id>,
     /// True if this command replaces the rules that others made for an adopted cluster. The public address is
@@ -246,7 +250,7 @@ pub struct LoadBalancerRule {
 pub struct VirtualMachine {
     /// Id and host name. An adopted machine has the host name of its node here.
     pub reference: ResourceRef,
-    /// The machine's name in the cloud, if it was adopted under another one or is a substitute.
+    /// The machine's name in the cloud, if the machine was adopted under another name, was renamed, or is a substitute.
     pub name_in_cloud: Option<String>,
     pub state: MachineState,
     /// Address in the cluster's network.

@@ -8,6 +8,7 @@
 
 mod context;
 mod network_tags;
+mod repair_record;
 #[cfg(test)]
 mod tests;
 mod wait;
@@ -242,6 +243,7 @@ steps! {
     network_tags => WriteTags,
     network_tags => RemoveNodeTags,
     network_tags => RemoveMasterTags,
+    repair_record => RepairRecord,
     cloud::key_pair => RegisterKeyPair,
     cloud::key_pair => DeleteKeyPair,
     cloud::affinity_group => CreateAffinityGroup,

@@ -114,6 +114,10 @@ impl StepKind for RemoveMasterTags {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        // The destruction of the cluster's own network needs no tags.
+        if !run.desired.changes.recovers && !run.observed.is_in_existing_network() {
+            run.record.delete_copy().await;
+        }
         run.update_tags(work, &[], &self.tags).await.map(|()| None)
     }
 

@@ -27,11 +27,12 @@ pub struct Planned {
 }
 
 impl Planned {
-    /// Keeps a plan with the states that it was made from. Tags that this version cannot read are an obstacle also where a
+    /// Keeps a plan with the states that it was made from. A record that is deleted or unreadable is an obstacle also where a
     /// command works on the nodes without steps.
     pub fn new(desired: &Desired, observed: Observed, mut plan: Plan) -> Self {
-        plan.obstacles
-            .extend(observed.unreadable_tags().filter(|unreadable| !plan.obstacles.contains(unreadable)));
+        let mut obstacles = observed.record_obstacles();
+        obstacles.retain(|obstacle| !plan.obstacles.contains(obstacle));
+        plan.obstacles.extend(obstacles);
         Self { desired: desired.clone(), observed, plan, estimate: None }
     }
 

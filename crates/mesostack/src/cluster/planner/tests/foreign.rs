@@ -284,7 +284,7 @@ fn master_outside_the_affinity_group_is_reported_with_the_remedy() {
     assert_eq!(
         shown.drift.iter().map(ToString::to_string).collect::<Vec<_>>(),
         ["~ master-2 not in the affinity group mesos-masters: may share a host with another master; \
-             `mesostack replace master-2` corrects it"]
+             `mesostack replace master-2` corrects it; a change that somebody made in CloudStack can be undone there instead"]
     );
     let next = plan(&replacing(3, 1, "master-2"), &observed);
     simulate_plan(&replacing(3, 1, "master-2"), &mut observed, &next);

@@ -28,7 +28,7 @@ fn machines_with_another_key_pair_are_reported_with_the_remedy() {
     assert_eq!(
         shown.drift.iter().map(ToString::to_string).collect::<Vec<_>>(),
         ["~ master-1, master-2, master-3 created with key pair ops instead of new: `mesostack replace \
-             NODE` corrects one of them"]
+             NODE` corrects one of them; a change that somebody made in CloudStack can be undone there instead"]
     );
     let mut one = complete_cluster(&with_pair("ops", 1, None));
     one.machines[3].key_pairs = vec!["theirs".to_owned(), "older".to_owned()];
@@ -36,7 +36,7 @@ fn machines_with_another_key_pair_are_reported_with_the_remedy() {
     assert_eq!(
         shown.drift[0].to_string(),
         "~ agent-1 created with key pair theirs, older instead of ops: `mesostack replace agent-1` corrects \
-         it"
+         it; a change that somebody made in CloudStack can be undone there instead"
     );
     // The cloud may not report key pairs.
     one.machines[3].key_pairs.clear();

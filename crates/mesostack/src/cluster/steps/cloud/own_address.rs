@@ -95,6 +95,7 @@ impl StepKind for ReleaseOwnAddress {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         run.release_address(work, &self.id).await?;
+        run.record.forget_copy().await;
         run.update_tags(work, &[], &[TagKind::OwnAddress.key()]).await.map(|()| None)
     }
 }

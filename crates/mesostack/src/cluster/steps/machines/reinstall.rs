@@ -114,6 +114,7 @@ impl RunContext<'_> {
         let Some(root) = self.engine.find(work, retry_policy::LOOKUP_DELAYS, &find).await? else {
             return Ok(false);
         };
+        self.record.note_root_disk(root.created);
         let (gib, least) =
             (root.size.div_ceil(1 << 30), self.observed.catalogue.template_sizes.get(template));
         Ok(size.map_or(least.is_none_or(|least| gib >= *least), |size| gib == size.gib()))

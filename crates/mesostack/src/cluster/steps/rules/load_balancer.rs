@@ -22,11 +22,11 @@ use crate::{
         networks::cidr_list,
         state::open_ports::join_ranges,
     },
-    config::Ingress,
+    config::{Ingress, MESOS_PORT},
     events::Work,
 };
 
-/// Creates a load balancer rule.
+/// Creates a load balancer rule. The rule for Mesos also gets the copy of the network's tags.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct CreateLoadBalancerRule {
     pub name: String,
@@ -68,6 +68,9 @@ impl StepKind for CreateLoadBalancerRule {
             run.engine
                 .delete_once(work, &ListLoadBalancerRules::new().id(old), &DeleteLoadBalancerRule::new(old))
                 .await?;
+            if *public_port == MESOS_PORT {
+                run.record.forget_copy().await;
+            }
         }
         let (address, network) = (run.address_id()?, run.network_id()?);
         // HAProxy on each master leads to the leader, so any algorithm serves. Outside of a VPC, firewall rules of their own open
@@ -96,7 +99,11 @@ impl StepKind for CreateLoadBalancerRule {
         };
         let create = async || Ok(run.engine.run_network_job(&command).await?.id);
         let rule = run.engine.create_once(work, find, create).await?;
-        run.known().load_balancer_rules.insert(*public_port, rule);
+        run.known().load_balancer_rules.insert(*public_port, rule.clone());
+        if *public_port == MESOS_PORT {
+            run.record.move_copy(&run.engine, rule).await;
+            run.update_tags(work, &[], &[]).await?;
+        }
         Ok(None)
     }
 

@@ -1,0 +1,116 @@
+//! Finds machines of the cluster that its network or its record no longer leads to. A plan would create such a node a second time,
+//! and a destruction would leave its machine running.
+
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use cloudstack::{
+    Client, Error,
+    resource::{GetVirtualMachineUserData, ListVirtualMachines, VirtualMachine},
+};
+use secrecy::ExposeSecret as _;
+use zeroize::Zeroizing;
+
+use crate::{
+    cluster::{
+        desired::Desired,
+        record,
+        state::{MachineState, Observed, Obstacle, identity, join_first_few},
+    },
+    node,
+};
+
+/// The most machines with the names of nodes whose user-data is read.
+const MAX_EXAMINED: usize = 3;
+/// The advice for a cluster whose record is gone without a copy.
+const NO_COPY_HELP: &str = "the nodes keep running, but mesostack has no copy of the tags. Write the tags back in CloudStack: a \
+    saved plan lists them, and so does the output of the tool that deleted them. To give the cluster up";
+
+impl Observed {
+    /// Reports the machines that were set up as nodes, and are now in other networks only. Makes a call only if the network lacks
+    /// such a machine.
+    pub(super) async fn find_moved_machines(&mut self, client: &Client) -> Result<(), Error> {
+        let Some(network) = &self.network else { return Ok(()) };
+        let mut missing = network.record().marked_host_names();
+        for machine in self.machines.iter().chain(self.removed.retired.values()) {
+            missing.remove(machine.reference.id.as_str());
+        }
+        if missing.is_empty() {
+            return Ok(());
+        }
+        for machine in client.list(&ListVirtualMachines::new().zone_id(&network.zone.id)).await? {
+            let is_elsewhere = machine.nic.iter().all(|nic| nic.network_id != network.reference.id);
+            let Some(node) = missing.get(machine.id.as_str()).filter(|_| is_elsewhere && exists(&machine))
+            else {
+                continue;
+            };
+            let (name, network) = (&machine.name, &network.reference.name);
+            let message = format!(
+                "somebody has removed the virtual machine {name} of node {node} from network {network}"
+            );
+            let help = "add the machine to that network again in CloudStack, with its earlier address and as its default network. \
+                        If you want a new machine for the node instead, destroy the present machine there";
+            self.changes_of_others.separated_machines.push(Obstacle::new("cluster", message).with_help(help));
+        }
+        Ok(())
+    }
+
+    /// Reports the machines that mesostack has created for the cluster, if neither a network nor a copy has the cluster's tags.
+    /// Makes calls only then.
+    pub(super) async fn find_machines_without_record(
+        &mut self,
+        client: &Client,
+        desired: &Desired,
+    ) -> Result<(), Error> {
+        let cluster = desired.cluster();
+        let is_node = |name: &str| identity::is_node_name(cluster, name);
+        if let Some(network) = &self.network {
+            // Its display text says that the network is the cluster's, so `destroy` needs no tags.
+            let has_nodes = self.machines.iter().any(|machine| is_node(&machine.reference.name));
+            if has_nodes && network.record().own_keys().next().is_none() {
+                let message = format!(
+                    "somebody has deleted the cluster's tags from network {}",
+                    network.reference.name
+                );
+                let help = format!("{NO_COPY_HELP}, run `mesostack destroy`");
+                self.changes_of_others.lost_record =
+                    Some(Obstacle::new("network.name", message).with_help(help));
+            }
+            return Ok(());
+        }
+        let untagged = &self.changes_of_others.untagged_networks;
+        let Some(zone) = self.catalogue.zone.as_ref().filter(|_| !untagged.is_empty()) else { return Ok(()) };
+        let mut machines =
+            client.list(&ListVirtualMachines::new().zone_id(&zone.id).keyword(cluster)).await?;
+        machines.retain(|machine| exists(machine) && is_node(record::host_name_of(machine)));
+        machines.retain(|machine| machine.nic.iter().any(|nic| untagged.contains(&nic.network_id)));
+        for machine in machines.iter().take(MAX_EXAMINED) {
+            if is_made_by_mesostack(client, machine).await? {
+                let names = join_first_few(machines.iter().map(|machine| &machine.name));
+                let network = machine.nic.first().map(|nic| nic.network_name.as_str()).unwrap_or_default();
+                let message = format!(
+                    "somebody has deleted the cluster's tags from network {network}, and the cluster's virtual machines still exist: \
+                     {names}"
+                );
+                let help = format!(
+                    "{NO_COPY_HELP}, destroy its machines and release its public address in CloudStack"
+                );
+                self.changes_of_others
+                    .separated_machines
+                    .push(Obstacle::new("network.name", message).with_help(help));
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn exists(machine: &VirtualMachine) -> bool {
+    MachineState::of(machine.state.as_str()).is_usable()
+}
+
+/// Returns true if a machine has the user-data of a node.
+async fn is_made_by_mesostack(client: &Client, machine: &VirtualMachine) -> Result<bool, Error> {
+    let user_data = client.call(&GetVirtualMachineUserData::new(&machine.id)).await?.user_data;
+    let bytes =
+        user_data.and_then(|data| BASE64_STANDARD.decode(data.0.expose_secret()).ok().map(Zeroizing::new));
+    Ok(bytes.is_some_and(|bytes| std::str::from_utf8(&bytes).is_ok_and(node::is_user_data_of_node)))
+}

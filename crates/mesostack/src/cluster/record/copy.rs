@@ -1,0 +1,119 @@
+//! The copy of the network's tags, on the cluster's load balancer rule for Mesos.
+//!
+//! Terraform and Ansible delete the tags of a network that their own files lack. The rule is the cluster's own in every kind of
+//! network, each plan lists the rule anyway, and CloudStack deletes the copy together with the rule.
+//!
+//! A run deletes a tag from the copy first, and adds a tag to the copy last. So even after a killed run the copy has only tags
+//! that the network has too, and a tag that the network lacks was deleted by somebody else.
+
+use std::collections::BTreeMap;
+
+use cloudstack::{
+    Id,
+    resource::{LoadBalancerRule, Network, RuleState, Tag},
+};
+use jiff::Timestamp;
+
+use super::{Record, Tags, kind::PREFIX, left_by};
+use crate::cluster::state::{Observed, Obstacle, RecordCopy};
+
+/// Key of the one tag that only the copy has. Its value is the time at which a run last marked a node as set up. The time is never
+/// before the creation of a root disk that the run knows, even if the operator's clock is behind the server's.
+pub(super) const LAST_SET_UP: &str = "mesostack.set-up";
+
+/// Returns the tags of mesostack among the tags of a resource.
+pub(super) fn own_tags(tags: &[Tag]) -> Tags {
+    let own = tags.iter().filter(|tag| tag.key.starts_with(PREFIX));
+    own.map(|tag| (tag.key.clone(), tag.value.clone())).collect()
+}
+
+/// Gives each listed network the tags that others have deleted from it. Returns the copies by the ids of the networks.
+pub(crate) fn add_deleted_tags(
+    networks: &mut [Network],
+    rules: &[LoadBalancerRule],
+) -> BTreeMap<Id, RecordCopy> {
+    let rules = rules.iter().filter(|rule| !matches!(rule.state, RuleState::Revoke | RuleState::Deleting));
+    let rules = rules.filter(|rule| rule.tags.iter().any(|tag| tag.key.starts_with(PREFIX)));
+    let rules = rules.map(|rule| (&rule.network_id, rule)).collect::<BTreeMap<_, _>>();
+    let complete = |network: &mut Network| {
+        let rule = rules.get(&network.id);
+        let (tags, on_network) =
+            (rule.map(|rule| own_tags(&rule.tags)).unwrap_or_default(), own_tags(&network.tags));
+        let mut deleted = tags.clone();
+        deleted.retain(|key, _| key != LAST_SET_UP && !on_network.contains_key(key));
+        // A tag that the copy lacks is from a killed run, or from a version that does not update the copy.
+        let has_all = on_network.iter().all(|(key, value)| tags.get(key) == Some(value));
+        if !has_all {
+            deleted.clear();
+        }
+        let restored = deleted.iter().map(|(key, value)| Tag {
+            key: key.clone(),
+            value: value.clone(),
+            ..Tag::default()
+        });
+        network.tags.extend(restored);
+        let copy = RecordCopy {
+            rule: rule.map(|rule| rule.id.clone()),
+            is_current: has_all && deleted.is_empty(),
+            is_whole_record: on_network.is_empty() && Record::of(&tags).cluster().is_some(),
+            deleted: deleted.into_keys().collect(),
+            on_network: Some(on_network),
+            newest_root_disk: None,
+            tags,
+        };
+        (network.id.clone(), copy)
+    };
+    networks.iter_mut().filter(|network| left_by(network).is_none()).map(complete).collect()
+}
+
+impl Observed {
+    /// Returns the obstacle to every change if others have deleted all tags of mesostack from the cluster's network. Commands
+    /// that only read use the copy meanwhile.
+    pub fn deleted_tags(&self) -> Option<Obstacle> {
+        let network = self.network.as_ref().filter(|_| self.record_copy.is_whole_record)?;
+        let message = format!(
+            "somebody has deleted the cluster's tags from network {}. The nodes are not affected, and mesostack has a copy of the tags",
+            network.reference.name
+        );
+        let help = "`mesostack recover --tags` writes the tags back, and changes nothing else. If Terraform or Ansible manages \
+                    the network, make that tool keep the tags whose keys start with `mesostack`";
+        Some(Obstacle::new("network.name", message).with_help(help))
+    }
+
+    /// Returns the time at which a run last marked a node as set up. Returns `None` if the copy may have missed such a run.
+    pub(in crate::cluster) fn last_set_up(&self) -> Option<Timestamp> {
+        let copy = &self.record_copy;
+        copy.tags.get(LAST_SET_UP).filter(|_| copy.is_current || !copy.deleted.is_empty())?.parse().ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// Returns the keys of a network's record, and whether the copy is current and is the whole record.
+    fn read(on_network: &[&str], copy: &[&str]) -> (String, bool, bool) {
+        let tags = |keys: &[&str]| {
+            Value::from_iter(keys.iter().map(|key| json!({ "key": format!("{PREFIX}{key}"), "value": "7" })))
+        };
+        let mut networks = [serde_json::from_value(json!({ "id": "n", "tags": tags(on_network) })).unwrap()];
+        let rule =
+            serde_json::from_value(json!({ "id": "r", "networkid": "n", "tags": tags(copy) })).unwrap();
+        let copy = add_deleted_tags(&mut networks, &[rule]).remove(&Id::from("n")).unwrap();
+        let keys = own_tags(&networks[0].tags).into_keys().map(|key| key.replace(PREFIX, ""));
+        (keys.collect::<Vec<_>>().join(" "), copy.is_current, copy.is_whole_record)
+    }
+
+    #[test]
+    fn only_tags_that_others_have_deleted_are_read_from_the_copy() {
+        let copy = ["cluster", "masters.3", "set-up"];
+        assert_eq!(read(&["cluster", "masters.3"], &copy), ("cluster masters.3".to_owned(), true, false));
+        assert_eq!(read(&["cluster"], &copy), ("cluster masters.3".to_owned(), false, false));
+        assert_eq!(read(&[], &copy), ("cluster masters.3".to_owned(), false, true));
+        // An earlier version has changed the number of masters.
+        assert_eq!(read(&["cluster", "masters.5"], &copy), ("cluster masters.5".to_owned(), false, false));
+        assert_eq!(read(&["cluster"], &[]), ("cluster".to_owned(), false, false));
+    }
+}

@@ -1,0 +1,45 @@
+//! Tags that others have deleted, and the copy of the network's tags.
+
+use serde::Serialize;
+
+use super::{CreateDataDisk, RunContext, Sign, StepKind, StepResult};
+use crate::{cluster::state::join_first_few, counted, events::Work};
+
+/// Writes the tags that others have deleted, and completes the copy of the network's tags.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct RepairRecord {
+    /// The keys of the network's tags that are written from the copy.
+    pub deleted: Vec<String>,
+    /// The agents whose data disks get their tag again.
+    pub data_disks: Vec<String>,
+}
+
+impl StepKind for RepairRecord {
+    const KIND: &'static str = "repair_record";
+
+    fn name(&self) -> String {
+        "repair tags".to_owned()
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        let disks = self.data_disks.iter().map(|agent| format!("the tag of the data disk of {agent}"));
+        let line = match self.deleted.len() + self.data_disks.len() {
+            0 => "copy of the network's tags, on the load balancer rule for Mesos".to_owned(),
+            count => {
+                let tags = join_first_few(self.deleted.iter().cloned().chain(disks));
+                format!("{} that somebody has deleted: {tags}", counted(count, "tag"))
+            }
+        };
+        Some((Sign::Change, line))
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        for host_name in self.data_disks.iter().cloned() {
+            // For a disk that exists, this step only writes the tag.
+            CreateDataDisk { host_name, size_gib: 0, offering: None, is_custom: false }
+                .run(run, work)
+                .await?;
+        }
+        run.update_tags(work, &[], &[]).await.map(|()| None)
+    }
+}
