@@ -46,6 +46,8 @@ cd "$work"
 . "$here/absent_nodes.sh"
 # shellcheck source=tests/real/networks.sh
 . "$here/networks.sh"
+# shellcheck source=tests/real/changes_of_others.sh
+. "$here/changes_of_others.sh"
 # shellcheck source=tests/real/week.sh
 . "$here/week.sh"
 # shellcheck source=tests/real/definitions.sh
