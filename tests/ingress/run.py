@@ -5,7 +5,8 @@ import unittest
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent.parent / "crates/mesostack/src/node" / name) for name in ("ingress", "watch", "encryption")]
+FOLDERS = ("node/ingress", "node/watch", "node/encryption", "apps")
+sys.path[:0] = [str(HERE.parent.parent / "crates/mesostack/src" / folder) for folder in FOLDERS]
 sys.dont_write_bytecode = True
 
 

@@ -11,6 +11,19 @@ import warnings  # noqa: F401 - os.execvpe imports it, and the container has no 
 from contextlib import suppress
 from pathlib import Path
 
+# The programs that Mesos runs around a task. The name of a task's own program can begin with `mesos-` too.
+PROGRAMS_OF_MESOS = {
+    "mesos-cni-port-mapper",
+    "mesos-containerizer",
+    "mesos-default-executor",
+    "mesos-executor",
+    "mesos-fetcher",
+    "mesos-io-switchboard",
+    "mesos-logrotate-logger",
+    "mesos-network-helper",
+    "mesos-tcp-connect",
+}
+
 
 def first_process(task: str) -> Path:
     """Finds the task's oldest process. A program can overwrite its variables, so those of its parents count too."""
@@ -20,7 +33,7 @@ def first_process(task: str) -> Path:
             fields = (process / "stat").read_bytes().rpartition(b")")[2].decode().split()
             variables = (process / "environ").read_bytes()
             is_marked = task.encode() in variables and b"SUDO_COMMAND=" not in variables
-            is_mesos = "mesos-" in (process / "exe").readlink().name
+            is_mesos = (process / "exe").readlink().name.removesuffix(" (deleted)") in PROGRAMS_OF_MESOS
             found.append((int(fields[19]), int(process.name), fields[1], is_marked, is_mesos))
     for _, number, parent, is_marked, is_mesos in sorted(found):
         if is_marked or parent in marked:
@@ -67,4 +80,5 @@ def main(task: str, *command: str) -> None:
         os._exit(127)
 
 
-main(*sys.argv[1:])
+if __name__ == "__main__":
+    main(*sys.argv[1:])
