@@ -1,13 +1,17 @@
 """The watch: its decisions, its exchange of reports on loopback, and its check of real processes."""
 
+import itertools
 import random
 import signal
 import socket
+import subprocess
 import sys
+import tempfile
 import threading
 import unittest
 from collections.abc import Callable
 from contextlib import ExitStack, closing
+from pathlib import Path
 from unittest import mock
 
 from servers import Handler, Server, free_ports, process, until
@@ -15,6 +19,7 @@ from watch import start_order
 from watch.decision import Acceptance, Report, Service, link, lost_share, refusal, should_not_lead
 from watch.exchange import Exchange, Relay
 from watch.hangs import Check, hung_processes
+from watch.master import Master
 
 
 def report(
@@ -233,6 +238,53 @@ while True:
         exec(connection.recv(999))
         connection.send(b"ok")
 """
+
+
+class Rules(unittest.TestCase):
+    """A master's loop on simulated time, with a model of nft that can fail."""
+
+    def setUp(self) -> None:
+        stack = ExitStack()
+        self.addCleanup(stack.close)
+        self.folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        self.table, self.nft_fails = "", False
+        self.refusal = stack.enter_context(mock.patch("watch.decision.refusal", return_value=None))
+        self.warning = stack.enter_context(mock.patch("logging.warning"))
+        stack.enter_context(mock.patch("subprocess.run", self.nft))
+        stack.enter_context(mock.patch("watch.master.time", monotonic=itertools.count().__next__))
+        stack.enter_context(mock.patch("watch.hangs.repeat", lambda action, _: action()))
+        stack.enter_context(mock.patch.multiple(Master, _start_server=mock.Mock(), _get=mock.Mock(return_value=(200, b""))))
+        nobody = ("others", "masters_that_only_send", "silent_masters", "avoided_agents")
+        self.exchange = mock.Mock(**{f"{name}.return_value": [] for name in nobody})
+        files = {f"{name}_file": self.folder / name for name in ("login", "refusing", "avoided")}
+        self.master = Master({"gateway": {"mesos": 15050}, "ingress": None, "masters": ["a"], **files}, self.exchange)
+
+    def nft(self, command: list[str], input: str, **_: object) -> None:
+        if self.nft_fails:
+            raise subprocess.CalledProcessError(1, command)
+        self.table = input
+
+    def after_rounds(self, reason: str | None, nft_fails: bool = False) -> tuple[bool, bool]:
+        """Returns whether nft refuses connections after 30 s, and whether the master tells the others that it serves."""
+        self.refusal.return_value, self.nft_fails = reason, nft_fails
+        for _ in range(60):
+            self.master.run_round()
+        return "reject" in self.table, self.exchange.run_round.call_args.args[0].services["mesos"].is_used
+
+    def test_rules_that_nft_has_refused_are_sent_again(self) -> None:
+        self.assertEqual(self.after_rounds("a reason", nft_fails=True), (False, False))
+        self.assertEqual(self.after_rounds("a reason"), (True, False))
+        self.assertEqual(self.after_rounds(None, nft_fails=True), (True, False))
+        self.assertEqual(self.after_rounds(None), (False, True))
+        self.assertEqual(self.warning.call_count, 2, "one line for each series of failures")
+
+    def test_files_that_could_not_be_written_are_written_later(self) -> None:
+        self.exchange.avoided_agents.return_value = ["10.0.0.7"]
+        self.folder.rmdir()
+        self.after_rounds("a reason")
+        self.folder.mkdir()
+        self.after_rounds("a reason")
+        self.assertEqual([(self.folder / name).read_text() for name in ("refusing", "avoided")], ["mesos", "10.0.0.7"])
 
 
 class Hangs(unittest.TestCase):

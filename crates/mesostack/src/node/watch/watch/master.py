@@ -43,7 +43,9 @@ class Master:
         # Services that have not answered their last request, and the reasons of those for which nftables refuses connections.
         self._silent = dict.fromkeys(self._ports, False)
         self._refusing: dict[str, str] = {}
-        self._rules, self._may_lead_at = "", now
+        # The rules that nftables has. None after a failed change, which the next round repeats.
+        self._rules: str | None = ""
+        self._may_lead_at = now
         self._avoided: list[str] = []
         for name in self._ports:
             hangs.repeat(partial(self._try, name), 1)
@@ -53,7 +55,8 @@ class Master:
     def run_round(self) -> None:
         exchange, now, start = self._exchange, self._now, time.monotonic()
         services = {name: one for name, one in self._services.items() if one}
-        services = {name: replace(one, is_used=self._acceptances[name].is_used(now)) for name, one in services.items()}
+        used = {name for name, one in self._acceptances.items() if one.is_used(now) and name not in self._refusing}
+        services = {name: replace(one, is_used=name in used) for name, one in services.items()}
         self._own = Report(services, exchange.link(), exchange.hears_agents())
         exchange.run_round(self._own)
         others, now = exchange.others(), now + min(time.monotonic() - start, 0.5)
@@ -87,22 +90,28 @@ class Master:
             rules += f"ip daddr {{{silent}}} tcp dport {port} tcp flags == syn reject with tcp reset\n"
         if rules == self._rules:
             return
-        self._rules, table = rules, "table inet mesostack-watch"
+        table = "table inet mesostack-watch"
         text = f"{table}\ndelete {table}\n{table} {{\nchain input {{\ntype filter hook input priority filter\n{rules}}}\n}}\n"
         try:
-            subprocess.run(["nft", "-f", "-"], input=text, text=True, check=True)
+            subprocess.run(["nft", "-f", "-"], input=text, text=True, check=True, stderr=subprocess.PIPE)
             self._refusing = {name: one.reason for name, one in self._acceptances.items() if one.reason}
             Path(self._settings["refusing_file"]).write_text(" ".join(self._refusing))
+            self._rules = rules
         except (OSError, subprocess.CalledProcessError) as error:
-            logging.warning("the rules were not changed: %s. An image without nft needs `image build` and `upgrade`", error)
+            if self._rules is not None:
+                advice = "An image without nft needs `image build` and `upgrade`"
+                logging.warning(
+                    "the change of the rules failed, and is repeated: %s. %s", getattr(error, "stderr", error), advice
+                )
+            self._rules = None
 
     def _write_avoided_agents(self) -> None:
         """Tells the follower of the ingress which agents lose packets."""
         if (avoided := self._exchange.avoided_agents()) != self._avoided:
-            self._avoided = avoided
-            logging.info("agents that the ingress avoids, since they lose packets: %s", ", ".join(avoided) or "none")
             with suppress(OSError):
                 Path(self._settings["avoided_file"]).write_text(" ".join(avoided))
+                self._avoided = avoided
+                logging.info("agents that the ingress avoids, since they lose packets: %s", ", ".join(avoided) or "none")
 
     def _get(self, port: int, path: str, seconds: float = 2, **headers: str) -> tuple[int, bytes] | None:
         """Requests a page of this master. Returns status 0 without an answer, and None if nothing listens."""
