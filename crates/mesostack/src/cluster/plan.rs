@@ -217,9 +217,14 @@ impl Plan {
         self.steps.iter().filter(|step| step.action.phase() == phase).count()
     }
 
-    /// Returns whether the plan deletes firewall rules of the public address.
+    /// Returns true if the plan removes or replaces a rule or an ACL list that can have let operators in, in any kind of network.
     pub fn closes_ports(&self) -> bool {
-        self.steps.iter().any(|step| matches!(step.action, Action::ClosePorts(_)))
+        self.steps.iter().any(|step| match &step.action {
+            Action::ClosePorts(_) | Action::DeletePortForwardingRule(_) | Action::RemoveRule(_) => true,
+            Action::CreateLoadBalancerRule(step) => step.replaces.is_some(),
+            Action::ProvideAclList(step) => step.tier.is_some(),
+            _ => false,
+        })
     }
 
     /// Returns true if the plan has steps on nodes, which [`Self::infrastructure_only`] leaves out.

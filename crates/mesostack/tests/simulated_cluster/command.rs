@@ -2,6 +2,7 @@
 
 use std::{
     cell::RefCell,
+    net::Ipv4Addr,
     path::Path,
     sync::{Arc, Mutex},
     time::Duration,
@@ -10,14 +11,17 @@ use std::{
 use async_trait::async_trait;
 use cloudstack::Client;
 use mesostack::{
-    cluster::lease::{self, Lease, LeaseRequest},
+    cluster::{
+        Observed,
+        lease::{self, Lease, LeaseRequest},
+    },
     config::{Document, Spec},
     events::{Event, Listener, NullListener, Outcome},
     operations::{Command, Journal, Operation, Services, TimeBudget},
 };
 use miette::Result;
 use serde_json::Value;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::{nodes::FakeNodes, test_cluster::TestCluster};
@@ -29,6 +33,8 @@ pub(crate) struct TestCommand {
     pub(crate) lease_request: LeaseRequest,
     journals: Arc<Journals>,
     pub(crate) is_dry_run: bool,
+    /// The address from which the masters see this command connect.
+    pub(crate) caller_address: Option<Ipv4Addr>,
     /// The time for which each question stays open.
     answers_after: Duration,
     /// The events with their fields, in their order.
@@ -77,6 +83,7 @@ impl TestCommand {
             lease_request: cluster.lease_request(),
             journals: Arc::default(),
             is_dry_run: false,
+            caller_address: None,
             answers_after: Duration::ZERO,
             events: RefCell::default(),
             shown: RefCell::default(),
@@ -179,6 +186,10 @@ impl Command for TestCommand {
 
     fn is_dry_run(&self) -> bool {
         self.is_dry_run
+    }
+
+    async fn caller_address(&self, _: &Observed, _: Instant) -> Option<Ipv4Addr> {
+        self.caller_address
     }
 
     async fn confirm(&self, question: &str) -> Result<bool> {

@@ -1,6 +1,7 @@
 //! Complete clusters on devcloud's simulator and on simulated time, with faults, killed runs and several operators.
 
 mod absent_masters;
+mod access_lists;
 mod account;
 mod address_lock;
 mod adopted_rules;

@@ -90,8 +90,22 @@ impl Guard {
     }
 
     /// Returns the sources that a port forwarding rule itself has to accept. Returns `None` if they do not matter.
-    pub(in crate::cluster) fn forward_sources(self, desired: &Desired) -> Option<Vec<Ipv4Net>> {
-        (self == Self::SourceLists).then(|| Ipv4Net::aggregate(&desired.spec.access.allow))
+    ///
+    /// A repair takes the sources of the nodes' present rules, since the file can have an edit that nobody has applied.
+    pub(in crate::cluster) fn forward_sources(
+        self,
+        desired: &Desired,
+        observed: &Observed,
+    ) -> Option<Vec<Ipv4Net>> {
+        (self == Self::SourceLists).then(|| {
+            let rule_at =
+                |port| observed.port_forwarding_rules.iter().find(|rule| rule.public_ports == (port, port));
+            let nodes = desired.machines.iter().filter(|_| desired.changes.only.is_some());
+            let mut applied = nodes.filter_map(|wanted| rule_at(wanted.node.ssh_port?));
+            applied
+                .next()
+                .map_or_else(|| Ipv4Net::aggregate(&desired.spec.access.allow), |rule| rule.sources.clone())
+        })
     }
 
     /// Returns the sources that the load balancer rule of a port itself has to accept. Returns `None` if they do not matter.

@@ -9,6 +9,7 @@ use super::{blocked_nodes::BlockedNodes, rules};
 use crate::{
     cluster::{
         desired::{Desired, WantedLoadBalancerRule},
+        networks::Guard,
         plan::Plan,
         state::{Observed, Obstacle},
         steps::Action,
@@ -30,7 +31,8 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
 
 /// Splits the wanted rules into those that the plan replaces by their other form, and the rest.
 ///
-/// A limited plan replaces none. Neither does a plan that cannot set every master up.
+/// A limited plan replaces none. Neither does a plan that cannot set every master up. In a tier, a limited plan also creates no
+/// rule, since a rule there opens its port to the sources that the file has now.
 pub(super) fn split_rules(
     desired: &Desired,
     observed: &Observed,
@@ -38,10 +40,17 @@ pub(super) fn split_rules(
 ) -> (Vec<WantedLoadBalancerRule>, Vec<WantedLoadBalancerRule>) {
     let can_replace =
         desired.changes.only.is_none() && blocked.usable_masters(desired) == desired.spec.cluster.masters;
-    desired.load_balancer_rules.iter().copied().partition(|wanted| {
-        let present = rules::load_balancer_rule_at(observed, wanted.public_port);
-        can_replace && present.is_some_and(|rule| rule.private_port != wanted.private_port)
-    })
+    let can_create =
+        desired.changes.only.is_none() || observed.network_kind().guard() == Guard::FirewallRules;
+    let exists = |wanted: &WantedLoadBalancerRule| {
+        rules::load_balancer_rule_at(observed, wanted.public_port).is_some()
+    };
+    desired.load_balancer_rules.iter().copied().filter(|wanted| can_create || exists(wanted)).partition(
+        |wanted| {
+            let present = rules::load_balancer_rule_at(observed, wanted.public_port);
+            can_replace && present.is_some_and(|rule| rule.private_port != wanted.private_port)
+        },
+    )
 }
 
 /// Adds steps that replace rules after all steps so far. A rule is deleted only when the one before has its members.

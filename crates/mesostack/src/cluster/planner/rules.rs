@@ -148,7 +148,8 @@ pub(super) fn firewall_steps(
     let (wanted, is_acl) = (guard.firewall_ports(desired), guard == Guard::AclList);
     if desired.changes.only.is_some() {
         // A limited plan leaves the firewall as it is, but an extra agent is set up through a port that no node has had.
-        let needed = if guard == Guard::FirewallRules { desired.ports_of_extra_agents() } else { wanted };
+        // An ACL rule is for the SSH port of all machines.
+        let needed = if guard == Guard::FirewallRules { desired.ports_of_extra_agents() } else { Vec::new() };
         let missing = open_ports::missing(&needed, &present).into_iter();
         let opened =
             missing.map(|opening| plan.add(OpenPorts { opening, is_acl }, before.address.clone(), []));
@@ -341,7 +342,8 @@ pub(super) fn port_forwarding_steps(
     (before, deployed): (&Prerequisites, &BTreeMap<String, usize>),
     plan: &mut Plan,
 ) -> BTreeMap<String, usize> {
-    let (sources, mut steps) = (observed.network_kind().guard().forward_sources(desired), BTreeMap::new());
+    let (sources, mut steps) =
+        (observed.network_kind().guard().forward_sources(desired, observed), BTreeMap::new());
     let included = desired.machines.iter().filter(|wanted| desired.changes.include(&wanted.node));
     for wanted in included {
         let Some(public_port) = wanted.node.ssh_port else { continue };
