@@ -10,7 +10,7 @@ from pathlib import Path
 from unittest import mock
 
 from definitions import CREATED, LATER, Json, application, failing, labels, pod, settings, task
-from follower import haproxy_config, table, workloads, zone
+from follower import check, haproxy_config, report, table, workloads, zone
 from follower.agents import Agents
 from follower.table import Entry, Memory
 
@@ -178,6 +178,48 @@ class Conflicts(unittest.TestCase):
     def test_a_listed_port_has_one_owner(self) -> None:
         entries, _ = build(*(application(name, labels(PORT="10000"), []) for name in ("/b", "/a")))
         self.assertEqual(self.owners(entries), ["/a"])
+
+    def test_a_label_wins_over_a_service_port(self) -> None:
+        assigned = application("/web", WEB, [task(1)], portDefinitions=[{"port": 10000}])
+        for tasks in ([task(2)], [failing(2)]):
+            (named, web), _ = build(assigned, application("/db", labels(PORT="10000"), tasks, LATER))
+            self.assertEqual([one.routes[0].port for one in (named, web)], [10000, None])
+            self.assertEqual((named.remarks, web.remarks), ([], ["port 10000 stays with /db, which names it in a label"]))
+        (_, web), _ = build(assigned, application("/db", labels(PORT="10000"), []))
+        self.assertEqual(web.routes[0].port, 10000, "an application that is scaled to 0 leaves its port to a successor")
+
+
+class Bypasses(unittest.TestCase):
+    def reported(self, its_labels: dict[str, str], *others: Json, service_port: int = 10000) -> str:
+        web = application("/a", its_labels, [task(1)], portDefinitions=[{"port": service_port}])
+        found = report.document(build(web, *others)[0], ())["applications"][0]
+        self.assertLessEqual(set(found["bypasses"]), set(found["remarks"]))
+        return "".join(found["bypasses"])
+
+    def test_a_public_port_that_bypasses_a_path_or_a_redirect_is_reported(self) -> None:
+        self.assertRegex(self.reported(WEB | labels(PATH="/api")), "^port 10000 .* without HAPROXY_0_PATH: .*service port")
+        self.assertRegex(
+            self.reported(WEB | labels(PATH="/api", REDIRECT_TO_HTTPS="true", PORT="10000"), service_port=10007),
+            "without HAPROXY_0_PATH and HAPROXY_0_REDIRECT_TO_HTTPS: .*remove HAPROXY_0_PORT",
+        )
+        self.assertIn("REDIRECT_TO_HTTPS", self.reported(WEB | labels(REDIRECT_TO_HTTPS="true", GROUP="internal,external")))
+
+    def test_other_ports_are_not_reported(self) -> None:
+        limited = WEB | labels(PATH="/api", REDIRECT_TO_HTTPS="true")
+        self.assertEqual(self.reported(WEB), "")
+        self.assertEqual(self.reported(WEB | labels(PATH="/ /api")), "", "the host name has all paths too")
+        self.assertEqual(self.reported(limited, service_port=10007), "", "not in ingress.ports")
+        self.assertEqual(self.reported(limited | labels(GROUP="internal,external"), service_port=10007), "", "internal")
+        self.assertEqual(self.reported(limited, application("/db", labels(PORT="10000"), [task(2)])), "", "another has it")
+
+    def test_a_definition_is_warned_of_a_port_that_marathon_can_assign(self) -> None:
+        def remarks(listed: list[int], **fields: object) -> str:
+            definition = {"id": "/web", "labels": WEB | labels(PATH="/api")} | fields
+            return "".join(check.remarks(definition, settings(ports=listed)))
+
+        self.assertRegex(remarks([8000, 10005]), "^if Marathon assigns the service port 10005, port 10005 .*HAPROXY_0_PATH")
+        self.assertRegex(remarks([8000, 10005], ports=[8000]), "^port 8000 [^;]*$")
+        self.assertEqual(remarks([8000]) + remarks([10000], ports=[10500]) + remarks([10000], labels=WEB), "")
 
 
 class Servers(unittest.TestCase):

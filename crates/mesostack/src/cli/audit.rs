@@ -6,7 +6,7 @@ use futures::{StreamExt, stream};
 use mesostack::{
     config::{MARATHON_PORT, MESOS_PORT, Node, Role},
     counted,
-    node::{self, AuditFacts, NodeEndpoint, SshNodes, ZooKeeperData},
+    node::{self, AuditFacts, IngressReport, NodeEndpoint, SshNodes, ZooKeeperData},
     protection::Protection,
     transfer::NodeSelection,
 };
@@ -35,6 +35,8 @@ struct Audit {
     protected: bool,
     nodes: usize,
     problems: Vec<Problem>,
+    /// Routes that serve more than their labels suggest. The user can have meant that, so they do not change the exit code.
+    warnings: Vec<String>,
     /// Nodes that did not answer.
     not_checked: Vec<String>,
 }
@@ -85,7 +87,18 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
             cure: problem.cure.to_owned(),
         }));
     }
+    let mut warnings = Vec::new();
+    for master in endpoints.iter().take(masters.len()).filter(|_| cluster.spec().ingress.is_some()) {
+        let report = nodes.ingress_report(master, deadline).await.ok();
+        let Some(applications) = report.as_ref().and_then(IngressReport::applications) else { continue };
+        for application in applications {
+            warnings
+                .extend(application.bypasses.iter().map(|bypass| format!("{}: {bypass}", application.id)));
+        }
+        break;
+    }
     Ok(Audit {
+        warnings,
         protected: problems.is_empty(),
         nodes: endpoints.len() - not_checked.len(),
         problems,
@@ -154,6 +167,7 @@ fn text(audit: &Audit) -> String {
     for Problem { place, message, cure } in &audit.problems {
         let _ = write!(text, "\n  ! {place}: {message}\n      {cure}");
     }
+    text.extend(audit.warnings.iter().map(|warning| format!("\n  warning: {warning}")));
     if !audit.not_checked.is_empty() {
         let _ = write!(
             text,

@@ -97,7 +97,7 @@ fn run_all_steps(rehearsal: &mut Rehearsal) {
     rehearsal.run(&["apply", "--yes"]);
     assert_eq!(rehearsal.ask(&["status"])["healthy"], true, "an apply brings the lost master back");
 
-    let route = format!("curl --fail --silent --show-error --max-time 30 http://{address}:10000/");
+    let route = format!("curl --fail --silent --show-error --max-time 30 http://{address}:8000/");
     first_cluster::run(rehearsal, &route);
     rehearsal.run(&["ssh", "agent-2", "--", "getent hosts web.marathon.mesos"]);
 

@@ -24,7 +24,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 
 fn definition() -> Value {
     json!({
-        "id": ID, "cmd": "python3 -m http.server $PORT0", "cpus": 0.1, "mem": 64, "instances": 2,
+        "id": ID, "cmd": "exec python3 -m http.server $PORT0", "cpus": 0.1, "mem": 64, "instances": 2,
         "healthChecks": [{ "protocol": "MESOS_HTTP", "portIndex": 0, "delaySeconds": 0, "intervalSeconds": 2 }],
         "labels": { "HAPROXY_GROUP": "external", "HAPROXY_0_PORT": PORT.to_string(), "HAPROXY_0_MODE": "http" },
     })
@@ -102,6 +102,8 @@ mod tests {
         let page = include_str!("../../../../../docs/start/first-cluster.md");
         let (_, rest) = page.split_once("web.json <<'END'").unwrap();
         let (file, _) = rest.split_once("END").unwrap();
-        assert_eq!(serde_json::from_str::<Value>(file).unwrap(), definition());
+        // The demo keeps its port, since the web server of a running demo has that port in its label.
+        let file = file.replace("\"8000\"", &format!("\"{PORT}\""));
+        assert_eq!(serde_json::from_str::<Value>(&file).unwrap(), definition());
     }
 }

@@ -30,6 +30,9 @@ pub struct ApplicationRoutes {
     pub name: Option<String>,
     /// Labels without an effect, and routes that it does not get.
     pub remarks: Vec<String>,
+    /// The remarks about public ports that bypass a path or a redirect. Earlier followers lack this field.
+    #[serde(default)]
+    pub bypasses: Vec<String>,
     routes: Vec<Route>,
 }
 

@@ -53,6 +53,8 @@ class Route:
     # True if the paths match in any case. They are in lower case then.
     ignores_case: bool
     port: int | None
+    # True if a label names the port. Otherwise it is the service port, which Marathon has usually assigned.
+    has_port_label: bool
     # True if the host names, and true if the port, are served inside the cluster only.
     is_internal: bool
     is_port_internal: bool
@@ -123,6 +125,17 @@ def routes(workload: Workload, settings: Settings) -> tuple[list[Route], list[st
     return found, (remarks + list(unsupported.values()))[:_MAX_REMARKS]
 
 
+def bypass(route: Route) -> str | None:
+    """Returns a remark if the route's public port serves requests that its host names would refuse or redirect."""
+    prefix = f"HAPROXY_{route.index}_"
+    has_path = bool(route.locations) and all(location.partition("/")[2] for location in route.locations)
+    bypassed = [prefix + name for name, holds in (("PATH", has_path), ("REDIRECT_TO_HTTPS", route.redirects)) if holds]
+    if not route.port or route.is_port_internal or not bypassed:
+        return None
+    cure = f"remove {prefix}PORT" if route.has_port_label else "give the application a service port that is not in ingress.ports"
+    return f"port {route.port} serves all paths in plain HTTP, without {' and '.join(bypassed)}: to close that port, {cure}"
+
+
 def _closed_paths(
     workload_id: str, index: int, port: Port, labels: dict[str, str], groups: set[str], settings: Settings
 ) -> list[Route]:
@@ -183,6 +196,7 @@ def _route(
         locations=locations,
         ignores_case=ignores_case,
         port=None if problem else asked,
+        has_port_label="PORT" in labels,
         is_internal=is_internal,
         is_port_internal=is_port_internal,
         allowed=allowed,

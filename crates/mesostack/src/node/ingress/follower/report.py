@@ -4,7 +4,7 @@ import csv
 from collections.abc import Collection
 
 from . import zone
-from .labels import NOBODY
+from .labels import NOBODY, bypass
 from .table import Entry
 from .workloads import Json
 
@@ -34,6 +34,7 @@ def document(entries: list[Entry], drains: Collection[str]) -> Json:
 
 
 def _application(entry: Entry, name: str | None) -> Json:
+    bypasses = list(filter(None, map(bypass, entry.routes)))
     return {
         "id": entry.workload.id,
         "is_pod": entry.workload.is_pod,
@@ -43,7 +44,8 @@ def _application(entry: Entry, name: str | None) -> Json:
         "routes": [
             {field: getattr(route, field) for field in _ROUTE_FIELDS} for route in entry.routes if route.allowed != NOBODY
         ],
-        "remarks": entry.remarks + ([] if name else ["it has no name in DNS: another id gives the same one"]),
+        "bypasses": bypasses,
+        "remarks": bypasses + entry.remarks + ([] if name else ["it has no name in DNS: another id gives the same one"]),
     }
 
 

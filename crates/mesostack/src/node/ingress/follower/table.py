@@ -29,6 +29,8 @@ class _Claim(NamedTuple):
     """A route's request for a location or a port. The smallest one wins."""
 
     is_internal: bool
+    # True for a port that no label names, and for every port of a workload that is scaled to 0.
+    lacks_label: bool
     is_idle: bool
     # The first to ask keeps a location, also when its definition changes later.
     since: str
@@ -94,7 +96,9 @@ def build(
             for wanted, is_internal in (dict.fromkeys(route.locations, route.is_internal) | port).items():
                 key = f"{workload.id} {wanted}"
                 claims[key] = memory.claims.get(key, workload.changed_at)
-                insort(rivals.setdefault(wanted, []), _Claim(is_internal, is_idle, claims[key], workload.id, route.index))
+                lacks_label = wanted in port and not (route.has_port_label and workload.wanted)
+                claim = _Claim(is_internal, lacks_label, is_idle, claims[key], workload.id, route.index)
+                insort(rivals.setdefault(wanted, []), claim)
     entries, healthy = [], set[str]()
     own_ports = frozenset(settings.own_ports)
     running = [task for one, _, _ in asked for task in one.tasks if task.health is not Health.UNREACHABLE]
@@ -148,6 +152,7 @@ def _granted(workload: Workload, route: Route, rivals: Mapping[str, list[_Claim]
         own = next(claim for claim in rivals[wanted] if (claim.owner, claim.port_index) == (workload.id, route.index))
         if own != first and workload.wanted:
             why = "which has healthy tasks" if own.is_idle > first.is_idle else "which asked for it first"
+            why = "which names it in a label" if own.lacks_label > first.lacks_label else why
             why = "whose route is public" if own.is_internal > first.is_internal else why
             remarks.append(f"{wanted} stays with {first.owner}, {why}")
         return own == first
