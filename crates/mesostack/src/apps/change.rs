@@ -60,6 +60,7 @@ impl Client {
             remarks.extend(
                 of_labels.remove(&member.id).unwrap_or_default().iter().map(|remark| one_line(remark)),
             );
+            remarks.extend(super::shell_command::remarks(member));
             if !has_ingress && member.has_route_labels() {
                 remarks.push(
                     "its labels HAPROXY_… have no effect, since mesostack.toml has no [ingress]".to_owned(),

@@ -1,5 +1,7 @@
 //! The lines of a task's `stdout` and `stderr`, read from its sandbox.
 
+use std::collections::BTreeSet;
+
 use mesos::{Agent, Error};
 use serde::Serialize;
 
@@ -117,6 +119,45 @@ impl LogReader {
     }
 }
 
+/// The readers of outputs that are followed, while tasks end and agents come and go.
+#[derive(Debug, Default)]
+pub struct FollowedReaders {
+    due: Vec<LogReader>,
+    /// Readers of tasks that no list has had since their last reading. Their agents can return, as they do to a new leader.
+    paused: Vec<LogReader>,
+    /// The ids of the tasks of readers that the last list has lacked.
+    unlisted: BTreeSet<String>,
+}
+
+impl FollowedReaders {
+    /// Takes the states of the tasks from the result of [`Client::tasks`].
+    pub fn note_tasks(&mut self, tasks: &[Task], silent: &[String]) {
+        let listed =
+            |reader: &LogReader| tasks.iter().find(|task| task.on_agent.id == reader.task.on_agent.id);
+        self.due.extend(self.paused.extract_if(.., |reader| listed(reader).is_some()));
+        self.unlisted.clear();
+        for reader in self.due.iter_mut().filter(|reader| !silent.contains(&reader.task.host)) {
+            let task = listed(reader);
+            reader.task.on_agent.is_active = task.is_some_and(|task| task.on_agent.is_active);
+            self.unlisted.extend(task.is_none().then(|| reader.task.on_agent.id.clone()));
+        }
+    }
+
+    /// Takes the readers out that have to read now.
+    pub fn take_due(&mut self) -> Vec<LogReader> {
+        std::mem::take(&mut self.due)
+    }
+
+    /// Adds a new reader, or one that has read. A reader is dropped when it has read all of a task that is known to have ended.
+    pub fn put(&mut self, reader: LogReader, has_more: bool) {
+        if has_more || reader.task.on_agent.is_active {
+            self.due.push(reader);
+        } else if self.unlisted.contains(&reader.task.on_agent.id) {
+            self.paused.push(reader);
+        }
+    }
+}
+
 impl Line {
     /// Returns true for a warning of Mesos' executor, such as one about a failed health check.
     pub fn is_warning_of_mesos(&self) -> bool {
@@ -158,6 +199,44 @@ mod tests {
             "[1]",
         ];
         assert_eq!(lines.map(level_of_mesos), [Some('I'), None, None]);
+    }
+
+    #[test]
+    fn a_followed_task_is_read_again_from_the_same_place_when_its_agent_returns() {
+        let task = |is_active| Task {
+            name: "d44be01f.1".to_owned(),
+            host: "agent-1".to_owned(),
+            address: [172, 16, 0, 100].into(),
+            on_agent: mesos::AgentTask {
+                id: "web.1".to_owned(),
+                state: String::new(),
+                is_active,
+                changed_at: 0.0,
+                directory: String::new(),
+                docker_container: None,
+            },
+        };
+        let mut readers = FollowedReaders::default();
+        readers.put(LogReader::new(task(true), Stream::Stdout, None, false), true);
+        // Each reading advances by one byte. Returns the offset at which the round reads, if it does.
+        let mut round = |tasks: &[Task], silent: &[String]| {
+            readers.note_tasks(tasks, silent);
+            let mut reader = readers.take_due().pop()?;
+            let start = reader.offset;
+            reader.offset += 1;
+            readers.put(reader, false);
+            Some(start)
+        };
+        assert_eq!(round(&[task(true)], &[]), Some(0));
+        assert_eq!(round(&[], &["agent-1".to_owned()]), Some(1), "the master lists the agent");
+        assert_eq!([round(&[], &[]), round(&[], &[])], [Some(2), None], "a new leader lacks the agent");
+        assert_eq!(round(&[task(true)], &[]), Some(3));
+        assert_eq!([round(&[], &[]), round(&[], &[])], [Some(4), None]);
+        assert_eq!(
+            [round(&[task(false)], &[]), round(&[task(false)], &[])],
+            [Some(5), None],
+            "it has ended meanwhile"
+        );
     }
 
     proptest! {

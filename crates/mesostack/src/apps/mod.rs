@@ -12,6 +12,7 @@ mod logs;
 mod planned;
 mod progress;
 mod requests;
+mod shell_command;
 mod tasks;
 
 pub use self::{
@@ -20,7 +21,7 @@ pub use self::{
     definition::{Definition, read_definitions},
     difference::Difference,
     exec::exec_command,
-    logs::{Line, LogReader, Stream},
+    logs::{FollowedReaders, Line, LogReader, Stream},
     planned::{Action, Change, Planned},
     progress::{Progress, Verdict},
     tasks::Task,

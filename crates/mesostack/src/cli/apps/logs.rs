@@ -8,7 +8,7 @@ use std::{
 
 use futures::{StreamExt, stream};
 use mesos::RunSpec;
-use mesostack::apps::{Client, Line, LogReader, Stream, Task};
+use mesostack::apps::{Client, FollowedReaders, Line, LogReader, Stream, Task};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
@@ -82,26 +82,26 @@ async fn follow(
     run: &Run,
     client: &mut Client,
     (of, arguments): (&RunSpec, &TaskLogs),
-    mut readers: Vec<LogReader>,
+    first: Vec<LogReader>,
     mut known: BTreeSet<String>,
 ) {
+    let mut readers = FollowedReaders::default();
+    first.into_iter().for_each(|reader| readers.put(reader, true));
     let mut search_at = Instant::now() + TASKS_INTERVAL;
     loop {
         if Instant::now() >= search_at {
             match client.tasks(of).await {
                 Ok((tasks, silent)) => {
-                    for reader in readers.iter_mut().filter(|reader| !silent.contains(&reader.task.host)) {
-                        let id = &reader.task.on_agent.id;
-                        reader.task.on_agent.is_active =
-                            tasks.iter().any(|task| task.on_agent.id == *id && task.on_agent.is_active);
-                    }
+                    readers.note_tasks(&tasks, &silent);
                     for task in tasks
                         .iter()
                         .filter(|task| arguments.task.as_ref().is_none_or(|name| task.is_called(name)))
                     {
                         if known.insert(task.on_agent.id.clone()) {
                             run.print_note(&format!("task {} has started on {}", task.name, task.host));
-                            readers.extend(readers_of(run, task, arguments, None));
+                            readers_of(run, task, arguments, None)
+                                .into_iter()
+                                .for_each(|reader| readers.put(reader, true));
                         }
                     }
                 }
@@ -119,19 +119,16 @@ async fn follow(
                 answer = reader.read(shared, true).await;
             }
             let (lines, more) = answer.unwrap_or_default();
-            (lines, more, (more || !has_ended).then_some(reader))
+            (lines, more, reader)
         };
-        let answers = stream::iter(std::mem::take(&mut readers))
-            .map(read)
-            .buffered(MAX_READERS)
-            .collect::<Vec<_>>()
-            .await;
+        let answers =
+            stream::iter(readers.take_due()).map(read).buffered(MAX_READERS).collect::<Vec<_>>().await;
         for (lines, more, reader) in answers {
             if !print(run, &lines) {
                 return;
             }
             has_more |= more;
-            readers.extend(reader);
+            readers.put(reader, more);
         }
         if !has_more {
             sleep(INTERVAL).await;
