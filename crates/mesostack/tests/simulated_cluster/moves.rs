@@ -5,7 +5,10 @@ use std::{sync::atomic::Ordering, time::Duration};
 use mesos::DefinitionKind::{App, Pod};
 use mesostack::{
     cluster::{MoveOptions, Plan, inspect},
-    operations::upgrade::{self, MaxUnavailable, Options},
+    operations::{
+        apply,
+        upgrade::{self, MaxUnavailable, Options},
+    },
 };
 use tokio::time::{Instant, sleep, timeout};
 
@@ -172,6 +175,35 @@ async fn replacements_that_do_not_become_healthy_stop_the_run_and_the_agent_stay
     );
     cluster.assert_instances("/web", 6, 6);
     cluster.assert_nothing_is_pending().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_wait_for_an_application_warns_at_once_of_the_first_new_failure() {
+    let cluster = TestCluster::with_web_servers(6).await;
+    let fail = |message: &str| {
+        let failure =
+            mesos::TaskFailure { at: jiff::Timestamp::UNIX_EPOCH, host: None, message: message.to_owned() };
+        cluster.scheduler(|scheduler| scheduler.failures.insert("/web".to_owned(), failure));
+    };
+    fail("an old failure");
+    cluster.scheduler(|scheduler| scheduler.bad_agents = ["agent-1", "agent-2"].map(str::to_owned).into());
+    let command = TestCommand::of(&cluster);
+    let operation = command.operation(&cluster, cluster.client(), &file(3, 2));
+    let watching = async {
+        while cluster.scheduler(|scheduler| scheduler.application("/web").wanted) == 6 {
+            sleep(Duration::from_secs(1)).await;
+        }
+        for message in ["No such user 'shop'", "a later failure"] {
+            sleep(Duration::from_secs(5)).await;
+            fail(message);
+        }
+        sleep(Duration::from_secs(5)).await;
+    };
+    tokio::select! {
+        ended = Box::pin(apply::apply(&operation, apply::Request::default())) => panic!("{:?}", ended.map(drop)),
+        () = watching => {}
+    }
+    assert_eq!(command.warnings(), "the run waits for /web, whose last task has failed: No such user 'shop'");
 }
 
 #[tokio::test(start_paused = true)]

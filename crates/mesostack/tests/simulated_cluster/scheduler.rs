@@ -30,6 +30,8 @@ pub(crate) struct Scheduler {
     ids: usize,
     /// Agents on which no new instance becomes ready.
     pub(crate) bad_agents: BTreeSet<String>,
+    /// The last failure of each application's tasks.
+    pub(crate) failures: BTreeMap<String, mesos::TaskFailure>,
     /// Every request with a multiple of this number fails, in turn before and after it is carried out. 0 for none.
     pub(crate) failing_requests: usize,
     requests: usize,
@@ -278,7 +280,7 @@ impl Scheduler {
                 .collect(),
             is_deploying: application.is_deploying && application.kind == DefinitionKind::App,
             changed_at: None,
-            last_failure: None,
+            last_failure: self.failures.get(id).cloned(),
             needs: Needs {
                 amounts: processors(1),
                 constraints: application.is_unique.then(unique).into_iter().collect(),

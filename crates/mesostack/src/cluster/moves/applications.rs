@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, net::Ipv4Addr, time::Duration};
 
-use mesos::{DefinitionKind, Health, Instance, RunSpec};
+use mesos::{DefinitionKind, Health, Instance, RunSpec, TaskFailure};
 use tokio::time::Instant;
 
 use crate::node::WorkloadChange;
@@ -37,6 +37,10 @@ pub(super) struct Application {
     pub(super) was_spread: bool,
     /// The answer to the last request, if that has failed.
     pub(super) error: Option<String>,
+    /// Marathon's last failure at the last time when all instances were ready.
+    old_failure: Option<TaskFailure>,
+    /// True once the user was warned of a later failure.
+    has_warned: bool,
 }
 
 impl Application {
@@ -50,6 +54,8 @@ impl Application {
             awaited_agent: None,
             was_spread: false,
             error: None,
+            old_failure: None,
+            has_warned: false,
         }
     }
 
@@ -74,6 +80,14 @@ impl Application {
         self.is_judged && self.awaited_agent.is_none() && self.active(spec).count() < self.goal(spec) as usize
     }
 
+    /// Returns a warning, once, if a task has failed since all instances were ready.
+    pub(super) fn failure_warning(&mut self, spec: &RunSpec) -> Option<String> {
+        let is_new = !self.has_warned && spec.last_failure != self.old_failure;
+        let failure = spec.last_failure.as_ref().filter(|_| is_new)?;
+        self.has_warned = true;
+        Some(format!("the run waits for {}, whose last task has failed: {}", spec.id, failure.message))
+    }
+
     pub(super) fn may_raise(&self) -> bool {
         self.fewer.is_none()
     }
@@ -85,6 +99,7 @@ impl Application {
         let ready = self.ready(spec);
         if ready >= spec.wanted && !spec.is_deploying {
             (self.is_judged, self.fewer) = (true, None);
+            (self.old_failure, self.has_warned) = (spec.last_failure.clone(), false);
             return true;
         }
         let is_starting = self.active(spec).any(|one| !one.is_ready && one.health != Some(Health::Failing));

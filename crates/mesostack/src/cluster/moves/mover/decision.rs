@@ -299,6 +299,8 @@ impl Mover {
         leaving.retain(|one| one.is_ready);
         if has_instances {
             (application.is_recovering, application.awaited_agent) = (false, None);
+        } else {
+            self.warnings.extend(application.failure_warning(spec));
         }
         let is_away = application.awaited_agent.is_some_and(|agent| self.stage(agent) >= Some(Stage::Free));
         // The steps that replace an agent have time limits of their own, unless they wait for this move.

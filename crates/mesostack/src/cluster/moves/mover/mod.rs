@@ -80,6 +80,8 @@ pub(in crate::cluster) struct Mover {
     /// The start of the wait for agents to register with a new leader.
     registering_since: Option<Instant>,
     waits_for: String,
+    /// Warnings that the user has not got yet.
+    warnings: Vec<String>,
     failure: Option<MoveFailure>,
 }
 
@@ -99,6 +101,7 @@ impl Mover {
             blocked_since: None,
             registering_since: None,
             waits_for: String::new(),
+            warnings: Vec::new(),
             failure: None,
         }
     }
@@ -175,6 +178,11 @@ impl Mover {
     /// Describes what the last decision waits for.
     pub(in crate::cluster) fn waits_for(&self) -> &str {
         &self.waits_for
+    }
+
+    /// Takes the warnings of the decisions so far.
+    pub(in crate::cluster) fn take_warnings(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.warnings)
     }
 
     /// Returns true if the agent may be drained.

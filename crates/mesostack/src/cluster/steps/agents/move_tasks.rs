@@ -22,7 +22,7 @@ use crate::{
         state::Observed,
     },
     config::{Node, Role},
-    events::Work,
+    events::{Event, Work},
     node::{NodeEndpoint, Nodes, Workloads},
 };
 
@@ -266,6 +266,8 @@ impl RunContext<'_> {
             self.moves.mover().expect(BTreeSet::new(), Instant::now());
         }
         let changes = self.moves.mover().decide(workloads.as_ref(), Instant::now());
+        let warnings = self.moves.mover().take_warnings();
+        warnings.into_iter().for_each(|message| self.engine.emit(Event::Warning { message }));
         // A user can change a number, and a task can fail, while tags are written or connections end. So the requests follow from the next answer.
         let has_written = self.write_move_tags(work, changes.is_empty()).await?;
         if let Some(workloads) = workloads.filter(|_| !changes.is_empty() && !has_written)
