@@ -8,7 +8,7 @@ use super::{
     base_path::BasePath,
     name_rules::check_login,
     problem::Problem,
-    section::{Located, Section},
+    section::{Findings, Located, Section},
 };
 
 /// Access to the nodes, for operators and for mesostack.
@@ -119,24 +119,45 @@ fn read_allow(keys: &mut Section<'_, '_>) -> Vec<Ipv4Net> {
         keys.found.add_problem(Problem::new(entries.span, message).help(HELP));
     }
     let mut allow = Vec::new();
-    for Located { value, span } in entries.value {
-        match read_range(&value) {
-            Ok(range) if allow.contains(&range) => {}
-            Ok(range) => {
+    for entry in &entries.value {
+        match read_network(entry, keys.found) {
+            Some(range) if !allow.contains(&range) => {
                 if range.prefix_len() == 0 {
                     let message = "SSH, Mesos and Marathon are open to the whole internet";
-                    keys.found.warn_at(span, message);
+                    keys.found.warn_at(entry.span.clone(), message);
                 }
                 allow.push(range);
             }
-            Err(message) => keys.found.add_problem(Problem::new(span, message)),
+            _ => {}
         }
+    }
+    // With another entry, the cluster can be reached, and the warning is enough.
+    if let [only] = entries.value.as_slice()
+        && only.value == "0.0.0.0"
+    {
+        let message = "`0.0.0.0` is one address that no computer has: nobody could reach the cluster";
+        keys.found.add_problem(Problem::new(only.span.clone(), message).help(HELP));
     }
     allow
 }
 
+/// Reads an entry of a list of networks. Warns of a single address that looks like a network without its prefix length.
+pub(super) fn read_network(entry: &Located<String>, found: &mut Findings) -> Option<Ipv4Net> {
+    let Located { value, span } = entry;
+    if let Ok(address) = Ipv4Addr::from_str(value)
+        && let zeros @ 8.. = address.to_bits().trailing_zeros() / 8 * 8
+    {
+        let message = format!(
+            "`{value}` lets in only one address: write {value}/{} for the network, or {value}/32",
+            32 - zeros
+        );
+        found.warn_at(span.clone(), message);
+    }
+    read_range(value).map_err(|message| found.add_problem(Problem::new(span.clone(), message))).ok()
+}
+
 /// Reads a range, or one address without a prefix.
-pub(super) fn read_range(text: &str) -> Result<Ipv4Net, String> {
+fn read_range(text: &str) -> Result<Ipv4Net, String> {
     if let Ok(address) = Ipv4Addr::from_str(text) {
         return Ok(Ipv4Net::from(address));
     }

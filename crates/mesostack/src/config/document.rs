@@ -61,8 +61,10 @@ impl Document {
             }
         }
         let logins = document.spec.tasks.as_mut().and_then(|tasks| tasks.registry_logins.as_mut());
-        if let Some(Err(reason)) = logins.map(RegistryLogins::load) {
-            problems.push(document.source.problem("tasks.registry_logins", reason));
+        let warning = |message| document.source.warning("tasks.registry_logins", message);
+        match logins.map(RegistryLogins::load).transpose() {
+            Ok(warnings) => document.warnings.extend(warnings.into_iter().flatten().map(warning)),
+            Err(reason) => problems.push(document.source.problem("tasks.registry_logins", reason)),
         }
         let certificates = document.spec.ingress.iter_mut().flat_map(|ingress| &mut ingress.certificates);
         for certificate in certificates {

@@ -7,7 +7,7 @@ use toml::de::DeValue;
 
 use super::{
     AgentAccess, GivenCertificate, Spec,
-    access::read_range,
+    access::read_network,
     base_path::BasePath,
     logs::is_host,
     problem::Problem,
@@ -160,14 +160,11 @@ fn read_allow(keys: &mut Section<'_, '_>) -> Vec<Ipv4Net> {
             problem.help("allow = [\"0.0.0.0/0\"] opens them to the whole internet, and leaves SSH as it is"),
         );
     }
-    let mut allow = Vec::new();
-    for Located { value, span } in entries.into_iter().flat_map(|entries| entries.value) {
-        match read_range(&value) {
-            Ok(range) => allow.push(range),
-            Err(message) => keys.found.add_problem(Problem::new(span, message)),
-        }
-    }
-    allow
+    entries
+        .iter()
+        .flat_map(|entries| &entries.value)
+        .filter_map(|entry| read_network(entry, keys.found))
+        .collect()
 }
 
 fn read_texts(
@@ -191,7 +188,7 @@ fn read_ports(keys: &mut Section<'_, '_>) -> BTreeSet<u16> {
         keys.found.add_problem(wrong_type(
             PATH,
             value.span(),
-            "a list of ports, such as [10000]",
+            "a list of ports, such as [8000]",
             value.get_ref(),
         ));
         return ports;
@@ -206,10 +203,10 @@ fn read_ports(keys: &mut Section<'_, '_>) -> BTreeSet<u16> {
                 format!("the port {port} is open for host names already; remove it from `{PATH}`")
             }
             Some(port) if Ingress::MASTERS_PORTS.contains(&port) => {
-                format!("a service of the cluster has the port {port}; choose another, such as 10000")
+                format!("a service of the cluster has the port {port}; choose another, such as 8000")
             }
             Some(port @ ROUTER_STATISTICS_PORT) => format!(
-                "CloudStack's router keeps the port {port} for its statistics; choose another, such as 10000"
+                "CloudStack's router keeps the port {port} for its statistics; choose another, such as 8000"
             ),
             Some(port) => {
                 ports.insert(port);

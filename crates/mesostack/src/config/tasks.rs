@@ -122,7 +122,9 @@ impl RegistryLogins {
     }
 
     /// Reads the file, and keeps its logins. Its other settings describe the user's machine.
-    pub(super) fn load(&mut self) -> Result<(), String> {
+    ///
+    /// Returns a warning for each registry whose login only a credential helper has.
+    pub(super) fn load(&mut self) -> Result<Vec<String>, String> {
         let path = self.path.display();
         let json = serde_json::from_str::<serde_json::Value>(&read_for_nodes(&self.path, MAX_LOGINS_SIZE)?)
             .map_err(|error| {
@@ -142,7 +144,13 @@ impl RegistryLogins {
             return Err(format!("{path} has no password for {registry:?}; {advice}"));
         }
         self.contents = format!("{}\n", serde_json::json!({ "auths": auths })).into();
-        Ok(())
+        let helped = json["credHelpers"].as_object().into_iter().flat_map(|helpers| helpers.keys());
+        let warning = |registry| {
+            format!(
+                "agents get no login for {registry:?}, since {path} names a credential helper for it; {advice}"
+            )
+        };
+        Ok(helped.filter(|registry| !auths.contains_key(*registry)).map(warning).collect())
     }
 }
 

@@ -221,6 +221,28 @@ fn allow_is_required() {
 }
 
 #[test]
+fn a_network_without_its_prefix_length_gets_a_proposal() {
+    let error = Document::parse(&with(&["access: allow = ['0.0.0.0']"]), "mesostack.toml", Path::new("/"))
+        .expect_err("nobody gets in");
+    assert!(error.problems()[0].help.as_ref().is_some_and(|help| help.contains("0.0.0.0/0")), "{error:?}");
+    let warnings =
+        |text: &str| accepted(text).warnings.iter().map(|one| one.message.clone()).collect::<String>();
+    for (entry, proposal) in
+        [("0.0.0.0", "0.0.0.0/0 "), ("10.0.0.0", "10.0.0.0/8 "), ("192.0.2.0", "192.0.2.0/24 ")]
+    {
+        assert!(
+            warnings(&with(&[&format!("access: allow = ['192.0.2.1', '{entry}']")])).contains(proposal),
+            "{entry}"
+        );
+        assert!(
+            warnings(&format!("{MINIMAL}[ingress]\nallow = ['{entry}']\n")).contains(proposal),
+            "{entry}"
+        );
+    }
+    assert_eq!(warnings(&with(&["access: allow = ['0.0.0.0/32', '10.0.0.0/32', '10.0.0.128']"])), "");
+}
+
+#[test]
 fn risky_values_cause_warnings_with_a_line() {
     let warnings = |text: &str| accepted(text).warnings.iter().map(ToString::to_string).collect::<Vec<_>>();
     let world = warnings(&with(&["access: allow = [\"0.0.0.0/0\"]"]));

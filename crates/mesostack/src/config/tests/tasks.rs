@@ -65,6 +65,11 @@ fn registry_logins_lose_the_settings_of_the_users_machine() {
     assert_eq!(logins.contents().expose_secret(), "{\"auths\":{\"r\":{\"auth\":\"c2VjcmV0\"}}}\n");
     let error = read("{\"auths\": {\"r\": {}}, \"credsStore\": \"pass\"}").expect_err("no password");
     assert!(error.contains("no password for \"r\""), "{error}");
+    let helpers =
+        r#"{"auths": {"r": {"auth": "c2VjcmV0"}}, "credHelpers": {"gcr.io": "gcloud", "r": "pass"}}"#;
+    let mut warnings = read(helpers).expect("a valid file").warnings;
+    warnings.retain(|warning| warning.message.contains("credential helper"));
+    assert!(matches!(&*warnings, [only] if only.message.contains("no login for \"gcr.io\"")), "{warnings:?}");
 }
 
 #[test]
