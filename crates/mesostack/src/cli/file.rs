@@ -56,11 +56,11 @@ impl Run {
         MietteDiagnostic { code, ..MietteDiagnostic::new(error.to_string()).with_help(help) }.into()
     }
 
-    /// Reads the file and shows its warnings.
+    /// Reads the file and shows its warnings unless the command is everyday work.
     pub(crate) fn read_file(&self) -> miette::Result<Document> {
         let document =
             Document::read(&self.options.file).map_err(|error| self.with_demo_advice(error.into()))?;
-        for warning in &document.warnings {
+        for warning in document.warnings.iter().filter(|_| !self.is_everyday) {
             self.warn(warning.to_string());
         }
         // A command uses only one file, so a second read has the same contents.

@@ -139,8 +139,15 @@ fn start(cli: Cli) -> miette::Result<Exit> {
         let look = OutputMode::choose(cli.global.json && cli.command.makes_changes(), quiet, logging);
         let progress = Progress::start(look);
         interrupt::watch(stop.clone(), progress.clone(), SignalTexts::of(&cli.command)).into_diagnostic()?;
-        let run =
-            Run { is_dry_run: cli.command.is_dry_run(), ..Run::new(cli.global, stop.clone(), progress) };
+        let is_everyday = matches!(
+            cli.command,
+            Command::Apps { .. } | Command::Ssh(_) | Command::Copy(_) | Command::Logs(_) | Command::Open(_)
+        );
+        let run = Run {
+            is_dry_run: cli.command.is_dry_run(),
+            is_everyday,
+            ..Run::new(cli.global, stop.clone(), progress)
+        };
         let ended = perform(&run, cli.command).boxed_local().await;
         run.progress.finish();
         if run.is_dry_run && ended.is_ok() {

@@ -28,6 +28,8 @@ pub(crate) struct Run {
     pub(crate) options: GlobalOptions,
     /// True if the command ends where it would ask for confirmation. It takes no lease, and its client sends no writing call.
     pub(crate) is_dry_run: bool,
+    /// True for the everyday work with applications and nodes, which does not repeat the warnings about the file.
+    pub(crate) is_everyday: bool,
     /// Cancelled by the first Ctrl-C.
     pub(crate) stop: CancellationToken,
     pub(crate) progress: Progress,
@@ -43,6 +45,8 @@ pub(crate) struct Connected {
     pub(crate) client: cloudstack::Client,
     /// The address and its source.
     pub(crate) address: String,
+    /// The source of the API keys, such as a profile.
+    pub(crate) source_of_keys: String,
 }
 
 impl Run {
@@ -50,6 +54,7 @@ impl Run {
         Self {
             options,
             is_dry_run: false,
+            is_everyday: false,
             stop,
             progress,
             document: Arc::default(),

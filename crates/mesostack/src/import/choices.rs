@@ -135,6 +135,11 @@ pub fn tier_range(vpc: &Choice, vpcs: &[Vpc], networks: &[Network], cluster: &st
     own.map(|tier| tier.cidr.clone()).or_else(|| Some(free()?.to_string()))
 }
 
+/// Returns a tier of this VPC whose offering a cluster's tier has to have too, since both have a load balancer.
+pub fn balancing_tier<'a>(vpc: &'a Choice, networks: &'a [Network]) -> Option<&'a Network> {
+    crate::cluster::networks::tier::balancing_tiers(&vpc.id, networks).next()
+}
+
 /// Lists the service offerings with a fixed size. The best is `t1.medium`, the default, or else the smallest that is enough.
 pub fn service_offerings(key: &'static str, offerings: &[ServiceOffering]) -> Question {
     let fitting = fitting_offerings(offerings).into_iter();

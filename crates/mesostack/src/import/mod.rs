@@ -38,8 +38,8 @@ use std::path::{Path, PathBuf};
 use self::files::Reader;
 pub use self::{
     choices::{
-        Choice, Question, base_templates, default_login, existing_networks, is_network_of, network_offerings,
-        service_offerings, tier_offerings, tier_range, vpcs, zones,
+        Choice, Question, balancing_tier, base_templates, default_login, existing_networks, is_network_of,
+        network_offerings, service_offerings, tier_offerings, tier_range, vpcs, zones,
     },
     cmk::import_cmk,
     error::Error,

@@ -59,6 +59,21 @@ fn the_files_of_2015_become_a_cluster() {
 }
 
 #[test]
+fn the_profile_of_the_keys_is_named() {
+    let zone = super::plans::TestZone::with(devcloud::Limits::CLOUDSTACK);
+    let [(_, key), (_, secret)] = zone.variables();
+    let profile = format!("profile = lab\n[lab]\nurl = {}\napikey = {key}\nsecretkey = {secret}\n", zone.url);
+    std::fs::create_dir(zone.path(".cmk")).unwrap();
+    std::fs::write(zone.path(".cmk/config"), profile).unwrap();
+    let address = format!("cloud.api_url={}", zone.url);
+    for more in [&[][..], &["--from-cmk", "lab"], &["--set", &address]] {
+        let init = ["init", "--force", "--set", "access.allow=192.0.2.1"];
+        let (code, output, errors) = run(mesostack(zone.folder.path()).args(init).args(more));
+        assert!(code == 0 && output.contains("profile \"lab\" in "), "{more:?}: {output}{errors}");
+    }
+}
+
+#[test]
 fn a_small_network_gets_addresses_that_fit() {
     let folder = tempfile::tempdir().unwrap();
     let text = "resource \"cloudstack_network\" \"a\" {\n  zone = \"z\"\n  cidr = \"10.9.0.0/26\"\n}\n";

@@ -20,6 +20,7 @@ mod private_keys;
 mod settings;
 mod simulated;
 mod terminal;
+mod vpcs;
 mod zone;
 
 use std::path::Path;

@@ -90,6 +90,7 @@ pub(super) struct TestZone {
     pub(super) folder: TempDir,
     pub(super) url: String,
     pub(super) keys: devcloud::Keys,
+    administrator: devcloud::Keys,
     stop: CancellationToken,
 }
 
@@ -164,12 +165,12 @@ impl TestZone {
         let runtime = Runtime::new().unwrap();
         let zone = Zone::open(config, Arc::new(simulator), Records::memory(MemoryRecords::default()));
         let zone = runtime.block_on(zone).unwrap();
-        let keys = zone.credentials("mesostack").unwrap();
+        let [keys, administrator] = ["mesostack", "admin"].map(|name| zone.credentials(name).unwrap());
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
         let url = format!("http://{}/client/api", listener.local_addr().unwrap());
         let stop = CancellationToken::new();
         runtime.spawn(serve(zone, listener, stop.clone()));
-        let place = Self { runtime, folder: tempfile::tempdir().unwrap(), url, keys, stop };
+        let place = Self { runtime, folder: tempfile::tempdir().unwrap(), url, keys, administrator, stop };
         place.write(1, 1);
         place
     }
@@ -200,10 +201,17 @@ impl TestZone {
 
     /// Returns a client for the account.
     pub(super) fn client(&self) -> Client {
-        let credentials = Credentials {
-            api_key: self.keys.api_key.clone().into(),
-            secret_key: self.keys.secret_key.clone(),
-        };
+        self.client_with(&self.keys)
+    }
+
+    /// Returns a client for the cloud's administrator.
+    pub(super) fn administrator(&self) -> Client {
+        self.client_with(&self.administrator)
+    }
+
+    fn client_with(&self, keys: &devcloud::Keys) -> Client {
+        let credentials =
+            Credentials { api_key: keys.api_key.clone().into(), secret_key: keys.secret_key.clone() };
         Client::builder(self.url.parse().unwrap(), credentials).build().unwrap()
     }
 

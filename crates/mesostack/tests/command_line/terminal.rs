@@ -173,8 +173,25 @@ fn init_asks_again_for_a_wrong_address_of_the_environment() {
     assert!(!zone.path(".cmk/config").exists());
 }
 
+#[test]
+fn init_asks_about_the_ingress_after_it_has_asked_who_reaches_the_cluster() {
+    let zone = TestZone::with(Limits::CLOUDSTACK);
+    let init = INIT.replace("--set access.allow=192.0.2.1", "");
+    for (answer, expected) in [("", None), ("0.0.0.0/0", Some("allow = ['0.0.0.0/0']"))] {
+        let mut terminal = Terminal::start(zone.folder.path(), &keys_and_address(&zone, &zone.url), &init);
+        let shown = terminal.answer("Networks that can reach SSH", "0.0.0.0");
+        assert!(shown.contains("with the keys from variable CLOUDSTACK_API_KEY"), "{shown}");
+        terminal.answer("or 0.0.0.0/0 for all: ", "192.0.2.0/24");
+        terminal.answer("[no ingress]: ", answer);
+        terminal.end(0);
+        let file = fs::read_to_string(zone.path("new.toml")).unwrap().parse::<toml::Table>().unwrap();
+        let expected = expected.map(|keys| keys.parse::<toml::Table>().unwrap());
+        assert_eq!(file.get("ingress").and_then(toml::Value::as_table), expected.as_ref());
+    }
+}
+
 /// Gives the account the VPC `shop`, and the isolated network `office` with the range 10.8.1.0/24.
-fn create_vpc_and_network(zone: &TestZone) {
+pub(super) fn create_vpc_and_network(zone: &TestZone) {
     let client = zone.client();
     let find = |command: &str, kind: &str, name: &str| {
         let found = zone.runtime.block_on(client.raw(command, Effect::Read, &[])).unwrap();

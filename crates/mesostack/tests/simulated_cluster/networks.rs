@@ -193,6 +193,17 @@ async fn the_acl_list_of_an_existing_tier_has_to_let_ssh_in() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_acl_list_that_denies_outgoing_traffic_gets_a_remark() {
+    let (_zone, account) = prepared(stock_settings(), Place::ExistingTier).await;
+    let file = account.file(Place::ExistingTier, 0);
+    let remarks = async || account.plan(&file, RequestedChanges::default()).await.0.remarks.concat();
+    assert!(!remarks().await.contains("traffic out"));
+    let list = office(&account).await.acl_id.expect("a list");
+    account.run(CreateNetworkAcl::new(list, Protocol::All).action("deny").traffic_type("egress")).await;
+    assert_has(&remarks().await, &["the tier's ACL list do not let all traffic out"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_clusters_tier_gets_its_acl_list_back() {
     let (_zone, account) = prepared(stock_settings(), Place::Vpc).await;
     let file = account.file(Place::Vpc, 0);

@@ -170,11 +170,12 @@ fn is_shared(address: Ipv4Addr) -> bool {
 
 /// Judges what the file names and what the account may use, by topic.
 pub(super) fn names(validation: &Validation) -> Vec<Check> {
-    const TOPICS: [(&str, &str); 6] = [
+    const TOPICS: [(&str, &str); 7] = [
         ("zone", "exists"),
         ("offerings", "exist"),
         ("templates", "exist"),
         ("key pair", "fits the private key, or can be registered"),
+        ("network", "nothing in it keeps the allowed networks from the cluster's ports"),
         ("limits", "suffice for the cluster"),
         (PLAN, "nothing in the cloud prevents a plan"),
     ];
@@ -214,7 +215,10 @@ fn topic(problem: &Obstacle) -> &'static str {
         "cloud.zone" => "zone",
         path if path.ends_with("offering") => "offerings",
         "image.name" | "image.base" => "templates",
-        path if path.starts_with("access.") => "key pair",
+        "access.key_pair" | "access.private_key" => "key pair",
+        "access.allow" | "ingress.allow" | "access.first_master_port" | "access.first_agent_port" => {
+            "network"
+        }
         _ => PLAN,
     }
 }
@@ -297,6 +301,14 @@ mod tests {
         let failed = checks.iter().filter(|check| check.outcome == Outcome::Failed).map(|check| check.name);
         assert_eq!(failed.collect::<Vec<_>>(), ["zone", "templates", "limits"]);
         assert_eq!(checks.last().map(|check| (check.name, check.outcome)), Some((PLAN, Outcome::NotChecked)));
+        for (path, row) in [
+            ("access.key_pair", "key pair"),
+            ("access.allow", "network"),
+            ("access.first_agent_port", "network"),
+            ("access.bootstrap", PLAN),
+        ] {
+            assert_eq!(topic(&problem(path, false)), row);
+        }
         // Only the nodes know that Marathon has another user.
         assert_eq!(plan(&[problem("tasks.user", false)]), Check::failed(PLAN, "`tasks.user`: no", "yes"));
     }

@@ -55,7 +55,7 @@ pub(super) async fn choose_key_pair(interview: &mut Interview<'_>, pairs: &[Stri
     Ok(())
 }
 
-/// Chooses the networks that can reach the cluster. Proposes the address of this machine only.
+/// Chooses the networks that can reach the cluster, and on a terminal those of the ingress. Proposes the address of this machine only.
 pub(super) async fn allow(interview: &mut Interview<'_>, own: Option<Ipv4Addr>) -> miette::Result<()> {
     const KEY: &str = "access.allow";
     if interview.proposal.get(KEY).is_some() {
@@ -78,19 +78,39 @@ pub(super) async fn allow(interview: &mut Interview<'_>, own: Option<Ipv4Addr>) 
     let default = own.as_ref().map(|own| format!(" [{own}, this machine]")).unwrap_or_default();
     let question =
         format!("\nNetworks that can reach SSH, Mesos and Marathon, such as 203.0.113.0/24{default}: ");
+    while !ask_networks(interview, KEY, &question, own.as_deref()).await? {}
+    // Only a user who was just asked gets this question, so that a script which gives all values still gets none.
+    if !interview.proposal.values().any(|(key, _)| key.starts_with("ingress.")) {
+        let question = "\nThe ingress publishes applications under host names, and gives them names inside the cluster.\n\
+                        Networks that can reach applications, such as 0.0.0.0/0 for all [no ingress]: ";
+        ask_networks(interview, "ingress.allow", question, None).await?;
+    }
+    Ok(())
+}
+
+/// Asks for a list of networks until it is valid, and sets the key. Returns false for an empty answer without a default.
+async fn ask_networks(
+    interview: &mut Interview<'_>,
+    key: &str,
+    question: &str,
+    default: Option<&str>,
+) -> miette::Result<bool> {
+    let is_range = |range: &&str| {
+        range.parse::<Ipv4Addr>().is_ok_and(|address| !address.is_unspecified())
+            || range.parse::<Ipv4Net>().is_ok_and(|range| range.trunc() == range)
+    };
+    let mut answer = interview.ask(question).await?;
     loop {
-        let answer = interview.ask(&question).await?;
-        let answer = if answer.is_empty() { own.clone().unwrap_or_default() } else { answer };
-        let ranges =
-            answer.split([',', ' ']).filter(|range| !range.is_empty()).map(str::to_owned).collect::<Vec<_>>();
-        let is_range = |range: &String| {
-            range.parse::<Ipv4Addr>().is_ok()
-                || range.parse::<Ipv4Net>().is_ok_and(|range| range.trunc() == range)
-        };
-        if !ranges.is_empty() && ranges.iter().all(is_range) {
-            interview.proposal.set(KEY, ranges);
-            interview.proposal.forget_missing(KEY);
-            return Ok(());
+        let text = if answer.is_empty() { default.unwrap_or_default() } else { &answer };
+        let ranges = text.split([',', ' ']).filter(|range| !range.is_empty()).collect::<Vec<_>>();
+        if ranges.is_empty() {
+            return Ok(false);
         }
+        if ranges.iter().all(is_range) {
+            interview.proposal.set(key, ranges);
+            interview.proposal.forget_missing(key);
+            return Ok(true);
+        }
+        answer = interview.ask("Write networks such as 203.0.113.0/24, or 0.0.0.0/0 for all: ").await?;
     }
 }

@@ -21,6 +21,7 @@ use super::{
     interview::Interview,
     network::{self, Account},
     own_address::own_address,
+    printable,
 };
 use crate::cli::{
     cloud::connect,
@@ -28,7 +29,7 @@ use crate::cli::{
     environment,
     key_errors::cause,
     report::{ErrorContext, Interrupted, UserError},
-    run::Run,
+    run::{Connected, Run},
 };
 
 /// Time limit for a few calls to the cloud.
@@ -70,8 +71,13 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
         if !has_source && environment::has_api_key() {
             interview.proposal.set("cloud.api_url", client.endpoint().as_str());
         }
-        if let Some(connected) = interview.run.connected.get().filter(|_| !has_source) {
-            interview.chosen.push(format!("the cloud at {}", connected.address));
+        if let Some(Connected { address, source_of_keys, .. }) = interview.run.connected.get() {
+            let cloud = format!("the cloud at {address}, with the keys from {source_of_keys}");
+            // The answers to the questions depend on the cloud.
+            match interview.is_interactive {
+                true => interview.run.print_note(&format!("Using {}.", printable(&cloud))),
+                false => interview.chosen.push(cloud),
+            }
         }
         interview.proposal.forget_missing("cloud.api_url");
         let zone = choose_zone(interview, found).await?;

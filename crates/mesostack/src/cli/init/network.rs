@@ -8,7 +8,8 @@ use ipnet::Ipv4Net;
 use mesostack::{
     config,
     import::{
-        Question, existing_networks, is_network_of, network_offerings, tier_offerings, tier_range, vpcs,
+        Question, balancing_tier, existing_networks, is_network_of, network_offerings, tier_offerings,
+        tier_range, vpcs,
     },
     inventory::cluster_of,
 };
@@ -18,6 +19,7 @@ use super::{interview::Interview, printable};
 const NAME: &str = "network.name";
 const EXISTING: &str = "network.existing";
 const VPC: &str = "network.vpc";
+const OFFERING: &str = "network.offering";
 const RANGE: &str = "network.range";
 const ENCRYPTION: &str = "security.encryption";
 
@@ -65,11 +67,34 @@ pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) 
     let offerings =
         if vpc.is_some() { tier_offerings(account.offerings) } else { network_offerings(account.offerings) };
     let has_default = offerings.find(config::Network::default_offering(vpc.is_some())).is_some();
-    if !has_default || interview.proposal.get("network.offering").is_some() {
+    let tier = vpc.as_ref().and_then(|vpc| balancing_tier(vpc, account.networks));
+    if let Some(tier) = tier.filter(|_| !interview.is_fixed(OFFERING)) {
+        take_offering_of(interview, tier, &offerings);
+    } else if !has_default || interview.proposal.get(OFFERING).is_some() {
         interview.choose(&offerings).await?;
     }
     choose_name(interview, account.networks, &cluster);
     Ok(())
+}
+
+/// Gives the new tier the offering of another tier with a load balancer. CloudStack refuses a second such offering in a VPC.
+fn take_offering_of(interview: &mut Interview<'_>, tier: &Network, offerings: &Question) {
+    let (name, offering) = (&tier.name, &tier.network_offering_name);
+    let why = format!(
+        "the tier {name} has the offering {offering}, and a VPC can have only one offering with load balancing"
+    );
+    match offerings.find(tier.network_offering_id.as_str()).map(|choice| offerings.value_of(choice)) {
+        Some(value) if value == config::Network::default_offering(true) => {
+            drop(interview.proposal.remove(OFFERING))
+        }
+        Some(value) => {
+            interview.chosen.push(format!("{OFFERING} = {}: {why}", toml::Value::from(value.as_str())));
+            interview.proposal.set(OFFERING, value);
+        }
+        None => interview
+            .warnings
+            .push(printable(&format!("{why}. A cluster cannot use that offering: choose another VPC"))),
+    }
 }
 
 /// Returns a warning if the network has a cluster with the name of the new one.

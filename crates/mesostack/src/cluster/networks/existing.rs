@@ -78,6 +78,14 @@ pub(crate) async fn lets_traffic_out(client: &Client, network: &Network) -> Resu
     })
 }
 
+/// Returns the remark about rules of the user that restrict outgoing traffic.
+pub(super) fn egress_remark(rules: &str) -> String {
+    format!(
+        "{rules} do not let all traffic out, and mesostack does not change them. Nodes need a time server, and tasks need the \
+         servers from which they fetch files and images"
+    )
+}
+
 impl Observed {
     /// Takes the machines and the port forwarding rules of others out of these lists, and notes what they occupy.
     ///
@@ -143,8 +151,6 @@ impl Observed {
             false => self.is_egress_open(),
         };
         self.egress_rules.clear();
-        let remark = "the network's egress rules do not let all traffic out, and mesostack does not change them. Nodes need a time \
-                      server, and tasks need the servers from which they fetch files and images";
-        self.surroundings.remarks.extend((!is_open).then(|| remark.to_owned()));
+        self.surroundings.remarks.extend((!is_open).then(|| egress_remark("the network's egress rules")));
     }
 }

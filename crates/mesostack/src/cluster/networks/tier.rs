@@ -15,6 +15,7 @@ use ipnet::Ipv4Net;
 
 use super::{
     Guard, ListedRule, NetworkKind, SSH, cidr_list,
+    existing::egress_remark,
     suitable::{cluster_services, lacking_services},
 };
 use crate::{
@@ -112,7 +113,11 @@ impl NetworkKind for VpcTier {
         if self.is_existing {
             let help = "let mesostack create a tier with an ACL list of its own: set `network.vpc` without `network.existing`";
             found.problems.extend(forwards_obstacle(&version, spec).map(|obstacle| obstacle.with_help(help)));
-            match check_ssh(&acl_rules(client, self.acl_list.as_ref()).await?, &spec.access.allow) {
+            let rules = acl_rules(client, self.acl_list.as_ref()).await?;
+            found
+                .remarks
+                .extend(denies_egress(&rules).then(|| egress_remark("the rules of the tier's ACL list")));
+            match check_ssh(&rules, &spec.access.allow) {
                 Ok(remark) => found.remarks.extend(remark),
                 Err(obstacle) => found.problems.push(obstacle),
             }
@@ -133,10 +138,27 @@ pub(crate) async fn acl_rules(client: &Client, list: Option<&Id>) -> Result<Vec<
 fn matched(rule: &NetworkAcl) -> Option<OpenPortRange> {
     let is_tcp = matches!(convert::protocol(&rule.protocol), Protocol::Tcp | Protocol::All);
     let (first, last) = convert::port_range(rule.start_port, rule.end_port);
-    let sources = rule.cidr_list.iter().filter(|source| !source.contains(':')).cloned().collect::<Vec<_>>();
-    let has_sources = !sources.is_empty() || rule.cidr_list.is_empty();
-    (is_tcp && has_sources && rule.traffic_type.eq_ignore_ascii_case("ingress"))
-        .then(|| Some(OpenPortRange::new(first, last, convert::parse_sources(&sources)?)))?
+    Some(OpenPortRange::new(first, last, peers(rule, "ingress").filter(|_| is_tcp)?))
+}
+
+/// Returns the IPv4 sources or destinations of a rule for this direction. Returns `None` if the rule has none.
+fn peers(rule: &NetworkAcl, direction: &str) -> Option<Vec<Ipv4Net>> {
+    let ranges = rule.cidr_list.iter().filter(|range| !range.contains(':')).cloned().collect::<Vec<_>>();
+    let has_ranges = !ranges.is_empty() || rule.cidr_list.is_empty();
+    convert::parse_sources(&ranges)
+        .filter(|_| has_ranges && rule.traffic_type.eq_ignore_ascii_case(direction))
+}
+
+/// Returns true if a rule denies outgoing traffic, and no earlier rule allows all of it. The router lets out what no rule matches.
+fn denies_egress(rules: &[NetworkAcl]) -> bool {
+    let rules = rules.iter().filter(|rule| !convert::is_being_removed(&rule.state));
+    let allows_all = |(rule, destinations): &(&NetworkAcl, Vec<Ipv4Net>)| {
+        allows(rule)
+            && convert::protocol(&rule.protocol) == Protocol::All
+            && destinations.contains(&convert::EVERYWHERE)
+    };
+    let outgoing = rules.filter_map(|rule| Some((rule, peers(rule, "egress")?)));
+    outgoing.take_while(|rule| !allows_all(rule)).any(|(rule, _)| !allows(rule))
 }
 
 fn allows(rule: &NetworkAcl) -> bool {
@@ -231,6 +253,15 @@ fn tiers<'a>(vpc: &'a Vpc, networks: &'a [Network]) -> impl Iterator<Item = (&'a
     tiers.filter_map(|tier| Some((tier, tier.cidr.parse().ok()?)))
 }
 
+/// Lists the tiers of a VPC that have a public load balancer. CloudStack allows only one offering for them.
+pub(crate) fn balancing_tiers<'a>(vpc: &'a Id, networks: &'a [Network]) -> impl Iterator<Item = &'a Network> {
+    networks.iter().filter(move |tier| {
+        tier.vpc_id.as_ref() == Some(vpc)
+            && !tier.service.is_empty()
+            && lacking_services(&tier.service, &[("Lb", "")]).is_none()
+    })
+}
+
 fn overlap(one: Ipv4Net, other: Ipv4Net) -> bool {
     one.contains(&other) || other.contains(&one)
 }
@@ -271,10 +302,8 @@ pub(in crate::cluster) fn obstacles_to_new(spec: &Spec, vpc: &Vpc, networks: &[N
         Obstacle::new("network.vpc", format!("the VPC {name} lacks {lacking}"))
             .with_help("choose a VPC with another offering")
     });
-    let balancing = tiers(vpc, networks).map(|(tier, _)| tier).find(|tier| {
-        !tier.service.is_empty()
-            && lacking_services(&tier.service, &[("Lb", "")]).is_none()
-            && !resource_ref(&tier.network_offering_id, &tier.network_offering_name).matches(&wanted.offering)
+    let balancing = balancing_tiers(&vpc.id, networks).find(|tier| {
+        !resource_ref(&tier.network_offering_id, &tier.network_offering_name).matches(&wanted.offering)
     });
     let balancing = balancing.map(|tier| {
         let message = format!(
@@ -323,6 +352,29 @@ mod tests {
         );
         assert_eq!(check(&[rule("Allow", "tcp", ssh, "::/0")]), refused);
         assert_eq!(check(&[NetworkAcl { traffic_type: "Egress".to_owned(), ..allow_all }]), refused);
+    }
+
+    #[test]
+    fn outgoing_traffic_is_restricted_by_any_denial_before_a_rule_that_allows_everything() {
+        let out = |action, protocol, destinations| NetworkAcl {
+            traffic_type: "Egress".to_owned(),
+            ..rule(action, protocol, None, destinations)
+        };
+        let (allow_all, deny_all) = (out("Allow", "all", "0.0.0.0/0,::/0"), out("Deny", "all", "0.0.0.0/0"));
+        for (rules, expected) in [
+            (vec![], false),
+            (vec![deny_all.clone()], true),
+            (vec![allow_all.clone(), deny_all.clone()], false),
+            (vec![out("Deny", "udp", ""), allow_all], true),
+            (vec![out("Allow", "tcp", "0.0.0.0/0"), deny_all.clone()], true),
+            (vec![out("Allow", "all", "10.0.0.0/8"), deny_all.clone()], true),
+            (vec![out("Allow", "all", "::/0"), deny_all.clone()], true),
+            (vec![out("Allow", "tcp", "10.0.0.0/8")], false),
+            (vec![out("Deny", "all", "::/0"), rule("Deny", "all", None, "0.0.0.0/0")], false),
+            (vec![NetworkAcl { state: cloudstack::resource::RuleState::Deleting, ..deny_all }], false),
+        ] {
+            assert_eq!(denies_egress(&rules), expected, "{rules:?}");
+        }
     }
 
     #[test]
