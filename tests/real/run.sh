@@ -52,6 +52,8 @@ cd "$work"
 . "$here/week.sh"
 # shellcheck source=tests/real/definitions.sh
 . "$here/definitions.sh"
+# shellcheck source=tests/real/remarks.sh
+. "$here/remarks.sh"
 # shellcheck source=tests/real/frameworks.sh
 . "$here/frameworks.sh"
 # shellcheck source=tests/real/encryption.sh
