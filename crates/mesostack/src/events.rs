@@ -50,7 +50,7 @@ pub enum Event {
     Estimated {
         #[serde(with = "seconds")]
         takes: Duration,
-        /// Number of earlier runs that the estimate uses. With 0, it uses only built-in durations.
+        /// Number of earlier runs that the estimate uses. With 0, it uses only default durations.
         runs: usize,
     },
     /// A phase started, such as `image`, `infrastructure` or `nodes`. It has `steps` steps.

@@ -123,7 +123,7 @@ pub(crate) enum Command {
     /// Shows which machines become which nodes, and which settings of the file do not fit yet. Then it writes tags of the
     /// cluster's network, by which the other commands know the cluster, and changes nothing else.
     Adopt(Adopt),
-    /// Print the password of the user interfaces; add and remove named logins
+    /// Print the password for Mesos and Marathon; add and remove named logins
     Credentials(Credentials),
     /// Change the cluster's passwords and certificates, while it serves
     ///

@@ -15,7 +15,7 @@ use mesostack::{
 };
 use serde::Serialize;
 
-use super::{arguments::Backup, cluster::Cluster, exit::Exit, run::Run};
+use super::{arguments::Backup, cluster::Cluster, exit::Exit, report::ErrorContext, run::Run};
 use crate::progress::size;
 
 /// Time limit without `--deadline`.
@@ -48,7 +48,7 @@ pub(super) async fn backup(run: &Run, arguments: Backup) -> miette::Result<Exit>
             run.within(LONGEST, async {
                 let (cluster, observed) = Cluster::open_existing(run).await?;
                 let masters = cluster.inventory(&observed).masters()?;
-                let file = target(file, &cluster.spec().cluster.name);
+                let file = target(file, &cluster.spec().cluster.name)?;
                 take(run, &cluster, &masters, &file).await
             })
             .await
@@ -56,14 +56,19 @@ pub(super) async fn backup(run: &Run, arguments: Backup) -> miette::Result<Exit>
     }
 }
 
-/// Returns the file to write: a new name in a folder, or the given one.
-fn target(file: Option<PathBuf>, cluster: &str) -> PathBuf {
+/// Returns the file to write: a new name in a folder, or the given one. A path that ends with a slash names a folder, which is
+/// created if it is missing.
+fn target(file: Option<PathBuf>, cluster: &str) -> miette::Result<PathBuf> {
     let name = || backup::default_name(cluster, Timestamp::now());
-    match file {
-        Some(file) if file.is_dir() => file.join(name()),
+    Ok(match file {
+        Some(folder) if folder.is_dir() || folder.as_os_str().as_encoded_bytes().ends_with(b"/") => {
+            std::fs::create_dir_all(&folder)
+                .context(format!("could not create the folder {}", folder.display()))?;
+            folder.join(name())
+        }
         Some(file) => file,
         None => name().into(),
-    }
+    })
 }
 
 async fn take(run: &Run, cluster: &Cluster, masters: &[NodeEndpoint], file: &Path) -> miette::Result<Exit> {
@@ -96,4 +101,21 @@ async fn check(run: &Run, file: &Path) -> miette::Result<Exit> {
     text.push_str("the file is intact");
     run.print_answer(&Checked { file, summary, paths: &backup.contents.paths, applications }, || text)?;
     Ok(Exit::Done)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_that_ends_with_a_slash_is_a_folder_even_if_it_is_missing() {
+        let here = tempfile::tempdir().unwrap();
+        let target = |path: &str| target(Some(here.path().join(path)), "mesos");
+        let file = target("nightly/backups/").unwrap();
+        assert_eq!(file.parent(), Some(&*here.path().join("nightly/backups")));
+        std::fs::write(&file, "").unwrap();
+        assert_eq!(target("plain").unwrap(), here.path().join("plain"));
+        let error = target(&format!("{}/", file.display())).unwrap_err();
+        assert!(error.to_string().starts_with("could not create the folder"), "{error}");
+    }
 }

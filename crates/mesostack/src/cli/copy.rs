@@ -153,7 +153,10 @@ async fn copy_all(
         names.sort_unstable();
         names.dedup();
         let message = format!("{} of {} failed, on {}", failed.len(), counted(all, "copy"), names.join(", "));
-        let help = "the other copies are complete; running the command again repeats all copies";
+        let help = match copied.is_empty() {
+            true => "no copy is complete: correct the cause, and run the command again",
+            false => "the other copies are complete; running the command again repeats all copies",
+        };
         let first = failed.into_iter().next().map(|(_, error)| error);
         let error = UserError::new(message, help);
         return Err(match first {

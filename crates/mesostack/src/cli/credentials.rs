@@ -1,4 +1,4 @@
-//! `mesostack credentials`: the password of the user interfaces, and named logins.
+//! `mesostack credentials`: the password for Mesos and Marathon, and named logins.
 
 use std::{path::Path, time::Duration};
 

@@ -222,7 +222,7 @@ fn overview(current: Protection, goal: Goal) -> Option<String> {
     }
     .to_owned();
     if added.tls || added.password {
-        text += " The interfaces of Mesos and Marathon will need https and a password afterwards.";
+        text += " Clients of Mesos and Marathon will need https and a password afterwards.";
     }
     if !removed.is_empty() {
         text += &format!(" Without protection afterwards: {}.", removed.names().join(", "));

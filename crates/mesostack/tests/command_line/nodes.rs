@@ -159,8 +159,22 @@ fn output_that_nobody_reads_to_its_end_is_no_error() {
     let output = command.env("HOME", nodes.zone.folder.path()).output().unwrap();
     let errors = String::from_utf8(output.stderr).unwrap();
     assert_eq!((output.status.code(), output.stdout.as_slice()), (Some(0), &b"y\n"[..]), "{errors}");
-    // The file has a warning about its single master.
-    assert!(errors.lines().all(|line| line.contains(" warning: ")), "{errors}");
+    assert_eq!(errors, "");
+}
+
+#[test]
+fn everyday_commands_do_not_repeat_the_warnings_about_the_file() {
+    let zone = TestZone::with(devcloud::Limits::CLOUDSTACK);
+    let warns = |arguments: &[&str]| {
+        let mut command = super::mesostack(zone.folder.path());
+        super::run(command.envs(zone.variables()).args(arguments)).2.contains("one master")
+    };
+    assert!(warns(&["plan"]) && warns(&["status"]));
+    for arguments in
+        [&["apps"][..], &["apps", "logs", "web"], &["ssh", "master-1", "true"], &["logs", "master-1"]]
+    {
+        assert!(!warns(arguments), "{arguments:?}");
+    }
 }
 
 #[test]
@@ -193,6 +207,12 @@ fn files_and_folders_are_copied_to_and_from_nodes() {
 
     let (code, _, errors) = nodes.zone.run(&["copy", "app.conf", &format!("agent-1:{there}/none/app.conf")]);
     assert!(code == 1 && errors.contains("there is no folder"), "{errors}");
+    for (sources, are_others_complete) in
+        [(["agents:/none", "masters:/none"], false), (["agents:/none", "masters:/etc/passwd"], true)]
+    {
+        let (code, _, errors) = nodes.zone.run(&[&["copy"], &sources[..], &["logs"]].concat());
+        assert_eq!((code, errors.contains("the other copies")), (1, are_others_complete), "{errors}");
+    }
     let (code, _, errors) = nodes.zone.run(&["copy", "agent-1:/none", "."]);
     assert!(code == 1 && errors.contains("there is no /none"), "{errors}");
     let hidden = fs::read_dir(here("node/etc")).unwrap().count();

@@ -9,7 +9,7 @@ use super::{Confirmation, LeaseOptions};
 /// `mesostack backup`
 #[derive(Args, Debug)]
 pub(crate) struct Backup {
-    /// The new file, or a folder for it [default: a name with the cluster and the time, in this folder]
+    /// The new file, or a folder for it; a folder that ends with / is created [default: a name with the cluster and the time, in this folder]
     #[arg(value_name = "FILE")]
     pub(crate) backup: Option<PathBuf>,
     /// Check this backup, and show what is in it; needs no cluster

@@ -304,7 +304,7 @@ impl fmt::Display for Problem {
                 write!(f, "the Mesos master of {node} does not answer: {reason}")
             }
             Cause::RegistryBehind => {
-                write!(f, "the registry on {node} has not caught up with the others")
+                write!(f, "the Mesos master on {node} has not copied the other masters' state yet")
             }
             Cause::NoLeadingMaster => f.write_str("no Mesos master leads"),
             Cause::SeveralLeadingMasters(names) => {

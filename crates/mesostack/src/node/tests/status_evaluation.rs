@@ -117,7 +117,7 @@ fn a_master_that_answers_has_no_vote_before_it_has_caught_up() {
         texts(&status),
         [
             "ZooKeeper of master-3 does not run: refused",
-            "the registry on master-1 has not caught up with the others",
+            "the Mesos master on master-1 has not copied the other masters' state yet",
         ]
     );
     assert!(status.survives_without("master-3").is_err());
