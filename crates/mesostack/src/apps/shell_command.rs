@@ -11,20 +11,13 @@ const KEYWORDS: [&str; 4] = ["then", "else", "do", "{"];
 /// Returns a remark for each command of a routed application or pod that cannot finish its requests when it is stopped.
 pub(super) fn remarks(definition: &Definition) -> Vec<String> {
     let containers = definition.json["containers"].as_array().into_iter().flatten();
-    let serving =
-        containers.filter(|container| container["endpoints"].as_array().is_some_and(|all| !all.is_empty()));
-    let commands = serving.map(|container| ("exec.command.shell", &container["exec"]["command"]["shell"]));
-    let commands =
-        commands.chain([("cmd", &definition.json["cmd"])]).filter(|_| definition.has_route_labels());
-    let remark = |(field, _)| {
-        format!(
-            "running requests fail when a task stops, since the shell of `{field}` ends at once: write `exec` before the server's command"
-        )
-    };
-    commands
-        .filter(|(_, command)| command.as_str().is_some_and(|command| !handles_signals(command)))
-        .map(remark)
-        .collect()
+    let serving = containers.filter(|container| container["endpoints"][0].is_object());
+    let shells = serving.map(|container| ("exec.command.shell", &container["exec"]["command"]["shell"]));
+    let commands = shells.chain([("cmd", &definition.json["cmd"])]).filter(|_| definition.has_route_labels());
+    let unfit = commands.filter(|(_, command)| command.as_str().is_some_and(|text| !handles_signals(text)));
+    let (effect, advice) =
+        ("running requests fail when a task stops", "write `exec` before the server's command");
+    unfit.map(|(field, _)| format!("{effect}, since the shell of `{field}` ends at once: {advice}")).collect()
 }
 
 /// Returns true if a program takes the place of the shell, or if the shell has a trap.

@@ -91,9 +91,8 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
     for master in endpoints.iter().take(masters.len()).filter(|_| cluster.spec().ingress.is_some()) {
         let report = nodes.ingress_report(master, deadline).await.ok();
         let Some(applications) = report.as_ref().and_then(IngressReport::applications) else { continue };
-        for application in applications {
-            warnings
-                .extend(application.bypasses.iter().map(|bypass| format!("{}: {bypass}", application.id)));
+        for one in applications {
+            warnings.extend(one.bypasses.iter().map(|bypass| format!("{}: {bypass}", one.id)));
         }
         break;
     }

@@ -143,11 +143,8 @@ fn start(cli: Cli) -> miette::Result<Exit> {
             cli.command,
             Command::Apps { .. } | Command::Ssh(_) | Command::Copy(_) | Command::Logs(_) | Command::Open(_)
         );
-        let run = Run {
-            is_dry_run: cli.command.is_dry_run(),
-            is_everyday,
-            ..Run::new(cli.global, stop.clone(), progress)
-        };
+        let is_dry_run = cli.command.is_dry_run();
+        let run = Run { is_dry_run, is_everyday, ..Run::new(cli.global, stop.clone(), progress) };
         let ended = perform(&run, cli.command).boxed_local().await;
         run.progress.finish();
         if run.is_dry_run && ended.is_ok() {

@@ -147,10 +147,8 @@ pub(super) fn read_network(entry: &Located<String>, found: &mut Findings) -> Opt
     if let Ok(address) = Ipv4Addr::from_str(value)
         && let zeros @ 8.. = address.to_bits().trailing_zeros() / 8 * 8
     {
-        let message = format!(
-            "`{value}` lets in only one address: write {value}/{} for the network, or {value}/32",
-            32 - zeros
-        );
+        let advice = format!("write {value}/{} for the network, or {value}/32", 32 - zeros);
+        let message = format!("`{value}` lets in only one address: {advice}");
         found.warn_at(span.clone(), message);
     }
     read_range(value).map_err(|message| found.add_problem(Problem::new(span.clone(), message))).ok()

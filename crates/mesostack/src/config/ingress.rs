@@ -160,11 +160,8 @@ fn read_allow(keys: &mut Section<'_, '_>) -> Vec<Ipv4Net> {
             problem.help("allow = [\"0.0.0.0/0\"] opens them to the whole internet, and leaves SSH as it is"),
         );
     }
-    entries
-        .iter()
-        .flat_map(|entries| &entries.value)
-        .filter_map(|entry| read_network(entry, keys.found))
-        .collect()
+    let entries = entries.map(|entries| entries.value).unwrap_or_default();
+    entries.iter().filter_map(|entry| read_network(entry, keys.found)).collect()
 }
 
 fn read_texts(

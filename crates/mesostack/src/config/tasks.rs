@@ -145,11 +145,8 @@ impl RegistryLogins {
         }
         self.contents = format!("{}\n", serde_json::json!({ "auths": auths })).into();
         let helped = json["credHelpers"].as_object().into_iter().flat_map(|helpers| helpers.keys());
-        let warning = |registry| {
-            format!(
-                "agents get no login for {registry:?}, since {path} names a credential helper for it; {advice}"
-            )
-        };
+        let why = format!("since {path} names a credential helper for it; {advice}");
+        let warning = |registry| format!("agents get no login for {registry:?}, {why}");
         Ok(helped.filter(|registry| !auths.contains_key(*registry)).map(warning).collect())
     }
 }

@@ -90,7 +90,7 @@ pub(super) struct TestZone {
     pub(super) folder: TempDir,
     pub(super) url: String,
     pub(super) keys: devcloud::Keys,
-    administrator: devcloud::Keys,
+    pub(super) administrator: devcloud::Keys,
     stop: CancellationToken,
 }
 
@@ -204,12 +204,7 @@ impl TestZone {
         self.client_with(&self.keys)
     }
 
-    /// Returns a client for the cloud's administrator.
-    pub(super) fn administrator(&self) -> Client {
-        self.client_with(&self.administrator)
-    }
-
-    fn client_with(&self, keys: &devcloud::Keys) -> Client {
+    pub(super) fn client_with(&self, keys: &devcloud::Keys) -> Client {
         let credentials =
             Credentials { api_key: keys.api_key.clone().into(), secret_key: keys.secret_key.clone() };
         Client::builder(self.url.parse().unwrap(), credentials).build().unwrap()

@@ -22,7 +22,7 @@ fn zone_with_tier(conserve_mode: &str) -> TestZone {
         ("enable", "true"),
         ("conservemode", conserve_mode),
     ];
-    let offering = call(zone.administrator(), "createNetworkOffering", &offering);
+    let offering = call(zone.client_with(&zone.administrator), "createNetworkOffering", &offering);
     let vpc = call(zone.client(), "listVPCs", &[])["vpc"][0].clone();
     let tier = [
         ("name", "web"),

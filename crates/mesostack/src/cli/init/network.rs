@@ -80,20 +80,18 @@ pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) 
 /// Gives the new tier the offering of another tier with a load balancer. CloudStack refuses a second such offering in a VPC.
 fn take_offering_of(interview: &mut Interview<'_>, tier: &Network, offerings: &Question) {
     let (name, offering) = (&tier.name, &tier.network_offering_name);
-    let why = format!(
-        "the tier {name} has the offering {offering}, and a VPC can have only one offering with load balancing"
-    );
+    let rule = "a VPC can have only one offering with load balancing";
+    let why = printable(&format!("the tier {name} has the offering {offering}, and {rule}"));
+    interview.proposal.remove(OFFERING);
     match offerings.find(tier.network_offering_id.as_str()).map(|choice| offerings.value_of(choice)) {
-        Some(value) if value == config::Network::default_offering(true) => {
-            drop(interview.proposal.remove(OFFERING))
-        }
+        Some(value) if value == config::Network::default_offering(true) => {}
         Some(value) => {
             interview.chosen.push(format!("{OFFERING} = {}: {why}", toml::Value::from(value.as_str())));
             interview.proposal.set(OFFERING, value);
         }
-        None => interview
-            .warnings
-            .push(printable(&format!("{why}. A cluster cannot use that offering: choose another VPC"))),
+        None => {
+            interview.warnings.push(format!("{why}. A cluster cannot use that offering: choose another VPC"))
+        }
     }
 }
 

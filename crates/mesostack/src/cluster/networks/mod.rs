@@ -97,15 +97,12 @@ impl Guard {
         desired: &Desired,
         observed: &Observed,
     ) -> Option<Vec<Ipv4Net>> {
-        (self == Self::SourceLists).then(|| {
-            let rule_at =
-                |port| observed.port_forwarding_rules.iter().find(|rule| rule.public_ports == (port, port));
-            let nodes = desired.machines.iter().filter(|_| desired.changes.only.is_some());
-            let mut applied = nodes.filter_map(|wanted| rule_at(wanted.node.ssh_port?));
-            applied
-                .next()
-                .map_or_else(|| Ipv4Net::aggregate(&desired.spec.access.allow), |rule| rule.sources.clone())
-        })
+        let (rules, is_repair) = (&observed.port_forwarding_rules, desired.changes.only.is_some());
+        let mut ports =
+            desired.machines.iter().filter_map(|wanted| wanted.node.ssh_port).filter(|_| is_repair);
+        let applied = ports.find_map(|port| rules.iter().find(|rule| rule.public_ports == (port, port)));
+        let sources = applied.map_or(&desired.spec.access.allow, |rule| &rule.sources);
+        (self == Self::SourceLists).then(|| Ipv4Net::aggregate(sources))
     }
 
     /// Returns the sources that the load balancer rule of a port itself has to accept. Returns `None` if they do not matter.

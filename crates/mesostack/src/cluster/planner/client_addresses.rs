@@ -42,15 +42,12 @@ pub(super) fn split_rules(
         desired.changes.only.is_none() && blocked.usable_masters(desired) == desired.spec.cluster.masters;
     let can_create =
         desired.changes.only.is_none() || observed.network_kind().guard() == Guard::FirewallRules;
-    let exists = |wanted: &WantedLoadBalancerRule| {
-        rules::load_balancer_rule_at(observed, wanted.public_port).is_some()
-    };
-    desired.load_balancer_rules.iter().copied().filter(|wanted| can_create || exists(wanted)).partition(
-        |wanted| {
-            let present = rules::load_balancer_rule_at(observed, wanted.public_port);
-            can_replace && present.is_some_and(|rule| rule.private_port != wanted.private_port)
-        },
-    )
+    let rule_at = |port| rules::load_balancer_rule_at(observed, port);
+    let all = desired.load_balancer_rules.iter().copied();
+    all.filter(|wanted| can_create || rule_at(wanted.public_port).is_some()).partition(|wanted| {
+        can_replace
+            && rule_at(wanted.public_port).is_some_and(|rule| rule.private_port != wanted.private_port)
+    })
 }
 
 /// Adds steps that replace rules after all steps so far. A rule is deleted only when the one before has its members.
