@@ -1,7 +1,7 @@
 //! The copy of the network's tags, on the cluster's load balancer rule for Mesos.
 //!
 //! Terraform and Ansible delete the tags of a network that their own files lack. The rule is the cluster's own in every kind of
-//! network, each plan lists the rule anyway, and CloudStack deletes the copy together with the rule.
+//! network, and each plan lists the rule anyway.
 //!
 //! A run deletes a tag from the copy first, and adds a tag to the copy last. So even after a killed run the copy has only tags
 //! that the network has too, and a tag that the network lacks was deleted by somebody else.

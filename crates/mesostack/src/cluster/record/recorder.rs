@@ -98,17 +98,13 @@ impl Recorder {
     /// Makes the next update write the copy to another rule. Deletes the copy from the earlier rule.
     pub(in crate::cluster) async fn move_copy(&self, engine: &Engine, rule: Id) {
         let mut stored = self.stored.lock().await;
-        // The earlier rule is usually gone.
+        // Others may have deleted the earlier rule meanwhile.
         stored.change_copy(engine, TagCall::Delete, &Tags::new()).await.ok();
-        (stored.rule, stored.copy) = (Some(rule), Tags::new());
+        (stored.rule, stored.copy, stored.keeps_copy) = (Some(rule), Tags::new(), true);
     }
 
-    /// Makes later updates leave the copy as it is, since its rule is deleted.
-    pub(in crate::cluster) async fn forget_copy(&self) {
-        self.stored.lock().await.rule = None;
-    }
-
-    /// Makes the next update delete the whole copy, which saves the calls for later changes of the copy.
+    /// Makes the next update delete the whole copy. CloudStack can keep the tags of a deleted rule, so that update precedes the
+    /// deletion of the rule.
     pub(in crate::cluster) async fn delete_copy(&self) {
         self.stored.lock().await.keeps_copy = false;
     }

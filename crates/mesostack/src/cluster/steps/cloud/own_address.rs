@@ -94,8 +94,9 @@ impl StepKind for ReleaseOwnAddress {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        run.record.delete_copy().await;
+        run.update_tags(work, &[], &[]).await?;
         run.release_address(work, &self.id).await?;
-        run.record.forget_copy().await;
         run.update_tags(work, &[], &[TagKind::OwnAddress.key()]).await.map(|()| None)
     }
 }

@@ -65,12 +65,13 @@ impl StepKind for CreateLoadBalancerRule {
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let Self { name, public_port, private_port, sources, replaces } = self;
         if let Some(old) = replaces {
+            if *public_port == MESOS_PORT {
+                run.record.delete_copy().await;
+                run.update_tags(work, &[], &[]).await?;
+            }
             run.engine
                 .delete_once(work, &ListLoadBalancerRules::new().id(old), &DeleteLoadBalancerRule::new(old))
                 .await?;
-            if *public_port == MESOS_PORT {
-                run.record.forget_copy().await;
-            }
         }
         let (address, network) = (run.address_id()?, run.network_id()?);
         // HAProxy on each master leads to the leader, so any algorithm serves. Outside of a VPC, firewall rules of their own open
