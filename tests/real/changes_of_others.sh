@@ -3,7 +3,7 @@
 
 tags_of() { cloud listTags "resourceid=$1" | jq -r '.[].tag[]? | "\(.key)=\(.value)"' | sort; }
 root_disks() { cloud listVolumes type=ROOT | jq -r '.[].volume[].id' | sort; }
-is_still() { diff <(echo "$1") <("${@:2}"); }
+is_still() { diff <(echo "$1") <(printf '%s\n' "$("${@:2}")"); }
 sorted_tasks() { addresses web | sort; }
 
 # delete_and_recover_tags NETWORK

@@ -386,3 +386,12 @@ async fn masters_are_not_added_beside_adopted_ones() {
         "{plan}"
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn destroy_does_not_succeed_beside_an_adopted_cluster_that_has_lost_its_tags() {
+    let file = adopting_file(3, 3);
+    let cluster = adopted(Variant::FixedAddresses, &file).await;
+    cluster.delete_network_tags().await;
+    let refused = cluster.try_run(cluster.client(), None, &(&file).into()).await.expect_err("a refusal");
+    assert!(refused.contains("has no tags of a cluster"), "{refused}");
+}

@@ -37,7 +37,7 @@ impl TestCluster {
     }
 
     /// Deletes all tags of the network, as Terraform does with the tags that its file lacks.
-    async fn delete_network_tags(&self) {
+    pub(crate) async fn delete_network_tags(&self) {
         self.delete_tags(DeleteTags::new(vec![self.network().await.expect("a network").id], "Network")).await;
     }
 

@@ -78,10 +78,16 @@ impl Observed {
         }
         let untagged = &self.changes_of_others.untagged_networks;
         let Some(zone) = self.catalogue.zone.as_ref().filter(|_| !untagged.is_empty()) else { return Ok(()) };
-        let mut machines =
-            client.list(&ListVirtualMachines::new().zone_id(&zone.id).keyword(cluster)).await?;
-        machines.retain(|machine| exists(machine) && is_node(record::host_name_of(machine)));
-        machines.retain(|machine| machine.nic.iter().any(|nic| untagged.contains(&nic.network_id)));
+        let mut machines = client.list(&ListVirtualMachines::new().zone_id(&zone.id)).await?;
+        machines.retain(|machine| {
+            exists(machine) && machine.nic.iter().any(|nic| untagged.contains(&nic.network_id))
+        });
+        let in_named_network = |machine: &&VirtualMachine| {
+            machine.nic.iter().any(|nic| self.networks_of_same_name.contains(&nic.network_id))
+        };
+        let names = machines.iter().filter(in_named_network).map(|machine| machine.name.clone());
+        self.changes_of_others.machines_in_named_network = names.collect();
+        machines.retain(|machine| is_node(record::host_name_of(machine)));
         for machine in machines.iter().take(MAX_EXAMINED) {
             if is_made_by_mesostack(client, machine).await? {
                 let names = join_first_few(machines.iter().map(|machine| &machine.name));

@@ -4,7 +4,7 @@ use super::{delete_duplicate_networks, delete_protection, empty_plan, given_addr
 use crate::cluster::{
     desired::Desired,
     plan::Plan,
-    state::{MachineState, Observed, Obstacle, identity},
+    state::{MachineState, Observed, Obstacle, identity, join_first_few},
     steps::{Action, DeleteAffinityGroup, DeleteKeyPair, DeleteNetwork, Destroy, RemoveMasterTags},
 };
 
@@ -31,6 +31,13 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
     if observed.network.is_none() && !observed.networks_of_same_name.is_empty() {
         let name = &desired.spec.network.name;
         plan.add_unmanaged(format!("network {name}"), "not part of this cluster; kept");
+        let machines = join_first_few(&observed.changes_of_others.machines_in_named_network);
+        let message =
+            format!("network {name} has no tags of a cluster, but it has virtual machines: {machines}");
+        let help = "if these machines are an adopted cluster whose tags somebody has deleted, run `mesostack adopt` first. \
+                    Otherwise there is no cluster to destroy";
+        let is_unclear = !machines.is_empty() && plan.obstacles.is_empty();
+        plan.obstacles.extend(is_unclear.then(|| Obstacle::new("network.name", message).with_help(help)));
     }
     plan.obstacles.extend(
         network::other_kind(desired, observed).into_iter().chain(network::taken_ports(observed, |_| true)),

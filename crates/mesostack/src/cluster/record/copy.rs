@@ -43,7 +43,9 @@ pub(crate) fn add_deleted_tags(
         deleted.retain(|key, _| key != LAST_SET_UP && !on_network.contains_key(key));
         // A tag that the copy lacks is from a killed run, or from a version that does not update the copy.
         let has_all = on_network.iter().all(|(key, value)| tags.get(key) == Some(value));
-        if !has_all {
+        // No version deletes the tag with the cluster's name before the others.
+        let has_lost_name = Record::of(&deleted).cluster().is_some();
+        if !has_all && !has_lost_name {
             deleted.clear();
         }
         let restored = deleted.iter().map(|(key, value)| Tag {
@@ -55,7 +57,7 @@ pub(crate) fn add_deleted_tags(
         let copy = RecordCopy {
             rule: rule.map(|rule| rule.id.clone()),
             is_current: has_all && deleted.is_empty(),
-            is_whole_record: on_network.is_empty() && Record::of(&tags).cluster().is_some(),
+            is_whole_record: on_network.is_empty() && has_lost_name,
             deleted: deleted.into_keys().collect(),
             on_network: Some(on_network),
             newest_root_disk: None,
@@ -114,6 +116,8 @@ mod tests {
         assert_eq!(read(&[], &copy), ("cluster masters.3".to_owned(), false, true));
         // An earlier version has changed the number of masters.
         assert_eq!(read(&["cluster", "masters.5"], &copy), ("cluster masters.5".to_owned(), false, false));
+        // A run was killed after others had deleted the tags, and after it had written one.
+        assert_eq!(read(&["telling"], &copy), ("cluster masters.3 telling".to_owned(), false, false));
         assert_eq!(read(&["cluster"], &[]), ("cluster".to_owned(), false, false));
     }
 }

@@ -161,9 +161,15 @@ impl Recorder {
         let (mut wanted, drop) = (self.tags().clone(), BTreeSet::from_iter(drop));
         wanted.retain(|key, _| !drop.contains(key));
         wanted.extend(set.clone());
-        let has_marks = |tags: &Tags| Record::of(tags).has(TagKind::SetUp);
-        let last_set_up = stored.copy.get(LAST_SET_UP).filter(|_| !has_marks(set)).cloned();
-        let last_set_up = last_set_up.or_else(|| has_marks(&wanted).then(|| now.to_string()));
+        // A mark or a host key that the copy lacks can be from an earlier version, which has not updated the time.
+        let is_new = |(key, value): (&String, &String)| {
+            matches!(TagKind::of(key), Some((TagKind::SetUp | TagKind::HostKey, _)))
+                && stored.copy.get(key) != Some(value)
+        };
+        let is_later = Record::of(set).has(TagKind::SetUp) || wanted.iter().any(is_new);
+        let last_set_up = stored.copy.get(LAST_SET_UP).filter(|_| !is_later).cloned();
+        let last_set_up =
+            last_set_up.or_else(|| Record::of(&wanted).has(TagKind::SetUp).then(|| now.to_string()));
         let mut copy = wanted.clone();
         copy.extend(last_set_up.map(|time| (LAST_SET_UP.to_owned(), time)));
         copy.retain(|_, _| stored.keeps_copy);

@@ -15,6 +15,8 @@ pub struct ChangesOfOthers {
     pub(in crate::cluster) lost_record: Option<Obstacle>,
     /// The zone's networks that no cluster is in by their tags. Others may have deleted the tags of one of them.
     pub(in crate::cluster) untagged_networks: BTreeSet<Id>,
+    /// The machines in such a network that has the name of the cluster's own network. They may be an adopted cluster's.
+    pub(in crate::cluster) machines_in_named_network: Vec<String>,
     /// Changes that keep the cluster from working and that no step undoes, each with its remedy.
     pub(in crate::cluster) unresolved: Vec<(String, String)>,
     /// Host names of the nodes whose root disks are newer than their set-up.
