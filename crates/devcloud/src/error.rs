@@ -131,6 +131,12 @@ impl ApiError {
         Self::new(535, Some(4370), text)
     }
 
+    /// 532: a limit of public addresses. CloudStack names the account, also if the limit is a domain's.
+    pub(crate) fn address_limit(account: &str) -> Self {
+        let text = format!("Maximum number of public IP addresses for account: {account} has been exceeded.");
+        Self::new(532, Some(4280), text)
+    }
+
     /// 537: two rules conflict.
     pub(crate) fn conflict(text: impl Into<String>) -> Self {
         Self::new(537, Some(4360), text)

@@ -1,4 +1,4 @@
-//! Events, and access to the resources of other accounts.
+//! Events, limits, and access to the resources of other accounts.
 
 use super::definition::Source::{Recorded, SourceCode};
 use super::definition::behaviours;
@@ -32,6 +32,12 @@ behaviours! { "accounts":
         SourceCode("GetApiLimitCmd; GetCloudIdentifierCmd"), ["getApiLimit", "getCloudIdentifier", "listUsers"];
     usage_counts_towards_limits "New resources count towards the account's limits",
         Recorded("listAccounts"), ["createNetwork"];
+    domain_hidden_from_users "A user may not list the own domain with its limits",
+        SourceCode("default permissions of the role User"), [];
+    limits_before_key_pair "A deployment's limits are checked before its key pair, and the refusal has the limit in bytes",
+        SourceCode("UserVmManagerImpl, getUncheckedUserVmResource"), ["createNetwork", "deployVirtualMachine"];
+    destroyed_machine_keeps_volume "A destroyed virtual machine no longer counts towards the limits, but its root disk does",
+        SourceCode("UserVmManagerImpl, destroyVm"), ["createNetwork", "destroyVirtualMachine"];
 }
 
 async fn events(fixture: &Fixture) -> Verdict {
@@ -230,4 +236,45 @@ async fn usage_counts_towards_limits(fixture: &Fixture) -> Verdict {
     fixture.create_network(&[], Lifetime::Behaviour).await?;
     let after = count().await?;
     ensure(after == before + 1, before + 1, after)
+}
+
+async fn domain_hidden_from_users(fixture: &Fixture) -> Verdict {
+    fixture.require_normal_user()?;
+    let account = fixture.user.list_one("listAccounts", "account", &[]).await?;
+    let answer = fixture.user.send("listDomains", &[("id", text(&account, "domainid")?)]).await?;
+    ensure(matches!(answer.status, 401 | 432), "432", answer.summary())
+}
+
+async fn limits_before_key_pair(fixture: &Fixture) -> Verdict {
+    fixture.require_normal_user()?;
+    let (network, name) = (&fixture.allocated_network().await?.network, fixture.unique_name());
+    let account = fixture.user.list_one("listAccounts", "account", &[]).await?;
+    // By default, no volume may have more than 2000 GiB.
+    let limit = text(&account, "primarystoragelimit")?.parse::<u64>().ok().filter(|gib| *gib < 2_000);
+    let limit = limit.ok_or_else(|| skipped("no single root disk exceeds the limit of primary storage"))?;
+    let (mut parameters, too_large) = (fixture.deploy_parameters(network, &name), (limit + 1).to_string());
+    parameters.extend([("keypair", name.as_str()), ("startvm", "false")]);
+    fixture
+        .user
+        .refused("deployVirtualMachine", &parameters, refusal(431, 4350, "Not all specified key"))
+        .await?;
+    parameters.push(("rootdisksize", &too_large));
+    let answer = fixture.user.send("deployVirtualMachine", &parameters).await?;
+    let bytes = format!(" {}, Current Account Resource Amount = ", limit << 30);
+    let is_named = answer.envelope()?.1["errortext"].as_str().is_some_and(|said| said.contains(&bytes));
+    ensure(answer.status == 535 && is_named, format!("535 with `{bytes}`"), answer.summary())
+}
+
+async fn destroyed_machine_keeps_volume(fixture: &Fixture) -> Verdict {
+    fixture.require_normal_user()?;
+    let counts = async || -> Verdict<_> {
+        let account = fixture.user.list_one("listAccounts", "account", &[]).await?;
+        Ok(["vmtotal", "volumetotal"].map(|field| account[field].as_u64().unwrap_or_default()))
+    };
+    let network = fixture.create_network(&[], Lifetime::Behaviour).await?;
+    let [machines, volumes] = counts().await?;
+    let machine = fixture.deploy_stopped(text(&network, "id")?, Lifetime::Behaviour).await?;
+    fixture.user.run("destroyVirtualMachine", &[("id", text(&machine, "id")?)]).await?;
+    let (expected, found) = ([machines, volumes + 1], counts().await?);
+    ensure(found == expected, format!("machines and volumes: {expected:?}"), format!("{found:?}"))
 }

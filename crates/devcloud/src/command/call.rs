@@ -275,40 +275,10 @@ impl Call<'_> {
 
     /// Checks that an account may use this additional amount of a resource.
     pub(crate) fn check_limit(&self, account: Uuid, resource: Resource, more: i64) -> Result<(), ApiError> {
-        self.check_domain_limits(account, resource, more)?;
-        let limit = self.model.limit(account, resource, &self.settings.config.limits);
-        if limit < 0 {
-            return Ok(());
-        }
-        let used = self.model.usage(account, resource);
-        if used + more <= limit {
-            return Ok(());
-        }
-        let name = self.model.accounts.get(account).map(|account| account.name.clone()).unwrap_or_default();
-        Err(ApiError::limit(format!(
-            "Maximum amount of resources of Type = '{}', tag = 'null' for Account Name = {name} in Domain Id = 1 is exceeded: \
-             Account Resource Limit = {limit}, Current Account Resource Amount = {used}, Current Account Resource Reservation \
-             = 0, Requested Resource Amount = {more}.",
-            resource.name()
-        )))
-    }
-}
-
-impl Call<'_> {
-    /// Checks the limits of the account's domain and its parents. They do not apply to root admins.
-    fn check_domain_limits(&self, account: Uuid, resource: Resource, more: i64) -> Result<(), ApiError> {
-        if self.model.accounts.get(account).is_none_or(|account| account.root_admin) {
-            return Ok(());
-        }
-        let Some((domain, limit, used)) = self.model.full_domain_of(account, resource, more) else {
-            return Ok(());
-        };
-        Err(ApiError::limit(format!(
-            "Maximum amount of resources of Type = '{}', tag = 'null' for Domain Id = {domain} is exceeded: Domain Resource \
-             Limit = {limit}, Current Domain Resource Amount = {used}, Current Resource Reservation = 0, Requested Resource \
-             Amount = {more}.",
-            resource.name()
-        )))
+        self.model.check_limit(account, (resource, more), &self.settings.config.limits).map_err(|error| {
+            let owner = self.model.accounts.get(account).filter(|_| resource == Resource::PublicAddresses);
+            owner.map_or(error, |owner| ApiError::address_limit(&owner.name))
+        })
     }
 }
 

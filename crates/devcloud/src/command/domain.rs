@@ -260,7 +260,8 @@ fn view(view: View<'_>, domain: Option<Uuid>) -> Value {
     let root = view.settings.catalogue.domain_id;
     let known = domain.and_then(|domain| view.model.domains.get(domain));
     let parent = known.map(|known| known.parent);
-    let accounts = view.model.accounts.iter().filter(|account| account.domain == domain);
+    let accounts =
+        view.model.accounts.iter().filter(|account| view.model.domain_contains(domain, account.domain));
     let accounts: Vec<Uuid> = accounts.map(|account| account.id).collect();
     merge_objects([
         json!({
@@ -277,7 +278,7 @@ fn view(view: View<'_>, domain: Option<Uuid>) -> Value {
             "hasannotations": false,
         }),
         Value::Object(super::account::resource_counts(view, &accounts, |number| {
-            view.model.domain_limit(domain, number)
+            view.model.domain_limit(domain, number, &view.settings.config.limits)
         })),
     ])
 }

@@ -168,7 +168,7 @@ fn view(view: View<'_>, whose: LimitOwner, number: u8) -> Value {
     let (_, name, _) = RESOURCE_TYPES[usize::from(number)];
     let max = match whose {
         LimitOwner::Account(account) => limit_of(view, account, number),
-        LimitOwner::Domain(domain) => view.model.domain_limit(domain, number),
+        LimitOwner::Domain(domain) => view.model.domain_limit(domain, number, &view.settings.config.limits),
     };
     merge_objects([
         json!({ "resourcetype": number.to_string(), "resourcetypename": name, "max": max }),

@@ -254,6 +254,8 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let machine = machine.id;
     let keys = ssh_details(call, machine);
     let mut template = new_template(call, account, Format::Qcow2)?;
+    let gigabytes = i64::try_from(volume.bytes.div_ceil(1 << 30)).unwrap_or(i64::MAX);
+    call.check_limit(account, Resource::SecondaryStorage, gigabytes)?;
     let id = template.id;
     template.details = keys.into_iter().chain(std::mem::take(&mut template.details)).collect();
     template.bytes = volume.bytes;

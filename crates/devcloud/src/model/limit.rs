@@ -2,8 +2,9 @@
 
 use uuid::Uuid;
 
-use super::{MachineState, Model};
+use super::{Domain, MachineState, Model, Volume};
 use crate::config::Limits;
+use crate::error::ApiError;
 
 /// Limited resource. The numbers are CloudStack's resource types.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,6 +70,17 @@ impl Resource {
         RESOURCE_TYPES[usize::from(self.number())].1
     }
 
+    /// Writes an amount as CloudStack's errors do: storage in bytes, after a readable size.
+    fn amount_in_errors(self, amount: i64) -> String {
+        match (self, amount) {
+            (Self::PrimaryStorage | Self::SecondaryStorage, 0) => "(0 bytes) 0".to_owned(),
+            (Self::PrimaryStorage | Self::SecondaryStorage, gib) => {
+                format!("({gib}.00 GB) {}", gib.saturating_mul(1 << 30))
+            }
+            _ => amount.to_string(),
+        }
+    }
+
     fn default_limit(self, limits: &Limits) -> i64 {
         match self {
             Self::Machines => limits.machines,
@@ -101,11 +113,19 @@ impl Model {
         }
     }
 
-    /// Returns the limit of a domain, by the number of the resource type; `-1` means none. ROOT has no
-    /// limits.
-    pub(crate) fn domain_limit(&self, domain: Option<Uuid>, number: u8) -> i64 {
-        let domain = domain.and_then(|domain| self.domains.get(domain));
-        domain.and_then(|domain| domain.limits.get(&number).copied()).unwrap_or(-1)
+    /// Returns the limit of a domain, by the number of the resource type; `-1` means none. ROOT has no limits.
+    ///
+    /// A domain without a limit of its own has its parent's. The default is twice an account's default, as in a stock
+    /// CloudStack (`max.domain.*`).
+    pub(crate) fn domain_limit(&self, domain: Option<Uuid>, number: u8, limits: &Limits) -> i64 {
+        let resource = Resource::ALL.into_iter().find(|resource| resource.number() == number);
+        let default = resource.filter(|_| domain.is_some()).map_or(-1, |resource| {
+            let factor = if resource == Resource::Projects { 5 } else { 2 };
+            resource.default_limit(limits).saturating_mul(factor).max(-1)
+        });
+        self.domain_and_parents(domain)
+            .find_map(|domain| domain.limits.get(&number).copied())
+            .unwrap_or(default)
     }
 
     /// Returns the usage of all accounts in a domain and below it.
@@ -114,23 +134,51 @@ impl Model {
         inside.map(|account| self.usage(account.id, resource)).sum()
     }
 
-    /// Returns the innermost domain of an account whose limit would be exceeded by `more`: its number, limit
-    /// and usage.
-    pub(crate) fn full_domain_of(
+    /// Checks that an account may use this additional amount of a resource: first the account's limit, then those of its
+    /// domain and the domain's parents. Root admins have no limits.
+    pub(crate) fn check_limit(
         &self,
         account: Uuid,
-        resource: Resource,
-        more: i64,
-    ) -> Option<(u64, i64, i64)> {
-        let account = self.accounts.get(account)?;
-        self.domain_and_parents(account.domain).find_map(|domain| {
-            let limit = domain.limits.get(&resource.number()).copied().filter(|limit| *limit >= 0)?;
-            let used = self.domain_usage(Some(domain.id), resource);
-            (used + more > limit).then_some((domain.number, limit, used))
-        })
+        (resource, more): (Resource, i64),
+        limits: &Limits,
+    ) -> Result<(), ApiError> {
+        let Some(owner) = self.accounts.get(account).filter(|owner| !owner.root_admin) else { return Ok(()) };
+        let (name, shown) = (resource.name(), |amount| resource.amount_in_errors(amount));
+        let exceeding = |limit: i64, used: &dyn Fn() -> i64| {
+            (limit >= 0)
+                .then(used)
+                .filter(|used| used.saturating_add(more) > limit)
+                .map(|used| [limit, used, 0, more])
+        };
+        let of_account = exceeding(self.limit(account, resource, limits), &|| self.usage(account, resource));
+        if let Some([limit, used, reserved, more]) = of_account.map(|amounts| amounts.map(shown)) {
+            let whose = match owner.project.and_then(|project| self.projects.get(project)) {
+                Some(project) => format!("Project Name = {}", project.name),
+                None => format!("Account Name = {}", owner.name),
+            };
+            let domain = self.domain_and_parents(owner.domain).next().map_or(1, |domain| domain.number);
+            return Err(ApiError::limit(format!(
+                "Maximum amount of resources of Type = '{name}', tag = 'null' for {whose} in Domain Id = {domain} is exceeded: \
+                 Account Resource Limit = {limit}, Current Account Resource Amount = {used}, Current Account Resource \
+                 Reservation = {reserved}, Requested Resource Amount = {more}."
+            )));
+        }
+        for Domain { id, .. } in self.domain_and_parents(owner.domain) {
+            let limit = self.domain_limit(Some(*id), resource.number(), limits);
+            let of_domain = exceeding(limit, &|| self.domain_usage(Some(*id), resource));
+            if let Some([limit, used, reserved, more]) = of_domain.map(|amounts| amounts.map(shown)) {
+                return Err(ApiError::limit(format!(
+                    "Maximum domain resource limits of Type '{name}' for Domain Id = {id} is exceeded: Domain Resource Limit = \
+                     {limit}, Current Domain Resource Amount = {used}, Current Resource Reservation = {reserved}, Requested \
+                     Resource Amount = {more}."
+                )));
+            }
+        }
+        Ok(())
     }
 
-    /// Returns the usage of an account. Stopped machines count; destroyed and failed ones don't.
+    /// Returns the usage of an account. Stopped machines count; destroyed and failed ones don't. The root disk of a
+    /// destroyed machine counts until the machine is expunged, and that of a failed machine does not count.
     pub(crate) fn usage(&self, account: Uuid, resource: Resource) -> i64 {
         let machines = || {
             self.virtual_machines.iter().filter(|machine| {
@@ -141,7 +189,14 @@ impl Model {
                     )
             })
         };
-        let volumes = || self.volumes.iter().filter(|volume| volume.account == account);
+        let is_of_failed_machine = |volume: &Volume| {
+            let machine = volume.virtual_machine.and_then(|machine| self.virtual_machines.get(machine));
+            machine.is_some_and(|machine| machine.state == MachineState::Error && machine.volume == volume.id)
+        };
+        let volumes = || {
+            let own = self.volumes.iter().filter(|volume| volume.account == account);
+            own.filter(|volume| !volume.destroyed && !is_of_failed_machine(volume))
+        };
         let snapshots = || self.snapshots.iter().filter(|snapshot| snapshot.account == account);
         let templates = || self.templates.iter().filter(|template| template.account == Some(account));
         let count = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);

@@ -9,7 +9,7 @@ use crate::driver::{DriverError, Stop};
 use crate::error::ApiError;
 use crate::fault_rules::{MachineFault, check_must_not_fail};
 use crate::latency::Latency;
-use crate::model::{Entity, MachineState, Model, VirtualMachine, choose_host};
+use crate::model::{Entity, MachineState, Model, Resource, VirtualMachine, choose_host};
 use crate::zone_core::Core;
 
 fn not_found(id: Uuid) -> ApiError {
@@ -328,7 +328,8 @@ impl Core {
                 )));
             }
         }
-        let resizes = self.settings().differences().restore_resizes;
+        let (resizes, limits) =
+            (self.settings().differences().restore_resizes, self.settings().config.limits);
         let (old, layers) = self
             .change(|model, now| {
                 let machine = model.virtual_machines.get(id).ok_or_else(|| not_found(id))?;
@@ -339,18 +340,33 @@ impl Core {
                     ApiError::invalid(format!("Cannot find template {template} to restore machine {id} from"))
                 })?;
                 let old = machine.volume;
+                let (account, old_bytes) = model
+                    .volumes
+                    .get(old)
+                    .map(|old| (old.account, old.bytes))
+                    .ok_or_else(|| not_found(id))?;
+                // CloudStack remembers a machine's root size only if it differs from the template's.
+                let own = Some(old_bytes).filter(|own| Some(*own) != usual_bytes);
+                let new_bytes = match resizes {
+                    true => bytes.or(own).unwrap_or_default().max(source.bytes),
+                    false => own.unwrap_or(source.bytes),
+                };
+                let more = new_bytes.div_ceil(1 << 30).saturating_sub(old_bytes.div_ceil(1 << 30));
+                if more > 0 {
+                    let more = i64::try_from(more).unwrap_or(i64::MAX);
+                    model.check_limit(account, (Resource::PrimaryStorage, more), &limits).map_err(
+                        |error| {
+                            ApiError::internal(format!("Failed to restore VM {id} due to {}", error.text))
+                        },
+                    )?;
+                }
                 let mut volume = model.volumes.remove(old).ok_or_else(|| not_found(id))?;
                 model.mark_removed(old, "volume");
                 let layers = std::mem::replace(&mut volume.layers, source.disk_layers());
                 volume.number = model.next_number();
                 volume.id = model.next_id();
                 volume.template = Some(template);
-                // CloudStack remembers a machine's root size only if it differs from the template's.
-                let own = Some(volume.bytes).filter(|own| Some(*own) != usual_bytes);
-                volume.bytes = match resizes {
-                    true => bytes.or(own).unwrap_or_default().max(source.bytes),
-                    false => own.unwrap_or(source.bytes),
-                };
+                volume.bytes = new_bytes;
                 volume.created = now;
                 volume.ready = false;
                 // The new disk has no password yet.

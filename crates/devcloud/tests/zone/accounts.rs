@@ -125,7 +125,7 @@ async fn account_limits_are_enforced() {
          exceeded: Account Resource Limit = 2, Current Account Resource Amount = 2, Current Account Resource Reservation = 0, \
          Requested Resource Amount = 1."
     );
-    assert_eq!(user.refused("associateIpAddress", &[("networkid", &network)]).await.0, 535);
+    assert_eq!(user.refused("associateIpAddress", &[("networkid", &network)]).await.0, 532);
     let listed = user.only("listResourceLimits", "resourcelimit", &[("resourcetype", "0")]).await;
     assert_eq!((&listed["resourcetype"], &listed["max"]), (&json!("0"), &json!(2)));
     assert_eq!(user.refused("updateResourceLimit", &[("resourcetype", "0"), ("max", "9")]).await.0, 432);

@@ -241,7 +241,11 @@ async fn domain_limits_apply_to_all_accounts_in_and_below_the_domain() {
         ("networkofferingid", network["networkofferingid"].as_str().expect("an id")),
     ];
     let (code, _, why) = clerk.refused("createNetwork", &third).await;
-    assert_eq!((code, why.contains("for Domain Id = ")), (535, true), "{why}");
+    assert_eq!(
+        (code, why.starts_with("Maximum domain resource limits of Type 'network' for Domain Id = ")),
+        (535, true),
+        "{why}"
+    );
     let counted = admin.call("updateResourceCount", &of).await["resourcecount"][0].clone();
     assert_eq!((&counted["resourcecount"], counted.get("account")), (&json!(2), None));
     let inner_limit = [networks, ("max", "9"), ("domainid", inner.as_str())];

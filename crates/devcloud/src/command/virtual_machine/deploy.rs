@@ -106,7 +106,6 @@ fn deploy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let template = requested_template(call, account)?;
     let from_iso = template.format == Format::Iso;
     let bytes = disks::root_disk_size(call, offering, &template)?;
-    let (key_pairs, public_keys) = requested_keys(call, account)?;
     let user_data = user_data::requested_user_data(call, template.user_data.as_ref())?;
     let groups = affinity_group::requested_groups(call, account)?;
     let wanted = requested_nics(call, account)?;
@@ -125,6 +124,8 @@ fn deploy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     }
     let number = call.model.next_number();
     let data_disks = disks::new_data_disks(call, account, number, bytes, from_iso)?;
+    // CloudStack looks for the key pairs after it has checked the limits.
+    let (key_pairs, public_keys) = requested_keys(call, account)?;
     let nics = check_template_ready(call, &template, id).and_then(|()| new_nics(call, &wanted));
     let password = password::new_password(call, template.password_enabled)?;
     let start = arguments.boolean("startvm").unwrap_or(true);

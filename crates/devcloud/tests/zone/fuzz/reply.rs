@@ -20,7 +20,7 @@ impl std::fmt::Display for Answered {
 }
 
 /// Error codes of the API and of the HTTP server around it.
-const CODES: [u16; 14] = [401, 404, 405, 414, 429, 430, 431, 432, 503, 530, 531, 533, 535, 537];
+const CODES: [u16; 15] = [401, 404, 405, 414, 429, 430, 431, 432, 503, 530, 531, 532, 533, 535, 537];
 
 /// Maximum header size in bytes that all clients accept.
 const HEADERS: usize = 4096;
