@@ -307,10 +307,10 @@ impl Error {
         self.is_forbidden() && self.text_contains(&["expung"])
     }
 
-    /// Returns true when a limit of the account is reached (535, or 532 on old servers).
+    /// Returns true when a limit of the account or of a domain is reached: 535, 532, or a text that names the limit.
     #[must_use]
     pub fn is_limit(&self) -> bool {
-        matches!(self.code(), Some(535 | 532))
+        matches!(self.code(), Some(535 | 532)) || self.exceeded_limit().is_some()
     }
 
     /// Returns true when the cloud has no free capacity at the moment (533, 534).

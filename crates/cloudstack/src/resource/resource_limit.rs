@@ -1,5 +1,6 @@
-//! Limits of an account.
+//! Limits of accounts, projects and domains.
 
+use super::user::Account;
 use crate::command::command;
 use crate::id::Id;
 use crate::lenient::reply_struct;
@@ -29,5 +30,59 @@ command! {
         account: String,
         /// Id of a domain.
         domain_id: Id,
+    }
+}
+
+/// An account, a project or a domain, with its limits and the use of them.
+#[derive(Clone, Debug, Default, PartialEq, serde::Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct LimitOwner {
+    /// The name, the domain and most limits. All three kinds of owners report them as an account does.
+    #[serde(flatten)]
+    pub account: Account,
+    /// Limit of secondary storage in GiB: a number or `Unlimited`.
+    #[serde(rename = "secondarystoragelimit", deserialize_with = "crate::lenient::field")]
+    pub secondary_storage_limit: String,
+    /// Used secondary storage in GiB: a number with a fraction.
+    #[serde(rename = "secondarystoragetotal", deserialize_with = "crate::lenient::field")]
+    pub secondary_storage_total: String,
+    /// Id of a domain's parent.
+    #[serde(rename = "parentdomainid", deserialize_with = "crate::lenient::field")]
+    pub parent_domain_id: Id,
+    /// Name of a domain's parent.
+    #[serde(rename = "parentdomainname", deserialize_with = "crate::lenient::field")]
+    pub parent_domain: String,
+}
+
+impl LimitOwner {
+    /// Returns the limit of secondary storage and the use of it in GiB, rounded up; none without a limit.
+    #[must_use]
+    pub fn secondary_storage_gib(&self) -> Option<(u64, u64)> {
+        let used = self.secondary_storage_total.trim().parse::<f64>().ok()?.ceil();
+        Some((self.secondary_storage_limit.trim().parse().ok()?, format!("{used:.0}").parse().ok()?))
+    }
+}
+
+command! {
+    /// Lists the caller's account with its limits.
+    ListLimitsOfAccount("listAccounts") lists LimitOwner;
+}
+
+command! {
+    /// Lists a project with its limits.
+    ListLimitsOfProject("listProjects") lists LimitOwner;
+    required {
+        /// Id of the project.
+        id: Id,
+    }
+}
+
+command! {
+    /// Lists a domain with its limits. By default, only administrators of the domain may do so.
+    ListLimitsOfDomain("listDomains") lists LimitOwner;
+    required {
+        /// Id of the domain.
+        id: Id,
     }
 }
