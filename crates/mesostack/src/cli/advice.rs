@@ -4,6 +4,8 @@ use std::{collections::BTreeSet, fmt::Write};
 
 use mesostack::node::Problem;
 
+use super::arguments::Command;
+
 /// Lists problems, each on a line. Those with the same next step are listed together, and the step follows them.
 pub(super) fn advice_text(problems: &[Problem]) -> String {
     let advice =
@@ -17,4 +19,16 @@ pub(super) fn advice_text(problems: &[Problem]) -> String {
         }
     }
     text
+}
+
+/// Returns the advice that replaces "the same command", for commands whose repetition would not continue an unfinished run.
+pub(super) fn other_continuation(command: &Command) -> Option<&'static str> {
+    match command {
+        // A repetition would replace the node again, even if the node has its new machine.
+        Command::Replace(_) => Some("`mesostack apply` finishes a replacement that has begun"),
+        Command::Apply(apply) if apply.plan.is_some() => Some(
+            "the first step makes a saved plan outdated: save a new plan, or continue with `mesostack apply`",
+        ),
+        _ => None,
+    }
 }

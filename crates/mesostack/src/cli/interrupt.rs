@@ -35,10 +35,15 @@ impl SignalTexts {
             Command::Open(_) => Self::default(),
             Command::Apply(_) | Command::Replace(_) | Command::Upgrade(_) | Command::Destroy(_) => Self {
                 first,
-                second: Some(
-                    "stopped at once; jobs continue in the cloud. Run the same command again with --wait: it continues \
-                     as soon as the lease of this run ends",
-                ),
+                second: Some(match super::advice::other_continuation(command) {
+                    Some(_) => {
+                        "stopped at once; jobs continue in the cloud. `mesostack apply --wait` finishes what has begun"
+                    }
+                    None => {
+                        "stopped at once; jobs continue in the cloud. Run the same command again with --wait: it continues \
+                         as soon as the lease of this run ends"
+                    }
+                }),
             },
             Command::Image(_) => Self {
                 first,

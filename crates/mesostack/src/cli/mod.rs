@@ -99,11 +99,11 @@ pub(crate) fn main() -> ExitCode {
             return Exit::Usage.into();
         }
     };
-    let json = cli.global.json;
+    let (json, continuation) = (cli.global.json, advice::other_continuation(&cli.command));
     match start(cli) {
         Ok(exit) => exit.into(),
         Err(error) => {
-            report::print_error(&error, json);
+            report::print_last_error(&error, json, continuation);
             let exit = if error.downcast_ref::<Interrupted>().is_some() {
                 Exit::Interrupted
             } else if error.downcast_ref::<LeaseError>().is_some_and(LeaseError::is_held) {

@@ -23,8 +23,13 @@ const MIN_WIDTH: usize = 30;
 
 /// Prints an error to standard error.
 pub(crate) fn print_error(error: &Report, json: bool) {
+    print_last_error(error, json, None);
+}
+
+/// Prints the error that ends a command. `continuation` replaces the advice to repeat the same command.
+pub(super) fn print_last_error(error: &Report, json: bool, continuation: Option<&'static str>) {
     let mut text = String::new();
-    let distinct = DistinctCauses::of(error.as_ref());
+    let distinct = DistinctCauses { continuation, ..DistinctCauses::of(error.as_ref()) };
     let shown = if json {
         JSONReportHandler::new().render_report(&mut text, &distinct)
     } else {
@@ -45,6 +50,8 @@ struct DistinctCauses<'a> {
     part: Option<&'a dyn Diagnostic>,
     /// True to show the error's code, such as `mesostack::spec::invalid`. Only programs use it.
     has_code: bool,
+    /// Advice in place of a help that names "the same command".
+    continuation: Option<&'static str>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -68,7 +75,7 @@ impl<'a> DistinctCauses<'a> {
             next = cause.source();
         }
         let cause = new.into_iter().rev().fold(None, |source, text| Some(Box::new(Cause { text, source })));
-        Self { error, cause, part: None, has_code: true }
+        Self { error, cause, part: None, has_code: true, continuation: None }
     }
 
     /// Leaves out the code. Shows a single related error in place of the error, if the error's message includes it.
@@ -101,7 +108,9 @@ impl Diagnostic for DistinctCauses<'_> {
     }
 
     fn help<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
-        self.part.unwrap_or(self.error).help()
+        let help = self.part.unwrap_or(self.error).help()?;
+        let other = self.continuation.filter(|_| help.to_string().contains("the same command"));
+        Some(other.map_or(help, |other| Box::new(other)))
     }
 
     fn url<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
@@ -154,6 +163,23 @@ mod tests {
         handler().render_report(&mut text, &DistinctCauses::of(&error).for_people()).unwrap();
         assert_eq!(text.matches("not valid TOML").count(), 1, "{text}");
         assert!(text.contains("mesostack.toml:1:"), "{text}");
+    }
+
+    #[test]
+    fn a_replacement_and_a_saved_plan_are_not_continued_by_the_same_command() {
+        let help = |line: &str| {
+            let cli = <crate::cli::arguments::Cli as clap::Parser>::parse_from(line.split(' '));
+            let (error, continuation) =
+                (Interrupted::default(), crate::cli::advice::other_continuation(&cli.command));
+            DistinctCauses { continuation, ..DistinctCauses::of(&error) }.help().unwrap().to_string()
+        };
+        assert!(help("mesostack apply").contains("the same command"));
+        for line in ["mesostack replace agent-1", "mesostack apply plan.json"] {
+            assert!(
+                help(line).contains("`mesostack apply`") && !help(line).contains("same command"),
+                "{line}"
+            );
+        }
     }
 
     #[test]

@@ -88,6 +88,12 @@ pub async fn apply(plan: &Plan, context: &Context) -> Result<Applied, Unfinished
     let run = Run::new(plan, context);
     let concurrency_groups = context.limits.group_limits();
     run.engine().emit(Event::Graph { concurrency_groups, steps: plan.graph() });
+    let (work, actions) = (Work::new("check the limits"), plan.steps.iter().map(|step| &step.action));
+    let checking = Box::pin(run.steps.check_unread_limits(&work, actions));
+    if let Some(Err(error)) = context.stop.run_until_cancelled(checking).await {
+        let failures = vec![Failure { step: work.0.to_string(), error }];
+        return Err(Unfinished { failures, left: plan.steps.len(), ..Unfinished::default() });
+    }
     let tasks = plan.steps.iter().map(|step| scheduler::Task {
         after: step.after.clone(),
         once_over: step.once_over.clone(),

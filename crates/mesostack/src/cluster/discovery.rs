@@ -38,12 +38,13 @@ use cloudstack::{
 use futures::{future, try_join};
 
 pub(super) use self::catalogue::read_for_validation;
-pub use self::{adoption::NetworkChoice, catalogue::find_zone, project::in_project};
 pub(crate) use self::{
+    account::read_allowance,
     build_disk::BuildDisk,
     catalogue::zone_in_templates,
     offerings::{find_offering, fitting_offerings, offering_size},
 };
+pub use self::{adoption::NetworkChoice, catalogue::find_zone, project::in_project};
 use super::{
     convert,
     desired::Desired,

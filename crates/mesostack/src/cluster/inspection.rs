@@ -1,11 +1,18 @@
-//! The part of a plan that only the running cluster knows: its effects on persistent volumes and applications.
+//! The part of a plan that only the running cluster knows: its effects on persistent volumes and applications. These
+//! effects decide how many machines the command needs, so the last check of the account's limits is here too.
 
+use cloudstack::{
+    Client,
+    resource::{ListCapabilities, ListProjects, ListZones},
+};
+use futures::try_join;
 use mesos::FrameworkInfo;
 
 use super::{
     desired::{Desired, WantedMachine},
+    error::Error,
     plan::Plan,
-    planner::new_id_reason,
+    planner::{limits, new_id_reason},
     service::inspect_service,
     state::{Observed, Obstacle},
     steps::Action,
@@ -51,6 +58,51 @@ pub async fn inspect(
     if !plan.obstacles.is_empty() {
         plan.steps.clear();
     }
+}
+
+/// Adds the obstacles of the account's limits for a whole command, after [`inspect`] has chosen the extra agents.
+///
+/// A plan knows neither the machines `later`, nor whether the account may expunge. Makes calls only if machines are created.
+pub(crate) async fn inspect_limits(
+    client: &Client,
+    plan: &mut Plan,
+    (desired, observed): (&Desired, &mut Observed),
+    later: &[String],
+) -> Result<(), Error> {
+    let created = plan.steps.iter().filter(|step| step.action.creates_machine());
+    let mut created = created.filter_map(|step| step.action.host_name());
+    let replaces = !later.is_empty() || created.any(|name| observed.counted_machine(name).is_some());
+    let is_refused = plan.obstacles.iter().any(|obstacle| obstacle.is_limit) && observed.network.is_some();
+    if !replaces && !is_refused && plan.service.extra_agents.is_empty() {
+        return Ok(());
+    }
+    let (capabilities, zones) = (ListCapabilities::new(), ListZones::new());
+    let project = async {
+        let Some(id) = client.project() else { return Ok(None) };
+        Ok(client.list(&ListProjects::new().id(id).details("min")).await?.pop())
+    };
+    let (capabilities, zones, project, ()) =
+        try_join!(client.call(&capabilities), client.list(&zones), project, observed.read_limits(client))?;
+    let machines = (later, plan.service.extra_agents.as_slice());
+    let mut found =
+        limits::of_command((desired, observed), machines, capabilities.allow_user_expunge_recover_vm);
+    // Users do not see a disabled zone, and can create no machine in it.
+    let zone = observed.catalogue.zone.as_ref().filter(|own| zones.iter().all(|zone| zone.id != own.id));
+    found.extend(zone.map(|zone| {
+        let message = format!("the zone {} is disabled, so no machine can be created", zone.name);
+        Obstacle::new("cloud.zone", message).with_help("ask the cloud's administrator to enable the zone")
+    }));
+    found.extend(project.filter(|project| project.state == "Suspended").map(|project| {
+        let message = format!("the project {} is suspended, so no machine can be created", project.name);
+        Obstacle::new("cloud.project", message)
+            .with_help("ask the project's administrator to activate the project")
+    }));
+    if !found.is_empty() {
+        plan.obstacles.retain(|obstacle| !obstacle.is_limit && !found.contains(obstacle));
+        plan.obstacles.extend(found);
+        plan.steps.clear();
+    }
+    Ok(())
 }
 
 /// Returns true if the command configures masters of a cluster that serves.

@@ -40,12 +40,15 @@ mod validation;
 mod volumes;
 
 pub(crate) use self::discovery::{
-    BuildDisk, find_offering, fitting_offerings, offering_size, zone_in_templates,
+    BuildDisk, find_offering, fitting_offerings, offering_size, read_allowance, zone_in_templates,
 };
+pub(crate) use self::engine::refusal_advice;
+pub(crate) use self::inspection::inspect_limits;
 pub(crate) use self::moves::{Capacity, Verdict, Way, crowded, resources_of_other_frameworks};
 pub(crate) use self::networks::suitable::{
     build_services, cluster_services, network_offering_problem, network_problem, zone_problem,
 };
+pub(crate) use self::planner::limits::{Needs, check as check_limits, shortage};
 pub(crate) use self::planner::{
     encryption_obstacle, plan_spreading, plan_upgrade_tags, protection_obstacle, root_disk_obstacles,
     spread_after_replacement, upgrade_target_remark,

@@ -92,6 +92,12 @@ pub enum Error {
 }
 
 impl Error {
+    /// Returns the cause and the next step, if the cloud has refused a call for a known reason.
+    pub fn refusal_advice(&self) -> Option<String> {
+        let Self::Cloud { source, .. } = self else { return None };
+        crate::cluster::refusal_advice(source)
+    }
+
     /// Returns true if the build machine did not answer, as behind a firewall.
     pub fn may_be_blocked(&self) -> bool {
         let Self::Machine { source, .. } = self else { return false };

@@ -14,6 +14,7 @@ mod build_network;
 pub mod catalogue;
 mod error;
 pub mod leftover;
+mod limits;
 mod lookup;
 pub mod manifest;
 pub mod package_source;

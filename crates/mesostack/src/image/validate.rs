@@ -6,6 +6,7 @@ use cloudstack::Client;
 use super::{
     build,
     error::{Error, Result},
+    limits,
     lookup::{BuildInputs, look_up},
     package_source::{self, Findings},
     recipe::Recipe,
@@ -51,7 +52,8 @@ pub fn recipe(spec: &Spec, recipe: &Recipe) -> Result<()> {
     if obstacles.is_empty() { Ok(()) } else { Err(Error::Obstacles { obstacles }) }
 }
 
-/// Runs [`recipe`], and checks that the zone, offering, base template and network or network offering exist.
+/// Runs [`recipe`], and checks that the zone, offering, base template and network or network offering exist, and that the
+/// account's limits allow the build.
 ///
 /// # Errors
 /// [`Error::Obstacles`] with every problem of both checks, or [`Error::Cloud`] if a call fails.
@@ -91,6 +93,9 @@ async fn inputs(client: &Client, spec: &Spec, of: &Recipe) -> Result<BuildInputs
             all.extend(obstacles);
             Err(Error::Obstacles { obstacles: all })
         }
-        (offline, online) => offline.and(online),
+        (offline, online) => {
+            let inputs = offline.and(online)?;
+            limits::check(client, spec, &inputs).await.map(|()| inputs)
+        }
     }
 }

@@ -68,7 +68,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
             LoginChange::Add(..) => operation.desired.clone(),
             LoginChange::Remove(_) => without_absent_masters(operation, &observed).await?,
         };
-        let mut planned = plan(operation, &desired, observed)?;
+        let mut planned = plan(operation, &desired, observed).await?;
         let current = protection_of(&planned);
         if !current.required.password && matches!(change, LoginChange::Add(..)) {
             let help = "remove `password = false` from [security], and run `mesostack apply --secure`";
@@ -141,7 +141,7 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned, change: &Log
     while repairs.needs(&planned.plan)? {
         let desired = planned.desired.clone();
         confirmed.apply(planned).await?;
-        planned = plan(operation, &desired, operation.observe(&desired).await?)?;
+        planned = plan(operation, &desired, operation.observe(&desired).await?).await?;
     }
     // The repairs can have added passwords.
     let secrets = change.apply_to(read_secrets(operation, &planned).await?)?;
@@ -156,12 +156,13 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned, change: &Log
 
 /// Returns the plan that `apply` would make. Logins need what new passwords need: passwords, and no interrupted change of the
 /// measures.
-fn plan(operation: &Operation<'_>, desired: &Desired, observed: Observed) -> Result<Planned> {
+async fn plan(operation: &Operation<'_>, desired: &Desired, observed: Observed) -> Result<Planned> {
     protect::checked(
         operation,
         Planned::with_image(desired, observed, None),
         Change::NewPasswords { all: false },
     )
+    .await
 }
 
 /// Limits the command to the masters that have their vote, if they are most but not all. Otherwise it changes the whole cluster.

@@ -13,7 +13,7 @@ use super::{
     check_machines_are_real, check_obstacles, tunnels,
 };
 use crate::{
-    cluster::{Action, Observed, Plan, RequestedChanges, encryption_obstacle},
+    cluster::{Action, Observed, Plan, RequestedChanges, encryption_obstacle, node_of},
     config::Spec,
     events::Steps,
     protection::{DataAccess, Goal, Protection, Transition},
@@ -89,6 +89,11 @@ pub enum Protected {
 pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option<Protected>> {
     let protecting = operation.run(async |operation| {
         let mut planned = plan(operation, change).await?;
+        if planned.desired.changes.only.is_some() {
+            operation
+                .command
+                .note("the cloud's limits allow no new machines, so only the existing nodes are changed");
+        }
         let current = protection_of(&planned);
         let goal = change.goal(current, &operation.desired.spec);
         let obstacle =
@@ -131,11 +136,27 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
 
 /// Returns the plan that `apply` would make, if the cluster can have this change.
 async fn plan(operation: &Operation<'_>, change: Change) -> Result<Planned> {
-    checked(operation, operation.plan(&operation.desired, None).await?, change)
+    checked(operation, operation.plan(&operation.desired, None).await?, change).await
 }
 
 /// Returns a plan if it has no obstacles, and the cluster can have this change.
-pub(super) fn checked(operation: &Operation<'_>, planned: Planned, change: Change) -> Result<Planned> {
+///
+/// The change itself needs no new machine. So if only limits prevent the plan, the nodes without a machine are left to `apply`.
+pub(super) async fn checked(
+    operation: &Operation<'_>,
+    mut planned: Planned,
+    change: Change,
+) -> Result<Planned> {
+    operation.inspect_limits(&mut planned).await?;
+    let Planned { desired, observed, plan, .. } = &planned;
+    if !plan.obstacles.is_empty() && plan.obstacles.iter().all(|obstacle| obstacle.is_limit) {
+        let present = observed.machines.iter().filter(|machine| machine.state.is_usable());
+        let only =
+            Some(present.filter_map(|machine| node_of(desired.cluster(), &machine.reference.name)).collect());
+        let limited =
+            desired.existing(observed).with_changes(RequestedChanges { only, ..desired.changes.clone() });
+        planned = Planned::with_image(&limited, planned.observed, None);
+    }
     check_obstacles(&planned.plan.obstacles, &operation.source)?;
     check_machines_are_real(&planned.observed)?;
     if planned.observed.machines.is_empty() {

@@ -31,6 +31,7 @@ mod lagging;
 mod leaders;
 mod life;
 mod lifecycle;
+mod limits;
 mod logins;
 mod lost_agents;
 mod manual_changes;

@@ -22,7 +22,7 @@ impl TestCluster {
     }
 
     /// Lets the new masters be another ensemble.
-    fn give_up_ensemble(&self) {
+    pub(crate) fn give_up_ensemble(&self) {
         let mut voters = self.nodes.voters.lock().expect("no panic");
         voters.give_up();
         voters.forget();

@@ -94,6 +94,10 @@ pub(in crate::cli) async fn build(run: &Run, on_error: arguments::OnError) -> mi
             let hint = "the build machine's disk is full: set a larger `image.root_disk`, such as \"20GB\"";
             return Err(UserError::new("the image could not be built", hint).caused_by(error).into());
         }
+        Err(error) if error.refusal_advice().is_some() => {
+            let advice = error.refusal_advice().unwrap_or_default();
+            return Err(UserError::new("the image could not be built", advice).caused_by(error).into());
+        }
         built => built.context("the image could not be built")?,
     };
     let result = json!({

@@ -1,13 +1,13 @@
 //! The result of a run that did not finish.
 
-use std::fmt;
+use std::{collections::BTreeSet, fmt};
 
 use miette::Diagnostic;
 use serde::{Serialize, Serializer};
 
 use crate::{
     cluster::{
-        engine::{DetachedJob, StepError},
+        engine::{DetachedJob, StepError, refusal_advice},
         state::join_first_few,
     },
     counted,
@@ -27,6 +27,28 @@ impl Failure {
     /// Returns true if a node did not answer, as behind a firewall.
     pub fn may_be_blocked(&self) -> bool {
         matches!(&self.error, StepError::Node(error) if error.may_be_blocked())
+    }
+
+    /// Returns the cause of a refusal by the cloud, with the next step.
+    fn advice(&self) -> Option<String> {
+        match &self.error {
+            StepError::Cloud(error) => refusal_advice(error),
+            StepError::NotReinstalled { source, .. } => refusal_advice(source),
+            StepError::NoHostForMaster { .. } => Some(
+                "`anti_affinity = \"non-strict\"` in [cluster] lets masters share a host, but those masters fail together \
+                 if the host fails. Add that setting, or get more hosts"
+                    .to_owned(),
+            ),
+            _ => None,
+        }
+    }
+
+    /// Returns true if the step can succeed later without a change: a wait has ended too early, or the cloud gave no answer.
+    fn is_temporary(&self) -> bool {
+        match &self.error {
+            StepError::Cloud(error) => matches!(error.code(), None | Some(429 | 503 | 536)),
+            error => matches!(error, StepError::Timeout { .. } | StepError::Unknown { .. }),
+        }
     }
 
     /// Returns the job that the step no longer waits for, if it failed for that reason.
@@ -82,6 +104,13 @@ pub struct Unfinished {
 }
 
 impl Unfinished {
+    /// Returns the advice for the resource limit that has stopped the run, if a limit has.
+    pub(crate) fn limit_advice(&self) -> Option<String> {
+        let is_limit =
+            |failure: &&Failure| matches!(&failure.error, StepError::Cloud(error) if error.is_limit());
+        self.failures.iter().find(is_limit)?.advice()
+    }
+
     /// Adds the nodes that are missing because of a failure.
     pub(super) fn add_missing_nodes(&mut self, host_name: Option<&str>, failure: &Failure) {
         let lacking = match (&failure.error, host_name) {
@@ -129,18 +158,18 @@ impl Diagnostic for Unfinished {
     }
 
     fn help<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
-        let lacks_hosts =
-            self.failures.iter().any(|failure| matches!(failure.error, StepError::NoHostForMaster { .. }));
-        Some(Box::new(match self.deadline_passed {
-            _ if lacks_hosts => {
-                "`anti_affinity = \"non-strict\"` in [cluster] lets masters share a host, but those masters fail together \
-                 if the host fails. Add that setting, or get more hosts; then run the command again"
-            }
-            true => {
-                "nothing is lost: run the same command again to continue, with a longer --deadline or without a deadline"
-            }
-            false => "nothing is lost: the same command continues from here",
-        }))
+        let causes = self.failures.iter().filter_map(Failure::advice).collect::<BTreeSet<_>>();
+        let next = if !causes.is_empty() {
+            format!("{}; then run the command again", Vec::from_iter(causes).join(". Also, "))
+        } else if self.deadline_passed {
+            "run the same command again to continue, with a longer --deadline or without a deadline"
+                .to_owned()
+        } else if self.failures.iter().all(Failure::is_temporary) {
+            "the same command continues from here".to_owned()
+        } else {
+            "remove the cause that each failed step names; then run the command again".to_owned()
+        };
+        Some(Box::new(format!("{next}. Finished steps stay done")))
     }
 
     fn related<'a>(&'a self) -> Option<Box<dyn Iterator<Item = &'a dyn Diagnostic> + 'a>> {

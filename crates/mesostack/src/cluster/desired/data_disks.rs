@@ -14,6 +14,16 @@ impl Desired {
         size.filter(|_| node.role == Role::Agent && !is_extra).map(DiskSize::gib)
     }
 
+    /// Returns the size in GiB of the data disk that is created with the node's next machine.
+    pub(in crate::cluster) fn new_data_disk_gib(
+        &self,
+        wanted: &WantedMachine,
+        observed: &Observed,
+    ) -> Option<u64> {
+        self.data_disk_gib(&wanted.node)
+            .filter(|_| !observed.data_disks.by_agent.contains_key(&wanted.host_name))
+    }
+
     /// Returns true if the node's next machine has a data disk. An agent keeps its disk even if the file no longer asks for one.
     pub(in crate::cluster) fn gets_data_disk(&self, wanted: &WantedMachine, observed: &Observed) -> bool {
         self.data_disk_gib(&wanted.node).is_some() || observed.mounted_data_disk(&wanted.host_name).is_some()

@@ -8,7 +8,9 @@ mod endpoints;
 mod existing;
 mod hosts;
 mod moves;
+mod needs;
 mod numbers;
+mod reinstall;
 mod sizes;
 mod spare_addresses;
 
@@ -17,7 +19,8 @@ use std::{borrow::Cow, net::Ipv4Addr};
 use cloudstack::Id;
 use ipnet::Ipv4Net;
 
-pub(super) use self::{agents::AgentChoice, hosts::hosts_mark};
+pub(crate) use self::needs::Needs;
+pub(super) use self::{agents::AgentChoice, hosts::hosts_mark, needs::Removal};
 pub use self::{agents::RequestedChanges, moves::MoveOptions};
 use crate::{
     cluster::{

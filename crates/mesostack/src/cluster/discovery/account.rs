@@ -1,15 +1,28 @@
-//! Limits of the account or of the project. `listAccounts` and `listProjects` return limits and current use
-//! in one call; `listResourceLimits` returns the limits alone.
+//! Limits of the account or of the project, and of its domains. `listAccounts`, `listProjects` and `listDomains` return limits and
+//! current use in one call; `listResourceLimits` returns the limits alone.
 
 use cloudstack::{Client, Error, Id, resource::*};
-use futures::join;
+use futures::try_join;
 
 use super::list_all;
-use crate::cluster::state::{Allowance, LimitedResource, Quota};
+use crate::cluster::state::{Allowance, LimitedResource, Observed, Quota};
 
-/// Reads the limits and, if needed, whether `zone` has a free public address. 1 or 2 calls.
-///
-/// Limits that the caller may not see become remarks: CloudStack itself refuses what exceeds them.
+/// The name of the top domain, which has no limits.
+const ROOT_DOMAIN: &str = "ROOT";
+/// The most domains above an account that are read.
+const MAX_DOMAINS: usize = 16;
+
+impl Observed {
+    /// Reads the limits, unless they were read with the cluster.
+    pub(crate) async fn read_limits(&mut self, client: &Client) -> Result<(), Error> {
+        if self.allowance == Allowance::default() {
+            self.allowance = read_allowance(client).await?.0;
+        }
+        Ok(())
+    }
+}
+
+/// Reads the limits and, if needed, whether `zone` has a free public address.
 ///
 /// # Errors
 /// A call fails for another reason than missing permission.
@@ -19,35 +32,12 @@ pub(super) async fn allowance(
     needs_address: bool,
 ) -> Result<Allowance, Error> {
     let free_address = async {
-        match zone.filter(|_| needs_address) {
-            Some(zone) => {
-                let free = ListPublicIpAddresses::new().allocated_only(false).state("Free").zone_id(zone);
-                client.has_any(&free).await.map(Some)
-            }
-            None => Ok(None),
-        }
+        let Some(zone) = zone.filter(|_| needs_address) else { return Ok(Ok(None)) };
+        let free = ListPublicIpAddresses::new().allocated_only(false).state("Free").zone_id(zone);
+        if_permitted(client.has_any(&free).await.map(Some))
     };
-    let accounts = async {
-        match client.project() {
-            Some(project) => list_all(client, ListProjectLimits::new().id(project)).await,
-            None => list_all(client, ListAccounts::new()).await,
-        }
-    };
-    let (accounts, free_address) = join!(accounts, free_address);
-    let mut allowance = Allowance::default();
-    match if_permitted(accounts)? {
-        // Administrators can be shown several accounts, without a sign which one is their own.
-        Ok(accounts) => match <[Account; 1]>::try_from(accounts) {
-            Ok([account]) => allowance = parse_limits(&account),
-            Err(several) => {
-                let why = format!("the account's limits are not known: {} accounts are shown", several.len());
-                allowance.remarks.push(why);
-            }
-        },
-        Err(why) => allowance.remarks.push(format!("the account's limits are not known: {why}")),
-    }
-    allowance.is_project = client.project().is_some();
-    match if_permitted(free_address)? {
+    let ((mut allowance, _), free_address) = try_join!(read_allowance(client), free_address)?;
+    match free_address {
         Ok(free) => allowance.free_address = free,
         Err(why) => {
             let what = "whether the zone has a free public address is not known";
@@ -55,6 +45,53 @@ pub(super) async fn allowance(
         }
     }
     Ok(allowance)
+}
+
+/// Reads the limits in one call, and in one more for each domain except ROOT. Also returns the account or the project, and then
+/// its domains.
+///
+/// Limits that the caller may not see become remarks: CloudStack itself refuses what exceeds them.
+///
+/// # Errors
+/// A call fails for another reason than missing permission.
+pub(crate) async fn read_allowance(client: &Client) -> Result<(Allowance, Vec<LimitOwner>), Error> {
+    let mut allowance = Allowance { is_project: client.project().is_some(), ..Allowance::default() };
+    let listed = match client.project() {
+        Some(project) => list_all(client, ListLimitsOfProject::new(project)).await,
+        None => list_all(client, ListLimitsOfAccount::new()).await,
+    };
+    let mut owners = match if_permitted(listed)? {
+        Ok(owners) if owners.len() == 1 => owners,
+        unknown => {
+            // Administrators can be shown several accounts, without a sign which one is their own.
+            let why =
+                unknown.map_or_else(|why| why, |several| format!("{} accounts are shown", several.len()));
+            allowance.remarks.push(format!("the account's limits are not known: {why}"));
+            return Ok((allowance, Vec::new()));
+        }
+    };
+    let Account { name, domain, domain_id, .. } = owners[0].account.clone();
+    let (mut domain, mut id) = (domain, domain_id);
+    while domain != ROOT_DOMAIN && !id.is_empty() && owners.len() <= MAX_DOMAINS {
+        let listed = if_permitted(list_all(client, ListLimitsOfDomain::new(&id)).await)?;
+        let Some(found) = listed.unwrap_or_default().pop() else {
+            let remark = format!(
+                "the limits of the domain {domain} are not known: this account may not list the domain"
+            );
+            allowance.remarks.push(remark);
+            break;
+        };
+        (domain, id) = (found.parent_domain.clone(), found.parent_domain_id.clone());
+        owners.push(found);
+    }
+    (allowance.account, allowance.quotas) = (name, parse_limits(&owners[0].account));
+    for quota in owners[1..].iter().flat_map(|domain| parse_limits(&domain.account)) {
+        if allowance.quotas.iter().all(|own| own.resource != quota.resource) {
+            allowance.quotas.push(Quota { limit: u64::MAX, used: 0, ..quota });
+        }
+        allowance.quotas.push(quota);
+    }
+    Ok((allowance, owners))
 }
 
 /// Separates missing permission from other errors. CloudStack refuses a command that the role lacks with 432,
@@ -68,7 +105,7 @@ fn if_permitted<T>(answer: Result<T, Error>) -> Result<Result<T, String>, Error>
     }
 }
 
-fn parse_limits(account: &Account) -> Allowance {
+fn parse_limits(account: &Account) -> Vec<Quota> {
     let quotas = [
         (LimitedResource::Machines, &account.vm_limit, account.vm_total),
         (LimitedResource::Volumes, &account.volume_limit, account.volume_total),
@@ -83,11 +120,7 @@ fn parse_limits(account: &Account) -> Allowance {
     let quota = |(resource, limit, used): (_, &String, _)| {
         Some(Quota { resource, limit: limit.trim().parse().ok()?, used })
     };
-    Allowance {
-        account: account.name.clone(),
-        quotas: quotas.into_iter().filter_map(quota).collect(),
-        ..Allowance::default()
-    }
+    quotas.into_iter().filter_map(quota).collect()
 }
 
 #[cfg(test)]
@@ -102,7 +135,7 @@ mod tests {
                 serde_json::from_str(r#"{"name": "ops", "vmtotal": 3}"#).expect("an account");
             account.vm_limit = text.to_owned();
             let expected = limit.map(|limit| Quota { resource: LimitedResource::Machines, limit, used: 3 });
-            assert_eq!(parse_limits(&account).quotas, Vec::from_iter(expected), "{text}");
+            assert_eq!(parse_limits(&account), Vec::from_iter(expected), "{text}");
         }
     }
 }

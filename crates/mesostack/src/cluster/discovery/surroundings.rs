@@ -14,6 +14,9 @@ use crate::cluster::{
     state::{Observed, Obstacle, identity},
 };
 
+/// The default of CloudStack's setting `vpc.max.networks`, which users may not read.
+const USUAL_MAX_TIERS: usize = 3;
+
 /// The account's VPCs and ACL lists.
 #[derive(Debug, Default)]
 pub(super) struct Vpcs {
@@ -77,6 +80,15 @@ impl Observed {
                 self.acl_lists.sort_by_key(|list| (Some(list) != in_use.as_ref(), list.clone()));
                 if self.network.is_none() && self.networks_of_same_name.is_empty() {
                     self.surroundings.problems.extend(tier::obstacles_to_new(spec, vpc, networks));
+                    let tiers =
+                        networks.iter().filter(|network| network.vpc_id.as_ref() == Some(&vpc.id)).count();
+                    self.surroundings.remarks.extend((tiers >= USUAL_MAX_TIERS).then(|| {
+                        format!(
+                            "the VPC {} has {tiers} tiers. CloudStack refuses another tier, unless its administrator has raised \
+                             the limit of {USUAL_MAX_TIERS} (`vpc.max.networks`)",
+                            vpc.name
+                        )
+                    }));
                 }
             }
             _ => {}

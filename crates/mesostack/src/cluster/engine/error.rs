@@ -181,6 +181,16 @@ pub enum StepError {
         /// The machine.
         host_name: String,
     },
+    /// The cloud neither reinstalls a retired machine, nor allows a new one.
+    #[error(
+        "the machine stays stopped: it could not be reinstalled ({why}), and the cloud allows no new machine ({source})"
+    )]
+    NotReinstalled {
+        /// The reason why the machine could not be reinstalled.
+        why: String,
+        /// The cloud's refusal of a new machine.
+        source: Box<cloudstack::Error>,
+    },
     /// No host takes a master of a strict anti-affinity group.
     #[error(
         "no host takes {host_name}: each master needs a host of its own with room, and the zone may have fewer such hosts than \

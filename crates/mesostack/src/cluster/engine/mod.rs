@@ -8,6 +8,7 @@ mod create_once;
 mod error;
 mod kept_slots;
 mod limits;
+mod refusal;
 pub(super) mod retry_policy;
 pub(super) mod running_work;
 pub(super) mod scheduler;
@@ -28,6 +29,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::refusal::refusal_advice;
 use self::{
     adaptive_concurrency::AdaptiveConcurrency, kept_slots::KeptSlots, vm_status_batch::VmStatusBatch,
 };

@@ -3,7 +3,7 @@
 //! | error | codes | reaction |
 //! | --- | --- | --- |
 //! | unauthorized, forbidden, malformed | 401, 531, 432, 430 | stop the run: other steps would fail too |
-//! | a limit of the account | 535, 532 | stop the run |
+//! | a limit of the account or of a domain | 535, 532, a job's 530 that names a limit | stop the run |
 //! | the lease has expired | not sent | stop the run |
 //! | the resource exists | 537, 431 "already exists", 530 "already on" | look for it; adopt it if it is what was wanted |
 //! | unknown outcome | broken connection, timeout, 5xx | look for it; adopt it, or repeat the call |

@@ -4,7 +4,7 @@ use super::machines::{can_launch, made_from};
 use crate::{
     cluster::{
         RequestedChanges,
-        desired::{Desired, WantedMachine},
+        desired::{Desired, Needs, WantedMachine},
         plan::Plan,
         record::{PendingRemoval, Tag},
         state::{MachineState, Observed, ResourceRef, VirtualMachine},
@@ -33,8 +33,13 @@ pub fn plan_agent_replacements(
     if !checked.obstacles.is_empty() {
         return checked;
     }
-    let mut plan = Plan { steps: Vec::new(), replacements: at_a_time, ..checked };
-    for wanted in desired.machines.iter().filter(|wanted| desired.changes.replaces(&wanted.node)) {
+    let replaced = desired.machines.iter().filter(|wanted| desired.changes.replaces(&wanted.node));
+    let replaced = replaced.collect::<Vec<_>>();
+    // A trial deployment shows the room for only one machine.
+    let needs = Needs::of_account((&desired, observed), &replaced, false);
+    let is_risky = !observed.allowance.is_complete() && needs.resources_checked().count() > 0;
+    let mut plan = Plan { steps: Vec::new(), replacements: if is_risky { 1 } else { at_a_time }, ..checked };
+    for wanted in replaced {
         let machine = observed.machine(&wanted.host_name);
         if let (Some(machine), Some(made_from)) = (machine, made_from(wanted, observed)) {
             let tag = observed.removal_tag(machine, PendingRemoval::Replacement);

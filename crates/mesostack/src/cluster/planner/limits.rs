@@ -1,159 +1,97 @@
 //! Check of the account's limits before a plan starts. All limits that the plan would exceed are reported at
 //! once.
 
-use crate::cluster::{
-    desired::{Desired, WantedMachine},
-    plan::Resources,
-    state::{Allowance, Catalogue, GivenAddress, LimitedResource, Observed, Obstacle, Quota, VirtualMachine},
+use std::collections::BTreeSet;
+
+use super::machines;
+pub(crate) use crate::cluster::desired::Needs;
+use crate::{
+    cluster::{
+        desired::Desired,
+        plan::Resources,
+        state::{Allowance, Catalogue, LimitedResource::*, Observed, Obstacle, Quota},
+    },
+    config::Node,
 };
 
-/// Resources that a plan adds.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Needs {
-    machines: u64,
-    data_disks: u64,
-    processors: u64,
-    memory_mib: u64,
-    storage_gib: u64,
-    networks: u64,
-    addresses: u64,
-    templates: u64,
-}
-
 impl Needs {
-    /// Adds up the network, its address and the machines in `missing`. A machine that replaces an existing
-    /// one counts only with the difference in size. An offering that the zone does not have counts as zero;
-    /// another check reports it.
-    pub(crate) fn of(observed: &Observed, missing: &[&WantedMachine]) -> Self {
-        let sizes = &observed.catalogue.sizes;
-        // CloudStack no longer counts a machine whose first start failed.
-        let counts = |machine: &&VirtualMachine| machine.state.is_usable();
-        let gives_back = |wanted: &WantedMachine| {
-            let retired = observed.removed.retired.get(&wanted.host_name);
-            observed.machine(&wanted.host_name).or(retired).filter(counts)
-        };
-        let size_of = |machine: &VirtualMachine| {
-            let known = sizes.iter().find(|(offering, _)| machine.offering.matches(offering));
-            // A custom offering has no size.
-            known.map(|(_, size)| *size).filter(|size| size.processors > 0).unwrap_or(machine.size)
-        };
-        let templates = &observed.catalogue.template_sizes;
-        let more = |wanted: &&WantedMachine| {
-            let size = wanted.new_size(&observed.catalogue);
-            let before = gives_back(wanted);
-            let given_back = before.map(size_of).unwrap_or_default();
-            // Unknown sizes do not cause a refusal here; CloudStack checks the limit itself.
-            let needed = wanted.new_root_disk_gib(&observed.catalogue).unwrap_or_default();
-            let freed = before.map_or(0, |machine| match machine.size.root_disk_gib {
-                // A root disk that was not listed is at least as large as its template, and as its offering says.
-                0 => templates
-                    .get(&machine.template.id)
-                    .map_or(needed, |gib| given_back.root_disk_gib.max(*gib)),
-                listed => listed,
-            });
-            (
-                u64::from(size.processors.saturating_sub(given_back.processors)),
-                size.memory_mib.saturating_sub(given_back.memory_mib),
-                needed.saturating_sub(freed),
-            )
-        };
-        let (mut processors, mut memory_mib, mut storage_gib) = (0, 0, 0);
-        for (more_processors, more_mib, more_gib) in missing.iter().map(more) {
-            processors += more_processors;
-            memory_mib += more_mib;
-            storage_gib += more_gib;
-        }
-        let has_address = observed.public_address().is_some()
-            || observed.given_address.as_ref().is_some_and(GivenAddress::is_in_account);
-        let needs_source_nat = observed.public_address().is_none() && observed.surroundings.lacks_source_nat;
-        Self {
-            machines: missing.iter().filter(|wanted| gives_back(wanted).is_none()).count() as u64,
-            processors,
-            memory_mib,
-            storage_gib,
-            networks: u64::from(observed.present_network().is_none()),
-            addresses: u64::from(!has_address) + u64::from(needs_source_nat),
-            ..Self::default()
-        }
-    }
-
-    /// Adds the data disks that the machines in `missing` get, and that do not exist yet.
-    pub(crate) fn with_data_disks(
-        mut self,
-        desired: &Desired,
-        observed: &Observed,
-        missing: &[&WantedMachine],
-    ) -> Self {
-        let lacking =
-            missing.iter().filter(|wanted| !observed.data_disks.by_agent.contains_key(&wanted.host_name));
-        for gib in lacking.filter_map(|wanted| desired.data_disk_gib(&wanted.node)) {
-            self.data_disks += 1;
-            self.storage_gib += gib;
-        }
-        self
-    }
-
     /// Returns what new machines take; none without new ones, or if their offerings have no known size.
     pub(crate) fn resources(&self) -> Option<Resources> {
-        let Self { machines, processors, memory_mib, storage_gib: disk_gib, .. } = *self;
+        let [machines, processors, memory_mib, disk_gib] =
+            [Machines, Processors, Memory, PrimaryStorage].map(|resource| self.rise(resource));
         (machines > 0 && processors > 0).then_some(Resources { machines, processors, memory_mib, disk_gib })
     }
 
     /// Adds up what an image that is not built yet needs.
     pub(crate) fn for_image_build(catalogue: &Catalogue) -> Self {
-        Self { templates: u64::from(catalogue.template.is_none()), ..Self::default() }
-    }
-
-    fn of_resource(&self, resource: LimitedResource) -> u64 {
-        match resource {
-            LimitedResource::Machines => self.machines,
-            LimitedResource::Volumes => self.machines + self.data_disks,
-            LimitedResource::Processors => self.processors,
-            LimitedResource::Memory => self.memory_mib,
-            LimitedResource::PrimaryStorage => self.storage_gib,
-            LimitedResource::Networks => self.networks,
-            LimitedResource::Addresses => self.addresses,
-            LimitedResource::Templates => self.templates,
-        }
+        let mut needs = Self::default();
+        needs.add_new(Templates, catalogue.template.is_none().into());
+        needs
     }
 }
 
-/// Returns the limits with the use that is left when the machines of `wanted` are gone, as they are in `after`.
-pub(super) fn after_removal(before: &Observed, after: &Observed, wanted: &[&WantedMachine]) -> Allowance {
-    let (with, without) = (Needs::of(before, wanted), Needs::of(after, wanted));
-    let mut allowance = before.allowance.clone();
-    for Quota { resource, used, .. } in &mut allowance.quotas {
-        *used =
-            used.saturating_sub(without.of_resource(*resource).saturating_sub(with.of_resource(*resource)));
+/// Reports the limits that a whole command would exceed: with its first plan, the machines `later` that it replaces afterwards,
+/// and its extra agents.
+pub(in crate::cluster) fn of_command(
+    (desired, observed): (&Desired, &Observed),
+    (later, extra_agents): (&[String], &[Node]),
+    may_expunge: bool,
+) -> Vec<Obstacle> {
+    let mut desired = desired.clone();
+    if !extra_agents.is_empty() {
+        desired = desired.with_extra_agents(extra_agents);
     }
-    allowance
+    let (desired, mut obstacles) = (desired.with_existing_agents(observed), Vec::new());
+    let first =
+        machines::classify(&desired, observed, &mut Vec::new()).limited_to(&desired.changes).to_create;
+    let names = first.iter().map(|wanted| &wanted.host_name).chain(later).collect::<BTreeSet<_>>();
+    let machines = names.into_iter().filter_map(|name| desired.machine(name)).collect::<Vec<_>>();
+    let needs = Needs::of_account((&desired, observed), &machines, may_expunge);
+    let needs_volumes = needs.rise(Volumes);
+    check(&needs.with_data_disks(&desired, observed, &machines), &observed.allowance, &mut obstacles);
+    let keeps_disks = needs_volumes > Needs::of(observed, &machines).rise(Volumes);
+    for help in obstacles.iter_mut().filter_map(|it| it.help.as_mut()).filter(|_| keeps_disks) {
+        help.push_str(". This account may not expunge, so the root disk of a replaced machine still counts for a day or two");
+    }
+    obstacles
 }
 
 /// Reports the limits that `needs` would exceed.
 pub(crate) fn check(needs: &Needs, allowance: &Allowance, obstacles: &mut Vec<Obstacle>) {
-    let owner = if allowance.is_project { "project" } else { "account" };
-    for Quota { resource, limit, used } in &allowance.quotas {
-        let need = needs.of_resource(*resource);
-        let lacking = used.saturating_add(need).saturating_sub(*limit);
-        if need == 0 || lacking == 0 {
-            continue;
-        }
-        let message = format!(
-            "not enough {resource} for {owner} {}: {limit} allowed, {used} in use, {need} more needed",
-            allowance.account
-        );
-        let help = format!(
-            "ask an administrator to raise the limit {} to {}, or remove what the {owner} no longer needs",
-            resource.name(),
-            used.saturating_add(need)
-        );
-        obstacles.push(Obstacle::new(resource.path(), message).with_help(help).about_limit());
+    let mut seen = BTreeSet::new();
+    for &Quota { resource, limit, used } in &allowance.quotas {
+        let (owner, noun) = ((allowance, !seen.insert(resource)), resource.to_string());
+        let found = needs
+            .peak(resource, used)
+            .and_then(|peak| shortage(owner, (&noun, resource.name()), [limit, used, peak]));
+        obstacles.extend(found.map(|found| Obstacle { path: resource.path().to_owned(), ..found }));
     }
-    if needs.addresses > 0 && allowance.free_address == Some(false) {
+    if needs.rise(Addresses) > 0 && allowance.free_address == Some(false) {
         let message = "the zone has no free public address for the network";
         let help = "release an address that is not needed, or ask the cloud's administrator for more";
         obstacles.push(Obstacle::new("cloud.zone", message).with_help(help).about_limit());
     }
+}
+
+/// Returns an obstacle without a path if the use would reach `peak`, and that is above the limit with this name.
+pub(crate) fn shortage(
+    (allowance, is_of_domain): (&Allowance, bool),
+    (noun, name): (&str, &str),
+    [limit, used, peak]: [u64; 3],
+) -> Option<Obstacle> {
+    let kind = if allowance.is_project { "project" } else { "account" };
+    let (whose, owner) = if is_of_domain { ("a domain of ", "domain") } else { ("", kind) };
+    let need = match peak.saturating_sub(used) {
+        0 => "so a removed machine could not be created again".to_owned(),
+        more => format!("{more} more needed"),
+    };
+    let account = &allowance.account;
+    let message =
+        format!("not enough {noun} for {whose}{kind} {account}: {limit} allowed, {used} in use, {need}");
+    let help = format!(
+        "ask an administrator to raise the limit {name} to {peak}, or remove what the {owner} no longer needs"
+    );
+    (peak > limit).then(|| Obstacle::new("", message).with_help(help).about_limit())
 }
 
 #[cfg(test)]
@@ -162,7 +100,7 @@ mod tests {
 
     use super::*;
     use crate::cluster::discovery::adds_resources;
-    use crate::cluster::{RequestedChanges, Size, test_model::*};
+    use crate::cluster::{LimitedResource, RequestedChanges, Size, test_model::*};
 
     fn quota(resource: LimitedResource, limit: u64, used: u64) -> Quota {
         Quota { resource, limit, used }
@@ -184,14 +122,14 @@ mod tests {
         let template = observed.catalogue.template.as_ref().expect("an image").id.clone();
         observed.catalogue.template_sizes.insert(template, 3);
         observed.allowance = allowed(vec![
-            quota(LimitedResource::Machines, 20, 18),
-            quota(LimitedResource::Volumes, 20, 14),
-            quota(LimitedResource::Processors, 10, 0),
-            quota(LimitedResource::Memory, 12 * 1024, 0),
-            quota(LimitedResource::PrimaryStorage, 200, 190),
-            quota(LimitedResource::Networks, 1, 1),
-            quota(LimitedResource::Addresses, 0, 0),
-            quota(LimitedResource::Templates, 0, 0),
+            quota(Machines, 20, 18),
+            quota(Volumes, 20, 14),
+            quota(Processors, 10, 0),
+            quota(Memory, 12 * 1024, 0),
+            quota(PrimaryStorage, 200, 190),
+            quota(Networks, 1, 1),
+            quota(Addresses, 0, 0),
+            quota(Templates, 0, 0),
         ]);
         observed.allowance.free_address = Some(false);
         let plan = crate::cluster::plan(&desired, &observed);
@@ -206,8 +144,7 @@ mod tests {
         let desired = desired(3, 3);
         let mut observed = complete_cluster(&desired);
         assert!(!adds_resources(&desired, &observed));
-        observed.allowance =
-            allowed(vec![quota(LimitedResource::Machines, 0, 6), quota(LimitedResource::Addresses, 0, 1)]);
+        observed.allowance = allowed(vec![quota(Machines, 0, 6), quota(Addresses, 0, 1)]);
         observed.allowance.free_address = Some(false);
         let plan = crate::cluster::plan(&desired, &observed);
         assert!(plan.is_empty() && plan.obstacles.is_empty(), "{plan}");
@@ -226,8 +163,8 @@ mod tests {
             let size = Size { processors, memory_mib, ..Size::default() };
             observed.catalogue.sizes.insert(offering.to_owned(), size);
         }
-        let full = [quota(LimitedResource::Machines, 2, 2), quota(LimitedResource::Volumes, 2, 2)];
-        let larger = [quota(LimitedResource::Processors, 6, 4), quota(LimitedResource::Memory, 5120, 4096)];
+        let full = [quota(Machines, 2, 2), quota(Volumes, 2, 2)];
+        let larger = [quota(Processors, 6, 4), quota(Memory, 5120, 4096)];
         observed.allowance = allowed(full.into_iter().chain(larger).collect());
         let plan = crate::cluster::plan(&desired, &observed);
         assert!(!plan.is_empty() && plan.obstacles.is_empty(), "{plan}");
@@ -260,9 +197,9 @@ mod tests {
         observed.catalogue.template_sizes.insert(template, 3);
         let quotas = |processors, memory, storage| {
             allowed(vec![
-                quota(LimitedResource::Processors, processors, 4),
-                quota(LimitedResource::Memory, memory, 4096),
-                quota(LimitedResource::PrimaryStorage, storage, 6),
+                quota(Processors, processors, 4),
+                quota(Memory, memory, 4096),
+                quota(PrimaryStorage, storage, 6),
             ])
         };
         observed.allowance = quotas(6, 6144, 23);
@@ -282,8 +219,7 @@ mod tests {
     fn new_data_disks_count_as_volumes_and_storage() {
         let desired = desired_from_toml("masters = 1\nagents = 2\nagent_data_disk = '100GB'", "'10.0.0.0/8'");
         let mut observed = empty_zone(&desired);
-        let quotas =
-            vec![quota(LimitedResource::Volumes, 4, 0), quota(LimitedResource::PrimaryStorage, 199, 0)];
+        let quotas = vec![quota(Volumes, 4, 0), quota(PrimaryStorage, 199, 0)];
         observed.allowance = allowed(quotas);
         let plan = crate::cluster::plan(&desired, &observed);
         let needed = plan.obstacles.iter().filter_map(|obstacle| obstacle.message.rsplit(", ").next());
@@ -307,7 +243,7 @@ mod tests {
         ) {
             let desired = desired(masters, agents);
             let mut observed = empty_zone(&desired);
-            observed.allowance = allowed(vec![quota(LimitedResource::Machines, limit, used)]);
+            observed.allowance = allowed(vec![quota(Machines, limit, used)]);
             let plan = crate::cluster::plan(&desired, &observed);
             let fits = used + u64::from(masters + agents) <= limit;
             prop_assert_eq!(plan.obstacles.is_empty(), fits);

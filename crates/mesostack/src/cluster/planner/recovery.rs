@@ -3,7 +3,7 @@
 //! The saved data of the lost masters comes back after new ones were created. A tag names its file until then, so that an
 //! interrupted recovery is continued, and nothing else is changed meanwhile.
 
-use super::{empty_plan, ensemble::EnsembleState, limits};
+use super::{empty_plan, ensemble::EnsembleState};
 use crate::{
     cluster::{
         desired::Desired,
@@ -58,7 +58,9 @@ pub fn after_masters_removal(desired: &Desired, observed: &Observed) -> Observed
     after
         .port_forwarding_rules
         .retain(|rule| removed.iter().all(|machine| machine.reference.id != rule.machine));
-    after.allowance = limits::after_removal(observed, &after, &desired.masters().collect::<Vec<_>>());
+    // The new machines take the place of the old ones in the account's limits.
+    let replaced = removed.into_iter().filter(|machine| desired.machine(&machine.reference.name).is_some());
+    after.removed.retired.extend(replaced.map(|machine| (machine.reference.name.clone(), machine.clone())));
     if let Some(network) = &mut after.network {
         network.change_record(&[], &observed.record().keys_of_ensemble(desired.cluster()));
     }

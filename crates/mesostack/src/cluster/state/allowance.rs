@@ -1,4 +1,4 @@
-//! Limits of an account or a project.
+//! Limits of an account or a project, and of its domains.
 
 use std::fmt;
 
@@ -75,12 +75,20 @@ pub struct Allowance {
     pub account: String,
     /// True for a project's limits.
     pub is_project: bool,
-    /// Limits. A resource without an entry is unlimited.
+    /// Limits. A resource without an entry is unlimited. The first entry of a resource is the account's or the project's, and
+    /// further entries are those of its domains.
     pub quotas: Vec<Quota>,
     /// True if the zone has a free public address; none if that is unknown or not needed.
     pub free_address: Option<bool>,
     /// Limits that could not be read, with the reason.
     pub remarks: Vec<String>,
+}
+
+impl Allowance {
+    /// Returns false if the cloud has refused to show a limit.
+    pub(in crate::cluster) fn is_complete(&self) -> bool {
+        self.remarks.is_empty()
+    }
 }
 
 /// Size of a service offering or of a machine.

@@ -51,9 +51,10 @@ mod machines {
     pub(super) mod remove_machine;
     mod retire;
     pub(super) mod start_machine;
+    mod trial_deployment;
     mod user_data;
 
-    use super::{Check, Deploy, Phase, RunContext, SSH, Sign, StepKind, StepResult, context};
+    use super::{Action, Check, Deploy, Phase, RunContext, SSH, Sign, StepKind, StepResult, context};
 }
 
 /// Steps for the masters: their quorum, their leaders, and Marathon.

@@ -4,7 +4,7 @@
 //! The order keeps waiting times short. All rules are created while the network is still `Allocated`.
 //! Independent steps run concurrently: the root disk is looked up while the machine boots, and the build
 //! machine is destroyed and the tags are written while the test machine boots. With its own network and a
-//! port forwarding rule, a build takes 22 calls, not counting job polls.
+//! port forwarding rule, a build takes 23 calls, not counting job polls.
 //!
 //! No state is kept on disk. The names of all created resources contain the build's id, so that any failure
 //! is cleaned up by searching for that name (see [`crate::image::leftover`]).
@@ -51,6 +51,7 @@ use self::{
 use super::{
     error::{Error, Result},
     leftover::{self, Deletion},
+    limits,
     lookup::{BuildInputs, look_up},
     manifest::{Head, Label, Manifest},
     package_source,
@@ -156,6 +157,7 @@ impl Builder {
                         self.listener.on_event(Event::Warning { message });
                     }
                 }
+                run.until_stopped("read the limits", limits::check(&self.client, spec, &place)).await??;
                 let base = place.base.name.clone();
                 Ok((place, Some(format!("base {base}"))))
             })

@@ -18,6 +18,7 @@ use tokio::{
 };
 
 mod existing_network;
+mod limits;
 mod stops;
 mod tiers;
 mod without_user_expunge;
@@ -53,13 +54,14 @@ async fn a_simulated_zone_builds_no_image_over_ssh() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_build_takes_22_calls_in_a_fixed_order() {
+async fn a_build_takes_23_calls_in_a_fixed_order() {
     let cloud = SimulatedCloud::start().await;
     let machines = FakeMachines::default();
     let (spec, recipe) = (spec(), recipe().await);
     let built = cloud.builder(&machines).build(&spec, &recipe, &options()).await.unwrap();
 
-    let calls = cloud.transport.calls();
+    let mut calls = cloud.transport.calls();
+    assert_eq!((calls.len(), calls.remove(4).as_str()), (23, "listAccounts"));
     let mut look_ups = calls[..4].to_vec();
     look_ups.sort();
     assert_eq!(look_ups, ["listNetworkOfferings", "listServiceOfferings", "listTemplates", "listZones"]);
@@ -82,7 +84,6 @@ async fn a_build_takes_22_calls_in_a_fixed_order() {
             "deleteNetwork"
         ]
     );
-    assert_eq!(calls.len(), 22);
 
     assert_eq!(built.leftovers, None);
     assert_eq!(cloud.contents().await, Vec::<String>::new());
@@ -209,23 +210,24 @@ async fn only_allowed_networks_reach_the_build_machine_and_no_key_pair_is_regist
 #[tokio::test(start_paused = true)]
 async fn a_call_refused_anywhere_leaves_nothing_behind() {
     let recipe = recipe().await;
-    for at in 1..=22 {
+    for at in 1..=23 {
         let cloud = SimulatedCloud::start().await;
         cloud.transport.set_fault(CallFault::Refused(at));
         let outcome = cloud.builder(&FakeMachines::default()).build(&spec(), &recipe, &options()).await;
         cloud.transport.set_fault(CallFault::None);
-        // Only the last two calls are made after the image is finished.
-        assert_eq!(outcome.is_ok(), at > 20, "call {at}: {:?}", outcome.err());
+        // Only the last two calls are made after the image is finished. The fifth reads the limits, which a role may forbid.
+        let is_built = at == 5 || at > 21;
+        assert_eq!(outcome.is_ok(), is_built, "call {at}: {:?}", outcome.err());
         assert_eq!(cloud.contents().await, Vec::<String>::new(), "call {at}");
         let images = catalogue::list(&cloud.client, "devcloud").await.unwrap();
-        assert_eq!(images.len(), usize::from(at > 20), "call {at}");
+        assert_eq!(images.len(), usize::from(is_built), "call {at}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_reply_lost_anywhere_leaves_nothing_behind() {
     let recipe = recipe().await;
-    for at in 1..=22 {
+    for at in 1..=23 {
         let cloud = SimulatedCloud::start().await;
         cloud.transport.set_fault(CallFault::Lost(at));
         let outcome = cloud.builder(&FakeMachines::default()).build(&spec(), &recipe, &options()).await;
@@ -239,7 +241,7 @@ async fn a_reply_lost_anywhere_leaves_nothing_behind() {
 #[tokio::test(start_paused = true)]
 async fn cancelled_at_any_call_it_ends_early_and_leaves_nothing_behind() {
     let recipe = recipe().await;
-    for at in 1..=20 {
+    for at in 1..=21 {
         let cloud = SimulatedCloud::start().await;
         let builder = cloud.builder(&FakeMachines::default());
         cloud.transport.set_fault(CallFault::Cancel(at, builder.stop.clone()));
@@ -247,7 +249,7 @@ async fn cancelled_at_any_call_it_ends_early_and_leaves_nothing_behind() {
         match outcome {
             Err(Error::Cancelled { .. }) => {}
             // The last call of the build had been sent already.
-            Ok(_) if at == 20 => {}
+            Ok(_) if at == 21 => {}
             other => panic!("call {at}: {other:?}"),
         }
         assert_eq!(cloud.contents().await, Vec::<String>::new(), "call {at}");
@@ -257,7 +259,7 @@ async fn cancelled_at_any_call_it_ends_early_and_leaves_nothing_behind() {
 #[tokio::test(start_paused = true)]
 async fn killed_at_any_call_the_next_gc_removes_what_it_left() {
     let recipe = recipe().await;
-    for at in 6..=22 {
+    for at in 7..=23 {
         let cloud = SimulatedCloud::start().await;
         let reached = Arc::new(Notify::new());
         cloud.transport.set_fault(CallFault::Notify(at, reached.clone()));

@@ -6,7 +6,7 @@ use miette::Result;
 
 use super::Planned;
 use crate::{
-    cluster::{Observed, Obstacle, VolumesAtRisk, inspect, obstacles_error},
+    cluster::{Observed, Obstacle, VolumesAtRisk, inspect, inspect_limits, obstacles_error},
     config::Source,
     node::{Nodes, SimulatedNodes},
     operations::{OBSERVE_TIMEOUT, Operation, UserError, check_machines_are_real},
@@ -49,7 +49,15 @@ impl Operation<'_> {
             plan.volume_loss.is_allowed = destroy_volumes;
             Ok(())
         };
-        self.cancellable(OBSERVE_TIMEOUT, asking).await
+        self.cancellable(OBSERVE_TIMEOUT, asking).await?;
+        self.inspect_limits(planned).await
+    }
+
+    /// Adds the limits that the plan exceeds with its extra agents, or because the account may not expunge.
+    pub(in crate::operations) async fn inspect_limits(&self, planned: &mut Planned) -> Result<()> {
+        let Planned { desired, observed, plan, .. } = planned;
+        let reading = async { Ok(inspect_limits(&self.client, plan, (desired, observed), &[]).await?) };
+        self.cancellable(OBSERVE_TIMEOUT, reading).await
     }
 
     /// Inspects the plan of a command that works on the nodes, and may destroy no persistent volume.

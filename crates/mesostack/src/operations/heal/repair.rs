@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::{Healer, LOST_MASTERS, Repair, events::HealEvent, keep_running_image};
 use crate::{
-    cluster::{Desired, Observed, Plan, RequestedChanges},
+    cluster::{Desired, Observed, Plan, RequestedChanges, Unfinished},
     config::NodeName,
     events::Steps,
     node::Unit,
@@ -57,12 +57,19 @@ impl Healer<'_> {
             Ok(Proposal::replacing(nodes, None, planned, async move |confirmed, planned| {
                 // A repair counts only after it has passed the check. A refused one is tried again later.
                 // A plan without steps counts too: it leaves the nodes as they are, and would be made again at once.
+                let earlier = healer.history.clone();
                 healer.history.note(repair, Instant::now());
                 *counts = true;
                 match repair {
                     Repair::Restart(services) => healer.restart(confirmed, &planned, services).await?,
                     _ if planned.plan.is_empty() => return Ok(Ended::Recovered),
-                    _ => drop(confirmed.apply(planned).await?),
+                    _ => {
+                        let Err(error) = confirmed.apply(planned).await else { return Ok(Ended::Repaired) };
+                        // A limit that the account may not read is a refusal too, and says nothing about the node.
+                        let reason = error.downcast_ref().and_then(Unfinished::limit_advice).ok_or(error)?;
+                        (healer.history, *counts) = (earlier, false);
+                        return Ok(Ended::Refused(reason));
+                    }
                 }
                 Ok(Ended::Repaired)
             }))

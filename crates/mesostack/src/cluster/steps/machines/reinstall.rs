@@ -6,9 +6,10 @@ use super::{Deploy, RunContext, context::KnownMachine};
 use crate::{
     cluster::{
         convert,
+        desired::{Needs, Removal},
         engine::{StepError, retry_policy},
         record::{self},
-        state::{self, MachineState},
+        state::MachineState,
     },
     config::{DiskSize, Node, Role},
     events::Work,
@@ -16,18 +17,9 @@ use crate::{
 
 impl RunContext<'_> {
     /// Returns true if the node gets a new machine, and its present one may be reinstalled for that.
-    ///
-    /// Plans count on the end of the rules that others made for an adopted machine, and of those on a load balancer's port.
     pub(super) fn is_kept_for_reinstall(&self, host_name: &str) -> bool {
-        let Some(machine) = self.observed.machine(host_name) else { return false };
-        let is_in_the_way = |rule: &state::PortForwardingRule| {
-            let (ports, mut wanted) =
-                (rule.public_ports.0..=rule.public_ports.1, self.desired.load_balancer_rules.iter());
-            rule.machine == machine.reference.id && wanted.any(|wanted| ports.contains(&wanted.public_port))
-        };
-        self.desired.machine(host_name).is_some()
-            && !self.observed.is_adopted(machine)
-            && !self.observed.port_forwarding_rules.iter().any(is_in_the_way)
+        let machine = self.observed.machine(host_name).filter(|_| self.desired.machine(host_name).is_some());
+        machine.is_some_and(|machine| self.desired.may_keep(self.observed, machine))
     }
 
     /// Gives the node's retired machine a new root disk and new user-data, and leaves it stopped.
@@ -50,12 +42,18 @@ impl RunContext<'_> {
             ..node.clone()
         };
         let (_, size) = self.desired.spec.cluster.root_disk_of(&node);
-        if !(has_name
-            && machine.size.differing_from(step.size).is_none()
-            && self.can_become(&machine, &node, &step.offering.id)
-            && self.restore(work, &id, template, size).await?
-            && self.has_root_disk(work, &id, template, size).await?)
+        // Such a tag says that the machine leaves for good, or may initialize the registry. Neither holds for the new one.
+        let is_named_by_tag = self.record.read(|record| record.is_leaving_or_initializer(&id));
+        if !has_name
+            || is_named_by_tag
+            || !self.desired.can_become(&machine, &node, (&step.offering.id, step.size))
         {
+            return self.free_and_destroy(work, &id).await.map(|()| false);
+        }
+        let refusal = self.restore(work, &id, template, size).await?;
+        if refusal.is_some() || !self.has_root_disk(work, &id, template, size).await? {
+            let why = refusal.unwrap_or_else(|| "its new root disk has another size".to_owned());
+            self.check_room_without_reinstall(work, host_name, why).await?;
             return self.free_and_destroy(work, &id).await.map(|()| false);
         }
         // The display name makes it the node's machine, so it changes last, and together with the host key.
@@ -67,35 +65,36 @@ impl RunContext<'_> {
         Ok(true)
     }
 
-    /// Returns true if the machine has everything that a new one would get and that a restore does not change.
-    fn can_become(&self, machine: &state::VirtualMachine, node: &Node, offering: &Id) -> bool {
-        // Such a tag says that the machine leaves for good, or may initialize the registry. Neither holds for the new one.
-        let is_named_by_tag =
-            self.record.read(|record| record.is_leaving_or_initializer(&machine.reference.id));
-        machine.offering.id == *offering
-            && machine.address == Some(node.address)
-            && !machine.in_other_networks
-            && machine.uses_key_pair(&self.desired.spec.access.key_pair) != Some(false)
-            && (!self.desired.is_in_affinity_group(node)
-                || machine.affinity_groups.contains(&self.desired.affinity_group))
-            && !is_named_by_tag
+    /// Checks that the limits allow a new machine beside a destroyed one. The earlier check has counted on the reinstall.
+    async fn check_room_without_reinstall(
+        &self,
+        work: &Work,
+        host_name: &str,
+        why: String,
+    ) -> Result<(), StepError> {
+        let Some(wanted) = self.desired.machine(host_name) else { return Ok(()) };
+        let needs = Needs::with_removal(self.observed, &[wanted], |_, _| Removal::Destroyed);
+        self.try_deployment(work, (wanted, None), &needs).await.map_err(|error| match error {
+            StepError::Cloud(source) => StepError::NotReinstalled { why, source: Box::new(source) },
+            other => other,
+        })
     }
 
-    /// Replaces the root disk of a stopped machine. Returns false if the cloud refuses, as for a machine with snapshots.
+    /// Replaces the root disk of a stopped machine. Returns the cloud's refusal, as for a machine with snapshots.
     async fn restore(
         &self,
         work: &Work,
         id: &Id,
         template: &Id,
         size: Option<DiskSize>,
-    ) -> Result<bool, StepError> {
+    ) -> Result<Option<String>, StepError> {
         let (engine, mut command) = (&self.engine, RestoreVirtualMachine::new(id).template_id(template));
         command.root_disk_size = size.map(DiskSize::gib);
         let restore = async || engine.client.run(&command, JobLength::Long, engine.long_job_deadline()).await;
         // No list shows whether a restore from the same template has happened, so it is repeated after a lost reply.
         match engine.create_once(work, async || Ok(None), restore).await {
-            Ok(_) => Ok(true),
-            Err(StepError::Cloud(error)) if error.code() == Some(431) => Ok(false),
+            Ok(_) => Ok(None),
+            Err(StepError::Cloud(error)) if error.code() == Some(431) => Ok(Some(error.to_string())),
             Err(error) => Err(error),
         }
     }

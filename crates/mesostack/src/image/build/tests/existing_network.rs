@@ -93,7 +93,9 @@ async fn a_call_refused_anywhere_leaves_the_network_as_it_was() {
         let outcome =
             cloud.builder(&FakeMachines::default()).build(&spec_of_the_office(), &recipe, &options()).await;
         cloud.transport.set_fault(CallFault::None);
-        assert_eq!(outcome.is_ok(), at > published, "{} {at}: {:?}", calls[at - 1], outcome.err());
+        // A role may forbid to read the limits.
+        let is_built = at > published || calls[at - 1] == "listAccounts";
+        assert_eq!(outcome.is_ok(), is_built, "{} {at}: {:?}", calls[at - 1], outcome.err());
         assert_eq!(cloud.contents().await, before, "{} {at}", calls[at - 1]);
     }
 }

@@ -114,7 +114,7 @@ impl<C: Command> Rounds<'_, C> {
         deadline: Instant,
         labels: &mut Labels,
     ) -> Result<(Observed, Plan, Upgrade), C::Error> {
-        let (observed, mut plan, upgrade) = self.observe_with(deadline, labels).await?;
+        let (mut observed, mut plan, upgrade) = self.observe_with(deadline, labels).await?;
         if !upgrade.masters.is_empty() && self.desired.spec.cluster.masters < 3 {
             return Err(Error::TooFewMasters.into());
         }
@@ -129,6 +129,8 @@ impl<C: Command> Rounds<'_, C> {
         plan.obstacles.extend(cluster::protection_obstacle(&observed, &later));
         let inspecting = self.command.inspect(&mut plan, (self.desired, &observed), &replaced);
         self.command.read(deadline, inspecting).await?;
+        let limits = cluster::inspect_limits(self.client, &mut plan, (self.desired, &mut observed), &later);
+        self.command.read(deadline, async { Ok(limits.await?) }).await?;
         self.command.check(&observed, &plan)?;
         Ok((observed, plan, upgrade))
     }
@@ -140,7 +142,7 @@ impl<C: Command> Rounds<'_, C> {
         labels: &mut Labels,
     ) -> Result<(Observed, Plan, Upgrade), C::Error> {
         let work = async {
-            let observed = Observed::read(self.client, self.desired).await?;
+            let mut observed = Observed::read(self.client, self.desired).await?;
             let plan = cluster::plan(self.desired, &observed);
             self.command.check(&observed, &plan)?;
             let spec = &self.desired.spec;
@@ -156,6 +158,9 @@ impl<C: Command> Rounds<'_, C> {
                     None => labels.insert(catalogue::labels(self.client).await.map_err(Error::Images)?),
                 };
                 upgrade.marathon = MarathonChange::of(self.desired, &observed, (&upgrade.image.id, labels));
+            }
+            if !upgrade.is_done() {
+                observed.read_limits(self.client).await.map_err(cluster::Error::from)?;
             }
             Ok((observed, plan, upgrade))
         };

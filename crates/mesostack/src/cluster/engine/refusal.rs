@@ -1,0 +1,42 @@
+//! The causes of CloudStack's refusals, and what users can do about them. docs/reference/refusals.md lists them.
+
+use cloudstack::Error;
+
+/// Returns the cause of a refusal with the next step. Returns `None` for other errors, and where the cloud's text is all that is
+/// known.
+pub(crate) fn refusal_advice(error: &Error) -> Option<String> {
+    if let Some(cloudstack::ExceededLimit { resource, owner, limit, used, .. }) = error.exceeded_limit() {
+        return Some(format!(
+            "the {owner}'s limit {resource} is too low ({limit} allowed, {used} in use): ask an administrator to raise the limit, \
+             or remove what the {owner} no longer needs"
+        ));
+    }
+    let advice = match (error.command(), error.code()?) {
+        (_, 532) => {
+            "the limit public_ip of the account, the project or a domain is too low: ask an administrator to raise the limit"
+        }
+        _ if error.is_limit() => {
+            "a limit of the account or of its domain is too low: ask an administrator to raise the limit"
+        }
+        _ if error.is_forbidden() => {
+            "the cloud forbids the call: `mesostack doctor` checks the account's role. An administrator may also have disabled \
+             the account or the zone, or suspended the project"
+        }
+        ("associateIpAddress", 533) => {
+            "the zone has no free public address: release an address, or ask the cloud's administrator for more"
+        }
+        (_, 533 | 534) => {
+            "the zone has no host or no storage with enough room, or the network's router does not answer: choose a smaller \
+             offering, or ask the cloud's administrator"
+        }
+        ("createNetwork", 530) => {
+            "CloudStack hides this cause from users. In a VPC, the usual cause is the limit of tiers (`vpc.max.networks`, 3 by \
+             default): delete a tier, choose another VPC, or ask the cloud's administrator to raise the limit"
+        }
+        (_, 530) if matches!(error, Error::Api(_)) => {
+            "CloudStack hides this cause from users: the cloud's administrator finds it in the management server's log"
+        }
+        _ => return None,
+    };
+    Some(advice.to_owned())
+}

@@ -1,0 +1,96 @@
+//! The check of limits that the account may not read, before a machine is removed for a new one.
+//!
+//! Users may not list their domain, but a refusal names the domain's limit and its use. CloudStack checks the limits of a
+//! deployment before it looks for the key pair. So a deployment with a key pair that does not exist creates nothing, and shows the
+//! first limit without room for one more machine.
+
+use std::collections::BTreeSet;
+
+use cloudstack::resource::DeployVirtualMachine;
+
+use super::{Action, RunContext};
+use crate::{
+    cluster::{
+        desired::{Needs, WantedMachine},
+        engine::StepError,
+    },
+    events::Work,
+};
+
+/// The name of a key pair that no account has.
+const MISSING_KEY_PAIR: &str = "mesostack checks the limits, and creates nothing";
+
+impl RunContext<'_> {
+    /// Checks the unread limits for the machines of these steps, if the steps replace a machine.
+    pub(in crate::cluster) async fn check_unread_limits<'a>(
+        &self,
+        work: &Work,
+        actions: impl Iterator<Item = &'a Action>,
+    ) -> Result<(), StepError> {
+        if self.observed.allowance.is_complete() {
+            return Ok(());
+        }
+        let changing = actions.filter(|action| {
+            action.creates_machine() || matches!(action, Action::Discard(_) | Action::Destroy(_))
+        });
+        let names = changing.filter_map(Action::host_name).collect::<BTreeSet<_>>();
+        let machines = names.into_iter().filter_map(|name| self.desired.machine(name)).collect::<Vec<_>>();
+        self.check_unread_limits_for(work, &machines, true).await
+    }
+
+    /// Checks the unread limits for these machines. `with_disks` is true while their new data disks do not exist.
+    pub(in crate::cluster::steps) async fn check_unread_limits_for(
+        &self,
+        work: &Work,
+        machines: &[&WantedMachine],
+        with_disks: bool,
+    ) -> Result<(), StepError> {
+        let (desired, observed) = (&self.desired, self.observed);
+        let replaced = machines.iter().find(|wanted| observed.counted_machine(&wanted.host_name).is_some());
+        let Some(replaced) = replaced.filter(|_| !observed.allowance.is_complete()) else { return Ok(()) };
+        let needs = Needs::of_account((desired, observed), machines, self.may_expunge().await?);
+        let needs = needs.with_data_disks(desired, observed, if with_disks { machines } else { &[] });
+        let disk_gib = desired.new_data_disk_gib(replaced, observed).filter(|_| with_disks);
+        self.try_deployment(work, (replaced, disk_gib), &needs).await
+    }
+
+    /// Sends a deployment that cannot succeed. Fails if the refusal names a limit that is too low for `needs`.
+    pub(super) async fn try_deployment(
+        &self,
+        work: &Work,
+        (wanted, data_disk_gib): (&WantedMachine, Option<u64>),
+        needs: &Needs,
+    ) -> Result<(), StepError> {
+        let catalogue = &self.observed.catalogue;
+        let made_from = catalogue.offerings.get(&wanted.offering).zip(catalogue.template.as_ref());
+        let Some((offering, template)) = made_from.filter(|_| needs.resources_checked().count() > 0) else {
+            return Ok(());
+        };
+        let mut command = DeployVirtualMachine::new(self.zone_id()?, &offering.id)
+            .template_id(&template.id)
+            .network_ids([self.network_id()?])
+            .details(wanted.requested_size(catalogue).unwrap_or_default().details())
+            .key_pair(MISSING_KEY_PAIR)
+            .start_vm(false);
+        command.root_disk_size = wanted.root_disk.map(|size| size.gib());
+        if let Some(Ok(disk)) = data_disk_gib.and_then(|gib| self.observed.data_disks.offerings.get(&gib)) {
+            command.disk_offering_id = Some(disk.reference.id.clone());
+            command.size = data_disk_gib.filter(|_| disk.is_custom);
+        }
+        let is_high_enough = |limit: cloudstack::ExceededLimit| {
+            let resource = needs.resources_checked().find(|resource| resource.name() == limit.resource);
+            resource.and_then(|resource| needs.peak(resource, limit.used)) <= Some(limit.limit)
+        };
+        let send = async || match self.engine.client.start(&command).await {
+            Err(error) if error.exceeded_limit().map_or(error.code() == Some(431), is_high_enough) => {
+                Ok(None)
+            }
+            other => other.map(|started| started.id),
+        };
+        match self.engine.create_once(work, async || Ok(None), send).await? {
+            // Another server might ignore the key pair.
+            Some(created) => self.destroy(work, &created).await,
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,54 @@
+//! The check of the account's limits before a build.
+
+use cloudstack::Client;
+
+use super::{
+    build_network::BuildNetwork,
+    error::{Error, Result},
+    lookup::BuildInputs,
+};
+use crate::{
+    cluster::{LimitedResource::*, Needs, Obstacle, check_limits, read_allowance, shortage},
+    config::{BuildAccess, Spec},
+};
+
+/// The build machine, and the machine that tests the template. The second is created while the first still counts.
+const MACHINES: u64 = 2;
+
+/// Checks that the limits allow a build. Makes one call, and one more for each domain above the account except ROOT.
+///
+/// # Errors
+/// [`Error::Obstacles`] with every limit that is too low, or the call that failed.
+pub(super) async fn check(client: &Client, spec: &Spec, inputs: &BuildInputs) -> Result<()> {
+    let failed = |source| Error::Cloud { doing: "read the limits".to_owned(), source: Box::new(source) };
+    let (allowance, owners) = read_allowance(client).await.map_err(failed)?;
+    let BuildInputs { offering, size, disk, network, .. } = inputs;
+    let is_forwarded = spec.image.access == BuildAccess::PortForwarding;
+    let (is_temporary, needs_address) = match network {
+        BuildNetwork::Temporary { tier, .. } => (true, is_forwarded || tier.is_none()),
+        BuildNetwork::Existing { vpc, .. } => (false, is_forwarded && vpc.is_some()),
+    };
+    let mut needs = Needs::default();
+    for (resource, amount) in [
+        (Machines, MACHINES),
+        (Volumes, MACHINES),
+        (Processors, MACHINES * size.processors.or(offering.cpu_number).map_or(0, u64::from)),
+        (Memory, MACHINES * size.memory_mib.map(u64::from).or(offering.memory).unwrap_or_default()),
+        (PrimaryStorage, MACHINES * disk.gib),
+        (Networks, is_temporary.into()),
+        (Addresses, needs_address.into()),
+        (Templates, 1),
+    ] {
+        needs.add_new(resource, amount);
+    }
+    let mut obstacles = Vec::new();
+    check_limits(&needs, &allowance, &mut obstacles);
+    for (index, owner) in owners.iter().enumerate() {
+        let Some((limit, used)) = owner.secondary_storage_gib() else { continue };
+        let names = ("GiB of secondary storage", "secondary_storage");
+        obstacles.extend(shortage((&allowance, index > 0), names, [limit, used, used + disk.gib]));
+    }
+    let of_image = |obstacle| Obstacle { path: "image.name".to_owned(), ..obstacle };
+    let obstacles = obstacles.into_iter().map(of_image).collect::<Vec<_>>();
+    if obstacles.is_empty() { Ok(()) } else { Err(Error::Obstacles { obstacles }) }
+}
