@@ -59,7 +59,7 @@ struct StoredTags {
     keeps_copy: bool,
 }
 
-/// One half of a change. CloudStack cannot change a tag, so a tag with another value is deleted first.
+/// A half of a change. CloudStack cannot change a tag, so a tag with another value is deleted first.
 #[derive(Clone, Copy, Debug)]
 enum TagCall {
     Delete,
