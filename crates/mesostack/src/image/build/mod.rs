@@ -142,25 +142,30 @@ impl Builder {
         if let Some(message) = recipe.warning() {
             self.listener.on_event(Event::Warning { message });
         }
+        // The large parts are on the heap: without optimisation, each caller has several copies of this future on its stack.
         let place = run
-            .step("look up", async {
-                let place =
-                    run.until_stopped("look up the names in the file", look_up(&self.client, spec)).await??;
-                if self.access.needs_real_machines() {
-                    if let Some(obstacle) = place.simulation_obstacle() {
-                        return Err(Error::Obstacles { obstacles: vec![obstacle] });
+            .step(
+                "look up",
+                Box::pin(async {
+                    let place = run
+                        .until_stopped("look up the names in the file", look_up(&self.client, spec))
+                        .await??;
+                    if self.access.needs_real_machines() {
+                        if let Some(obstacle) = place.simulation_obstacle() {
+                            return Err(Error::Obstacles { obstacles: vec![obstacle] });
+                        }
+                        let check = package_source::check(&spec.image.packages, &place.base.name);
+                        for message in
+                            run.until_stopped("check the package source", check).await?.accept()?.remarks
+                        {
+                            self.listener.on_event(Event::Warning { message });
+                        }
                     }
-                    let check = package_source::check(&spec.image.packages, &place.base.name);
-                    for message in
-                        run.until_stopped("check the package source", check).await?.accept()?.remarks
-                    {
-                        self.listener.on_event(Event::Warning { message });
-                    }
-                }
-                run.until_stopped("read the limits", limits::check(&self.client, spec, &place)).await??;
-                let base = place.base.name.clone();
-                Ok((place, Some(format!("base {base}"))))
-            })
+                    run.until_stopped("read the limits", limits::check(&self.client, spec, &place)).await??;
+                    let base = place.base.name.clone();
+                    Ok((place, Some(format!("base {base}"))))
+                }),
+            )
             .await?;
         let build = Build {
             run,
@@ -173,16 +178,16 @@ impl Builder {
             identity: Identity::generate(),
             reachable: OnceLock::new(),
         };
-        match build.build_image().await {
+        match Box::pin(build.build_image()).await {
             Ok(finished) => {
-                let left = build.clean_up(&finished).await;
+                let left = Box::pin(build.clean_up(&finished)).await;
                 let took = began.elapsed();
                 self.listener.on_event(Event::PhaseDone { phase: PHASE.to_owned(), took });
                 let Finished { template, label, manifest, .. } = finished;
                 Ok(Built { template, label, manifest, took, leftovers: left })
             }
             Err(failure) => {
-                build.after_failure(&failure).await;
+                Box::pin(build.after_failure(&failure)).await;
                 Err(failure)
             }
         }
