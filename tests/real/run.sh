@@ -9,55 +9,32 @@ if [ ! -d "${1:-}" ]; then
     exit 64
 fi
 [ "$(id -u)" = 0 ] || { echo "the zone's machines need root: run this as root" >&2 && exit 64; }
-packages=$(realpath "$1")
-shift
-parts=("$@")
-[ ${#parts[@]} != 0 ] || parts=(definitions plain tasks operations limits kernel)
+# shellcheck disable=SC2034 # the other files read the variables
+packages=$(realpath "$1") number=${ZONE_NUMBER:-77}
+zone=${ZONE:-real}
 program=$(realpath "${MESOSTACK_PROGRAM:-$here/../../target/debug/mesostack}")
+shift
+
+# The other files only define functions and variables, so their order does not matter.
+for file in "$here"/*.sh; do
+    # shellcheck source=/dev/null # each file is checked by itself
+    [ "$file" = "$here/run.sh" ] || . "$file"
+done
+
+# Names of parts in earlier releases.
+declare -A aliases=([data]=data_disks [remarks]='service_ports unusual_applications' [service]=availability [week]=apps_commands)
+[ $# != 0 ] || set -- definitions plain tasks operations limits kernel
+parts=()
+for given in "$@"; do
+    for part in ${aliases[$given]:-$given}; do
+        declare -F "part_$part" >/dev/null || { echo "there is no part $part: see docs/reference/real-programs.md" >&2 && exit 64; }
+        parts+=("$part")
+    done
+done
+
 work=${KEEP:-$(mktemp -d)}
 mkdir -p "$work"
 cd "$work"
-
-# shellcheck source=tests/real/checks.sh
-. "$here/checks.sh"
-# shellcheck source=tests/real/zone.sh
-. "$here/zone.sh"
-# shellcheck source=tests/real/bases.sh
-. "$here/bases.sh"
-# shellcheck source=tests/real/applications.sh
-. "$here/applications.sh"
-# shellcheck source=tests/real/parts.sh
-. "$here/parts.sh"
-# shellcheck source=tests/real/data.sh
-. "$here/data.sh"
-# shellcheck source=tests/real/new_clusters.sh
-. "$here/new_clusters.sh"
-# shellcheck source=tests/real/gaps.sh
-. "$here/gaps.sh"
-# shellcheck source=tests/real/service.sh
-. "$here/service.sh"
-# shellcheck source=tests/real/ingress.sh
-. "$here/ingress.sh"
-# shellcheck source=tests/real/logins.sh
-. "$here/logins.sh"
-# shellcheck source=tests/real/faults.sh
-. "$here/faults.sh"
-# shellcheck source=tests/real/absent_nodes.sh
-. "$here/absent_nodes.sh"
-# shellcheck source=tests/real/networks.sh
-. "$here/networks.sh"
-# shellcheck source=tests/real/changes_of_others.sh
-. "$here/changes_of_others.sh"
-# shellcheck source=tests/real/week.sh
-. "$here/week.sh"
-# shellcheck source=tests/real/definitions.sh
-. "$here/definitions.sh"
-# shellcheck source=tests/real/remarks.sh
-. "$here/remarks.sh"
-# shellcheck source=tests/real/frameworks.sh
-. "$here/frameworks.sh"
-# shellcheck source=tests/real/encryption.sh
-. "$here/encryption.sh"
 
 finish() {
     local status=$?
@@ -70,9 +47,6 @@ finish() {
     print_summary || status=1
     exit "$status"
 }
-for part in "${parts[@]}"; do
-    declare -F "part_$part" >/dev/null || { echo "there is no part $part: see docs/reference/real-programs.md" >&2 && exit 64; }
-done
 trap finish EXIT
 trap 'exit 130' INT TERM
 

@@ -1,11 +1,6 @@
-# The remarks about routes and commands, and `apps logs`, `apps exec` and `replace` with unusual applications.
+# `apps exec`, `apps logs` and `replace` with unusual applications.
 # shellcheck shell=bash disable=SC2154 # the other files set the variables
 
-# write_small ID COMMAND [FIELDS]: writes ID.json, with further fields in the language of jq.
-write_small() { jq -n --arg id "$1" --arg command "$2" "{id: \$id, cmd: \$command, cpus: 0.1, mem: 32} + ${3:-{\}}" >"$1.json"; }
-
-at_listed_port() { curl --noproxy '*' -fsS --max-time 20 "http://$(mesostack output --json | jq -r .public_ip):10000/name"; }
-has_no_warning() { mesostack audit --json | jq -e '.warnings == []'; }
 on_agents() { mesostack ssh agent-1 -- sudo "$@" </dev/null && mesostack ssh agent-2 -- sudo "$@" </dev/null; }
 has_more_lines() { [ "$(wc -l <"$1")" -gt "$2" ]; }
 
@@ -32,31 +27,15 @@ names_missing_user() {
 }
 
 # shellcheck disable=SC2016 # the task's shell expands the variables
-part_remarks() {
-    write_file 1 2 '[tasks]' 'limits = false' 'docker = false' '[ingress]' "allow = [\"198.18.$number.1\"]" 'ports = [10000]'
-    need "image build" build_image "$program"
-    need "apply" mesostack apply --yes
-    write_small orders 'echo orders >name; python3 -m http.server $PORT0' '{labels: {HAPROXY_GROUP: "external",
-        HAPROXY_0_VHOST: "shop.example", HAPROXY_0_PATH: "/orders", HAPROXY_0_REDIRECT_TO_HTTPS: "true"}}'
-    check "a dry run names a port that Marathon can assign" ends_with 2 "if Marathon assigns the service port 10000" \
-        mesostack apps deploy orders.json --dry-run
-    check "a dry run advises exec" ends_with 2 'write `exec`' mesostack apps deploy orders.json --dry-run
-    need "deploy" ends_with 0 "1 of 1" mesostack apps deploy orders.json
-    check "the assigned port bypasses the path" within 30 prints orders at_listed_port
-    check "apps names the port" ends_with 0 "/orders: port 10000 serves all paths" mesostack apps
-    check "audit warns of the port" ends_with 0 "warning: /orders: port 10000 serves all paths" mesostack audit
-    write_small named 'echo named >name; exec python3 -m http.server $PORT0' '{labels: {HAPROXY_GROUP: "external", HAPROXY_0_PORT: "10000"}}'
-    need "deploy with a label for that port" mesostack apps deploy named.json
-    check "the label wins" within 30 prints named at_listed_port
-    check "audit has no warning any more" has_no_warning
-
+part_unusual_applications() {
+    apply_with_listed_port
     write_small exporter 'cp /bin/sleep mesos-exporter && exec ./mesos-exporter 3600'
     need "deploy of a program named mesos-exporter" mesostack apps deploy exporter.json
     check "exec enters that program's task" ends_with 0 nobody mesostack apps exec exporter -- id -un
     write_small counter 'for number in $(seq 9999); do echo "line $number"; sleep 1; done'
     need "deploy of a counter" mesostack apps deploy counter.json
     check "logs follow a task whose agent is late at a new leader" follows_new_leader
-    need "remove" mesostack apps remove orders named exporter counter --yes
+    need "remove" mesostack apps remove exporter counter --yes
 
     mesostack ssh agent-1 -- sudo useradd shop </dev/null
     mesostack ssh agent-2 -- sudo systemctl stop mesos-agent </dev/null

@@ -1,4 +1,4 @@
-# Upgrades beside six web servers that need 20 s to start.
+# The availability of six web servers that need 20 s to start, and of the APIs, during upgrades and changes of the masters.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
 # Runs a command on the virtual router, which outlasts all nodes.
@@ -60,7 +60,7 @@ upgrade_killed_five_times() {
 }
 
 # The part needs a zone without a cluster, and forbids its users to expunge machines.
-part_service() {
+part_availability() {
     local images
     start_zone --stock
     write_file 3 3 "${with_tasks[@]}"

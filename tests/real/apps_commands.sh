@@ -1,4 +1,4 @@
-# A user's ordinary week with `mesostack apps`.
+# The subcommands of `mesostack apps`.
 # shellcheck shell=bash disable=SC2154 # the other files set the variables
 
 # write_shop COMMAND [CHANGE]: writes shop.json, with a change in the language of jq.
@@ -25,7 +25,7 @@ follows_restart() {
 # The shell has a terminal only if the user has one.
 has_shell() { echo 'tty; exit 7' | ends_with 7 /dev/pts/ script -qec "$program apps exec shop" /dev/null; }
 
-part_week() {
+part_apps_commands() {
     # shellcheck disable=SC2016 # the task's shell expands it
     local server='echo opened && exec python3 -m http.server $PORT0'
     write_file 3 2 '[mesos.agent]' 'resources = { cpus = 2, mem = "2GB", disk = "2GB" }' '[tasks]' 'limits = false' 'docker = false' \

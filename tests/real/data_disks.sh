@@ -29,7 +29,7 @@ destroy_without_expunging() { cloud_job destroyVirtualMachine "id=$(machine_id "
 heal_after_destruction() { destroy_without_expunging "$1" && mesostack heal --yes; }
 change_attribute() { write_data_file 2 'attributes = { rack = "r2" }' && mesostack apply --yes; }
 
-part_data() {
+part_data_disks() {
     local agent rows=
     start_zone --stock
     write_data_file 2 'attributes = { rack = "r1" }'

@@ -1,0 +1,16 @@
+# Builds of images.
+# shellcheck shell=bash disable=SC2154 # the other files set the variables
+
+# build_image PROGRAM: builds an image, unless a kept zone's newest one has the recipe.
+build_image() {
+    [ "$("$1" image list --json | jq -r '.[0].label.recipe')" = "$("$1" image validate --json | jq -r .recipe)" ] || "$1" image build
+}
+
+# Builds an image with limits and Docker. Fails on Debian 13 with Apache Mesos, where the build has to refuse them.
+build_with_limits() {
+    if [ "${BASE:-}" = debian-13 ] && ! is_clusterd; then
+        check "image build refuses limits and Docker" ends_with 1 'needs cgroup v1' mesostack image build
+        return 1
+    fi
+    need "image build with limits and Docker" build_image "$program"
+}
