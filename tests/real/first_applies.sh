@@ -12,3 +12,17 @@ part_first_applies() {
         need "destroy $round" mesostack destroy --yes
     done
 }
+
+was_set_up_at_boot() { as_root_on "$1" grep -w restarted /var/log/cloud-init-output.log && as_root_on "$1" systemctl is-active mesostack-watch; }
+
+# The nodes of an unprotected cluster get their files as user-data. A master's files are close to the limit of its size.
+part_user_data() {
+    local node
+    write_file 3 1 "${in_containers[@]}" '[security]' {tls,password,authentication,firewall}' = false'
+    sed -i 's/^\[access\]$/&\nbootstrap = "user-data"/' mesostack.toml
+    need "image build" build_image "$program"
+    need "apply" mesostack apply --yes
+    for node in master-1 agent-1; do check "cloud-init has set up $node" was_set_up_at_boot "$node"; done
+    check "an application answers" mesostack verify
+    need "destroy" mesostack destroy --yes
+}

@@ -5,7 +5,6 @@
 
 use std::io::Write as _;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use flate2::{Compression, write::GzEncoder};
 use remote::HostKeyPair;
 use secrecy::{ExposeSecret, SecretString};
@@ -105,11 +104,21 @@ fn with_configuration(mut config: Map<String, Value>, configuration: &Configurat
     let script = install_script(&configuration.files) + &script::apply_script(configuration);
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
     let packed = encoder.write_all(script.as_bytes()).and_then(|()| encoder.finish()).ok()?;
-    let path = format!("{}/set-up", ports::CONFIG_DIRECTORY);
-    write_files(&mut config, &[File { mode: 0o700, ..File::public(&path, STANDARD.encode(packed), &[]) }]);
-    config["write_files"].as_array_mut()?.last_mut()?["encoding"] = "gz+b64".into();
-    config.insert("runcmd".to_owned(), json!([["bash", path]]));
+    let path = format!("{}/set-up.gz.z85", ports::CONFIG_DIRECTORY);
+    write_files(&mut config, &[File { mode: 0o600, ..File::public(&path, z85(packed), &[]) }]);
+    let command = format!("bash <(basenc --z85 --decode {path} | gzip --decompress)");
+    config.insert("runcmd".to_owned(), json!([["bash", "-c", command]]));
     Some(Value::Object(config).to_string())
+}
+
+/// Encodes data in Z85, since a master's files would not fit in Base64. gzip ignores the zeros that fill the last four bytes.
+fn z85(mut data: Vec<u8>) -> String {
+    const DIGITS: &[u8] =
+        b"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#";
+    data.resize(data.len().next_multiple_of(4), 0);
+    let numbers = data.as_chunks().0.iter().map(|bytes| u32::from_be_bytes(*bytes));
+    let digits = numbers.flat_map(|number| (0..5).rev().map(move |place| number / 85_u32.pow(place) % 85));
+    digits.map(|digit| char::from(DIGITS[digit as usize])).collect()
 }
 
 /// Script that writes files with their owners and permissions.

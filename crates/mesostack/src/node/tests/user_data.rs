@@ -2,7 +2,6 @@
 
 use std::{fs, os::unix::fs::MetadataExt, process::Command};
 
-use base64::Engine as _;
 use remote::HostKeyPair;
 use secrecy::ExposeSecret;
 use serde_json::Value;
@@ -70,11 +69,17 @@ fn a_node_configured_at_boot_gets_the_very_files_that_ssh_would_deliver() {
         let text = user_data(&spec, node, Some(&facts()), &HostKeyPair::generate());
         let config = parsed(text.expose_secret());
         let [file] = config["write_files"].as_array().unwrap().as_slice() else { panic!("{config}") };
-        assert_eq!(config["runcmd"], serde_json::json!([["bash", file["path"]]]));
         // YAML readers may parse a number as decimal or as octal.
-        assert_eq!([&file["permissions"], &file["encoding"]], ["0700", "gz+b64"]);
-        let packed = base64::prelude::BASE64_STANDARD.decode(file["content"].as_str().unwrap()).unwrap();
-        let script = std::io::read_to_string(flate2::read::GzDecoder::new(&packed[..])).unwrap();
+        assert_eq!(file["permissions"], "0600");
+        let written = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&written, file["content"].as_str().unwrap()).unwrap();
+        let [program, option, command] = [0, 1, 2].map(|at| config["runcmd"][0][at].as_str().unwrap());
+        // The command prints the script instead of running it.
+        let command = command.replace(file["path"].as_str().unwrap(), written.path().to_str().unwrap());
+        let output =
+            Command::new(program).args([option, &command.replace("bash <(", "cat <(")]).output().unwrap();
+        assert_eq!(String::from_utf8_lossy(&output.stderr), "");
+        let script = String::from_utf8(output.stdout).unwrap();
         let configuration = render(&spec, node, &facts());
         let rest = script.strip_prefix(&install_script(&configuration.files)).unwrap();
         assert!(rest.contains(&configuration.digest));
