@@ -102,15 +102,16 @@ clients() {
     recorded "${only_loopback[@]}" scripts/clients.sh simulator
 }
 
-# The tests of the ingress' follower. Those with HAProxy, NSD and dnsmasq need these programs.
-ingress() {
+# The tests of the programs that run on nodes. Those with HAProxy, NSD and dnsmasq need these programs.
+node_programs() {
     local only=()
-    has python3 || { record_skips python "no Python" <<<"the tests of the ingress' follower" && return; }
+    has python3 || { record_skips python "no Python" <<<"the tests of the programs on nodes" && return; }
     if ! has haproxy nsd dnsmasq dig openssl; then
-        record_skips ingress "no HAProxy, NSD, dnsmasq or dig; scripts/host-setup.sh test installs them" <<<"ingress test_programs and test_clients"
-        only=(test_decisions test_encryption test_labels)
+        record_skips ingress "no HAProxy, NSD, dnsmasq or dig; scripts/host-setup.sh test installs them" <<<"mesostack_node test_programs and test_clients"
+        only=(test_decisions test_encryption test_enter_task test_labels test_releases test_watch)
     fi
-    recorded timeout 600 "${only_loopback[@]}" python3 tests/ingress/run.py "${only[@]}"
+    git cat-file -e 94ed5e00 2>/dev/null || left_out "the programs on nodes beside those of 94ed5e00, which this clone lacks"
+    recorded timeout 600 "${only_loopback[@]}" python3 crates/mesostack/python/tests/run.py "${only[@]}"
 }
 
 part "formatting" cargo fmt --all --check
@@ -136,7 +137,7 @@ if part "build with clippy" build; then
         part "tests on loopback" run_tests "${profile_prefix}loopback" "not ($on_machines or $simulated)" "${only_loopback[@]}"
         part "documentation tests" recorded timeout 600 "${only_loopback[@]}" cargo test --locked --workspace --doc
         part "third-party clients" clients
-        part "the ingress' follower" ingress
+        part "programs on nodes" node_programs
         wait
         if [ "$mode" = long ] && [ -n "${uses_machines:-}" ]; then
             part "third-party clients, machines" recorded scripts/clients.sh machines

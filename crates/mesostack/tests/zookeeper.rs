@@ -236,13 +236,13 @@ impl Ensemble {
         String::from_utf8(client.wait_with_output().unwrap().stdout).unwrap()
     }
 
-    /// Lets the watch of a master claim the first start of Marathon, and returns Python's result.
+    /// Lets a master claim the first start of Marathon, and returns Python's result.
     fn claim_first_start(&self, index: usize) -> String {
-        let program = "import sys; from watch.start_order import claim; \
+        let program = "import sys; from mesostack_node.elections.start_order import claim; \
             print(claim((sys.argv[1], 2181), b'mesostack:secret'), end='')";
         let output = Command::new("python3")
             .args(["-B", "-c", program, &self.address(index)])
-            .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/node/watch"))
+            .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/python"))
             .stderr(Stdio::inherit())
             .output();
         String::from_utf8(output.unwrap().stdout).unwrap()

@@ -3,15 +3,13 @@
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
 use super::Task;
-use crate::node::quote;
+use crate::node::{enter_task_code, quote};
 
 /// Returns the command line for the agent's login shell. Each word of `command` stays one argument.
 pub fn exec_command(task: &Task, command: &[String], has_terminal: bool) -> String {
     // The line has no line break, because the login shell can be csh.
-    let program = format!(
-        "import base64; exec(base64.b64decode(\"{}\"))",
-        STANDARD.encode(include_str!("enter_task.py"))
-    );
+    let program =
+        format!("import base64; exec(base64.b64decode(\"{}\"))", STANDARD.encode(enter_task_code()));
     let start = match &task.on_agent.docker_container {
         Some(container) => {
             vec!["docker", "exec", if has_terminal { "-it" } else { "-i" }, container.as_str()]

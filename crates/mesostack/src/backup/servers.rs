@@ -14,14 +14,17 @@ use super::{
 };
 use crate::{
     config::{NodeName, Role},
-    node::{NodeEndpoint, quote},
+    node::{NodeEndpoint, daemon_variables, quote},
     transfer,
 };
 
 /// Time limit for a script. Stopping a service takes up to 90 s.
 const SCRIPT_TIMEOUT: Duration = Duration::from_secs(240);
-/// Paths that all scripts use.
-const PRELUDE: &str = include_str!("scripts/prelude.sh");
+
+/// Returns a script after the names of units and the paths that all scripts use.
+fn with_prelude(text: &str) -> String {
+    daemon_variables().text(include_str!("scripts/prelude.sh")).text(text).into_text()
+}
 
 /// A part of the work on a master.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,7 +96,7 @@ pub fn check_masters(wanted: &[NodeName], existing: &[NodeName]) -> Result<(), S
 pub(super) async fn run(nodes: &dyn Masters, at: &NodeEndpoint, script: Script) -> Result<String, Error> {
     let deadline = Instant::now() + SCRIPT_TIMEOUT;
     let (doing, text) = script.parts();
-    nodes.run_script(at, doing, &format!("{PRELUDE}{text}"), deadline).await
+    nodes.run_script(at, doing, &with_prelude(text), deadline).await
 }
 
 /// Runs a script on all masters at the same time.
@@ -144,7 +147,7 @@ pub(super) async fn fetch(
 ) -> Result<(Vec<NewFile>, Contents), Error> {
     let deadline = Instant::now() + SCRIPT_TIMEOUT;
     let names = names.iter().map(|name| quote(name)).collect::<Vec<_>>().join(" ");
-    let text = format!("{PRELUDE}names=({names})\n{}", include_str!("scripts/send.sh"));
+    let text = with_prelude(&format!("names=({names})\n{}", include_str!("scripts/send.sh")));
     let (reader, writer) = io::pipe().map_err(local(folder))?;
     let target = folder.to_owned();
     let reading = tokio::task::spawn_blocking(move || unpack(reader, &target));
@@ -210,7 +213,7 @@ mod tests {
     fn run_in(folder: &Path, script: Script) -> bool {
         let settings = folder.join("zoo.cfg");
         fs::write(&settings, format!("dataDir={}\n", folder.display())).unwrap();
-        let text = format!("{PRELUDE}{}", script.parts().1);
+        let text = with_prelude(script.parts().1);
         let text = text.replace("/etc/mesostack/zookeeper/zoo.cfg", settings.to_str().unwrap());
         let output = std::process::Command::new("bash").args(["--noprofile", "--norc", "-c", &text]).output();
         output.unwrap().status.success()

@@ -22,13 +22,17 @@ const DOCKER_CONFIG: &str = "/etc/mesostack/docker";
 const USER_FILE: &str = "/etc/sysusers.d/mesostack-tasks.conf";
 
 /// The units are part of an image with Docker, and start with the agent.
+const IMAGES_UNIT: &str = "mesostack-images.service";
+const IMAGES_TIMER: &str = "mesostack-images.timer";
+
 pub(super) const SERVICE: Service = Service {
     name: "images",
     about: Some("Removes unused Docker images from a full disk"),
-    units: &["mesostack-images.service", "mesostack-images.timer"],
+    units: &[IMAGES_UNIT, IMAGES_TIMER],
     role: Some(Role::Agent),
     files,
     start: Start::BeforeDaemons(script),
+    hang_checks: |_| Vec::new(),
 };
 
 const DOCKER_DAEMON: &str = r#"{
@@ -92,7 +96,7 @@ pub(super) fn image_files(features: TaskFeatures) -> Vec<File> {
     ];
     if features.docker {
         drop_in += &format!(
-            "ExecStartPre={IMAGE_DIRECTORY}/prepare-bridge\n\n[Unit]\nWants=docker.service mesostack-images.timer\n\
+            "ExecStartPre={IMAGE_DIRECTORY}/prepare-bridge\n\n[Unit]\nWants=docker.service {IMAGES_TIMER}\n\
              After=docker.service\n"
         );
         let service = format!(
@@ -103,11 +107,8 @@ pub(super) fn image_files(features: TaskFeatures) -> Vec<File> {
             File::program("prepare-bridge", include_str!("scripts/prepare-bridge.sh")),
             File::program("remove-images", include_str!("scripts/remove-images.sh")),
             File::public("/etc/docker/daemon.json", DOCKER_DAEMON.to_owned(), &[]),
-            system("mesostack-images.service", &service),
-            system(
-                "mesostack-images.timer",
-                "[Timer]\nOnActiveSec=1min\nOnUnitInactiveSec=1min\nAccuracySec=5s\n",
-            ),
+            system(IMAGES_UNIT, &service),
+            system(IMAGES_TIMER, "[Timer]\nOnActiveSec=1min\nOnUnitInactiveSec=1min\nAccuracySec=5s\n"),
         ]);
     }
     files.push(system(&format!("{}.d/mesostack-image.conf", Unit::MesosAgent.name()), &drop_in));

@@ -2,25 +2,29 @@
 //!
 //! Each node makes its own private key. The public keys are tags in the cloud, of which a run makes a [`PeerList`] for the masters.
 //! The other nodes fetch that list from the masters. So no node's configuration depends on its peers, and a new agent needs no
-//! connection to the other agents. The program is Python (`encryption/encryption`), like the watch.
+//! connection to the other agents. The program is `encryption` in the Python package.
+
+use std::net::Ipv4Addr;
 
 use remote::{Command, RemoteFile, Wait};
-use serde_json::json;
+use serde::Serialize;
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
 
 use super::{
     Error, File, NodeEndpoint, Script, SshNodes, Unit, firewall,
-    service::{Inputs, Service, Start},
+    programs::Program,
+    service::{HangCheck, Inputs, Service, Start},
 };
+use crate::config::Role;
 
 /// Port for the lists of peers. WireGuard has the next two. Only root can use them.
-pub(super) const PORT: u16 = 506;
+const PORT: u16 = 506;
 /// Folder with the program, its settings, the private keys and the lists of peers.
 pub(super) const FOLDER: &str = "/etc/mesostack/encryption";
-pub(super) const UNIT: &str = "mesostack-encryption.service";
+const UNIT: &str = "mesostack-encryption.service";
 /// Pattern of the units in which the service runs `wireguard-go`, if the kernel has no WireGuard.
-pub(super) const WIREGUARD_GO_UNITS: &str = "mesostack-wg?.service";
+const WIREGUARD_GO_UNITS: &str = "mesostack-wg?.service";
 /// Unit that drops unencrypted packets from the start of a boot on, whether or not the program starts.
 const RULES_UNIT: &str = "mesostack-encryption-rules.service";
 
@@ -31,16 +35,22 @@ pub(super) const SERVICE: Service = Service {
     role: None,
     files,
     start: Start::BeforeDaemons(script),
+    hang_checks,
 };
 
-const SOURCES: [(&str, &str); 6] = [
-    ("__init__", include_str!("encryption/encryption/__init__.py")),
-    ("__main__", include_str!("encryption/encryption/__main__.py")),
-    ("exchange", include_str!("encryption/encryption/exchange.py")),
-    ("network", include_str!("encryption/encryption/network.py")),
-    ("peers", include_str!("encryption/encryption/peers.py")),
-    ("wanted", include_str!("encryption/encryption/wanted.py")),
-];
+const PROGRAM: Program =
+    Program { name: "encryption", folder: FOLDER, shared: &["files", "systemd", "typed_json"] };
+
+/// Settings of the program. `encryption/wanted.py` explains the fields.
+#[derive(Serialize)]
+struct EncryptionSettings {
+    address: Ipv4Addr,
+    port: u16,
+    generations: Vec<u32>,
+    generation: u32,
+    is_used: bool,
+    is_required: bool,
+}
 
 /// The nodes of a cluster with their public keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -66,17 +76,20 @@ pub(crate) fn is_public_key(text: &str) -> bool {
 
 fn files(Inputs { own, facts, .. }: Inputs<'_>) -> Vec<File> {
     let Some(protection) = facts.protection.filter(|it| it.accepted.encryption) else { return Vec::new() };
-    let settings = json!({
-        "address": own.address, "port": PORT,
-        "generations": protection.key_generations(), "generation": protection.used_key_generation(),
-        "is_used": protection.used.encryption, "is_required": protection.required.encryption,
+    let mut files = PROGRAM.files(&EncryptionSettings {
+        address: own.address,
+        port: PORT,
+        generations: protection.key_generations(),
+        generation: protection.used_key_generation(),
+        is_used: protection.used.encryption,
+        is_required: protection.required.encryption,
     });
     let daemons = Unit::ALL.map(Unit::name).join(" ");
     let unit = format!(
         "# Written by mesostack\n[Unit]\nDescription=WireGuard between the nodes of the Mesos cluster\n\
          Wants=network-online.target\nAfter=network-online.target {RULES_UNIT}\nBefore={daemons}\nStartLimitIntervalSec=0\n\n\
-         [Service]\nType=notify\nWatchdogSec=30\nWatchdogSignal=SIGKILL\nWorkingDirectory={FOLDER}\n\
-         ExecStart=/usr/bin/python3 -B -m encryption serve\nRestart=always\nRestartSec=1\n\n[Install]\nWantedBy=multi-user.target\n"
+         [Service]\nType=notify\nWatchdogSec=30\nWatchdogSignal=SIGKILL\n{}Restart=always\nRestartSec=1\n\n[Install]\nWantedBy=multi-user.target\n",
+        PROGRAM.unit_lines("serve")
     );
     let rules = format!("{FOLDER}/rules.nft");
     let rules_unit = firewall::boot_unit(
@@ -84,22 +97,24 @@ fn files(Inputs { own, facts, .. }: Inputs<'_>) -> Vec<File> {
         &format!("ConditionPathExists={rules}\n"),
         &rules,
     );
-    let sources = SOURCES.map(|(name, text)| (format!("{FOLDER}/encryption/{name}.py"), text.to_owned()));
-    let others = [
-        (format!("{FOLDER}/settings.json"), format!("{settings}\n")),
-        (format!("/etc/systemd/system/{UNIT}"), unit),
-        (format!("/etc/systemd/system/{RULES_UNIT}"), rules_unit),
-    ];
-    sources.into_iter().chain(others).map(|(path, text)| File::public(path, text, &[])).collect()
+    let units = [(UNIT, unit), (RULES_UNIT, rules_unit)];
+    files.extend(units.map(|(name, text)| File::public(format!("/etc/systemd/system/{name}"), text, &[])));
+    files
+}
+
+/// Creates the checks of a master. The program itself notices a hang later, and its master would accept requests without a tunnel
+/// meanwhile. No TCP port of `wireguard-go` listens, so it is only killed if a signal has stopped it.
+fn hang_checks(Inputs { own, facts, .. }: Inputs<'_>) -> Vec<HangCheck> {
+    match own.role == Role::Master && facts.protection.is_some_and(|it| it.accepted.encryption) {
+        true => vec![HangCheck::new(UNIT, PORT, ""), HangCheck::new(WIREGUARD_GO_UNITS, PORT + 1, "")],
+        false => Vec::new(),
+    }
 }
 
 /// Part of the set-up script that starts the service or removes it. A cluster that was never protected needs neither.
 fn script(files: &[File]) -> Script {
-    let is_own =
-        |path: &&str| path.starts_with(FOLDER) || SERVICE.units.iter().any(|unit| path.ends_with(unit));
-    let own = files.iter().map(|file| file.path.as_str()).filter(is_own).collect::<Vec<_>>();
-    if !own.is_empty() {
-        return SERVICE.restart_script(&own);
+    if files.iter().any(|file| file.path.starts_with(FOLDER)) {
+        return PROGRAM.script(SERVICE.name, SERVICE.units);
     }
     if !files.iter().any(|file| file.path == firewall::RULES_PATH) {
         return Script::default();

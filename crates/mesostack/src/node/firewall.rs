@@ -5,7 +5,7 @@
 use super::{
     Configuration, File, Script, containers,
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
-    service::{Inputs, Service, Start},
+    service::{Inputs, Service, Start, restart_when_changed},
 };
 use crate::config::{Node, Role, Spec};
 
@@ -27,12 +27,13 @@ pub(super) const SERVICE: Service = Service {
     start: Start::AfterDaemons(|files| {
         if files.iter().any(|file| file.path == RULES_PATH) { script() } else { Script::default() }
     }),
+    hang_checks: |_| Vec::new(),
 };
 
 /// Part of a script that applies the rules, now and at each boot. Images of earlier releases have no `nft`: their nodes work
 /// without it, and `mesostack audit` says so.
 pub(super) fn script() -> Script {
-    let restart = SERVICE.restart_script(&[RULES_PATH]);
+    let restart = restart_when_changed(SERVICE.name, SERVICE.units, [RULES_PATH]);
     Script::default().text("if command -v nft >/dev/null; then\n").then(restart).text("fi\n")
 }
 

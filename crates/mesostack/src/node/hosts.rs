@@ -44,7 +44,7 @@ pub(crate) fn substitute_line(host_name: &str, address: Ipv4Addr) -> String {
 
 /// Paths of the delivered file and of `/etc/hosts`, and the service that has to read a changed `/etc/hosts` again.
 const OF_NODE: [(&str, &str); 3] =
-    [("HOSTS_SOURCE", SOURCE), ("HOSTS_FILE", "/etc/hosts"), ("RESOLVER", "mesostack-resolver.service")];
+    [("HOSTS_SOURCE", SOURCE), ("HOSTS_FILE", "/etc/hosts"), ("RESOLVER", super::ingress::RESOLVER)];
 
 /// Part of a script that makes `/etc/hosts` of the delivered file.
 pub(super) fn script() -> Script {

@@ -1,6 +1,6 @@
 //! The ingress: routes from the public address to applications, and their names in the zone `mesos`.
 //!
-//! Each master runs the follower (`ingress/follower`), which configures an HAProxy and an NSD. This HAProxy is not the gateway,
+//! Each master runs `follower` of the Python package, which configures an HAProxy and an NSD. This HAProxy is not the gateway,
 //! and has another user: it serves the public, and the gateway knows the cluster's passwords. Each node runs a dnsmasq, which
 //! asks the masters for names in `mesos`. Without `[ingress]` in mesostack.toml, a node has none of these files.
 
@@ -8,14 +8,19 @@ mod report;
 pub(super) mod requests;
 mod units;
 
+use std::{collections::BTreeSet, net::Ipv4Addr};
+
 use secrecy::ExposeSecret;
-use serde_json::json;
+use serde::Serialize;
 
 pub use self::report::{ApplicationRoutes, IngressReport, ingress_remarks};
+pub(super) use self::units::RESOLVER;
+use self::units::{FOLLOWER, HAPROXY, NAMES, RESOLV_CONF, RESOLV_CONF_WATCHER};
 use super::{
-    Facts, File, Script, SecretPart,
+    Facts, File, Script, SecretPart, Unit,
     ports::{AGENT_PORT, NODE_METRICS_PORT},
-    service::{Inputs, Service, Start},
+    programs::Program,
+    service::{HangCheck, Inputs, Service, Start},
     watch,
 };
 use crate::config::{Ingress, Role};
@@ -34,66 +39,73 @@ const USER: &str = "mesostack-ingress";
 pub(super) const SERVICE: Service = Service {
     name: "ingress",
     about: Some("Routes and names of applications"),
-    units: &[
-        "mesostack-ingress.service",
-        "mesostack-follower.service",
-        "mesostack-names.service",
-        "mesostack-resolver.service",
-        "mesostack-resolv-conf.service",
-        "mesostack-resolv-conf.path",
-    ],
+    units: &[HAPROXY, FOLLOWER, NAMES, RESOLVER, RESOLV_CONF, RESOLV_CONF_WATCHER],
     role: None,
     files,
     start: Start::BeforeDaemons(script),
+    hang_checks,
 };
 
-/// Pairs of a file's name and its text.
-macro_rules! sources {
-    ($($name:literal),* $(,)?) => { &[$(($name, include_str!(concat!("ingress/", $name)))),*] };
+const PROGRAM: Program = Program {
+    name: "follower",
+    folder: DIRECTORY,
+    shared: &["files", "ingress_state", "systemd", "typed_json"],
+};
+
+/// Settings of the follower. `follower/settings.py` explains the fields.
+#[derive(Serialize)]
+struct FollowerSettings<'a> {
+    address: Ipv4Addr,
+    masters: Vec<Ipv4Addr>,
+    network: String,
+    groups: &'a [String],
+    internal_groups: &'a [String],
+    client_addresses: bool,
+    http_port: u16,
+    https_port: u16,
+    ports: &'a BTreeSet<u16>,
+    proxy_ports: &'a [u16],
+    masters_ports: &'a [u16],
+    own_ports: &'a [u16],
+    agent_port: u16,
+    certificates: Option<String>,
+    leaders_port: u16,
+    status_port: u16,
+    dns_port: u16,
+    state_directory: String,
+    run_directory: String,
+    refusing_file: &'a str,
+    avoided_file: &'a str,
 }
 
-const OF_ALL_NODES: &[(&str, &str)] =
-    sources!["start.sh", "remove.sh", "resolver.sh", "resolver.conf", "resolv-conf.sh"];
-const OF_MASTERS: &[(&str, &str)] = sources![
-    "when-exists.sh",
-    "follower/__init__.py",
-    "follower/__main__.py",
-    "follower/agents.py",
-    "follower/check.py",
-    "follower/connections.py",
-    "follower/daemons.py",
-    "follower/drain.py",
-    "follower/files.py",
-    "follower/follow.py",
-    "follower/haproxy_config.py",
-    "follower/labels.py",
-    "follower/marathon.py",
-    "follower/memory.py",
-    "follower/report.py",
-    "follower/restrictions.py",
-    "follower/settings.py",
-    "follower/status_server.py",
-    "follower/table.py",
-    "follower/workloads.py",
-    "follower/zone.py",
-];
+/// Returns the start of a script with the names of the units as variables.
+pub(super) fn unit_variables() -> Script {
+    let services = [("HAPROXY", HAPROXY), ("FOLLOWER", FOLLOWER), ("NAMES", NAMES), ("RESOLVER", RESOLVER)];
+    let script = Script::default().variables(&services).variable("AGENT", Unit::MesosAgent.name());
+    script.array("RESOLV_CONF", [RESOLV_CONF_WATCHER, RESOLV_CONF])
+}
 
 fn file(name: &str, text: impl Into<String>) -> File {
     File::public(format!("{DIRECTORY}/{name}"), text.into(), &[])
 }
 
 /// Creates the files of a node, if the cluster has an ingress.
-fn files(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Vec<File> {
+fn files(node: Inputs<'_>) -> Vec<File> {
+    let Inputs { spec, own, facts, .. } = node;
     let Some(ingress) = &spec.ingress else { return Vec::new() };
-    let address = own.address;
-    let servers = masters.iter().map(|master| format!("{}#{DNS_PORT}", master.address)).collect::<Vec<_>>();
+    let (address, masters) = node.addresses();
+    let servers = masters.iter().map(|master| format!("{master}#{DNS_PORT}")).collect::<Vec<_>>();
     let user = format!("# Written by mesostack\nu {USER} - \"Ingress of the Mesos cluster\" /nonexistent\n");
     let mut files = vec![
         File::public(format!("/etc/sysusers.d/{USER}.conf"), user, &[]),
         file("environment", format!("ADDRESS={address}\nMASTERS=\"{}\"\n", servers.join(" "))),
         file("resolved.conf", format!("# Written by mesostack\n[Resolve]\nDNS={address}\nDomains=~mesos\n")),
+        file("start.sh", unit_variables().text(include_str!("ingress/start.sh")).into_text()),
+        file("remove.sh", unit_variables().text(include_str!("ingress/remove.sh")).into_text()),
+        file("resolver.sh", include_str!("ingress/resolver.sh")),
+        file("resolver.conf", include_str!("ingress/resolver.conf")),
+        file("resolv-conf.sh", include_str!("ingress/resolv-conf.sh")),
     ];
-    files.extend(OF_ALL_NODES.iter().map(|(name, text)| file(name, *text)));
     files.extend(units::of_all_nodes());
     if own.role == Role::Agent {
         files.push(file("bridge-dns.sh", include_str!("ingress/bridge-dns.sh")));
@@ -101,34 +113,49 @@ fn files(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Vec<File> {
         return files;
     }
     let certificates = certificates(ingress, facts);
-    let settings = json!({
-        "address": address,
-        "masters": masters.iter().map(|master| master.address).collect::<Vec<_>>(),
-        "network": spec.network.range.to_string(),
-        "groups": ingress.groups,
-        "internal_groups": ingress.internal_groups,
-        "client_addresses": ingress.client_addresses.unwrap_or(false),
-        "http_port": Ingress::HTTP_PORT,
-        "https_port": Ingress::HTTPS_PORT,
-        "ports": ingress.ports,
-        "proxy_ports": Ingress::PROXY_PORTS,
-        "masters_ports": Ingress::MASTERS_PORTS,
-        "own_ports": [22, 53, AGENT_PORT, NODE_METRICS_PORT],
-        "agent_port": AGENT_PORT,
-        "certificates": (!certificates.is_empty()).then(|| format!("{DIRECTORY}/certificates")),
-        "leaders_port": LEADERS_PORT,
-        "status_port": STATUS_PORT,
-        "dns_port": DNS_PORT,
-        "state_directory": format!("/var/lib/{USER}"),
-        "run_directory": format!("/run/{USER}"),
-        "refusing_file": watch::REFUSING_FILE,
-        "avoided_file": watch::AVOIDED_FILE,
-    });
-    files.push(file("settings.json", format!("{settings:#}\n")));
-    files.extend(OF_MASTERS.iter().map(|(name, text)| file(name, *text)));
+    files.extend(PROGRAM.files(&FollowerSettings {
+        address,
+        masters,
+        network: spec.network.range.to_string(),
+        groups: &ingress.groups,
+        internal_groups: &ingress.internal_groups,
+        client_addresses: ingress.client_addresses.unwrap_or(false),
+        http_port: Ingress::HTTP_PORT,
+        https_port: Ingress::HTTPS_PORT,
+        ports: &ingress.ports,
+        proxy_ports: &Ingress::PROXY_PORTS,
+        masters_ports: &Ingress::MASTERS_PORTS,
+        own_ports: &[22, 53, AGENT_PORT, NODE_METRICS_PORT],
+        agent_port: AGENT_PORT,
+        certificates: (!certificates.is_empty()).then(|| format!("{DIRECTORY}/certificates")),
+        leaders_port: LEADERS_PORT,
+        status_port: STATUS_PORT,
+        dns_port: DNS_PORT,
+        state_directory: format!("/var/lib/{USER}"),
+        run_directory: format!("/run/{USER}"),
+        refusing_file: watch::REFUSING_FILE,
+        avoided_file: watch::AVOIDED_FILE,
+    }));
+    files.push(file("when-exists.sh", include_str!("ingress/when-exists.sh")));
     files.extend(units::of_masters());
     files.extend(certificates);
     files
+}
+
+fn hang_checks(Inputs { spec, own, .. }: Inputs<'_>) -> Vec<HangCheck> {
+    // A query for the address of `localhost`, which neither name server forwards.
+    let query = "\0\x1b\0\0\0\0\0\x01\0\0\0\0\0\0\x09localhost\0\0\x01\0\x01";
+    let resolver = HangCheck::new(RESOLVER, 53, query);
+    match (&spec.ingress, own.role) {
+        (None, _) => Vec::new(),
+        (Some(_), Role::Agent) => vec![resolver],
+        (Some(_), Role::Master) => vec![
+            resolver,
+            HangCheck::of_haproxy(HAPROXY, Ingress::HTTP_PORT, "Host: /"),
+            HangCheck::get(FOLLOWER, STATUS_PORT, "/", "Host: follower"),
+            HangCheck::new(NAMES, DNS_PORT, query),
+        ],
+    }
 }
 
 /// Creates the files with certificates. HAProxy chooses by host name, and takes the first file for unknown names.
@@ -149,8 +176,10 @@ fn certificates(ingress: &Ingress, facts: &Facts) -> Vec<File> {
 /// Part of the script that applies a configuration. It starts the ingress, or removes one that the configuration has no more.
 fn script(files: &[File]) -> Script {
     let (start, remove) = (format!("{DIRECTORY}/start.sh"), format!("{DIRECTORY}/remove.sh"));
-    match files.iter().any(|file| file.path == start) {
-        true => Script::default().command(["bash", &start]),
-        false => Script::default().text(&format!("[ ! -e {remove} ] || bash {remove}\n")),
+    let has = |path: &str| files.iter().any(|file| file.path.ends_with(path));
+    if !has(&start) {
+        return Script::default().text(&format!("[ ! -e {remove} ] || bash {remove}\n"));
     }
+    let script = Script::default().command(["bash", &start]);
+    if has(FOLLOWER) { script.then(PROGRAM.script(FOLLOWER, &[FOLLOWER])) } else { script }
 }

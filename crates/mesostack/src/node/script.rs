@@ -21,6 +21,12 @@ fn unit_names(units: &[Unit]) -> impl Iterator<Item = &'static str> {
     units.iter().map(|unit| unit.name())
 }
 
+/// Returns the start of a script with the names of a master's units as variables.
+pub(crate) fn daemon_variables() -> Script {
+    let units = [("ZOOKEEPER", Unit::ZooKeeper), ("MASTER", Unit::MesosMaster), ("MARATHON", Unit::Marathon)];
+    Script::default().variables(&units.map(|(variable, unit)| (variable, unit.name())))
+}
+
 /// Variables that the check and the set-up share.
 fn variables(configuration: &Configuration) -> Script {
     let initialized = configuration.initializes_registry.then(registry_initialized_file);
@@ -72,10 +78,8 @@ pub(super) fn apply_script(configuration: &Configuration) -> String {
         .then(variables(configuration))
         .array("DISABLE", unit_names(&configuration.disable))
         .array("WANTED", configuration.enable.iter().map(|unit| configuration.restart_digest(*unit)))
-        .variable("ZOOKEEPER", Unit::ZooKeeper.name())
-        .variable("MASTER", Unit::MesosMaster.name())
+        .then(daemon_variables())
         .variable("MASTER_FLAGS", format!("{}/mesos-master.env", ports::CONFIG_DIRECTORY))
-        .variable("MARATHON", Unit::Marathon.name())
         .variable("JOURNALD_FILE", journal::JOURNALD_CONFIG_PATH)
         .then(hosts::script())
         .then(of_services(Service::script_before_daemons))

@@ -1,15 +1,19 @@
 //! The services of nodes. A [`Service`] describes one: its files, its units, how it restarts and how it is checked.
 //!
-//! Rendering, the set-up script, `heal`, `logs` and `status` take their lists from here. To add a service, describe it in a file
-//! like `service/logs.rs`, and append it to [`ADDED`]. Nodes that do not get its files keep their digests.
+//! Rendering, the set-up script, the watch, `heal`, `logs` and `status` take their lists from here.
+//! To add a service, describe it in a file like `service/logs.rs`, and append it to [`ADDED`].
+//! Nodes that do not get its files keep their digests.
 
 mod daemons;
+mod hangs;
 mod logs;
 mod stopped;
 
+use std::{fmt::Display, net::Ipv4Addr};
+
 pub(crate) use self::daemons::{Fault, MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES};
 pub use self::stopped::stopped_services;
-pub(super) use self::{daemons::Daemon, stopped::for_stopped_units};
+pub(super) use self::{daemons::Daemon, hangs::HangCheck, stopped::for_stopped_units};
 use super::{Ensemble, Facts, File, Script, containers, encryption, firewall, ingress, tasks, watch};
 use crate::config::{Node, Role, Spec};
 
@@ -42,6 +46,8 @@ pub struct Service {
     /// Creates the files of a node. There are none if the service is turned off.
     pub(super) files: fn(Inputs<'_>) -> Vec<File>,
     pub(super) start: Start,
+    /// Creates the requests with which a node's watch notices that a unit of the service hangs.
+    pub(super) hang_checks: fn(Inputs<'_>) -> Vec<HangCheck>,
 }
 
 /// The way in which a set-up starts a service, and restarts it after a change.
@@ -70,6 +76,13 @@ pub(super) struct Inputs<'a> {
     /// The node that gets the files.
     pub(super) own: &'a Node,
     pub(super) facts: &'a Facts,
+}
+
+impl Inputs<'_> {
+    /// Returns the node's own address, and the addresses of the masters.
+    pub(super) fn addresses(self) -> (Ipv4Addr, Vec<Ipv4Addr>) {
+        (self.own.address, self.masters.iter().map(|master| master.address).collect())
+    }
 }
 
 impl Service {
@@ -102,19 +115,26 @@ impl Service {
         match self.start {
             Start::AfterDaemons(script) => script(files),
             Start::WhenChanged { paths, .. } => match files.iter().any(|file| paths.contains(&&*file.path)) {
-                true => self.restart_script(paths),
-                false => self.variables(paths).text(include_str!("scripts/remove-service.sh")),
+                true => restart_when_changed(self.name, self.units, paths),
+                false => {
+                    variables(self.name, self.units, paths).text(include_str!("scripts/remove-service.sh"))
+                }
             },
             _ => Script::default(),
         }
     }
+}
 
-    /// Part of a script that enables and restarts the units if a file at one of the `paths` has changed.
-    pub(super) fn restart_script(&self, paths: &[&str]) -> Script {
-        self.variables(paths).text(include_str!("scripts/restart-changed-service.sh"))
-    }
+/// Part of a script that enables and starts units, and restarts them if a file at one of the `paths` has changed.
+/// `record` names the node's record of these files.
+pub(super) fn restart_when_changed(
+    record: &str,
+    units: &[&str],
+    paths: impl IntoIterator<Item = impl Display>,
+) -> Script {
+    variables(record, units, paths).text(include_str!("scripts/restart-changed-service.sh"))
+}
 
-    fn variables(&self, paths: &[&str]) -> Script {
-        Script::default().variable("NAME", self.name).array("UNITS", self.units).array("FILES", paths)
-    }
+fn variables(record: &str, units: &[&str], paths: impl IntoIterator<Item = impl Display>) -> Script {
+    Script::default().variable("NAME", record).array("UNITS", units).array("FILES", paths)
 }

@@ -15,6 +15,7 @@ pub(super) const SERVICE: Service = Service {
     role: Some(Role::Agent),
     files,
     start: Start::WithAgent,
+    hang_checks: |_| Vec::new(),
 };
 
 fn files(_: Inputs<'_>) -> Vec<File> {

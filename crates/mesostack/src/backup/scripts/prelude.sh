@@ -12,4 +12,4 @@ old=$data/before-restore
 mark=$data/restore-was-interrupted
 # Names a restore from its first change to its end. A repeated restore has the same name.
 id=$data/restore-id
-drop_in=/etc/systemd/system/zookeeper.service.d/mesostack-restore.conf
+drop_in=/etc/systemd/system/$ZOOKEEPER.d/mesostack-restore.conf

@@ -1,1 +1,1 @@
-systemctl start mesos-master.service marathon.service
+systemctl start "$MASTER" "$MARATHON"

@@ -1,2 +1,2 @@
 rm -f -- "$mark"
-systemctl start zookeeper.service
+systemctl start "$ZOOKEEPER"

@@ -7,5 +7,5 @@ if [ -s "$mark" ] && [ ! -s "$id" ]; then cp -- "$mark" "$id"; fi
 cp -- "$id" "$mark"
 sync -f "$data"
 systemctl daemon-reload
-systemctl stop marathon.service mesos-master.service
-systemctl stop zookeeper.service
+systemctl stop "$MARATHON" "$MASTER"
+systemctl stop "$ZOOKEEPER"

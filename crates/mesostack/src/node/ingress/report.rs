@@ -4,12 +4,13 @@ use std::net::Ipv4Addr;
 
 use serde::Deserialize;
 
+use super::NAMES;
 use crate::node::one_line;
 
 /// Largest number of remarks about applications in a status.
 const MAX_REMARKS: usize = 10;
 /// Service that does not run on a master whose image has no NSD.
-const NAMES_SERVICE: &str = "mesostack-names";
+const NAMES_SERVICE: &str = NAMES.split_at(NAMES.len() - ".service".len()).0;
 /// Name of the masters for clients of internal routes.
 const INTERNAL_NAME: &str = "marathon-lb-internal.marathon.mesos";
 
@@ -125,7 +126,7 @@ mod tests {
     /// Returns the follower's report about a web server, a database and this many applications with an unsupported label.
     fn report(stopped: &str, unsupported: usize) -> IngressReport {
         let program = format!(
-            "import json\nfrom definitions import *\nfrom follower import report, table, workloads\n\
+            "import json\nfrom definitions import *\nfrom mesostack_node.follower import report, table, workloads\n\
              apps = [application('/web', labels(VHOST='a.example', PATH='/x', REDIRECT_TO_HTTPS='true'), [])]\n\
              apps += [application('/shop/db', labels(PORT='10000'), [])]\n\
              apps += [application(f'/z{{n}}', labels(VHOST=f'z{{n}}', BACKEND_HEAD=''), []) for n in range({unsupported})]\n\
@@ -134,7 +135,7 @@ mod tests {
         );
         let root = Path::new(env!("CARGO_MANIFEST_DIR"));
         let mut python = Command::new("python3");
-        python.env("PYTHONPATH", root.join("src/node/ingress")).current_dir(root.join("../../tests/ingress"));
+        python.env("PYTHONPATH", root.join("python")).current_dir(root.join("python/tests"));
         let output = python.args(["-B", "-c", &program]).output().unwrap();
         assert!(output.status.success(), "{output:?}");
         IngressReport::parse(

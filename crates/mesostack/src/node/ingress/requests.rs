@@ -5,7 +5,7 @@ use std::time::Duration;
 use remote::Command;
 use tokio::time::Instant;
 
-use super::IngressReport;
+use super::{IngressReport, unit_variables};
 use crate::node::{Error, NodeEndpoint, SshNodes};
 
 /// Longest wait for the end of connections. The unit of HAProxy has the same limit for its stop.
@@ -20,17 +20,18 @@ impl SshNodes {
     /// Fails if the master does not answer by `deadline`.
     pub async fn ingress_report(&self, at: &NodeEndpoint, deadline: Instant) -> Result<IngressReport, Error> {
         let deadline = deadline.min(Instant::now() + REACH_TIMEOUT);
-        let command = Command::new(include_str!("read-report.sh"));
+        let command = Command::new(unit_variables().text(include_str!("read-report.sh")).into_text());
         let output = self.reach(at, deadline).await?.run(&command, deadline, |_, _| ()).await;
         Ok(IngressReport::parse(at.node.name(), &output.map_err(at.error())?.stdout_text()))
     }
 
     /// Runs a script that drains. Neither a broken master nor a connection that never ends may hold up a change.
     pub(in crate::node) async fn run_drain(&self, at: &NodeEndpoint, script: &str) {
+        let script = unit_variables().text(script).into_text();
         let drained = async {
             self.reach(at, Instant::now() + REACH_TIMEOUT).await?;
             let deadline = Instant::now() + DRAIN_TIMEOUT + REACH_TIMEOUT;
-            self.run_as_root(at, "draining connections", script.to_owned(), deadline).await
+            self.run_as_root(at, "draining connections", script, deadline).await
         };
         if let Err(error) = drained.await {
             tracing::debug!("connections were not drained: {error}");

@@ -1,5 +1,5 @@
-#!/bin/bash
-# Starts the services of the ingress, or gives them their new files. Runs as root when a node is set up.
+# shellcheck shell=bash
+# Starts the services of the ingress but the follower, or gives them their new files. Runs as root when a node is set up.
 set -eu
 cd /etc/mesostack/ingress
 # shellcheck source=/dev/null # mesostack writes it
@@ -21,7 +21,7 @@ run() {
     cat "$units/$1" "${@:2}" >"$applied"
 }
 
-# Replaces the served certificates by the delivered ones, if HAProxy accepts these.
+# Replaces the served certificates by the delivered ones, if HAProxy accepts these. The follower then reloads HAProxy.
 install_certificates() {
     if [ -d delivered ]; then
         printf 'defaults\n timeout client 1s\nfrontend check\n bind abns@check ssl crt %s\n' "$PWD/delivered" >check.cfg
@@ -40,27 +40,23 @@ install_certificates() {
 
 # An image that was built without [ingress] has no name servers. Its nodes serve routes, and resolve no names.
 if [ -x /usr/sbin/nsd ]; then
-    run mesostack-resolver.service environment resolver.conf resolver.sh
+    run "$RESOLVER" environment resolver.conf resolver.sh
     setting=/etc/systemd/resolved.conf.d/mesostack.conf
     if ! cmp -s resolved.conf "$setting"; then
         install -D -m 0644 resolved.conf "$setting"
         if systemctl is-active --quiet systemd-resolved.service; then systemctl restart systemd-resolved.service; fi
     fi
     # Its name sorts after that of the image's drop-in, which describes the bridge network.
-    drop_in=$units/mesos-agent.service.d/mesostack-ingress.conf
+    drop_in=$units/$AGENT.d/mesostack-ingress.conf
     if [ -e mesos-agent.conf ] && ! cmp -s mesos-agent.conf "$drop_in"; then
         install -D -m 0644 mesos-agent.conf "$drop_in"
-        if systemctl is-active --quiet mesos-agent.service; then systemctl daemon-reload && systemctl restart mesos-agent.service; fi
+        if systemctl is-active --quiet "$AGENT"; then systemctl daemon-reload && systemctl restart "$AGENT"; fi
     fi
-    run mesostack-resolv-conf.path
-    run mesostack-resolv-conf.service
+    for unit in "${RESOLV_CONF[@]}"; do run "$unit"; done
 fi
 
 if [ -e settings.json ]; then
     install_certificates
-    run mesostack-ingress.service
-    run mesostack-names.service
-    # At its start, the follower makes HAProxy read everything again.
-    systemctl stop mesostack-follower.service
-    run mesostack-follower.service
+    run "$HAPROXY"
+    run "$NAMES"
 fi

@@ -4,8 +4,15 @@ use std::net::Ipv4Addr;
 
 use serde_json::json;
 
-use super::{DIRECTORY, USER};
-use crate::node::File;
+use super::{DIRECTORY, PROGRAM, USER};
+use crate::node::{File, Unit};
+
+pub(super) const HAPROXY: &str = "mesostack-ingress.service";
+pub(super) const FOLLOWER: &str = "mesostack-follower.service";
+pub(super) const NAMES: &str = "mesostack-names.service";
+pub(in crate::node) const RESOLVER: &str = "mesostack-resolver.service";
+pub(super) const RESOLV_CONF: &str = "mesostack-resolv-conf.service";
+pub(super) const RESOLV_CONF_WATCHER: &str = "mesostack-resolv-conf.path";
 
 /// Lets a service without root listen on the ports 53, 80 and 443.
 const LOW_PORTS: &str = "AmbientCapabilities=CAP_NET_BIND_SERVICE\n";
@@ -24,24 +31,21 @@ fn daemon(name: &str, description: &str, condition: &str, lines: &str) -> File {
         "Wants=network-online.target\nAfter=network-online.target\n{condition}\n[Service]\nUser={USER}\n\
          NoNewPrivileges=yes\nRestart=always\nRestartSec=1\n{lines}"
     );
-    unit(&format!("{name}.service"), description, &sections)
+    unit(name, description, &sections)
 }
 
 pub(super) fn of_all_nodes() -> [File; 3] {
     let environment = format!("EnvironmentFile={DIRECTORY}/environment\n");
     let resolver = format!("{LOW_PORTS}{environment}ExecStart=/bin/sh {DIRECTORY}/resolver.sh\n");
     let resolv_conf = format!(
-        "After=network-online.target\nBefore=mesos-agent.service\n\n[Service]\nType=oneshot\n{environment}\
-         ExecStart=/bin/sh {DIRECTORY}/resolv-conf.sh\n"
+        "After=network-online.target\nBefore={}\n\n[Service]\nType=oneshot\n{environment}\
+         ExecStart=/bin/sh {DIRECTORY}/resolv-conf.sh\n",
+        Unit::MesosAgent.name()
     );
     [
-        daemon("mesostack-resolver", "Resolver for the names of applications", "", &resolver),
-        unit("mesostack-resolv-conf.service", "Puts the resolver into /etc/resolv.conf", &resolv_conf),
-        unit(
-            "mesostack-resolv-conf.path",
-            "Watches /etc/resolv.conf",
-            "\n[Path]\nPathChanged=/etc/resolv.conf\n",
-        ),
+        daemon(RESOLVER, "Resolver for the names of applications", "", &resolver),
+        unit(RESOLV_CONF, "Puts the resolver into /etc/resolv.conf", &resolv_conf),
+        unit(RESOLV_CONF_WATCHER, "Watches /etc/resolv.conf", "\n[Path]\nPathChanged=/etc/resolv.conf\n"),
     ]
 }
 
@@ -59,10 +63,8 @@ pub(super) fn of_masters() -> [File; 3] {
     let (state, run) = (format!("/var/lib/{USER}"), format!("/run/{USER}"));
     let folders = format!("StateDirectory={USER}\nRuntimeDirectory={USER}\nRuntimeDirectoryPreserve=yes\n");
     let when_exists = format!("{folders}ExecStart=/bin/sh {DIRECTORY}/when-exists.sh");
-    let follower = format!(
-        "{folders}WorkingDirectory={DIRECTORY}\nExecStart=/usr/bin/python3 -B -m follower settings.json follow\n\
-         WatchdogSec=90\nWatchdogSignal=SIGKILL\n"
-    );
+    let start = PROGRAM.unit_lines("settings.json follow");
+    let follower = format!("{folders}{start}WatchdogSec=90\nWatchdogSignal=SIGKILL\n");
     // After SIGUSR1, HAProxy stops listening and finishes its requests.
     let haproxy = format!(
         "{when_exists} {state}/haproxy.cfg /usr/sbin/haproxy -W -S {run}/haproxy-master.sock,mode,600 -f {state}/haproxy.cfg\n\
@@ -70,13 +72,8 @@ pub(super) fn of_masters() -> [File; 3] {
     );
     let nsd = format!("{when_exists} {state}/nsd.conf /usr/sbin/nsd -d -c {state}/nsd.conf\n");
     [
-        daemon("mesostack-follower", "Makes routes and names of Marathon's applications", "", &follower),
-        daemon("mesostack-ingress", "HAProxy with the routes to applications", "", &haproxy),
-        daemon(
-            "mesostack-names",
-            "NSD with the names of applications",
-            "ConditionPathExists=/usr/sbin/nsd\n",
-            &nsd,
-        ),
+        daemon(FOLLOWER, "Makes routes and names of Marathon's applications", "", &follower),
+        daemon(HAPROXY, "HAProxy with the routes to applications", "", &haproxy),
+        daemon(NAMES, "NSD with the names of applications", "ConditionPathExists=/usr/sbin/nsd\n", &nsd),
     ]
 }

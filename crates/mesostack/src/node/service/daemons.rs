@@ -1,11 +1,12 @@
 //! The daemons of a cluster: ZooKeeper, Mesos, Marathon and the gateway. Their units are part of the image, and they are checked by
 //! their answers.
 
-use super::{Service, Start};
+use super::{HangCheck, Service, Start};
 use crate::{
     config::{Packages, Role},
     node::{
-        AgentState, File, MasterStatus, Status, Unit, ZooKeeperRole, environment, haproxy, journal, ports,
+        AgentState, File, MasterStatus, Status, Unit, ZooKeeperRole, environment, haproxy, journal,
+        ports::{self, AGENT_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
         zookeeper,
     },
 };
@@ -41,6 +42,7 @@ pub(super) const ZOOKEEPER: Service = Service {
     units: &[Unit::ZooKeeper.name()],
     role: Some(Role::Master),
     files: |node| zookeeper::files(node.spec, node.ensemble.masters, node.own, node.facts.protection),
+    hang_checks: |_| vec![HangCheck::new(Unit::ZooKeeper.name(), ZOOKEEPER_PORT, "srvr").seconds(10, 15)],
     start: Start::Daemon(Daemon {
         unit: Unit::ZooKeeper,
         description: "ZooKeeper server of the Mesos cluster",
@@ -66,6 +68,7 @@ pub(super) const MESOS_MASTER: Service = Service {
     units: &[Unit::MesosMaster.name()],
     role: Some(Role::Master),
     files: |node| vec![environment::master(node)],
+    hang_checks: |_| vec![mesos_check(Unit::MesosMaster, MASTER_PORT).seconds(2, 12)],
     start: Start::Daemon(Daemon {
         unit: Unit::MesosMaster,
         description: "Mesos master",
@@ -84,6 +87,11 @@ pub(super) const MARATHON: Service = Service {
     units: &[Unit::Marathon.name()],
     role: Some(Role::Master),
     files: |node| vec![environment::marathon(node), journal::marathon_logback()],
+    hang_checks: |node| {
+        // With this header, an instance that does not lead refuses the request instead of forwarding it.
+        let headers = format!("Host: marathon\r\nX-Marathon-Via: 1.1 {}:{MARATHON_PORT}", node.own.address);
+        vec![HangCheck::get(Unit::Marathon.name(), MARATHON_PORT, "/ping", &headers).seconds(2, 12)]
+    },
     start: Start::Daemon(Daemon {
         unit: Unit::Marathon,
         description: "Marathon, the scheduler for long-running services on Mesos",
@@ -100,6 +108,7 @@ pub(super) const MESOS_AGENT: Service = Service {
     units: &[Unit::MesosAgent.name()],
     role: Some(Role::Agent),
     files: |node| vec![environment::agent(node)],
+    hang_checks: |_| vec![mesos_check(Unit::MesosAgent, AGENT_PORT).seconds(5, 20)],
     start: Start::Daemon(Daemon {
         unit: Unit::MesosAgent,
         description: "Mesos agent",
@@ -121,6 +130,13 @@ pub(super) const GATEWAY: Service = Service {
     units: &[Unit::Gateway.name()],
     role: Some(Role::Master),
     files: |node| haproxy::files(node.spec, node.masters, node.facts),
+    hang_checks: |_| {
+        vec![HangCheck::of_haproxy(
+            Unit::Gateway.name(),
+            GATEWAY_MESOS_PORT,
+            "Host: mesos\r\nLibprocess-From: watch",
+        )]
+    },
     start: Start::Daemon(Daemon {
         unit: Unit::Gateway,
         description: "Gateway to the elected Mesos master and the leading Marathon",
@@ -131,6 +147,10 @@ pub(super) const GATEWAY: Service = Service {
         },
     }),
 };
+
+fn mesos_check(unit: Unit, port: u16) -> HangCheck {
+    HangCheck::get(unit.name(), port, "/health", "Host: mesos")
+}
 
 /// Returns `fault` for a daemon that answers. A daemon that does not answer is broken.
 fn unless_silent(answers: bool, fault: Option<Fault>) -> Option<Fault> {
@@ -151,8 +171,8 @@ impl Daemon {
     /// Creates the unit file for the image.
     pub(in crate::node) fn unit_file(&self, packages: &Packages) -> File {
         let Self { unit, description, section, .. } = *self;
-        let after =
-            if matches!(unit, Unit::MesosMaster | Unit::Marathon) { " zookeeper.service" } else { "" };
+        let needs_zookeeper = matches!(unit, Unit::MesosMaster | Unit::Marathon);
+        let after = if needs_zookeeper { format!(" {}", Unit::ZooKeeper.name()) } else { String::new() };
         // All daemons exit when they lose ZooKeeper or the leadership, so systemd has to restart them
         // without a limit.
         let text = format!(

@@ -16,13 +16,14 @@ const APPARMOR_RULES_PATH: &str = "/etc/apparmor.d/rsyslog.d/mesostack-logs";
 pub(super) const SERVICE: Service = Service {
     name: "logs",
     about: Some("Sends the journal to a syslog server"),
-    units: &["mesostack-logs.service"],
+    units: &[UNIT_PATH.split_at("/etc/systemd/system/".len()).1],
     role: None,
     files,
     start: Start::WhenChanged {
         paths: &[CONFIGURATION_PATH, UNIT_PATH, APPARMOR_RULES_PATH],
         setting: |spec| spec.logs.syslog.as_ref().map(|server| format!("logs.syslog={server}")),
     },
+    hang_checks: |_| Vec::new(),
 };
 
 /// Creates the files of the service, if the journal is sent anywhere.

@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{Cause, Problem};
 use crate::node::{
-    GATEWAY_MESOS_PORT, NodeEndpoint, Script, SshNodes, encryption, haproxy::CERTIFICATE_PATH,
+    GATEWAY_MESOS_PORT, NodeEndpoint, SshNodes, daemon_variables, encryption, haproxy::CERTIFICATE_PATH,
 };
 
 /// Number of nodes that are asked at the same time.
@@ -79,7 +79,7 @@ fn milliseconds(time: Duration) -> i64 {
 /// 5. the end of the gateway's certificate
 /// 6. the peers that do not answer through WireGuard
 fn script() -> String {
-    Script::default()
+    daemon_variables()
         .variable("CERTIFICATE", CERTIFICATE_PATH)
         .variable("GATEWAY_PORT", GATEWAY_MESOS_PORT)
         .variable("ENCRYPTION", encryption::FOLDER)

@@ -1,4 +1,4 @@
-//! Files of nodes with an ingress. The follower has tests of its own, in tests/ingress of the repository.
+//! Files of nodes with an ingress. The follower has tests of its own, in python/tests of this crate.
 
 use std::{fs, process::Command};
 
@@ -35,20 +35,6 @@ const TODAY: Date = Date::constant(2026, 12, 18);
 
 fn secrets() -> Secrets {
     Secrets::new("mesos", TODAY).unwrap().for_protection(Protection::of_new_cluster(Measures::ALL).unwrap())
-}
-
-#[test]
-fn a_master_gets_the_whole_follower_and_settings_that_it_reads() {
-    let folder = written(&with_ingress("ports = [10000]"), &secrets());
-    let program = "import pathlib, follower.check, follower.follow, follower.settings\n\
-                   print(follower.settings.Settings.read(pathlib.Path('settings.json')).ports)";
-    let mut python = Command::new("python3");
-    let output = python
-        .args(["-c", program])
-        .current_dir(folder.path().join("etc/mesostack/ingress"))
-        .output()
-        .unwrap();
-    assert_eq!(output.stdout, b"[10000]\n", "{output:?}");
 }
 
 #[test]

@@ -1,0 +1,1 @@
+"""Shortens the elections of Mesos and Marathon. systemd runs this program before and after these daemons."""

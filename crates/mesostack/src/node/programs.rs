@@ -1,0 +1,107 @@
+//! The delivery of the Python package `python/mesostack_node`, which has the programs that run on nodes.
+//!
+//! Each program has a folder on the node, with its settings and with its own copy of the modules that it needs. So a change of
+//! one program restarts no other. In that folder, `python3 -m NAME` runs the program, also on nodes of earlier releases.
+
+use std::sync::LazyLock;
+
+use serde::Serialize;
+
+use super::{File, Script, service::restart_when_changed};
+
+/// Pairs of a module's path in the package and its source.
+macro_rules! modules {
+    ($($path:literal),* $(,)?) => {
+        &[$(($path, include_str!(concat!("../../python/mesostack_node/", $path, ".py")))),*]
+    };
+}
+
+#[rustfmt::skip]
+const SOURCES: &[(&str, &str)] = modules![
+    "__init__", "daemons", "enter_task", "files", "ingress_state", "systemd", "typed_json",
+    "elections/__init__", "elections/__main__", "elections/candidates", "elections/settings", "elections/start_order",
+    "elections/zookeeper",
+    "encryption/__init__", "encryption/__main__", "encryption/exchange", "encryption/network", "encryption/peers",
+    "encryption/wanted",
+    "follower/__init__", "follower/__main__", "follower/agents", "follower/check", "follower/connections",
+    "follower/daemons", "follower/drain", "follower/follow", "follower/haproxy_config", "follower/labels",
+    "follower/marathon", "follower/memory", "follower/report", "follower/restrictions", "follower/settings",
+    "follower/status_server", "follower/table", "follower/workloads", "follower/zone",
+    "watch/__init__", "watch/__main__", "watch/decision", "watch/exchange", "watch/hangs", "watch/master", "watch/messages",
+    "watch/settings",
+];
+
+/// The modules as nodes get them. They are computed once, since every plan renders the nodes' files.
+static CODE: LazyLock<Vec<(&str, String)>> =
+    LazyLock::new(|| SOURCES.iter().map(|(path, source)| (*path, without_comments(source))).collect());
+
+/// A program of the package that has settings.
+pub(super) struct Program {
+    /// Name of the program's folder in the package.
+    pub(super) name: &'static str,
+    /// Folder on the node.
+    pub(super) folder: &'static str,
+    /// Shared modules that the program imports.
+    pub(super) shared: &'static [&'static str],
+}
+
+impl Program {
+    /// Creates the program's files.
+    pub(super) fn files(&self, settings: &impl Serialize) -> Vec<File> {
+        let Self { name, folder, shared } = self;
+        let is_needed =
+            |path: &str| path == "__init__" || shared.contains(&path) || path.split('/').next() == Some(name);
+        let modules = CODE.iter().filter(|(path, _)| is_needed(path));
+        let modules = modules.map(|(path, code)| (format!("mesostack_node/{path}.py"), code.clone()));
+        let others = [
+            (format!("{name}/__main__.py"), format!("import mesostack_node.{name}.__main__\n")),
+            ("settings.json".to_owned(), format!("{}\n", serde_json::json!(settings))),
+        ];
+        modules
+            .chain(others)
+            .map(|(path, text)| File::public(format!("{folder}/{path}"), text, &[]))
+            .collect()
+    }
+
+    /// Returns the lines of a unit that run the program.
+    pub(super) fn unit_lines(&self, arguments: &str) -> String {
+        format!("WorkingDirectory={}\nExecStart={}\n", self.folder, self.command(arguments))
+    }
+
+    /// Returns the command that runs the program in its folder.
+    pub(super) fn command(&self, arguments: &str) -> String {
+        format!("/usr/bin/python3 -B -m {} {arguments}", self.name)
+    }
+
+    /// Part of the set-up script that restarts the `units` if their files, the program's code or its settings have changed.
+    /// `record` names the node's record of these files. The script also removes the modules of 94ed5e00 and earlier.
+    pub(super) fn script(&self, record: &str, units: &[&str]) -> Script {
+        let of_units = units.iter().map(|unit| format!("/etc/systemd/system/{unit}"));
+        let paths = self.files(&()).into_iter().map(|file| file.path).chain(of_units);
+        let earlier_modules = format!("rm -f {}/{}/[a-z]*.py\n", self.folder, self.name);
+        restart_when_changed(record, units, paths).text(&earlier_modules)
+    }
+}
+
+/// Returns the program that enters a task. It is sent with its command, so that it needs no set-up of the node.
+pub(crate) fn enter_task_code() -> &'static str {
+    CODE.iter().find(|(path, _)| *path == "enter_task").map_or("", |(_, code)| code)
+}
+
+/// Removes docstrings, lines of comments and empty lines. With them, a master's files would not fit into user-data, and each
+/// changed comment would restart a program. A test compares the syntax tree of each result with that of its source.
+/// So a body that has only a docstring needs `pass`.
+fn without_comments(python: &str) -> String {
+    let (mut in_string, mut in_docstring) = (false, false);
+    let code = python.split_inclusive('\n').filter(|line| {
+        let text = line.trim_start();
+        in_docstring = if in_string { in_docstring } else { text.starts_with("\"\"\"") };
+        let is_comment = in_docstring || !in_string && (text.is_empty() || text.starts_with('#'));
+        in_string ^= text.matches("\"\"\"").count() == 1;
+        !is_comment
+    });
+    code.collect()
+}
+
+#[cfg(test)]
+mod tests;
