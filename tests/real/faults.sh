@@ -22,8 +22,9 @@ part_faults() {
     start_zone ${EXTERNAL_DNS:+--external-dns}
     write_file 3 3 'agent_data_disk = "2GB"' '[mesos.agent]' 'resources = { mem = "1GB" }' '[tasks]' 'limits = false' 'docker = false' \
         '[ingress]' "allow = [\"198.18.$number.1\"]" ${ENCRYPTION:+'[security]' 'encryption = true'}
-    need "image build with [ingress]" build_image "$program"
-    need "apply with [ingress] and data disks" mesostack apply --yes
+    need "image build with [ingress]" build_image "${RELEASED:-$program}"
+    need "apply with [ingress] and data disks" "${RELEASED:-$program}" apply --yes
+    [ -z "${RELEASED:-}" ] || takes_over_under_requests
     if is_clusterd; then check "Marathon's container is kept until its variables change" container_is_kept; fi
     check "faults meet their goals" python3 -B "$here/../faults/main.py" --program "$program" --zone "$zone" \
         ${SEED:+--seed "$SEED"} ${FAULTS:+--count "$FAULTS"} "${options[@]}"
