@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::line::Line;
-use super::{Caller, Outcome, free_port};
+use super::{Caller, Figures, Outcome, free_port};
 
 /// Number of concurrent deployments after the first one.
 const CONCURRENT_DEPLOYMENTS: usize = 10;
@@ -51,7 +51,7 @@ pub(super) async fn serve(port: u16) -> Outcome {
     Ok(host::serve(&places(), &options, CancellationToken::new()).await?)
 }
 
-pub(super) async fn measure() -> Outcome {
+pub(super) async fn measure() -> Outcome<Figures> {
     std::fs::create_dir_all(DIRECTORY)?;
     let port = free_port()?;
     let began = Instant::now();
@@ -62,24 +62,18 @@ pub(super) async fn measure() -> Outcome {
     let measured = measure_at(port, began).await;
     let began = Instant::now();
     host::down(&places(), &"numbers".parse()?).await?;
-    if measured.is_ok() {
-        println!(
-            "removal of the zone, with {} machines: {:.1?}",
-            CONCURRENT_DEPLOYMENTS + 1,
-            began.elapsed()
-        );
-    }
+    let removal = ("zone down, with 11 machines, s", began.elapsed().as_secs_f64());
     // The process has already ended, or never started.
     let _ = served.kill();
     served.wait()?;
     // The removal of the zone deletes the directory, unless it contains files of others.
     match std::fs::remove_dir_all(DIRECTORY) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(error.into()),
-        _ => measured,
+        _ => Ok([measured?, vec![removal]].concat()),
     }
 }
 
-async fn measure_at(port: u16, began: Instant) -> Outcome {
+async fn measure_at(port: u16, began: Instant) -> Outcome<Figures> {
     let mut caller = loop {
         if began.elapsed() > BUILD_TIMEOUT {
             return Err("the zone does not start".into());
@@ -93,14 +87,12 @@ async fn measure_at(port: u16, began: Instant) -> Outcome {
         sleep(Duration::from_millis(10)).await;
     };
     caller.call("listZones", &[]).await?;
-    println!(
-        "start of the zone (takes minutes if the base template has to be built): {:.1?}",
-        began.elapsed()
-    );
+    // The first start takes minutes if the base template has to be built.
+    let start = began.elapsed();
     let kit = DeploymentIds::find(&mut caller).await?;
     let began = Instant::now();
     let address = first(&mut caller, &kit).await?;
-    println!("from deployVirtualMachine to SSH, the network's router included: {:.1?}", began.elapsed());
+    let first_machine = began.elapsed();
     let began = Instant::now();
     let mut hands: JoinSet<Outcome> = JoinSet::new();
     for number in 1..=CONCURRENT_DEPLOYMENTS {
@@ -114,8 +106,11 @@ async fn measure_at(port: u16, began: Instant) -> Outcome {
     while let Some(reached) = hands.join_next().await {
         reached??;
     }
-    println!("the same for {CONCURRENT_DEPLOYMENTS} at once: {:.1?}", began.elapsed());
-    Ok(())
+    Ok(vec![
+        ("zone up, s", start.as_secs_f64()),
+        ("from deployVirtualMachine to SSH, router included, s", first_machine.as_secs_f64()),
+        ("ten at once, s", began.elapsed().as_secs_f64()),
+    ])
 }
 
 impl DeploymentIds {

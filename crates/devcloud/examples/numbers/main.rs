@@ -25,6 +25,9 @@ use self::line::Line;
 
 type Outcome<T = ()> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
+/// The values of one run, each after its name and unit.
+type Figures = Vec<(&'static str, f64)>;
+
 /// Connections of the load generator.
 const CONNECTIONS: usize = 16;
 /// Machines in the large zone, and in each of its networks.
@@ -32,7 +35,8 @@ const MACHINES: usize = 10_000;
 const MACHINES_OF_A_NETWORK: usize = 100;
 /// Duration of the measurement that lists single machines.
 const LISTING_DURATION: Duration = Duration::from_secs(5);
-const STARTS: usize = 5;
+/// Repetitions of each measurement.
+const RUNS: usize = 5;
 
 const NO_LATENCIES: &str = r#"
 [latency]
@@ -71,10 +75,25 @@ fn main() -> Outcome {
             let shutdown = CancellationToken::new();
             Ok(runtime.block_on(host::serve(&places(Path::new(directory)), &options, shutdown))?)
         }
-        ["machines"] => runtime.block_on(machines::measure()),
+        ["machines"] => runtime.block_on(print_medians(machines::measure)),
         ["machines", "serve", port] => runtime.block_on(machines::serve(port.parse()?)),
-        _ => runtime.block_on(measure()),
+        _ => runtime.block_on(print_medians(measure)),
     }
+}
+
+/// Repeats a measurement, and prints the median and the range of each figure.
+async fn print_medians(measure: impl AsyncFn() -> Outcome<Figures>) -> Outcome {
+    let mut runs = Vec::new();
+    for _ in 0..RUNS {
+        runs.push(measure().await?);
+    }
+    println!("\n| what | median of {RUNS} | range |\n| --- | --- | --- |");
+    for (index, (name, _)) in runs[0].iter().enumerate() {
+        let mut values: Vec<f64> = runs.iter().map(|figures| figures[index].1).collect();
+        values.sort_by(f64::total_cmp);
+        println!("| {name} | {:.1} | {:.1} to {:.1} |", values[RUNS / 2], values[0], values[RUNS - 1]);
+    }
+    Ok(())
 }
 
 /// Returns a free port of the loopback interface.
@@ -151,18 +170,12 @@ impl ProcessorTime {
         Ok(Self { zone: of(served.child.id())?, generator: of(std::process::id())? })
     }
 
-    /// Formats the processor time per item.
-    fn per_item(&self, count: f64) -> Outcome<String> {
-        let micros = |(process, before): (u32, f64)| {
-            Ok::<_, Box<dyn std::error::Error + Send + Sync>>(
-                (processor_time(process)? - before) / count * 1e6,
-            )
+    /// Returns the microseconds for each item, of the zone and of the load generator.
+    fn per_item(&self, count: f64) -> Outcome<(f64, f64)> {
+        let micros = |(process, before): (u32, f64)| -> Outcome<f64> {
+            Ok((processor_time(process)? - before) / count * 1e6)
         };
-        Ok(format!(
-            "each used {:.0} µs of processor time in the zone and {:.0} µs in the load generator",
-            micros(self.zone)?,
-            micros(self.generator)?
-        ))
+        Ok((micros(self.zone)?, micros(self.generator)?))
     }
 }
 
@@ -223,49 +236,45 @@ impl Caller {
     }
 }
 
-async fn measure() -> Outcome {
-    let mut starts = Vec::new();
-    let mut idle = 0.0;
-    for _ in 0..STARTS {
-        let directory = tempfile::tempdir()?;
-        let began = Instant::now();
-        let served = Served::start(directory.path(), "198.18.0.0/24")?;
-        let _caller = served.caller().await?;
-        starts.push(began.elapsed());
-        tokio::time::sleep(Duration::from_millis(500)).await;
-        idle = served.memory()?;
-    }
-    starts.sort();
-    println!(
-        "first answered call after the start of the process (of a new zone; median of {STARTS}): {:.0?}",
-        starts[STARTS / 2]
-    );
-    println!("memory, idle: {idle:.1} MiB");
+async fn measure() -> Outcome<Figures> {
+    let directory = tempfile::tempdir()?;
+    let began = Instant::now();
+    let served = Served::start(directory.path(), "198.18.0.0/24")?;
+    served.caller().await?;
+    let first_call = began.elapsed();
+    tokio::time::sleep(Duration::from_millis(500)).await;
+    let idle_memory = served.memory()?;
+    drop(served);
 
     let directory = tempfile::tempdir()?;
     let served = Served::start(directory.path(), "10.64.0.0/22")?;
     let mut caller = served.caller().await?;
     let effort = ProcessorTime::begin(&served)?;
     let (machines, took) = deploy(&served, &mut caller).await?;
-    println!(
-        "deploy jobs, no latencies, durable: {:.0} a second ({MACHINES} in {took:.1?}); {}",
-        MACHINES as f64 / took.as_secs_f64(),
-        effort.per_item(MACHINES as f64)?
-    );
-    println!("memory, {MACHINES} machines: {:.1} MiB", served.memory()?);
+    let (job_in_zone, job_in_generator) = effort.per_item(MACHINES as f64)?;
+    let memory = served.memory()?;
     let effort = ProcessorTime::begin(&served)?;
-    let lists = list(&served, &caller, &machines).await?;
-    println!(
-        "lists of one machine among {MACHINES}: {:.0} a second; {}",
-        lists as f64 / LISTING_DURATION.as_secs_f64(),
-        effort.per_item(lists as f64)?
-    );
+    let lists = list(&served, &caller, &machines).await? as f64;
+    let (list_in_zone, list_in_generator) = effort.per_item(lists)?;
     drop(served);
     let began = Instant::now();
     let served = Served::start(directory.path(), "10.64.0.0/22")?;
     served.caller().await?;
-    println!("first answered call of that zone after kill -9 and start: {:.0?}", began.elapsed());
-    Ok(())
+    Ok(vec![
+        (
+            "first answered call after the start of the process, a new zone, ms",
+            first_call.as_secs_f64() * 1e3,
+        ),
+        ("memory, idle, MiB", idle_memory),
+        ("memory, 10,000 machines, MiB", memory),
+        ("lists of one machine among 10,000, a second", lists / LISTING_DURATION.as_secs_f64()),
+        ("processor time of a list in the zone, µs", list_in_zone),
+        ("processor time of a list in the load generator, µs", list_in_generator),
+        ("deploy jobs without latencies, durable, a second", MACHINES as f64 / took.as_secs_f64()),
+        ("processor time of a job in the zone, µs", job_in_zone),
+        ("processor time of a job in the load generator, µs", job_in_generator),
+        ("first answered call of that zone after kill -9 and start, s", began.elapsed().as_secs_f64()),
+    ])
 }
 
 /// Deploys and starts all machines. Returns their ids and the time until the last job ended.

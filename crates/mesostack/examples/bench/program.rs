@@ -30,6 +30,16 @@ use crate::{
 pub(crate) const ZONE: &str = "zone";
 /// The time between two measurements of the program.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
+/// Repetitions of each apply.
+const RUNS: usize = 3;
+
+/// The resources that one apply has used.
+struct Usage {
+    memory_mb: u64,
+    processor_time: Duration,
+    time: Duration,
+    zone_memory_mb: u64,
+}
 
 /// Serves a zone until standard input ends. Prints its URL and keys.
 pub(crate) fn serve_zone() -> Outcome {
@@ -60,12 +70,33 @@ pub(crate) fn serve_zone() -> Outcome {
 
 /// Prints the table.
 pub(crate) fn run() -> Outcome {
-    head("The program itself, with the zone in another process", "the zone");
-    apply(3, 50, "")?;
-    apply(3, 10_000, "agents = 'bastion'")
+    head(&format!("The program itself, with the zone in another process; medians of {RUNS}"), "the zone");
+    print_medians(3, 50, "")?;
+    print_medians(3, 10_000, "agents = 'bastion'")
 }
 
-fn apply(masters: u16, agents: u16, access: &str) -> Outcome {
+fn print_medians(masters: u16, agents: u16, access: &str) -> Outcome {
+    let runs = (0..RUNS).map(|_| apply(masters, agents, access)).collect::<Outcome<Vec<_>>>()?;
+    row(
+        format!("apply {masters} + {agents}"),
+        format!(
+            "at most {} MB, and {:.2} s of processor time in {:.1} s",
+            median(&runs, |run| run.memory_mb),
+            median(&runs, |run| run.processor_time).as_secs_f64(),
+            median(&runs, |run| run.time).as_secs_f64()
+        ),
+        format!("{} MB", median(&runs, |run| run.zone_memory_mb)),
+    );
+    Ok(())
+}
+
+fn median<T: Copy + Ord>(runs: &[Usage], value: fn(&Usage) -> T) -> T {
+    let mut values: Vec<T> = runs.iter().map(value).collect();
+    values.sort();
+    values[values.len() / 2]
+}
+
+fn apply(masters: u16, agents: u16, access: &str) -> Outcome<Usage> {
     let zone = ServedZone::start()?;
     let folder = tempfile::tempdir()?;
     let path = folder.path().join("mesostack.toml");
@@ -98,13 +129,12 @@ fn apply(masters: u16, agents: u16, access: &str) -> Outcome {
     if !ended.success() {
         return Err(format!("apply {masters} + {agents}: {ended}").into());
     }
-    let (spent, took) = (spent.as_secs_f64(), started.elapsed().as_secs_f64());
-    row(
-        format!("apply {masters} + {agents}"),
-        format!("at most {} MB, and {spent:.2} s of processor time in {took:.1} s", most.most_mb()),
-        format!("{} MB", Status::of(&zone.process.id().to_string())?.most_mb()),
-    );
-    Ok(())
+    Ok(Usage {
+        memory_mb: most.most_mb(),
+        processor_time: spent,
+        time: started.elapsed(),
+        zone_memory_mb: Status::of(&zone.process.id().to_string())?.most_mb(),
+    })
 }
 
 /// The path of the program `mesostack`, which was built with this one.
