@@ -114,11 +114,17 @@ node_programs() {
     recorded timeout 600 "${only_loopback[@]}" python3 crates/mesostack/python/tests/run.py "${only[@]}"
 }
 
+last_release() {
+    recorded scripts/check-last-release.sh build && return
+    [ $? = 77 ] && left_out "the tests and examples of the last release, because this clone lacks its commit"
+}
+
 part "formatting" cargo fmt --all --check
 part "scripts" scripts/lint-scripts.sh
 part "the goals of faults" python3 -B -m unittest discover --quiet --start-directory tests/faults
 if part "build with clippy" build; then
     part "no warnings" no_warnings
+    [ "$mode" != long ] || part "the last release compiles" last_release
     # The tests of simulated clusters append the numbers of their repeated scenarios to this file.
     # `finish` also recognises the processes of tests by this variable, so the build must not have it.
     export MESOSTACK_COUNTS=$work/counts
