@@ -1,4 +1,4 @@
-//! First applies, compared with the time that the zone itself needs for its router and machines.
+//! First applies, compared with the time that the zone itself needs for its rules, router and machines.
 
 use std::time::Duration;
 
@@ -30,9 +30,9 @@ pub(crate) async fn run() -> Outcome {
         let rehearsal =
             Rehearsal::open(&TIMES.zone(), &file(3, agents, access, "range = '10.0.0.0/22'")).await?;
         let (taken, ()) = rehearsal.measure(rehearsal.apply()).await?;
-        let (took, own) = (taken.time.as_secs_f64(), TIMES.own_time(3 + agents).as_secs_f64());
+        let (took, own) = (taken.time.as_secs_f64(), TIMES.own_time(agents, access.is_empty()).as_secs_f64());
         let measured = format!("{took:.1} s, {:.3} times as long; {} calls", took / own, taken.total());
-        row(format!("apply 3 + {agents}{how}"), measured, format!("{own:.0} s"));
+        row(format!("apply 3 + {agents}{how}"), measured, format!("{own:.1} s"));
     }
     Ok(())
 }

@@ -43,9 +43,17 @@ impl Times {
         workers: 125,
     };
 
-    /// Returns the time for the router and then for all machines, one for each worker at a time.
-    pub(crate) fn own_time(&self, machines: u16) -> Duration {
-        self.router + self.machine * machines.div_ceil(self.workers).into()
+    /// Returns the time for the calls that create the rules of the public address, then for the router, and then for all
+    /// machines, one for each worker at a time. The lock of the address lets only one of those calls run at a time.
+    ///
+    /// The cluster has three masters. With `forwards_to_agents`, each agent has a port of the public address.
+    pub(crate) fn own_time(&self, agents: u16, forwards_to_agents: bool) -> Duration {
+        // Firewall rules for SSH, Mesos and Marathon, two load balancer rules, and a port forwarding rule for each master.
+        let for_masters = 3 + 2 + 3;
+        // One more firewall rule, and a port forwarding rule for each agent.
+        let for_agents = if forwards_to_agents { 1 + agents } else { 0 };
+        let rules = self.round_trip * (for_masters + for_agents).into();
+        rules + self.router + self.machine * (3 + agents).div_ceil(self.workers).into()
     }
 
     /// Returns the model of a zone with these durations.

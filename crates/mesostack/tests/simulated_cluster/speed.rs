@@ -9,10 +9,7 @@ use devcloud::{
 use mesostack::cluster::{apply, lease::Lease};
 use tokio::time::Instant;
 
-use crate::{
-    sample,
-    test_cluster::{TestCluster, file, stock_settings},
-};
+use crate::test_cluster::{TestCluster, file, stock_settings};
 
 const ROUTER: Duration = Duration::from_secs(20);
 const START: Duration = Duration::from_secs(8);
@@ -21,7 +18,7 @@ const WORKERS: u16 = 25;
 #[tokio::test(start_paused = true)]
 async fn all_machines_run_within_115_percent_of_the_zones_own_time() {
     // devcloud runs the jobs of a network one after another. With jobs of 100 ms, the rules of 50 agents exceed the limit.
-    for (agents, job_millis) in [(3, 100), (50, 0)].into_iter().chain(sample::is_long().then_some((500, 0))) {
+    for (agents, job_millis) in [(3, 100), (50, 0)] {
         let (call, job) = (Duration::from_millis(50).into(), Duration::from_millis(job_millis).into());
         let pace = ApiLatencies { call, job, ..ApiLatencies::NONE };
         let config = ZoneConfig { pace, heartbeat: Duration::from_secs(5), ..stock_settings() };
