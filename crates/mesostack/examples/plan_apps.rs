@@ -9,7 +9,7 @@ use std::{io, sync::Arc, time::Duration};
 
 use mesos::{Address, BasicCredentials, Connect, Marathon, Stream, TcpConnect};
 use mesostack::{
-    apps::{Client, Planned, read_definitions},
+    apps::{Client, PlannedCalls, read_definitions},
     node::SshNodes,
 };
 use miette::{IntoDiagnostic, Result, bail};
@@ -75,7 +75,7 @@ async fn ask_and_send(client: &Client, command: &[&str]) -> Result<Value> {
     client.send(&planned, true).await.map(|()| json!({ "sent": true }))
 }
 
-async fn plan(client: &Client, command: &[&str]) -> Result<Planned> {
+async fn plan(client: &Client, command: &[&str]) -> Result<PlannedCalls> {
     let planned = match command {
         ["deploy", file] => client.plan_deployment(read_definitions(&[file.into()])?, false).await,
         ["scale", id, instances] => {

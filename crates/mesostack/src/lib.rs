@@ -15,6 +15,7 @@ pub mod image;
 pub mod import;
 pub mod inventory;
 pub mod key_pair;
+mod marathon_definition;
 pub mod node;
 pub mod operations;
 mod parent_folder;

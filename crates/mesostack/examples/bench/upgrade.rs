@@ -8,7 +8,7 @@ use mesostack::{
     cluster::{Desired, Observed, Plan, lease::Lease},
     config::Node,
     node::{MarathonStatus, MasterStatus, NodeEndpoint, Nodes, Status, ZooKeeperRole, ZooKeeperStatus},
-    upgrade::{Command, MaxUnavailable, Options, Overview, Rounds},
+    upgrade::{Command, MaxUnavailable, Options, Rounds, UpgradeOverview},
 };
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -108,7 +108,7 @@ impl Command for BenchCommand<'_> {
         Ok(Arc::new(self.rehearsal.nodes.clone()))
     }
 
-    async fn confirm(&self, _: &Overview<'_>) -> Result<bool, Stopped> {
+    async fn confirm(&self, _: &UpgradeOverview<'_>) -> Result<bool, Stopped> {
         Ok(true)
     }
 

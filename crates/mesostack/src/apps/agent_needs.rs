@@ -9,7 +9,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
-    Client, Planned,
+    Client, PlannedCalls,
     client::soon,
     tasks::{AGENT_TIMEOUT, MAX_AGENTS},
 };
@@ -34,7 +34,7 @@ struct FlagNeed {
 
 impl Client {
     /// Refuses a plan that starts tasks which no agent can run. An agent that does not answer is assumed to run everything.
-    pub(super) async fn check_agents(&self, planned: &Planned) -> Result<()> {
+    pub(super) async fn check_agents(&self, planned: &PlannedCalls) -> Result<()> {
         let launching = planned.changes.iter().filter(|change| change.starts_tasks());
         let forms = launching.filter_map(|change| {
             let form = |kind| planned.after.get(kind, &change.id);

@@ -10,13 +10,13 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::{
-    Action, Change, Client, Definition, Difference, Planned,
+    Action, Change, Client, Definition, Difference, PlannedCalls,
     client::{absolute, soon, unknown},
     difference::differences,
-    requests::Request,
+    requests::MarathonCall,
 };
 use crate::{
-    backup::cleaned,
+    marathon_definition::cleaned,
     node::one_line,
     operations::{ErrorContext, UserError},
 };
@@ -46,7 +46,7 @@ impl Client {
         &self,
         mut definitions: Vec<Definition>,
         has_ingress: bool,
-    ) -> Result<Planned> {
+    ) -> Result<PlannedCalls> {
         let stored = self.stored().await?;
         for pod in definitions.iter_mut().filter(|one| one.kind == DefinitionKind::Pod) {
             keep_restart_label(&mut pod.json, stored.get(pod.kind, &pod.id).unwrap_or(&Value::Null));
@@ -54,7 +54,7 @@ impl Client {
         let members = definitions.iter().flat_map(Definition::members).collect::<Vec<_>>();
         let mut of_labels =
             if has_ingress { self.remarks_of_ingress(&members).await } else { BTreeMap::new() };
-        let mut planned = Planned::of(&stored, definitions.into_iter().map(Request::Put).collect());
+        let mut planned = PlannedCalls::of(&stored, definitions.into_iter().map(MarathonCall::Put).collect());
         for (member, Change { remarks, .. }) in members.iter().zip(&mut planned.changes) {
             remarks.extend(member.remarks());
             remarks.extend(
@@ -103,7 +103,7 @@ impl Client {
     ///
     /// # Errors
     /// Marathon does not answer.
-    pub async fn plan_scaling(&self, of: &RunSpec, instances: u32) -> Result<Planned> {
+    pub async fn plan_scaling(&self, of: &RunSpec, instances: u32) -> Result<PlannedCalls> {
         let mut scaling = self.plan_scale(of, instances);
         if of.wanted == instances {
             return Ok(scaling);
@@ -112,19 +112,19 @@ impl Client {
             Definition { kind: of.kind, id: of.id.clone(), json: self.definition(of).await? };
         let request = if of.kind == DefinitionKind::Pod {
             definition.json["scaling"]["instances"] = instances.into();
-            Request::Put(definition)
+            MarathonCall::Put(definition)
         } else {
             definition.json["instances"] = instances.into();
-            Request::Patch(definition)
+            MarathonCall::Patch(definition)
         };
-        let mut planned = Planned::of(&self.stored().await?, vec![request]);
+        let mut planned = PlannedCalls::of(&self.stored().await?, vec![request]);
         let others = planned.changes[0].differences.drain(..).filter(|one| !one.is_of_instances());
         scaling.changes[0].differences.extend(others);
-        Ok(Planned { changes: scaling.changes, requests: scaling.requests, ..planned })
+        Ok(PlannedCalls { changes: scaling.changes, requests: scaling.requests, ..planned })
     }
 
     /// Plans another number of instances, without the checks that need the definition.
-    pub fn plan_scale(&self, of: &RunSpec, instances: u32) -> Planned {
+    pub fn plan_scale(&self, of: &RunSpec, instances: u32) -> PlannedCalls {
         let difference = Difference {
             field: "instances".to_owned(),
             from: Some(of.wanted.into()),
@@ -133,9 +133,9 @@ impl Client {
         let differences = Vec::from_iter((of.wanted != instances).then_some(difference));
         let remark = "--force cancels its running deployment, after which tasks of the earlier definition can keep running";
         let remarks = Vec::from_iter(of.is_deploying.then(|| remark.to_owned()));
-        Planned::one(
+        PlannedCalls::one(
             Change { remarks, ..Change::between(of.kind, &of.id, differences) },
-            Request::Scale(of.kind, of.id.clone(), instances),
+            MarathonCall::Scale(of.kind, of.id.clone(), instances),
         )
     }
 
@@ -143,21 +143,21 @@ impl Client {
     ///
     /// # Errors
     /// Marathon does not answer.
-    pub async fn plan_restart(&self, of: &RunSpec) -> Result<Planned> {
-        let mut request = Request::Restart(of.id.clone());
+    pub async fn plan_restart(&self, of: &RunSpec) -> Result<PlannedCalls> {
+        let mut request = MarathonCall::Restart(of.id.clone());
         if of.kind == DefinitionKind::Pod {
             let mut json = self.definition(of).await?;
             json["labels"][RESTART_LABEL] = Timestamp::now().to_string().into();
-            request = Request::Put(Definition { kind: of.kind, id: of.id.clone(), json });
+            request = MarathonCall::Put(Definition { kind: of.kind, id: of.id.clone(), json });
         }
-        Ok(Planned::one(Change::new(of.kind, &of.id, Action::Restart), request))
+        Ok(PlannedCalls::one(Change::new(of.kind, &of.id, Action::Restart), request))
     }
 
     /// Plans the return to a version, or else to the newest one with another definition. The number of instances stays.
     ///
     /// # Errors
     /// Marathon does not answer or has no such version, or that version would stop Marathon.
-    pub async fn plan_rollback(&self, of: &RunSpec, version: Option<&str>) -> Result<Planned> {
+    pub async fn plan_rollback(&self, of: &RunSpec, version: Option<&str>) -> Result<PlannedCalls> {
         let is_wanted = |one: &Version, newest: &Version| {
             version.map_or(one.json != newest.json, |version| one.version == version)
         };
@@ -176,18 +176,20 @@ impl Client {
             .check()
             .map_err(|(problem, _)| UserError::new(problem, "choose another version with --to"))?;
         let request = match partial_update(&versions[0].json, &definition.json) {
-            Some(json) if of.kind == DefinitionKind::App => Request::Patch(Definition { json, ..definition }),
-            _ => Request::Put(definition),
+            Some(json) if of.kind == DefinitionKind::App => {
+                MarathonCall::Patch(Definition { json, ..definition })
+            }
+            _ => MarathonCall::Put(definition),
         };
-        Ok(Planned::of(&self.stored().await?, vec![request]))
+        Ok(PlannedCalls::of(&self.stored().await?, vec![request]))
     }
 
     /// Plans the removal of applications, pods and groups.
     ///
     /// # Errors
     /// Marathon does not answer, or has nothing with one of the ids.
-    pub async fn plan_removal(&self, ids: &[String]) -> Result<Planned> {
-        let (all, mut planned) = (self.list().await?, Planned::default());
+    pub async fn plan_removal(&self, ids: &[String]) -> Result<PlannedCalls> {
+        let (all, mut planned) = (self.list().await?, PlannedCalls::default());
         let mut ids = ids.iter().map(|id| absolute(id)).collect::<Vec<_>>();
         ids.sort();
         for id in ids {
@@ -199,7 +201,7 @@ impl Client {
                 planned
                     .changes
                     .extend(members.map(|one| Change::removal(one.kind, &one.id, one.needs.is_resident)));
-                planned.requests.push(Request::Delete(
+                planned.requests.push(MarathonCall::Delete(
                     if first.id == id { first.kind } else { DefinitionKind::Group },
                     id,
                 ));

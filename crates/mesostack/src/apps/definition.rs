@@ -7,8 +7,8 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::{
-    backup::{cleaned, is_id},
     config::{most_similar, read_text},
+    marathon_definition::{cleaned, is_id},
     node::one_line,
     operations::UserError,
 };
@@ -64,9 +64,9 @@ pub fn read_definitions(paths: &[PathBuf]) -> Result<Vec<Definition>, UserError>
 }
 
 /// A problem of a file, and what to do about it.
-type Problem = (String, &'static str);
+type Defect = (String, &'static str);
 
-fn parse(text: &str) -> Result<Vec<Definition>, Problem> {
+fn parse(text: &str) -> Result<Vec<Definition>, Defect> {
     let mut json: Value = serde_json::from_str(text).map_err(|error| {
         let help = match text.contains(['“', '”', '„']) {
             true => "replace the typographic quotes by plain ones",
@@ -102,7 +102,7 @@ fn parse(text: &str) -> Result<Vec<Definition>, Problem> {
 
 impl Definition {
     /// Checks a definition, and makes its ids absolute. Moves the pods of a group to `pods`.
-    fn read(kind: DefinitionKind, json: Value, parent: &str, pods: &mut Vec<Self>) -> Result<Self, Problem> {
+    fn read(kind: DefinitionKind, json: Value, parent: &str, pods: &mut Vec<Self>) -> Result<Self, Defect> {
         let given = json["id"]
             .as_str()
             .ok_or(("a definition has no id".to_owned(), "add a field such as \"id\": \"/web\""))?;
@@ -133,7 +133,7 @@ impl Definition {
     }
 
     /// Refuses what would stop Marathon for all applications.
-    pub(super) fn check(&self) -> Result<(), Problem> {
+    pub(super) fn check(&self) -> Result<(), Defect> {
         let lists = [&self.json["constraints"], &self.json["scheduling"]["placement"]["constraints"]];
         let constraints = lists.into_iter().filter_map(Value::as_array).flatten();
         if constraints

@@ -6,23 +6,25 @@ mod agent_needs;
 mod change;
 mod client;
 mod definition;
+mod deployment;
 mod difference;
 mod exec;
 mod logs;
 mod planned;
-mod progress;
 mod requests;
 mod shell_command;
 mod tasks;
 
+#[doc(hidden)]
+pub use self::{DeploymentState as Verdict, Observations as Progress, PlannedCalls as Planned};
 pub use self::{
     change::Version,
     client::Client,
     definition::{Definition, read_definitions},
+    deployment::{DeploymentState, Observations},
     difference::Difference,
     exec::exec_command,
     logs::{FollowedReaders, Line, LogReader, Stream},
-    planned::{Action, Change, Planned},
-    progress::{Progress, Verdict},
+    planned::{Action, Change, PlannedCalls},
     tasks::Task,
 };

@@ -6,7 +6,7 @@ use mesos::{Conflict, DefinitionKind, StoredDefinitions};
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
-use super::{Definition, Difference, difference::differences, requests::Request};
+use super::{Definition, Difference, difference::differences, requests::MarathonCall};
 use crate::operations::UserError;
 
 /// Beginnings of the fields, other than the number of instances, that Marathon changes without a restart.
@@ -19,11 +19,11 @@ const FIELDS_WITHOUT_RESTART: [&str; 4] = [
 
 /// The requests of a command, with their effects.
 #[derive(Debug, Default, Serialize)]
-pub struct Planned {
+pub struct PlannedCalls {
     #[serde(serialize_with = "with_restarts")]
     pub changes: Vec<Change>,
     #[serde(skip)]
-    pub(super) requests: Vec<Request>,
+    pub(super) requests: Vec<MarathonCall>,
     /// The definitions that Marathon has to accept.
     #[serde(skip)]
     pub(super) definitions: Vec<Definition>,
@@ -118,19 +118,19 @@ impl Change {
     }
 }
 
-impl Planned {
-    pub(super) fn one(change: Change, request: Request) -> Self {
+impl PlannedCalls {
+    pub(super) fn one(change: Change, request: MarathonCall) -> Self {
         Self { changes: vec![change], requests: vec![request], ..Self::default() }
     }
 
     /// Predicts the effects of requests with definitions. The changes begin with one for each of the definitions' members, in their order.
-    pub(super) fn of(before: &StoredDefinitions, requests: Vec<Request>) -> Self {
+    pub(super) fn of(before: &StoredDefinitions, requests: Vec<MarathonCall>) -> Self {
         let (mut after, mut definitions, mut conflicts) = (before.clone(), Vec::new(), Vec::new());
         let mut drops_executor = BTreeSet::new();
         for request in &requests {
-            let (Request::Put(definition) | Request::Patch(definition)) = request else { continue };
+            let (MarathonCall::Put(definition) | MarathonCall::Patch(definition)) = request else { continue };
             let Definition { kind, id, json } = definition;
-            let is_patch = matches!(request, Request::Patch(_));
+            let is_patch = matches!(request, MarathonCall::Patch(_));
             conflicts.extend(if is_patch { after.patch(json) } else { after.put(*kind, json) });
             if !is_patch && *kind == DefinitionKind::App && json.get("executorResources").is_some() {
                 drops_executor.insert(id);

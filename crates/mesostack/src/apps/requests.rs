@@ -4,15 +4,15 @@ use mesos::{ChangeReply, DefinitionKind, StoredDefinitions};
 use miette::Result;
 use serde_json::Value;
 
-use super::{Action, Change, Client, Definition, Planned, client::soon};
+use super::{Action, Change, Client, Definition, PlannedCalls, client::soon};
 use crate::{
-    backup::cleaned,
+    marathon_definition::cleaned,
     node::one_line,
     operations::{ErrorContext, UserError},
 };
 
 #[derive(Debug)]
-pub(super) enum Request {
+pub(super) enum MarathonCall {
     Put(Definition),
     /// A partial update that has all fields of an application.
     Patch(Definition),
@@ -21,7 +21,7 @@ pub(super) enum Request {
     Delete(DefinitionKind, String),
 }
 
-impl Request {
+impl MarathonCall {
     fn id(&self) -> &str {
         match self {
             Self::Put(Definition { id, .. }) | Self::Patch(Definition { id, .. }) => id,
@@ -35,7 +35,7 @@ impl Client {
     ///
     /// # Errors
     /// The first such reason, or Marathon does not answer.
-    pub async fn check(&self, planned: &Planned, force: bool) -> Result<()> {
+    pub async fn check(&self, planned: &PlannedCalls, force: bool) -> Result<()> {
         let groups = planned.definitions.iter().filter(|one| one.kind == DefinitionKind::Group);
         let members =
             groups.flat_map(Definition::members).map(|member| without_group(member, &planned.after));
@@ -55,7 +55,7 @@ impl Client {
         self.ids_to_force(planned, force).await.map(drop)
     }
 
-    async fn ids_to_force(&self, planned: &Planned, force: bool) -> Result<Vec<String>> {
+    async fn ids_to_force(&self, planned: &PlannedCalls, force: bool) -> Result<Vec<String>> {
         let deployments = self.gateway.marathon.locked_by_deployment(soon()).await;
         Ok(ids_to_force(&planned.changes, deployments.context("could not list the deployments")?, force)?)
     }
@@ -64,9 +64,9 @@ impl Client {
     ///
     /// # Errors
     /// An application is locked, or Marathon refuses a request. Earlier requests keep their effect.
-    pub async fn send(&self, planned: &Planned, force: bool) -> Result<()> {
+    pub async fn send(&self, planned: &PlannedCalls, force: bool) -> Result<()> {
         let (marathon, forced) = (&self.gateway.marathon, self.ids_to_force(planned, force).await?);
-        let has_effect = |request: &&Request| {
+        let has_effect = |request: &&MarathonCall| {
             planned.changes.iter().any(|change| change.has_effect() && is_within(&change.id, request.id()))
         };
         for (sent, request) in planned.requests.iter().filter(has_effect).enumerate() {
@@ -74,18 +74,18 @@ impl Client {
             let force = force || forced.iter().any(|locked| is_within(locked, id));
             let is_new = planned.changes.iter().any(|one| one.id == id && one.action == Action::Create);
             let reply = match request {
-                Request::Put(Definition { kind: kind @ DefinitionKind::Pod, json, .. }) if is_new => {
+                MarathonCall::Put(Definition { kind: kind @ DefinitionKind::Pod, json, .. }) if is_new => {
                     marathon.create(*kind, json, soon()).await
                 }
-                Request::Put(Definition { kind, json, .. }) => {
+                MarathonCall::Put(Definition { kind, json, .. }) => {
                     marathon.put((*kind, id), json, force, soon()).await
                 }
-                Request::Patch(Definition { json, .. }) => marathon.patch(id, json, force, soon()).await,
-                Request::Scale(kind, _, instances) => {
+                MarathonCall::Patch(Definition { json, .. }) => marathon.patch(id, json, force, soon()).await,
+                MarathonCall::Scale(kind, _, instances) => {
                     marathon.scale((*kind, id), *instances, force, soon()).await
                 }
-                Request::Restart(_) => marathon.restart(id, force, soon()).await,
-                Request::Delete(kind, _) => marathon.delete((*kind, id), force, soon()).await,
+                MarathonCall::Restart(_) => marathon.restart(id, force, soon()).await,
+                MarathonCall::Delete(kind, _) => marathon.delete((*kind, id), force, soon()).await,
             };
             let earlier = if sent == 0 { "" } else { "; the definitions before it have been sent" };
             let error = match reply {

@@ -4,6 +4,8 @@ use mesos::{DefinitionKind, Marathon};
 use serde_json::{Map, Value};
 use tokio::time::Instant;
 
+use crate::marathon_definition::{cleaned, is_id};
+
 /// Definitions that Marathon's API accepts as they are.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Definitions {
@@ -12,25 +14,6 @@ pub struct Definitions {
     pub apps: Vec<Value>,
     pub pods: Vec<Value>,
 }
-
-/// Fields that Marathon adds to the definitions of applications and pods.
-const ADDED: &[&str] = &[
-    "version",
-    "versionInfo",
-    "tasks",
-    "tasksStaged",
-    "tasksRunning",
-    "tasksHealthy",
-    "tasksUnhealthy",
-    "taskStats",
-    "lastTaskFailure",
-    "readinessCheckResults",
-    "deployments",
-];
-
-/// Older fields, each with the newer one for the same purpose. Marathon refuses both together.
-const REPLACED: &[(&str, &str)] =
-    &[("uris", "fetch"), ("ports", "portDefinitions"), ("ipAddress", "networks")];
 
 impl Definitions {
     /// Reads all definitions from Marathon.
@@ -76,28 +59,6 @@ impl Definitions {
 /// Returns the id of a definition, or an empty text.
 pub(super) fn id(definition: &Value) -> &str {
     definition["id"].as_str().unwrap_or_default()
-}
-
-/// Returns true for ids such as `/shop/web-1`.
-pub(crate) fn is_id(id: &str) -> bool {
-    let is_legal = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"-.".contains(&byte);
-    let mut parts = id.split('/');
-    id.len() > 1
-        && parts.next() == Some("")
-        && parts.all(|part| !part.is_empty() && part.bytes().all(is_legal))
-}
-
-/// Removes what only a running Marathon knows from a definition.
-pub(crate) fn cleaned(definition: Value) -> Value {
-    let Value::Object(mut fields) = definition else { return definition };
-    fields.retain(|name, value| !ADDED.contains(&name.as_str()) && !value.is_null());
-    for (older, newer) in REPLACED {
-        let is_empty = |name: &str| fields.get(name).and_then(Value::as_array).is_some_and(Vec::is_empty);
-        if fields.contains_key(*newer) && (!is_empty(newer) || is_empty(older)) {
-            fields.remove(*older);
-        }
-    }
-    Value::Object(fields)
 }
 
 /// Adds the groups below `group`, each before those in it.
@@ -148,15 +109,5 @@ mod tests {
             json!({ "id": "/shop/web", "dependencies": [] }),
         ];
         assert_eq!(groups, expected);
-    }
-
-    #[test]
-    fn ids_are_paths_of_legal_names() {
-        for right in ["/web", "/shop/web-1.2"] {
-            assert!(is_id(right), "{right}");
-        }
-        for wrong in ["", "web", "/", "/a//b", "/a b", "/a?force=true", "/A", "/a\r\nx: y"] {
-            assert!(!is_id(wrong), "{wrong:?}");
-        }
     }
 }

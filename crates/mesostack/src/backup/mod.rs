@@ -18,7 +18,6 @@ mod take;
 mod zookeeper;
 
 use self::archive::MAX_BYTES;
-pub(crate) use self::definitions::{cleaned, is_id};
 pub use self::{
     archive::Backup,
     connections::Masters,

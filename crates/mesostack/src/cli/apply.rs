@@ -51,7 +51,7 @@ pub(super) async fn apply(run: &Run, arguments: Apply) -> miette::Result<Exit> {
     if arguments.secure {
         return protection::change(&terminal, Change::ToFile).await;
     }
-    let request = apply::Request {
+    let request = apply::ApplyRequest {
         destroy_volumes: arguments.removals.destroy_volumes,
         only_infrastructure: arguments.only.is_some(),
         saved: saved.as_ref(),
@@ -65,15 +65,18 @@ pub(super) async fn replace(run: &Run, arguments: Replace) -> miette::Result<Exi
     let mut terminal = open(run, arguments.confirmation, arguments.lease_options).await?;
     terminal.cluster.desired.changes.replace = [terminal.cluster.parse_node_name(&arguments.node)?].into();
     terminal.cluster.desired.moves = arguments.moves.into();
-    let request = apply::Request { destroy_volumes: arguments.destroy_volumes, ..Default::default() };
+    let request = apply::ApplyRequest { destroy_volumes: arguments.destroy_volumes, ..Default::default() };
     print_outcome(&terminal, apply::apply(&terminal.operation("replace"), request).await?, Scope::Steps).await
 }
 
 pub(super) async fn destroy(run: &Run, arguments: Destroy) -> miette::Result<Exit> {
     let mut terminal = open(run, arguments.confirmation, arguments.lease_options).await?;
     terminal.cluster.desired.changes.delete_data_disks = arguments.delete_data_disks;
-    let request =
-        apply::Request { destroys: true, destroy_volumes: arguments.destroy_volumes, ..Default::default() };
+    let request = apply::ApplyRequest {
+        destroys: true,
+        destroy_volumes: arguments.destroy_volumes,
+        ..Default::default()
+    };
     print_outcome(&terminal, apply::apply(&terminal.operation("destroy"), request).await?, Scope::Steps).await
 }
 
@@ -92,10 +95,10 @@ async fn open(
 /// Prints the end of a command that has applied a plan, or the plan of a dry run.
 pub(super) async fn print_outcome(
     terminal: &Terminal<'_>,
-    outcome: Option<apply::Outcome>,
+    outcome: Option<apply::ApplyOutcome>,
     scope: Scope,
 ) -> miette::Result<Exit> {
-    let Some(apply::Outcome { planned, applied, .. }) = outcome else { return Ok(Exit::Failed) };
+    let Some(apply::ApplyOutcome { planned, applied, .. }) = outcome else { return Ok(Exit::Failed) };
     let (run, plan) = (terminal.run, &planned.plan);
     let remains = plan.unresolved_drift().collect::<Vec<_>>();
     let differs = scope != Scope::Steps && !remains.is_empty();

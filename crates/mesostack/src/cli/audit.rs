@@ -34,7 +34,7 @@ const CONCURRENT_NODES: usize = 64;
 struct Audit {
     protected: bool,
     nodes: usize,
-    problems: Vec<Problem>,
+    problems: Vec<Weakness>,
     /// Routes that serve more than their labels suggest. The user can have meant that, so they do not change the exit code.
     warnings: Vec<String>,
     /// Nodes that did not answer.
@@ -42,7 +42,7 @@ struct Audit {
 }
 
 #[derive(Serialize)]
-struct Problem {
+struct Weakness {
     /// The node, or `outside` for requests from this machine.
     place: String,
     message: String,
@@ -81,7 +81,7 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         };
         let lacking = node::judge(node.role, &facts, protection, wanted).into_iter();
         let lacking = lacking.chain(peers.as_ref().and_then(|peers| facts.judge_peers(peers)));
-        problems.extend(lacking.map(|problem| Problem {
+        problems.extend(lacking.map(|problem| Weakness {
             place: node.name(),
             message: problem.message,
             cure: problem.cure.to_owned(),
@@ -128,7 +128,7 @@ async fn collect(
 }
 
 /// Sends plain requests to the interfaces from this machine. A firewall on the way is no problem.
-async fn outside(address: Ipv4Addr, protection: Option<Protection>) -> Vec<Problem> {
+async fn outside(address: Ipv4Addr, protection: Option<Protection>) -> Vec<Weakness> {
     let mut problems = Vec::new();
     for (name, port) in [("Mesos", MESOS_PORT), ("Marathon", MARATHON_PORT)] {
         let Ok(Some(status)) = timeout(REQUEST_TIMEOUT, plain_request(address, port)).await else { continue };
@@ -138,7 +138,7 @@ async fn outside(address: Ipv4Addr, protection: Option<Protection>) -> Vec<Probl
                 true => "`mesostack apply` sets the gateways up again",
                 false => "`mesostack apply --secure` protects the services",
             };
-            problems.push(Problem {
+            problems.push(Weakness {
                 place: "outside".to_owned(),
                 message: format!("the {name} interface answers without TLS"),
                 cure: cure.to_owned(),
@@ -163,7 +163,7 @@ fn text(audit: &Audit) -> String {
         (true, nodes) => format!("{nodes} checked: protected as the file says"),
         (false, nodes) => format!("{nodes} checked:"),
     };
-    for Problem { place, message, cure } in &audit.problems {
+    for Weakness { place, message, cure } in &audit.problems {
         let _ = write!(text, "\n  ! {place}: {message}\n      {cure}");
     }
     text.extend(audit.warnings.iter().map(|warning| format!("\n  warning: {warning}")));

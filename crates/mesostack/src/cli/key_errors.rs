@@ -4,7 +4,7 @@
 use std::error::Error;
 
 use cloudstack::credentials;
-use mesostack::config::{Credentials, Document, Problem};
+use mesostack::config::{Credentials, Document, Mistake};
 
 use super::{
     connection_errors::explain,
@@ -29,7 +29,7 @@ fn address_problem(
     complaint: &miette::Report,
     document: &Document,
     connected: &Connected,
-) -> Option<Problem> {
+) -> Option<Mistake> {
     let explanation = explain(cause::<cloudstack::Error>(complaint)?, connected.client.endpoint())?;
     let path = match document.spec.cloud.api_url {
         Some(_) => "cloud.api_url",
@@ -39,7 +39,7 @@ fn address_problem(
     Some(document.source.problem(path, message).help(explanation.help))
 }
 
-fn problem(complaint: &miette::Report, document: &Document) -> Option<Problem> {
+fn problem(complaint: &miette::Report, document: &Document) -> Option<Mistake> {
     let path = credentials_key(&document.spec.cloud.credentials);
     if let Some(missing) = cause::<credentials::Error>(complaint) {
         let problem =

@@ -19,11 +19,11 @@ use super::{
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) async fn plan(run: &Run, arguments: Plan) -> miette::Result<Exit> {
-    let request = apply::Request {
+    let request = apply::ApplyRequest {
         destroy_volumes: arguments.removals.destroy_volumes,
         // `apply FILE` compares the whole plan.
         only_infrastructure: arguments.only.is_some() && arguments.out.is_none(),
-        ..apply::Request::default()
+        ..apply::ApplyRequest::default()
     };
     let planning = async {
         let mut terminal = Terminal::open(run, Confirmation::default(), LeaseOptions::default()).await?;

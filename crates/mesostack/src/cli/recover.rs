@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use mesostack::operations::recover::{self, Recovered, Request};
+use mesostack::operations::recover::{self, RecoverRequest, Recovered};
 use serde_json::json;
 
 use super::{
@@ -20,7 +20,7 @@ pub(super) async fn recover(run: &Run, arguments: Recover) -> miette::Result<Exi
         let outcome = recover::recover_tags(&terminal.operation("recover")).await?;
         return print_outcome(&terminal, outcome, Scope::Steps).await;
     }
-    let request = Request { folder: Path::new(""), without_data: arguments.without_data };
+    let request = RecoverRequest { folder: Path::new(""), without_data: arguments.without_data };
     let recovered = recover::recover(&terminal.operation("recover"), request).await?;
     let Some(Recovered { restored }) = recovered else { return Ok(run.unconfirmed()) };
     if let Some(restored) = &restored {

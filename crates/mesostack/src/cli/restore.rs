@@ -4,7 +4,7 @@ use std::path::Path;
 
 use mesostack::{
     counted,
-    operations::restore::{self, LONGEST, Request, Restored, read_backup, restore_applications},
+    operations::restore::{self, LONGEST, RestoreRequest, Restored, read_backup, restore_applications},
 };
 
 use super::{arguments::Restore, exit::Exit, report::UserError, run::Run, terminal::Terminal};
@@ -29,8 +29,12 @@ pub(super) async fn restore(run: &Run, arguments: Restore) -> miette::Result<Exi
         })?;
         return Ok(Exit::Done);
     }
-    let request =
-        Request { file, backup: &backup, folder: Path::new(""), destroy_volumes: arguments.destroy_volumes };
+    let request = RestoreRequest {
+        file,
+        backup: &backup,
+        folder: Path::new(""),
+        destroy_volumes: arguments.destroy_volumes,
+    };
     let Some(restored) = restore::restore(&operation, request).await? else { return Ok(run.unconfirmed()) };
     print_restored(run, &restored)?;
     Ok(Exit::Done)

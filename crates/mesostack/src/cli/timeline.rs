@@ -7,7 +7,7 @@ use mesostack::{
     config::{Cloud, Credentials},
     counted,
     events::Outcome,
-    timeline::{Journals, PathReason, Record, Summary, html, svg},
+    timeline::{Journals, PathReason, RecordedRun, Summary, html, svg},
 };
 use serde_json::json;
 use url::Url;
@@ -39,7 +39,7 @@ pub(super) fn timeline(run: &Run, arguments: &Timeline) -> miette::Result<Exit> 
     };
     let journals = Journals::of(&cluster).ok_or_else(none)?;
     if arguments.list {
-        let row = |(number, record): (u64, Record)| Row {
+        let row = |(number, record): (u64, RecordedRun)| Row {
             number,
             running: journals.is_running(number),
             summary: Summary::of(&record),
@@ -91,14 +91,14 @@ struct Row {
 }
 
 /// Returns the runs in the file's zone, the oldest first. Clusters of the same name in other clouds have the same journals.
-fn runs_of(cloud: &Cloud, journals: &Journals) -> Vec<(u64, Record)> {
+fn runs_of(cloud: &Cloud, journals: &Journals) -> Vec<(u64, RecordedRun)> {
     // Other sources of keys can bring an address of their own.
     let is_default = cloud.credentials == Credentials::DefaultChain;
     let variable = || std::env::var(environment::API_URL.name).ok().filter(|_| is_default);
     let url = cloud.api_url.clone().or_else(variable).and_then(|url| url.parse::<Url>().ok());
     let host =
         url.as_ref().and_then(|url| Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?)));
-    let is_here = |record: &Record| {
+    let is_here = |record: &RecordedRun| {
         record.run.zone == cloud.zone && host.as_ref().is_none_or(|host| record.run.cloud == *host)
     };
     journals.all().into_iter().filter(|(_, record)| is_here(record)).collect()
@@ -246,7 +246,7 @@ mod tests {
 
     #[test]
     fn a_killed_run_is_shown_as_incomplete() {
-        let summary = Summary::of(&Record::read(JOURNAL).unwrap());
+        let summary = Summary::of(&RecordedRun::read(JOURNAL).unwrap());
         let row = Row { number: 3, running: false, summary };
         let shown = text(&row, 80);
         let expected = "\
@@ -268,7 +268,7 @@ started, end unknown: start a-1
 
     #[test]
     fn lines_fit_the_terminal() {
-        let summary = Summary::of(&Record::read(JOURNAL).unwrap());
+        let summary = Summary::of(&RecordedRun::read(JOURNAL).unwrap());
         for width in [20, 40, 60, 100] {
             let mut text = String::new();
             path(&mut text, &summary, width);

@@ -3,7 +3,7 @@
 use mesostack::{
     config::Role,
     counted,
-    operations::upgrade::{self, Options, Overview, Request, Upgraded, previous_image},
+    operations::upgrade::{self, Options, UpgradeOverview, UpgradeRequest, Upgraded, previous_image},
 };
 
 use super::{
@@ -32,10 +32,10 @@ pub(super) async fn upgrade(run: &Run, arguments: arguments::Upgrade) -> miette:
     terminal.cluster.desired.changes.image = image;
     terminal.cluster.desired.moves = arguments.moves.into();
     let operation = terminal.operation("upgrade");
-    let request = Request { options, destroy_volumes: arguments.destroy_volumes };
+    let request = UpgradeRequest { options, destroy_volumes: arguments.destroy_volumes };
     if run.is_dry_run {
         let (plan, upgrade) = upgrade::preview(&operation, request).await?;
-        let overview = Overview { upgrade: &upgrade, plan: &plan };
+        let overview = UpgradeOverview { upgrade: &upgrade, plan: &plan };
         run.print_answer(&overview, || overview.text(&options))?;
         return Ok(Exit::of_preview(!overview.is_empty()));
     }

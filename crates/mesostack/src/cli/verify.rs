@@ -4,7 +4,7 @@ use std::{fmt::Write, time::Duration};
 
 use mesostack::{
     config::{Node, Role},
-    verify::{self, Check, Outcome, Report, Request},
+    verify::{self, Check, CheckOutcome, Report, VerifyRequest},
 };
 use serde::Serialize;
 use tokio::time::Instant;
@@ -42,7 +42,7 @@ pub(super) async fn verify(run: &Run, arguments: arguments::Verify) -> miette::R
     let connect = run.run_cancellable(deadline, found).await?;
     run.print_note("starting small tasks on the agents; they are removed afterwards");
     let (spec, every_agent) = (cluster.spec(), !arguments.agent.is_empty());
-    let request = Request { spec, agents: &agents, every_agent, image: &arguments.image, deadline };
+    let request = VerifyRequest { spec, agents: &agents, every_agent, image: &arguments.image, deadline };
     let report = verify::verify(connect, request, &run.stop).await?;
     if run.stop.is_cancelled() {
         let advice = match report.left.is_empty() {
@@ -76,9 +76,9 @@ fn text(TimedReport { report, seconds }: &TimedReport, has_tasks: bool) -> Strin
     let rows = report.checks.iter().map(|Check { name, node, group, outcome, message, .. }| {
         let agent = group.as_ref().map_or_else(|| node.clone(), |group| format!("{node} ({group})"));
         let result = match outcome {
-            Outcome::Passed => format!("passed: {message}"),
-            Outcome::NotChecked => format!("not checked: {message}"),
-            Outcome::Failed => "FAILED".to_owned(),
+            CheckOutcome::Passed => format!("passed: {message}"),
+            CheckOutcome::NotChecked => format!("not checked: {message}"),
+            CheckOutcome::Failed => "FAILED".to_owned(),
         };
         [agent, name.to_string(), result]
     });
@@ -102,6 +102,6 @@ fn text(TimedReport { report, seconds }: &TimedReport, has_tasks: bool) -> Strin
     }
     let count = |outcome| report.checks.iter().filter(|check| check.outcome == outcome).count();
     let (passed, failed, not_checked) =
-        (count(Outcome::Passed), count(Outcome::Failed), count(Outcome::NotChecked));
+        (count(CheckOutcome::Passed), count(CheckOutcome::Failed), count(CheckOutcome::NotChecked));
     text + &format!("{passed} passed, {failed} failed, {not_checked} not checked, in {seconds:.0} s")
 }

@@ -27,7 +27,7 @@ use super::{
         ConcurrencyGroup, Engine, Limits, StepError,
         retry_policy::{self, Verdict},
         running_work::{JobRecorder, RunningWork},
-        scheduler::{self, Outcome},
+        scheduler::{self, Ending},
     },
     plan::Plan,
     state::Observed,
@@ -128,7 +128,7 @@ struct Run<'a> {
     plan: &'a Plan,
     context: &'a Context,
     steps: RunContext<'a>,
-    phases: Mutex<BTreeMap<Phase, Progress>>,
+    phases: Mutex<BTreeMap<Phase, PhaseProgress>>,
     running_work: Arc<RunningWork>,
     /// True if the run was stopped by its deadline.
     deadline_passed: AtomicBool,
@@ -136,7 +136,7 @@ struct Run<'a> {
 
 /// The progress of a phase.
 #[derive(Debug)]
-struct Progress {
+struct PhaseProgress {
     started_at: Instant,
     steps_left: usize,
 }
@@ -217,7 +217,7 @@ impl<'a> Run<'a> {
         phases.entry(phase).or_insert_with(|| {
             let steps = self.plan.step_count(phase);
             self.engine().emit(Event::PhaseStarted { phase: phase.name().to_owned(), steps });
-            Progress { started_at: Instant::now(), steps_left: steps }
+            PhaseProgress { started_at: Instant::now(), steps_left: steps }
         });
     }
 
@@ -262,7 +262,7 @@ impl<'a> Run<'a> {
         self.deadline_passed.load(Ordering::Relaxed)
     }
 
-    fn summarize(&self, outcomes: Vec<Outcome<StepError>>) -> Result<(), Unfinished> {
+    fn summarize(&self, outcomes: Vec<Ending<StepError>>) -> Result<(), Unfinished> {
         let deadline_passed = self.is_past_deadline();
         let interrupted = self.context.stop.is_cancelled() && !deadline_passed;
         let mut unfinished = Unfinished {
@@ -274,11 +274,11 @@ impl<'a> Run<'a> {
         for (step, outcome) in self.plan.steps.iter().zip(outcomes) {
             let action = &step.action;
             match outcome {
-                Outcome::Done => unfinished.done += 1,
-                Outcome::Failed(StepError::NothingToDo { .. }) | Outcome::Skipped | Outcome::Abandoned => {
+                Ending::Done => unfinished.done += 1,
+                Ending::Failed(StepError::NothingToDo { .. }) | Ending::Skipped | Ending::Abandoned => {
                     unfinished.left += 1;
                 }
-                Outcome::Failed(error) => {
+                Ending::Failed(error) => {
                     let failure = Failure { step: action.name(), error };
                     unfinished.add_missing_nodes(action.host_name(), &failure);
                     unfinished.detached.extend(failure.detached_job());

@@ -29,7 +29,7 @@ mod project;
 mod removed;
 mod root_disks;
 mod separated_machines;
-mod surroundings;
+mod user_resources;
 
 use cloudstack::{
     Client, Id, ListCommand,
@@ -337,7 +337,7 @@ impl ClusterResources {
             list_all(client, ListNetworks::new()),
             list_all(client, ListSshKeyPairs::new()),
             list_all(client, ListLoadBalancerRules::new()),
-            surroundings::Vpcs::read(client, desired),
+            user_resources::Vpcs::read(client, desired),
         )?;
         let copies = record::add_deleted_tags(&mut networks, &balancers);
         let found = network::find(desired, &networks)?.with_surroundings(desired, &networks, &vpcs);

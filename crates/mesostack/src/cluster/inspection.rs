@@ -11,9 +11,9 @@ use mesos::FrameworkInfo;
 use super::{
     desired::{Desired, WantedMachine},
     error::Error,
+    instances::inspect_service,
     plan::Plan,
     planner::{limits, new_id_reason},
-    service::inspect_service,
     state::{Observed, Obstacle},
     steps::Action,
     volumes::VolumeSearch,

@@ -20,6 +20,7 @@ mod engine;
 mod error;
 mod graph;
 mod inspection;
+mod instances;
 pub mod lease;
 mod moves;
 pub(crate) mod networks;
@@ -29,7 +30,6 @@ mod plan;
 mod planner;
 mod record;
 mod saved_plan;
-mod service;
 mod state;
 mod steps;
 #[cfg(test)]
@@ -39,12 +39,14 @@ mod tests;
 mod validation;
 mod volumes;
 
+#[doc(hidden)]
+pub use self::UserResources as Surroundings;
 pub(crate) use self::discovery::{
     BuildDisk, find_offering, fitting_offerings, offering_size, read_allowance, zone_in_templates,
 };
 pub(crate) use self::engine::refusal_advice;
 pub(crate) use self::inspection::inspect_limits;
-pub(crate) use self::moves::{Capacity, Verdict, Way, crowded, resources_of_other_frameworks};
+pub(crate) use self::moves::{Capacity, MayLeave, Way, crowded, resources_of_other_frameworks};
 pub(crate) use self::networks::suitable::{
     build_services, cluster_services, network_offering_problem, network_problem, zone_problem,
 };
@@ -82,7 +84,7 @@ pub use self::{
         EgressRule, FirewallRule, GivenAddress, HasName, LimitedResource, LoadBalancerRule, MachineState,
         NameIndex, Network, NetworkState, Observed, Obstacle, OfferedSizes, OpenPortRange, PersistentVolume,
         PortForwardingRule, PublicAddress, Quota, RecordCopy, Removed, ResourceRef, RulesBeingRemoved, Size,
-        Surroundings, Tier, VirtualMachine, VolumeLoss, VolumesAtRisk, obstacles_error,
+        Tier, UserResources, VirtualMachine, VolumeLoss, VolumesAtRisk, obstacles_error,
     },
     steps::{Action, Phase, RuleKind, Sign, Stage, typical_duration},
     validation::{Validation, validate},

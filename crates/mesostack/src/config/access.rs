@@ -6,8 +6,8 @@ use ipnet::Ipv4Net;
 
 use super::{
     base_path::BasePath,
+    mistake::Mistake,
     name_rules::check_login,
-    problem::Problem,
     section::{Findings, Located, Section},
 };
 
@@ -89,7 +89,7 @@ impl Access {
 fn read_private_key(keys: &mut Section<'_, '_>, base_path: &BasePath) -> PathBuf {
     base_path.try_resolve(&keys.text("private_key", "~/.ssh/mesostack")).unwrap_or_else(|reason| {
         let message = format!("`access.private_key` cannot be expanded: {reason}");
-        let problem = Problem::new(keys.found.spans.of("access.private_key"), message);
+        let problem = Mistake::new(keys.found.spans.of("access.private_key"), message);
         keys.found.add_problem(problem.help("write the whole path, or begin it with `~/`"));
         PathBuf::new()
     })
@@ -99,7 +99,7 @@ fn read_private_key(keys: &mut Section<'_, '_>, base_path: &BasePath) -> PathBuf
 pub(super) fn read_login(keys: &mut Section<'_, '_>, default: &str) -> String {
     let Some(user) = keys.optional_text("user") else { return default.to_owned() };
     if let Err(message) = check_login(&user.value) {
-        keys.found.add_problem(Problem::new(user.span, message));
+        keys.found.add_problem(Mistake::new(user.span, message));
     }
     user.value
 }
@@ -116,7 +116,7 @@ fn read_allow(keys: &mut Section<'_, '_>) -> Vec<Ipv4Net> {
     let Some(entries) = keys.texts("allow") else { return Vec::new() };
     if entries.value.is_empty() {
         let message = "`access.allow` is empty: nobody could reach the cluster";
-        keys.found.add_problem(Problem::new(entries.span, message).help(HELP));
+        keys.found.add_problem(Mistake::new(entries.span, message).help(HELP));
     }
     let mut allow = Vec::new();
     for entry in &entries.value {
@@ -136,7 +136,7 @@ fn read_allow(keys: &mut Section<'_, '_>) -> Vec<Ipv4Net> {
         && only.value == "0.0.0.0"
     {
         let message = "`0.0.0.0` is one address that no computer has: nobody could reach the cluster";
-        keys.found.add_problem(Problem::new(only.span.clone(), message).help(HELP));
+        keys.found.add_problem(Mistake::new(only.span.clone(), message).help(HELP));
     }
     allow
 }
@@ -151,7 +151,7 @@ pub(super) fn read_network(entry: &Located<String>, found: &mut Findings) -> Opt
         let message = format!("`{value}` lets in only one address: {advice}");
         found.warn_at(span.clone(), message);
     }
-    read_range(value).map_err(|message| found.add_problem(Problem::new(span.clone(), message))).ok()
+    read_range(value).map_err(|message| found.add_problem(Mistake::new(span.clone(), message))).ok()
 }
 
 /// Reads a range, or one address without a prefix.

@@ -6,8 +6,8 @@ use toml::de::DeValue;
 
 use super::{
     base_path::BasePath,
+    mistake::Mistake,
     packages::is_package,
-    problem::Problem,
     section::{Located, Section, wrong_type},
 };
 
@@ -69,7 +69,7 @@ fn read_package(
     if is_package(&name.value) {
         return Some(AddedPackage::Name(name.value));
     }
-    let problem = Problem::new(name.span, format!("`{}` is not a package name", name.value));
+    let problem = Mistake::new(name.span, format!("`{}` is not a package name", name.value));
     image
         .found
         .add_problem(problem.help("write a name such as \"prometheus-node-exporter\", or a .deb file"));
@@ -94,7 +94,7 @@ fn read_files(image: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<AddedFil
         let file = read_file(&mut keys, base_path);
         if let Some(file) = file {
             if files.iter().any(|other| other.path == file.path) {
-                let problem = Problem::new(entry.span(), format!("two files have the path {}", file.path));
+                let problem = Mistake::new(entry.span(), format!("two files have the path {}", file.path));
                 keys.found.add_problem(problem);
             }
             files.push(file);
@@ -107,7 +107,7 @@ fn read_files(image: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<AddedFil
 fn read_file(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Option<AddedFile> {
     for key in ["source", "path"] {
         if !keys.contains(key) {
-            keys.found.add_problem(Problem::new(keys.span(), format!("this entry needs `{key}`")));
+            keys.found.add_problem(Mistake::new(keys.span(), format!("this entry needs `{key}`")));
         }
     }
     let (source, path) = (keys.optional_text("source"), keys.optional_text("path"));
@@ -116,7 +116,7 @@ fn read_file(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Option<AddedFi
         Some(text) => {
             let mode = u32::from_str_radix(&text.value, 8).ok().filter(|mode| *mode <= 0o7777);
             if mode.is_none() {
-                let problem = Problem::new(text.span, format!("`{}` is not a file mode", text.value));
+                let problem = Mistake::new(text.span, format!("`{}` is not a file mode", text.value));
                 keys.found.add_problem(problem.help("write octal digits, such as \"0644\""));
             }
             mode
@@ -124,7 +124,7 @@ fn read_file(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Option<AddedFi
     };
     let (source, path) = (source?, path?);
     if let Some(reason) = wrong_path(&path.value) {
-        keys.found.add_problem(Problem::new(path.span, format!("`path` {reason}")));
+        keys.found.add_problem(Mistake::new(path.span, format!("`path` {reason}")));
         return None;
     }
     Some(AddedFile { source: base_path.resolve(&source.value), path: path.value, mode: mode? })
@@ -153,7 +153,7 @@ pub(super) fn read_environment(variables: &mut Section<'_, '_>) -> BTreeMap<Stri
             && !name.value.is_empty();
         if !is_name {
             let message = format!("`{}` cannot be the name of an environment variable", name.value);
-            variables.found.add_problem(Problem::new(name.span, message));
+            variables.found.add_problem(Mistake::new(name.span, message));
             continue;
         }
         let path = variables.path_of(&name.value);

@@ -11,8 +11,8 @@ use super::{
     cluster::Cluster,
     custom_size::CustomSize,
     disk_size::DiskSize,
+    mistake::Mistake,
     name_rules::MAX_HOST_NAME_LENGTH,
-    problem::Problem,
     program_flags::{FlagValues, entries, read_program},
     section::{Findings, Section, wrong_type},
 };
@@ -177,7 +177,7 @@ pub(super) fn read(cluster: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<A
         if groups.iter().any(|other| other.name == group.name) {
             let message = format!("two groups have the name `{}`", group.name);
             let span = cluster.found.spans.of(&AgentGroup::path_of(&group.name, "name"));
-            let problem = Problem::new(span, message).label("the second one");
+            let problem = Mistake::new(span, message).label("the second one");
             cluster
                 .found
                 .add_problem(problem.help("choose another name, or write one group with all agents"));
@@ -207,14 +207,14 @@ fn read_group(
     let mut keys = Section::inline(&path, entry.span(), table, found);
     for key in ["name", "agents"] {
         if !keys.contains(key) {
-            keys.found.add_problem(Problem::new(keys.span(), format!("this group needs `{key}`")));
+            keys.found.add_problem(Mistake::new(keys.span(), format!("this group needs `{key}`")));
         }
     }
     let name = keys.optional_text("name").and_then(|name| match check_name(&name.value) {
         Ok(()) => Some(name.value),
         Err(reason) => {
             let message = format!("`{}` cannot be the name of a group: {reason}", name.value);
-            keys.found.add_problem(Problem::new(name.span, message));
+            keys.found.add_problem(Mistake::new(name.span, message));
             None
         }
     });
@@ -227,7 +227,7 @@ fn read_group(
     let flags = read_program(Program::Agent, keys.section("mesos"), base_path);
     if entries(flags.text("attributes").unwrap_or_default()).any(|(name, _)| name == ATTRIBUTE) {
         let span = keys.found.spans.of(&format!("{path}.mesos.attributes"));
-        let problem = Problem::new(span, format!("mesostack sets the attribute `{ATTRIBUTE}` itself"));
+        let problem = Mistake::new(span, format!("mesostack sets the attribute `{ATTRIBUTE}` itself"));
         keys.found.add_problem(problem.label("cannot be set").help("it is the name of the group"));
     }
     keys.reject_unknown_keys();

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::{
     base_path::BasePath,
-    problem::Problem,
+    mistake::Mistake,
     section::{Located, Section},
 };
 
@@ -79,7 +79,7 @@ fn reject_api_keys(keys: &mut Section<'_, '_>) {
             continue;
         }
         if let Some(value) = keys.value(key) {
-            let problem = Problem::new(value.span(), format!("`{key}` is not allowed in this file"));
+            let problem = Mistake::new(value.span(), format!("`{key}` is not allowed in this file"));
             let help = "set CLOUDSTACK_API_KEY and CLOUDSTACK_SECRET_KEY, or name a source of the keys: `profile`, `ini` or \
                         `command`";
             keys.found.add_problem(problem.label("a secret").help(help));
@@ -102,7 +102,7 @@ fn read_api_url(keys: &mut Section<'_, '_>) -> Option<String> {
         Ok(_) => return Some(url.value),
     };
     let help = "write it like https://cloud.example.org/client/api";
-    keys.found.add_problem(Problem::new(url.span, message).help(help));
+    keys.found.add_problem(Mistake::new(url.span, message).help(help));
     None
 }
 
@@ -116,7 +116,7 @@ fn read_credentials(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Credent
         ini.as_ref().map(|(span, _)| span.clone()),
     ];
     if let Some(second) = sources.into_iter().flatten().nth(1) {
-        let problem = Problem::new(second, "set only one of `profile`, `ini` and `command`");
+        let problem = Mistake::new(second, "set only one of `profile`, `ini` and `command`");
         keys.found.add_problem(problem.label("a second source of keys"));
     }
     match (profile, ini, command) {
@@ -131,7 +131,7 @@ fn read_ini(mut keys: Section<'_, '_>, base_path: &BasePath) -> Credentials {
     let file = keys.optional_text("file");
     let section = keys.text("section", "cloudstack");
     if file.is_none() {
-        keys.found.add_problem(Problem::new(keys.span(), "`cloud.ini` has no `file`"));
+        keys.found.add_problem(Mistake::new(keys.span(), "`cloud.ini` has no `file`"));
     }
     keys.reject_unknown_keys();
     Credentials::Ini { file: file.map(|file| base_path.resolve(&file.value)).unwrap_or_default(), section }
@@ -143,7 +143,7 @@ fn read_command(
     base_path: &BasePath,
 ) -> Credentials {
     if command.value.is_empty() {
-        keys.found.add_problem(Problem::new(command.span, "`cloud.command` is empty: name a program"));
+        keys.found.add_problem(Mistake::new(command.span, "`cloud.command` is empty: name a program"));
     }
     let mut words = command.value.into_iter().map(|word| word.value);
     let program = words.next().map(|program| base_path.resolve_program(&program));

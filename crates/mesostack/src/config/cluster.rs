@@ -10,11 +10,11 @@ use super::{
     base_path::BasePath,
     custom_size::CustomSize,
     disk_size::DiskSize,
+    mistake::Mistake,
     name_rules::{MAX_HOST_NAME_LENGTH, check_host_label},
     network::{Network, SHORTEST_PREFIX},
     node::{Node, Role},
     ports::{PortOwner, port_conflicts},
-    problem::Problem,
     section::{Findings, Located, Section, defaults},
 };
 use crate::counted;
@@ -140,7 +140,7 @@ impl Cluster {
         let span = found.spans.of("cluster.name");
         if let Err(message) = check_host_label(&self.name) {
             let help = "host names start with the name of the cluster, such as mesos-master-1";
-            found.add_problem(Problem::new(span, message).help(help));
+            found.add_problem(Mistake::new(span, message).help(help));
             return;
         }
         let longest = [("master", self.masters), ("agent", self.all_agents())]
@@ -153,7 +153,7 @@ impl Cluster {
                 "the host name `{longest}` has {} characters; {MAX_HOST_NAME_LENGTH} are possible",
                 longest.len()
             );
-            found.add_problem(Problem::new(span, message).help("choose a shorter name for the cluster"));
+            found.add_problem(Mistake::new(span, message).help("choose a shorter name for the cluster"));
         }
     }
 
@@ -161,7 +161,7 @@ impl Cluster {
         match self.masters {
             0 => {
                 let problem =
-                    Problem::new(found.spans.of("cluster.masters"), "a cluster needs at least one master");
+                    Mistake::new(found.spans.of("cluster.masters"), "a cluster needs at least one master");
                 found.add_problem(problem.help("with 3 masters the cluster survives the loss of one"));
             }
             1 => found.warn("cluster.masters", "one master: the cluster does not survive its loss"),
@@ -200,7 +200,7 @@ impl Cluster {
                     let message = format!(
                         "`{key}` must be 2 or more: 0 is the network's address, 1 the virtual router's"
                     );
-                    found.add_problem(Problem::new(found.spans.of(&key), message));
+                    found.add_problem(Mistake::new(found.spans.of(&key), message));
                 }
                 Err(InvalidAddressBlock::TooManyNodes(most)) => {
                     let (count, first) = (block.count, block.first);
@@ -218,7 +218,7 @@ impl Cluster {
                             (written.unwrap_or_else(|| found.spans.of(&nodes)), "too many")
                         }
                     };
-                    found.add_problem(Problem::new(span, message).label(label).help(format!(
+                    found.add_problem(Mistake::new(span, message).label(label).help(format!(
                         "use a wider `network.range` (up to /{SHORTEST_PREFIX}), a lower `{key}` or fewer {role}s"
                     )));
                 }
@@ -233,7 +233,7 @@ impl Cluster {
             let span =
                 found.spans.first_written(&written).unwrap_or_else(|| found.spans.of("cluster.first_agent"));
             let help = "change `cluster.first_master` or `cluster.first_agent`";
-            found.add_problem(Problem::new(span, message).help(help));
+            found.add_problem(Mistake::new(span, message).help(help));
         }
     }
 
@@ -266,7 +266,7 @@ impl Cluster {
         } else {
             return;
         };
-        found.add_problem(Problem::new(span, message));
+        found.add_problem(Mistake::new(span, message));
     }
 
     fn check_ports(&self, access: &Access, found: &mut Findings) {
@@ -286,7 +286,7 @@ impl Cluster {
             if role == "agent" {
                 help.push_str("; with `access.agents = \"bastion\"` agents need no ports");
             }
-            found.add_problem(Problem::new(span, conflict.to_string()).help(help));
+            found.add_problem(Mistake::new(span, conflict.to_string()).help(help));
         }
     }
 
@@ -310,7 +310,7 @@ fn read_addresses(keys: &mut Section<'_, '_>) -> Vec<Ipv4Addr> {
         match value.trim().parse() {
             Ok(address) => addresses.push(address),
             Err(_) => {
-                keys.found.add_problem(Problem::new(span, format!("`{value}` is not an IPv4 address")));
+                keys.found.add_problem(Mistake::new(span, format!("`{value}` is not an IPv4 address")));
             }
         }
     }

@@ -4,7 +4,7 @@ use std::{borrow::Cow, fmt};
 
 use serde::Serialize;
 
-use super::{AgentGroup, Cluster, Node, Role, problem::Problem, program_flags::megabytes, section::Section};
+use super::{AgentGroup, Cluster, Node, Role, mistake::Mistake, program_flags::megabytes, section::Section};
 
 /// The largest value that CloudStack parses.
 const MAX: u32 = i32::MAX.unsigned_abs();
@@ -88,7 +88,7 @@ fn read_memory(keys: &mut Section<'_, '_>, key: &'static str) -> Option<u32> {
         let message =
             format!("`{}` must be a size of {MIN_MEMORY}MB or more, not {}", keys.path_of(key), text.value);
         keys.found
-            .add_problem(Problem::new(text.span, message).help("write a size such as \"4GB\" or \"1536MB\""));
+            .add_problem(Mistake::new(text.span, message).help("write a size such as \"4GB\" or \"1536MB\""));
     }
     size.map(|size| size as u32)
 }

@@ -6,7 +6,7 @@ use mesos::flags::Program;
 
 use super::{
     additions::read_environment,
-    problem::Problem,
+    mistake::Mistake,
     program_flags::{is_flag, is_plain, megabytes},
     section::Section,
 };
@@ -83,7 +83,7 @@ fn read_heap(keys: &mut Section<'_, '_>, key: &'static str) -> Option<u32> {
     if size.is_none() {
         let message = format!("`{}` must be a size from 64MB to 1TB, not {}", keys.path_of(key), text.value);
         keys.found
-            .add_problem(Problem::new(text.span, message).help("write a size such as \"512MB\" or \"2GB\""));
+            .add_problem(Mistake::new(text.span, message).help("write a size such as \"512MB\" or \"2GB\""));
     }
     size.map(|size| size as u32)
 }
@@ -94,7 +94,7 @@ fn read_variables(environment: &mut Section<'_, '_>, daemon: &'static str) -> Va
     for (name, value) in &variables {
         let path = section.path_of(name);
         if let Some((reason, help)) = refusal(daemon, name, value) {
-            let problem = Problem::new(section.found.spans.of(&path), format!("`{path}` {reason}"));
+            let problem = Mistake::new(section.found.spans.of(&path), format!("`{path}` {reason}"));
             section.found.add_problem(problem.help(help));
         } else if let Some(program) = program_reading(daemon, name) {
             let effect = if program == Program::Marathon { "does not start with" } else { "ignores" };

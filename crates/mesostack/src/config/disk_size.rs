@@ -5,7 +5,7 @@ use std::{fmt, num::NonZeroU32, str::FromStr};
 use toml::de::DeValue;
 
 use super::{
-    problem::Problem,
+    mistake::Mistake,
     program_flags::megabytes,
     section::{Section, wrong_type},
 };
@@ -47,7 +47,7 @@ impl DiskSize {
             DeValue::String(text) => match text.parse() {
                 Ok(size) => return Some(size),
                 Err(reason) => {
-                    (Problem::new(value.span(), format!("`{path}` {reason}, not {text:?}")), text.to_string())
+                    (Mistake::new(value.span(), format!("`{path}` {reason}, not {text:?}")), text.to_string())
                 }
             },
             other => {

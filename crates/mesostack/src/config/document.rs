@@ -9,8 +9,8 @@ use super::{
     RegistryLogins, Security, Spec, Tasks,
     base_path::BasePath,
     file_checks, flag_checks, ingress, isolation_checks,
+    mistake::{Error, MAX_SHOWN, Mistake, Warning},
     packages::reject_dead_repository,
-    problem::{Error, MAX_SHOWN, Problem, Warning},
     program_flags,
     section::{Findings, Section},
     source::Source,
@@ -91,7 +91,7 @@ impl Document {
                     let span = error.span().unwrap_or(0..0);
                     let help = copied_character(text, span.start).map(str::to_owned);
                     let message = format!("this is not valid TOML: {}", error.message());
-                    Problem { help, ..Problem::new(span, message) }
+                    Mistake { help, ..Mistake::new(span, message) }
                 })
                 .collect();
             return Err(Source::new(name, text, Findings::default()).report(problems));
@@ -144,7 +144,7 @@ impl Spec {
 }
 
 /// Returns the problems of keys that a new file will have. Other sections can still change, so nothing is compared with them.
-pub(crate) fn check_keys(keys: &toml::Table) -> Vec<Problem> {
+pub(crate) fn check_keys(keys: &toml::Table) -> Vec<Mistake> {
     // Required keys.
     let mut file = toml::toml! {
         cloud = { zone = "any" }

@@ -9,14 +9,14 @@ use std::{
 
 use remote::{Identity, KeyError};
 
-use super::{Credentials, PackageSource, Packages, Spec, problem::Problem, source::Source};
+use super::{Credentials, PackageSource, Packages, Spec, mistake::Mistake, source::Source};
 
 /// Finds named files that cannot be used. A missing private key is no problem: `apply` makes one.
-pub(super) fn check_files(spec: &Spec, source: &Source) -> Vec<Problem> {
+pub(super) fn check_files(spec: &Spec, source: &Source) -> Vec<Mistake> {
     let mut problems = Vec::new();
     if let Some((message, help)) = check_private_key(&spec.access.private_key) {
         let problem = source.problem("access.private_key", message);
-        problems.push(Problem { help, ..problem });
+        problems.push(Mistake { help, ..problem });
     }
     let certificates = spec.cloud.ca_file.iter().map(|file| ("cloud.ca_file".to_owned(), file.as_path()));
     let debs = match &spec.image.packages {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{
     FlagValues, ProgramFlags, Spec,
-    problem::Problem,
+    mistake::Mistake,
     program_flags::{Conflict, login_conflicts},
     section::Findings,
 };
@@ -51,7 +51,7 @@ pub(super) fn report(conflicts: Vec<Conflict>, warnings: Vec<(String, String)>, 
     let warnings =
         warnings.into_iter().map(|(path, reason)| (written(path), reason)).collect::<BTreeSet<_>>();
     for (path, reason, help) in conflicts {
-        found.add_problem(Problem::new(found.spans.of(&path), format!("`{path}` {reason}")).help(help));
+        found.add_problem(Mistake::new(found.spans.of(&path), format!("`{path}` {reason}")).help(help));
     }
     for (path, reason) in warnings {
         found.warn(&path, format!("`{path}` {reason}"));

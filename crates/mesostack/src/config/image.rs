@@ -2,7 +2,7 @@
 
 use super::{
     access::read_login, additions::Additions, base_path::BasePath, custom_size::CustomSize,
-    disk_size::DiskSize, packages::Packages, problem::Problem, section::Section,
+    disk_size::DiskSize, mistake::Mistake, packages::Packages, section::Section,
 };
 
 /// The template of all nodes, and how it is built.
@@ -63,7 +63,7 @@ impl Image {
         };
         if image.access == BuildAccess::GuestAddress && image.network.is_none() {
             let span = keys.found.spans.of("image.access");
-            let problem = Problem::new(span, "`image.access = \"guest\"` needs `image.network`");
+            let problem = Mistake::new(span, "`image.access = \"guest\"` needs `image.network`");
             let help = "name the network that this machine and the build machine share";
             keys.found.add_problem(problem.help(help));
         }

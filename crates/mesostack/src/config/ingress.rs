@@ -10,7 +10,7 @@ use super::{
     access::read_network,
     base_path::BasePath,
     logs::is_host,
-    problem::Problem,
+    mistake::Mistake,
     section::{Findings, Located, Section, wrong_type},
 };
 
@@ -130,12 +130,12 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
             let span = found.spans.of(if ingress.ports.contains(&port) { "ingress.ports" } else { &key });
             let message =
                 format!("the ingress and SSH to {role}-{} both need the port {port}", port - first + 1);
-            found.add_problem(Problem::new(span, message).help(format!("change `ingress.ports` or `{key}`")));
+            found.add_problem(Mistake::new(span, message).help(format!("change `ingress.ports` or `{key}`")));
         }
     }
     if let Some(group) = ingress.internal_groups.iter().find(|group| ingress.groups.contains(group)) {
         let message = format!("the group `{group}` is in `ingress.groups` and in `ingress.internal_groups`");
-        let problem = Problem::new(found.spans.of("ingress.internal_groups"), message);
+        let problem = Mistake::new(found.spans.of("ingress.internal_groups"), message);
         found.add_problem(
             problem.help("a group is either public or internal: remove the group from one of the keys"),
         );
@@ -172,7 +172,7 @@ fn read_texts(
 ) -> Vec<String> {
     let entries = keys.texts(key).map(|entries| entries.value).unwrap_or_default();
     for Located { value, span } in entries.iter().filter(|entry| !is_valid(&entry.value)) {
-        keys.found.add_problem(Problem::new(span.clone(), format!("`{value}` is not {what}")));
+        keys.found.add_problem(Mistake::new(span.clone(), format!("`{value}` is not {what}")));
     }
     entries.into_iter().map(|entry| entry.value).collect()
 }
@@ -210,10 +210,10 @@ fn read_ports(keys: &mut Section<'_, '_>) -> BTreeSet<u16> {
                 continue;
             }
         };
-        keys.found.add_problem(Problem::new(entry.span(), message));
+        keys.found.add_problem(Mistake::new(entry.span(), message));
     }
     if ports.len() > MAX_PORTS {
-        let problem = Problem::new(value.span(), format!("`{PATH}` has more than {MAX_PORTS} ports"));
+        let problem = Mistake::new(value.span(), format!("`{PATH}` has more than {MAX_PORTS} ports"));
         keys.found.add_problem(problem.help("applications with host names share the ports 80 and 443"));
     }
     ports
@@ -235,7 +235,7 @@ fn read_certificates(section: &mut Section<'_, '_>, base_path: &BasePath) -> Vec
         };
         let mut keys = Section::inline(PATH, entry.span(), table, section.found);
         if !keys.contains("certificate") {
-            keys.found.add_problem(Problem::new(entry.span(), "this entry needs `certificate`"));
+            keys.found.add_problem(Mistake::new(entry.span(), "this entry needs `certificate`"));
         }
         let mut path = |key| keys.optional_text(key).map(|text| base_path.resolve(&text.value));
         let (certificate, private_key) = (path("certificate"), path("private_key"));

@@ -5,7 +5,7 @@ use std::{fmt, net::Ipv4Addr};
 use url::Url;
 
 use super::{
-    problem::Problem,
+    mistake::Mistake,
     section::{Section, defaults},
 };
 
@@ -40,7 +40,7 @@ impl Logs {
         let syslog = keys.optional_text("syslog").and_then(|address| match parse(&address.value) {
             Ok(server) => Some(server),
             Err(reason) => {
-                let problem = Problem::new(address.span, format!("`logs.syslog` {reason}"));
+                let problem = Mistake::new(address.span, format!("`logs.syslog` {reason}"));
                 keys.found
                     .add_problem(problem.help("write it like tcp://10.0.0.5:514 or udp://logs.example.org"));
                 None

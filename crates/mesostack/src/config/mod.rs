@@ -26,13 +26,13 @@ mod image;
 mod ingress;
 mod isolation_checks;
 mod logs;
+mod mistake;
 mod name_rules;
 mod network;
 mod node;
 mod packages;
 mod parallel;
 mod ports;
-mod problem;
 mod program_flags;
 mod section;
 mod security;
@@ -45,6 +45,8 @@ mod tasks;
 mod tests;
 mod text_file;
 
+#[doc(hidden)]
+pub use self::Mistake as Problem;
 pub use self::{
     access::{Access, AgentAccess, Bootstrap},
     additions::{AddedFile, AddedPackage, Additions},
@@ -62,12 +64,12 @@ pub use self::{
     image::{BuildAccess, Image},
     ingress::Ingress,
     logs::{Logs, SyslogServer},
+    mistake::{Error, Invalid, Mistake, Warning},
     network::Network,
     node::{InvalidNodeName, Node, NodeName, Role},
     packages::{Archive, CLUSTERD_KEY_FINGERPRINT, PackageSource, Packages},
     parallel::Parallel,
     ports::{MARATHON_PORT, MESOS_PORT},
-    problem::{Error, Invalid, Problem, Warning},
     program_flags::{FlagValues, ProgramFlags},
     security::{Measures, Security},
     settings::{Setting, without_passwords},

@@ -5,7 +5,7 @@ use std::{net::Ipv4Addr, str::FromStr};
 use ipnet::Ipv4Net;
 
 use super::{
-    problem::Problem,
+    mistake::Mistake,
     section::{Section, defaults},
 };
 
@@ -84,7 +84,7 @@ fn read_public_address(keys: &mut Section<'_, '_>) -> Option<Ipv4Addr> {
     let text = keys.optional_text("public_address")?;
     let address = text.value.trim().parse().ok();
     if address.is_none() {
-        let problem = Problem::new(text.span, format!("`{}` is not an IPv4 address", text.value));
+        let problem = Mistake::new(text.span, format!("`{}` is not an IPv4 address", text.value));
         keys.found.add_problem(
             problem.help("write one address of the zone's public range, such as \"203.0.113.7\""),
         );
@@ -97,11 +97,11 @@ fn read_range(keys: &mut Section<'_, '_>) -> Ipv4Net {
     let span = keys.found.spans.of("network.range");
     let Ok(range) = Ipv4Net::from_str(&text) else {
         let help = format!("write it like \"{DEFAULT_RANGE}\"");
-        keys.found.add_problem(Problem::new(span, format!("`{text}` is not an IPv4 range")).help(help));
+        keys.found.add_problem(Mistake::new(span, format!("`{text}` is not an IPv4 range")).help(help));
         return Ipv4Net::default();
     };
     match check_range(range) {
-        Err(message) => keys.found.add_problem(Problem::new(span, message)),
+        Err(message) => keys.found.add_problem(Mistake::new(span, message)),
         Ok(()) if range.prefix_len() < STOCK_SHORTEST_PREFIX => {
             let message = format!(
                 "a stock CloudStack allows ordinary accounts networks up to /{STOCK_SHORTEST_PREFIX}; a wider one needs \

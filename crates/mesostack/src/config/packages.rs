@@ -13,7 +13,7 @@ use toml::{
 use super::{
     base_path::BasePath,
     container_image::ContainerImage,
-    problem::Problem,
+    mistake::Mistake,
     section::{Findings, Located, Section, wrong_type},
 };
 
@@ -97,7 +97,7 @@ impl Packages {
                 "clusterd" => return Self::clusterd(),
                 "standin" => return Self::StandIn,
                 dead if dead.to_lowercase().contains("mesosphere") => dead_repository_problem(value.span()),
-                _ => Problem::new(value.span(), format!("`{path}` must be {ACCEPTED_FORMS}")),
+                _ => Mistake::new(value.span(), format!("`{path}` must be {ACCEPTED_FORMS}")),
             },
             DeValue::Table(table) => {
                 return read_table(Section::inline(&path, value.span(), table, image.found), base_path);
@@ -117,7 +117,7 @@ fn read_table(mut keys: Section<'_, '_>, base_path: &BasePath) -> Packages {
     }
     let debs = keys.value("debs");
     if debs.is_none() {
-        let problem = Problem::new(keys.span(), "`image.packages` has neither `debs` nor `clusterd`");
+        let problem = Mistake::new(keys.span(), "`image.packages` has neither `debs` nor `clusterd`");
         keys.found.add_problem(problem.help(format!("write {ACCEPTED_FORMS}")));
     }
     let sources = debs.map(|debs| read_debs(debs, keys.found, base_path)).unwrap_or_default();
@@ -133,13 +133,13 @@ fn read_clusterd(mut keys: Section<'_, '_>, base_path: &BasePath) -> Packages {
         Err(message) => {
             let help =
                 "write docker.io/mesosphere/marathon@sha256:…; the manifest of a built image has the digest";
-            keys.found.add_problem(Problem::new(text.span, message).help(help));
+            keys.found.add_problem(Mistake::new(text.span, message).help(help));
             None
         }
     });
     if let Some(mirror) = keys.optional_text("mirror") {
         if !is_url(&mirror.value) || mirror.value.contains(char::is_whitespace) {
-            let problem = Problem::new(mirror.span, "`mirror` must be an http:// or https:// address");
+            let problem = Mistake::new(mirror.span, "`mirror` must be an http:// or https:// address");
             let help = "it is the address of the folder that has the archive's folders Debian and Ubuntu";
             keys.found.add_problem(problem.help(help));
         }
@@ -158,7 +158,7 @@ fn read_clusterd(mut keys: Section<'_, '_>, base_path: &BasePath) -> Packages {
         if !version.value.starts_with(|first: char| first.is_ascii_digit())
             || !version.value.chars().all(is_legal)
         {
-            let problem = Problem::new(version.span, "`version` is not the start of a package's version");
+            let problem = Mistake::new(version.span, "`version` is not the start of a package's version");
             keys.found.add_problem(problem.help(format!("write it like \"{CLUSTERD_VERSION}\"")));
         }
         archive.version = version.value;
@@ -168,7 +168,7 @@ fn read_clusterd(mut keys: Section<'_, '_>, base_path: &BasePath) -> Packages {
         let of_archive =
             ["mirror", "key", "fingerprint", "version"].into_iter().find(|key| keys.contains(key));
         if let Some(key) = of_archive {
-            let problem = Problem::new(
+            let problem = Mistake::new(
                 package.span(),
                 format!("`package` replaces the archive, so `{key}` has no effect"),
             );
@@ -189,7 +189,7 @@ fn read_fingerprint(text: Located<String>, found: &mut Findings) -> Option<Strin
     if is_hexadecimal(&fingerprint, &[40, 64]) {
         return Some(fingerprint);
     }
-    let problem = Problem::new(text.span, "a key's fingerprint has 40 or 64 hexadecimal digits");
+    let problem = Mistake::new(text.span, "a key's fingerprint has 40 or 64 hexadecimal digits");
     found.add_problem(problem.help("`gpg --show-keys --with-fingerprint FILE` prints it"));
     None
 }
@@ -199,7 +199,7 @@ fn read_debs(debs: &Spanned<DeValue<'_>>, found: &mut Findings, base_path: &Base
     let entries: &DeArray<'_> = match debs.get_ref() {
         DeValue::Array(entries) if !entries.is_empty() => entries,
         DeValue::Array(_) => {
-            found.add_problem(Problem::new(debs.span(), "`image.packages.debs` is empty"));
+            found.add_problem(Mistake::new(debs.span(), "`image.packages.debs` is empty"));
             return Vec::new();
         }
         other => {
@@ -233,12 +233,12 @@ fn read_file(
     base_path: &BasePath,
 ) -> Option<PackageSource> {
     if is_url(file) {
-        let problem = Problem::new(span, "a package to download needs its SHA-256");
+        let problem = Mistake::new(span, "a package to download needs its SHA-256");
         found.add_problem(problem.help(format!("write {{ url = \"{file}\", sha256 = \"…\" }}")));
         return None;
     }
     if !file.ends_with(".deb") {
-        found.add_problem(Problem::new(span, "a package must be a .deb file"));
+        found.add_problem(Mistake::new(span, "a package must be a .deb file"));
         return None;
     }
     let path = base_path.resolve(file);
@@ -252,7 +252,7 @@ fn read_entry(mut keys: Section<'_, '_>, base_path: &BasePath) -> Option<Package
     } else if keys.contains("url") {
         read_url(&mut keys)
     } else {
-        let problem = Problem::new(keys.span(), "this entry has neither `url` nor `apt`");
+        let problem = Mistake::new(keys.span(), "this entry has neither `url` nor `apt`");
         let help = "write \"file.deb\", { url, sha256 } or { apt, key, fingerprint, install }";
         keys.found.add_problem(problem.help(help));
         // Without `url` or `apt` it is unknown which other keys are right.
@@ -268,11 +268,11 @@ fn read_url(keys: &mut Section<'_, '_>) -> Option<PackageSource> {
     let (url, sha256) = (url?, sha256?);
     let is_url = is_url(&url.value);
     if !is_url {
-        keys.found.add_problem(Problem::new(url.span, "`url` must be an http:// or https:// address"));
+        keys.found.add_problem(Mistake::new(url.span, "`url` must be an http:// or https:// address"));
     }
     let digest = sha256.value.to_ascii_lowercase();
     if !is_hexadecimal(&digest, &[64]) {
-        let problem = Problem::new(sha256.span, "a SHA-256 has 64 hexadecimal digits");
+        let problem = Mistake::new(sha256.span, "a SHA-256 has 64 hexadecimal digits");
         let length = sha256.value.chars().count();
         keys.found.add_problem(problem.label(format!("{length} characters")));
         return None;
@@ -287,21 +287,21 @@ fn read_apt(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Option<PackageS
     let install = keys.texts("install");
     if install.as_ref().is_none_or(|install| install.value.is_empty()) {
         let message = "`install` must list the packages to install from this archive";
-        keys.found.add_problem(Problem::new(keys.span(), message));
+        keys.found.add_problem(Mistake::new(keys.span(), message));
     }
     let (source, key, fingerprint, install) = (source?, key?, fingerprint?, install?);
 
     let fields = source.value.split_whitespace().collect::<Vec<_>>();
     if fields.len() < 3 || fields[0] != "deb" || !is_url(fields[1]) {
         let problem =
-            Problem::new(source.span.clone(), "`apt` must have the form `deb ADDRESS SUITE COMPONENT…`");
+            Mistake::new(source.span.clone(), "`apt` must have the form `deb ADDRESS SUITE COMPONENT…`");
         keys.found.add_problem(problem.help("write no options: `key` names the signing key"));
     }
     let fingerprint = read_fingerprint(fingerprint, keys.found);
     for package in &install.value {
         if !is_package(&package.value) {
             let message = format!("`{}` is not a package name", package.value);
-            keys.found.add_problem(Problem::new(package.span.clone(), message));
+            keys.found.add_problem(Mistake::new(package.span.clone(), message));
         }
     }
     Some(PackageSource::Apt {
@@ -314,7 +314,7 @@ fn read_apt(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Option<PackageS
 
 fn required(keys: &mut Section<'_, '_>, key: &'static str) -> Option<Located<String>> {
     if keys.value(key).is_none() {
-        keys.found.add_problem(Problem::new(keys.span(), format!("this entry needs `{key}`")));
+        keys.found.add_problem(Mistake::new(keys.span(), format!("this entry needs `{key}`")));
     }
     keys.optional_text(key)
 }
@@ -336,12 +336,12 @@ fn names_dead_repository(text: &str) -> bool {
     ["mesosphere.com", "mesosphere.io", "repos.mesosphere"].iter().any(|host| text.contains(host))
 }
 
-fn dead_repository_problem(span: Range<usize>) -> Problem {
+fn dead_repository_problem(span: Range<usize>) -> Mistake {
     let message = "the Mesosphere package repository no longer exists: repos.mesosphere.com and repos.mesosphere.io do \
                    not answer";
     let help = "use packages = \"clusterd\" (the maintained Mesos distribution), packages = { debs = [ … ] } (your own \
                 .deb files or apt archives) or packages = \"standin\" (stand-ins, for tests without internet access)";
-    Problem::new(span, message).label("no longer exists").help(help)
+    Mistake::new(span, message).label("no longer exists").help(help)
 }
 
 fn is_url(text: &str) -> bool {

@@ -15,12 +15,12 @@ use toml::{
     de::{DeTable, DeValue},
 };
 
-use super::{problem::Problem, similarity::most_similar, source::ValueSpans};
+use super::{mistake::Mistake, similarity::most_similar, source::ValueSpans};
 
 /// Problems, warnings and spans of values, collected while the sections are read.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
-    pub(super) problems: Vec<Problem>,
+    pub(super) problems: Vec<Mistake>,
     pub(super) warnings: Vec<(Range<usize>, String)>,
     pub(super) spans: ValueSpans,
     /// Every key that was asked for, by path, with its default. `mesostack config` shows them, and tests compare the documents
@@ -29,7 +29,7 @@ pub(super) struct Findings {
 }
 
 impl Findings {
-    pub(super) fn add_problem(&mut self, problem: Problem) {
+    pub(super) fn add_problem(&mut self, problem: Mistake) {
         self.problems.push(problem);
     }
 
@@ -104,8 +104,8 @@ impl<'a, 'f> Section<'a, 'f> {
     }
 
     /// Makes the problem for a required key that the section does not have.
-    pub(super) fn missing_key(&self, message: &str) -> Problem {
-        let problem = Problem::new(self.span(), message);
+    pub(super) fn missing_key(&self, message: &str) -> Mistake {
+        let problem = Mistake::new(self.span(), message);
         if self.table.is_some() { problem } else { problem.label(format!("there is no [{}]", self.path)) }
     }
 
@@ -196,7 +196,7 @@ impl<'a, 'f> Section<'a, 'f> {
         }
         let names = choices.map(|(name, _)| format!("\"{name}\"")).join(", ");
         let message = format!("`{}` must be one of {names}", self.path_of(key));
-        self.found.add_problem(Problem::new(word.span, message));
+        self.found.add_problem(Mistake::new(word.span, message));
         first
     }
 
@@ -226,7 +226,7 @@ impl<'a, 'f> Section<'a, 'f> {
         if number.is_none() {
             let (low, high) = (range.start(), range.end());
             let message = format!("`{path}` must be a whole number from {low} to {high}, not {integer}");
-            self.found.add_problem(Problem::new(value.span(), message));
+            self.found.add_problem(Mistake::new(value.span(), message));
         }
         number
     }
@@ -257,12 +257,12 @@ impl<'a, 'f> Section<'a, 'f> {
             Some(duration) if (Duration::from_secs(1)..=longest).contains(&duration) => return duration,
             Some(_) => {
                 let (path, longest) = (self.path_of(key), readable(longest));
-                Problem::new(text.span, format!("`{path}` must be from 1s to {longest}, not {}", text.value))
+                Mistake::new(text.span, format!("`{path}` must be from 1s to {longest}, not {}", text.value))
             }
             None => {
                 let message = format!("`{}` is not a duration: {}", self.path_of(key), text.value);
                 let help = "write a number and a unit, such as \"90s\", \"15m\" or \"1h30m\"";
-                Problem::new(text.span, message).help(help)
+                Mistake::new(text.span, message).help(help)
             }
         };
         self.found.add_problem(problem);
@@ -282,7 +282,7 @@ impl<'a, 'f> Section<'a, 'f> {
                 Some(similar) => format!("did you mean `{}`?", join(&self.path, similar)),
                 None => format!("the keys here are {}", known.join(", ")),
             };
-            self.found.add_problem(Problem::new(key.span(), message).label("unknown key").help(help));
+            self.found.add_problem(Mistake::new(key.span(), message).label("unknown key").help(help));
         }
     }
 }
@@ -306,13 +306,13 @@ fn text_of(found: &mut Findings, path: &str, value: &Spanned<DeValue<'_>>) -> Op
     };
     if text.trim().is_empty() || text.chars().any(char::is_control) {
         let message = format!("`{path}` must not be empty or contain control characters");
-        found.add_problem(Problem::new(value.span(), message).help("remove the key to use its default"));
+        found.add_problem(Mistake::new(value.span(), message).help("remove the key to use its default"));
         return None;
     }
     Some(Located { value: text.to_owned(), span: value.span() })
 }
 
-pub(super) fn wrong_type(path: &str, span: Range<usize>, expected: &str, actual: &DeValue<'_>) -> Problem {
+pub(super) fn wrong_type(path: &str, span: Range<usize>, expected: &str, actual: &DeValue<'_>) -> Mistake {
     let actual = match actual {
         DeValue::String(_) => "a text",
         DeValue::Integer(_) => "a whole number",
@@ -322,5 +322,5 @@ pub(super) fn wrong_type(path: &str, span: Range<usize>, expected: &str, actual:
         DeValue::Array(_) => "a list",
         DeValue::Table(_) => "a section",
     };
-    Problem::new(span, format!("`{path}` must be {expected}, not {actual}")).label("wrong type")
+    Mistake::new(span, format!("`{path}` must be {expected}, not {actual}")).label("wrong type")
 }

@@ -1,6 +1,6 @@
 //! The section `[security]`: what protects a cluster's services from others.
 
-use super::{GivenCertificate, ProgramFlags, base_path::BasePath, problem::Problem, section::Section};
+use super::{GivenCertificate, ProgramFlags, base_path::BasePath, mistake::Mistake, section::Section};
 
 /// Protection of a cluster's services.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -96,7 +96,7 @@ impl Security {
                 let span = keys.found.spans.of("security.authentication");
                 let message =
                     format!("`{flag}` sets up authentication, and so does `security.authentication`");
-                keys.found.add_problem(Problem::new(span, message).help("remove one of them"));
+                keys.found.add_problem(Mistake::new(span, message).help("remove one of them"));
             }
         }
         let path = |keys: &mut Section<'_, '_>, key| {
@@ -106,7 +106,7 @@ impl Security {
         let private_key = path(&mut keys, "private_key");
         if certificate.is_none() && private_key.is_some() {
             let span = keys.found.spans.of("security.private_key");
-            let problem = Problem::new(span, "`security.private_key` needs `security.certificate`");
+            let problem = Mistake::new(span, "`security.private_key` needs `security.certificate`");
             keys.found.add_problem(problem.help("name the file with the certificate"));
         }
         if measures.password && !measures.tls {

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, ops::Range, sync::Arc};
 use miette::NamedSource;
 
 use super::{
-    problem::{Error, Invalid, Problem, Warning},
+    mistake::{Error, Invalid, Mistake, Warning},
     section::Findings,
 };
 
@@ -92,8 +92,8 @@ impl Source {
     }
 
     /// Makes a problem with the value at `path`.
-    pub fn problem(&self, path: &str, message: impl Into<String>) -> Problem {
-        let problem = Problem::new(self.span_of(path), message);
+    pub fn problem(&self, path: &str, message: impl Into<String>) -> Mistake {
+        let problem = Mistake::new(self.span_of(path), message);
         let is_written = self.spans.first_written(&[path]).is_some();
         if is_written { problem } else { problem.label(format!("the file has no `{path}`")) }
     }
@@ -109,7 +109,7 @@ impl Source {
     }
 
     /// Makes an error of `problems`, sorted by line.
-    pub fn report(&self, mut problems: Vec<Problem>) -> Error {
+    pub fn report(&self, mut problems: Vec<Mistake>) -> Error {
         problems.sort_by_key(|problem| problem.span.offset());
         Error::Invalid(Box::new(Invalid {
             name: self.name.clone(),

@@ -1,6 +1,6 @@
 //! Checks that the agents' flags fit `[tasks]` and the source of Mesos.
 
-use super::{AgentGroup, FlagValues, Packages, Spec, TaskFeatures, problem::Problem, section::Findings};
+use super::{AgentGroup, FlagValues, Packages, Spec, TaskFeatures, mistake::Mistake, section::Findings};
 
 /// Isolators that ClusterD refuses on cgroup v2.
 const ONLY_CGROUP_V1: [&str; 3] = ["cgroups/blkio", "cgroups/net_cls", "cgroups/net_prio"];
@@ -17,7 +17,7 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
     for (section, flags) in groups.chain([("mesos.agent".to_owned(), &spec.program_flags.agent)]) {
         for (flag, reason, help) in conflicts(flags, features, is_clusterd) {
             let path = format!("{section}.{flag}");
-            found.add_problem(Problem::new(found.spans.of(&path), format!("`{path}` {reason}")).help(help));
+            found.add_problem(Mistake::new(found.spans.of(&path), format!("`{path}` {reason}")).help(help));
         }
     }
 }

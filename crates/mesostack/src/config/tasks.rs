@@ -5,7 +5,7 @@ use std::{fmt, path::PathBuf};
 use secrecy::{ExposeSecret, SecretString};
 
 use super::{
-    FlagValues, Packages, base_path::BasePath, problem::Problem, section::Section, text_file::read_for_nodes,
+    FlagValues, Packages, base_path::BasePath, mistake::Mistake, section::Section, text_file::read_for_nodes,
 };
 
 /// The largest file with logins, in bytes.
@@ -55,10 +55,10 @@ impl Tasks {
             let (text, path) = (keys.text(key, default), keys.path_of(key));
             let (span, own) = (keys.found.spans.of(&path), marathon.text(flag));
             if let Err(rule) = check(&text) {
-                let problem = Problem::new(span, format!("`{path}` cannot be `{text}`"));
+                let problem = Mistake::new(span, format!("`{path}` cannot be `{text}`"));
                 keys.found.add_problem(problem.help(rule));
             } else if keys.contains(key) && own.is_some_and(|own| own != text) {
-                let problem = Problem::new(span, format!("`{path}` and `marathon.{flag}` differ"));
+                let problem = Mistake::new(span, format!("`{path}` and `marathon.{flag}` differ"));
                 keys.found.add_problem(problem.help("remove one of them"));
             }
             own.map_or(text, str::to_owned)
@@ -67,7 +67,7 @@ impl Tasks {
         let role = name("role", "marathon", "mesos_role", check_role);
         let logins = keys.optional_text("registry_logins");
         if let Some(logins) = logins.as_ref().filter(|_| !docker) {
-            let problem = Problem::new(logins.span.clone(), "`tasks.registry_logins` needs `tasks.docker`");
+            let problem = Mistake::new(logins.span.clone(), "`tasks.registry_logins` needs `tasks.docker`");
             keys.found.add_problem(problem.help("remove one of the two keys"));
         }
         let registry_logins =

@@ -163,7 +163,7 @@ mod tests {
     use super::*;
     use crate::{
         cluster::obstacles_error,
-        config::{Document, Problem},
+        config::{Document, Mistake},
         image::testing::SimulatedCloud,
     };
 
@@ -235,7 +235,7 @@ mod tests {
     }
 
     /// Problems reported for a file with these names, each with the underlined text.
-    fn reported_problems((document, text): &(Document, String)) -> Vec<(Problem, String)> {
+    fn reported_problems((document, text): &(Document, String)) -> Vec<(Mistake, String)> {
         let runtime =
             tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
         let outcome = runtime.block_on(async {
@@ -244,7 +244,7 @@ mod tests {
         });
         let Err(Error::Obstacles { obstacles }) = outcome else { return Vec::new() };
         let refused = obstacles_error(&obstacles, &document.source).unwrap();
-        let underlined = |problem: &Problem| {
+        let underlined = |problem: &Mistake| {
             text[problem.span.offset()..problem.span.offset() + problem.span.len()].to_owned()
         };
         refused.problems().iter().map(|problem| (problem.clone(), underlined(problem))).collect()

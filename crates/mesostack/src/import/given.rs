@@ -4,7 +4,7 @@ use miette::Diagnostic;
 use toml::{Table, Value};
 
 use super::{proposal::Proposal, text::parse_value};
-use crate::config::{Problem, check_keys};
+use crate::config::{Mistake, check_keys};
 
 /// Keys or values that no `mesostack.toml` can have.
 #[derive(Debug, thiserror::Error, Diagnostic)]
@@ -62,7 +62,7 @@ impl Proposal {
 fn typed(key: &str, text: &str) -> Value {
     let list = text.split(',').map(|entry| Value::from(entry.trim())).collect();
     let possible = [parse_value(key, text), Value::from(text), Value::Array(list)];
-    let problems = |value: &Value| -> Vec<Problem> { check_keys(&file_with([(key, value.clone())])) };
+    let problems = |value: &Value| -> Vec<Mistake> { check_keys(&file_with([(key, value.clone())])) };
     let best = possible.iter().min_by_key(|value| problems(value).len());
     best.cloned().unwrap_or_else(|| Value::from(text))
 }

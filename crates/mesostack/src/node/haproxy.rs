@@ -17,7 +17,7 @@ use std::net::Ipv4Addr;
 
 use secrecy::ExposeSecret;
 
-use self::guard::Guard;
+use self::guard::PortGuard;
 pub(super) use self::logins::user_lists;
 use super::{
     Facts, File, SecretPart, Unit,
@@ -68,7 +68,7 @@ const OWNER: &str = "root:haproxy";
 pub(super) const CERTIFICATE_PATH: &str = "/etc/mesostack/gateway.pem";
 
 pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
-    let guard = Guard::of(facts.protection, masters);
+    let guard = PortGuard::of(facts.protection, masters);
     let configuration = [
         guard.settings(SETTINGS),
         mesos::frontend(&guard),

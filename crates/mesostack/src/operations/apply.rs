@@ -6,6 +6,8 @@ use cloudstack::resource::ListCapabilities;
 use miette::Result;
 use tokio::time::Instant;
 
+#[doc(hidden)]
+pub use self::{ApplyOutcome as Outcome, ApplyRequest as Request};
 use super::{
     ErrorContext, OBSERVE_TIMEOUT, Operation, Planned,
     change::{Confirmed, Proposal},
@@ -21,7 +23,7 @@ const CALLER_ADDRESS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The plan that a command asks for. The operation's changes name the nodes to remove or replace.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Request<'a> {
+pub struct ApplyRequest<'a> {
     /// True to destroy the cluster, and false to make it match the file.
     pub destroys: bool,
     /// True if the persistent volumes that the plan names may be destroyed.
@@ -35,7 +37,7 @@ pub struct Request<'a> {
 /// The end of a command.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Outcome {
+pub struct ApplyOutcome {
     /// The plan that was shown. The plan of a dry run was not shown yet, and can have obstacles.
     pub planned: Planned,
     /// The finished run. It is `None` for a plan without steps, and in a dry run.
@@ -46,7 +48,7 @@ pub struct Outcome {
 ///
 /// # Errors
 /// The cloud cannot be read, or the saved plan is not current.
-pub async fn preview(operation: &Operation<'_>, request: Request<'_>) -> Result<Planned> {
+pub async fn preview(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Result<Planned> {
     let mut planned = if request.destroys {
         // Resources of a cluster can be left without its network.
         let observed = operation.observe_existing().await?;
@@ -99,7 +101,7 @@ pub fn saved_plan(operation: &Operation<'_>, planned: &Planned) -> Result<SavedP
 ///
 /// # Errors
 /// The plan was refused, or did not finish. The next apply continues it.
-pub async fn apply(operation: &Operation<'_>, request: Request<'_>) -> Result<Option<Outcome>> {
+pub async fn apply(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Result<Option<ApplyOutcome>> {
     let question = if request.destroys { "Destroy all of this?" } else { "Apply this plan?" };
     apply_plan(operation, question, async |operation| preview(operation, request).await).await
 }
@@ -112,20 +114,20 @@ pub async fn apply_plan(
     operation: &Operation<'_>,
     question: &str,
     make_plan: impl AsyncFnOnce(&Operation<'_>) -> Result<Planned>,
-) -> Result<Option<Outcome>> {
+) -> Result<Option<ApplyOutcome>> {
     let applying = operation.run(async |operation| {
         let mut planned = make_plan(operation).await?;
         if operation.command.is_dry_run() {
             let warning = lock_out_warning(operation, &planned).await?;
             planned.plan.remarks.extend(warning);
-            return Ok(Proposal::Done(Outcome { planned, applied: None }));
+            return Ok(Proposal::Done(ApplyOutcome { planned, applied: None }));
         }
         planned.estimate = operation.command.estimate(&planned.plan);
         // JSON includes the obstacles. People see them in the error, with their lines of the file.
         let text = if planned.plan.obstacles.is_empty() { planned.to_string() } else { String::new() };
         operation.show("plan", &planned, &text)?;
         if planned.plan.is_empty() && planned.plan.obstacles.is_empty() {
-            return Ok(Proposal::Done(Outcome { planned, applied: None }));
+            return Ok(Proposal::Done(ApplyOutcome { planned, applied: None }));
         }
         let mut question = question.to_owned();
         if let Some(message) = lock_out_warning(operation, &planned).await? {
@@ -137,7 +139,7 @@ pub async fn apply_plan(
     applying.await
 }
 
-async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Outcome> {
+async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<ApplyOutcome> {
     let operation = confirmed.operation;
     if operation.command.waits_for_answers() {
         // The cluster has gone on while the question was open.
@@ -150,7 +152,7 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ou
         planned.desired.key = Some(operation.command.create_key().await?);
     }
     let applied = confirmed.apply_with_extra_agents(planned.clone()).await?;
-    Ok(Outcome { planned, applied: Some(applied) })
+    Ok(ApplyOutcome { planned, applied: Some(applied) })
 }
 
 /// Returns a warning if the plan blocks the access of this run to the cluster. The masters are asked only if the plan closes ports.

@@ -11,11 +11,11 @@ mod health;
 mod inventory;
 mod journal;
 pub mod logins;
+mod node_requests;
 pub mod protect;
 pub mod recover;
 mod repairs;
 pub mod restore;
-mod services;
 mod time;
 mod tunnels;
 pub mod upgrade;
@@ -39,7 +39,7 @@ pub use self::{
     health::{HEALTH_INTERVAL, HEALTH_TIMEOUT, KnownCloud},
     inventory::Inventory,
     journal::Journal,
-    services::Services,
+    node_requests::Services,
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},
 };
 use crate::{

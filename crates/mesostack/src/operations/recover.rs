@@ -6,9 +6,11 @@ use jiff::Timestamp;
 use miette::Result;
 use serde::Serialize;
 
+#[doc(hidden)]
+pub use self::RecoverRequest as Request;
 use super::{
     OBSERVE_TIMEOUT, Operation, Planned, UserError,
-    apply::{Outcome, apply_plan},
+    apply::{ApplyOutcome, apply_plan},
     change::{Confirmed, Proposal, running_image},
     check_machines_are_real, check_obstacles,
     restore::{self, Prepared, Restored, end_recovery, read_backup},
@@ -24,7 +26,7 @@ use crate::{
 
 /// The request for a recovery.
 #[derive(Clone, Copy, Debug)]
-pub struct Request<'a> {
+pub struct RecoverRequest<'a> {
     /// Folder in which the data of the remaining masters is saved.
     pub folder: &'a Path,
     /// True to give that data up.
@@ -40,7 +42,7 @@ pub struct Recovered {
 
 /// Effects of a recovery, shown before the confirmation.
 #[derive(Debug, Serialize)]
-struct Overview {
+struct RecoverOverview {
     /// Masters that still exist. They get new virtual machines too.
     remaining: Vec<String>,
     /// Backup of the data that is left on them.
@@ -54,7 +56,7 @@ struct Overview {
     removed: Vec<String>,
 }
 
-impl Overview {
+impl RecoverOverview {
     fn text(&self) -> String {
         let mut text = match self.remaining.as_slice() {
             [] => "no master is left\n".to_owned(),
@@ -92,7 +94,7 @@ impl Overview {
 ///
 /// # Errors
 /// The recovery was refused, or did not finish. Another recovery continues it.
-pub async fn recover(operation: &Operation<'_>, request: Request<'_>) -> Result<Option<Recovered>> {
+pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> Result<Option<Recovered>> {
     let changes = RequestedChanges { recovers: true, ..RequestedChanges::default() };
     let operation =
         Operation { desired: operation.desired.clone().with_changes(changes), ..operation.clone() };
@@ -113,7 +115,7 @@ pub async fn recover(operation: &Operation<'_>, request: Request<'_>) -> Result<
         let removed = planned.plan.lines().into_iter().filter(|(sign, _)| *sign == Sign::Remove);
         let removed = removed.map(|(_, line)| line).collect();
         let overview =
-            Overview { remaining, backup, continues: interrupted.is_some(), has_passwords, removed };
+            RecoverOverview { remaining, backup, continues: interrupted.is_some(), has_passwords, removed };
         operation.show("recover", &overview, &overview.text())?;
         let question = if overview.continues { "Continue?" } else { "Create new masters?" };
         let names = observed.machines.iter().map(|machine| &machine.reference.name);
@@ -137,7 +139,7 @@ pub async fn recover(operation: &Operation<'_>, request: Request<'_>) -> Result<
 ///
 /// # Errors
 /// There is no cluster or no copy of its tags, or the tags could not be written.
-pub async fn recover_tags(operation: &Operation<'_>) -> Result<Option<Outcome>> {
+pub async fn recover_tags(operation: &Operation<'_>) -> Result<Option<ApplyOutcome>> {
     apply_plan(operation, "Write these tags?", async |operation| {
         let desired = &operation.desired;
         let (plan, observed) = plan_record_repair(desired, operation.observe_existing().await?);
@@ -169,7 +171,7 @@ async fn create_masters(
         format!("`mesostack recover` continues, and then brings back the data in {}", file.display());
     created.inspect_err(|_| operation.command.note(&advice))?;
     let backup = operation.cancellable(restore::LONGEST, read_backup(file)).await?;
-    let request = restore::Request { file, backup: &backup, folder, destroy_volumes: false };
+    let request = restore::RestoreRequest { file, backup: &backup, folder, destroy_volumes: false };
     let (planned, prepared) = Prepared::new(operation, request).await?;
     Ok(Recovered { restored: Some(prepared.restore(confirmed, planned.observed).await?) })
 }
@@ -179,7 +181,7 @@ async fn check(
     operation: &Operation<'_>,
     observed: &Observed,
     is_lost: bool,
-    request: Request<'_>,
+    request: RecoverRequest<'_>,
 ) -> Result<Planned> {
     let is_interrupted = observed.interrupted_recovery().is_some();
     if !is_lost && !is_interrupted {

@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use serde::Serialize;
 
-use super::record::{Record, Step};
+use super::recorded_run::{RecordedRun, Step};
 
 /// A step of the path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -34,7 +34,7 @@ pub enum PathReason {
 }
 
 /// Returns the critical path, by time.
-pub fn critical_path(record: &Record) -> Vec<PathStep> {
+pub fn critical_path(record: &RecordedRun) -> Vec<PathStep> {
     let groups = ConcurrencyGroups::of(record);
     let has_started = |(_, step): &(usize, &Step)| step.started.is_some();
     let last =
@@ -57,13 +57,17 @@ pub fn critical_path(record: &Record) -> Vec<PathStep> {
 }
 
 /// Returns the sum of the durations of the path's steps. It is at most the duration of the run.
-pub fn path_duration(record: &Record, path: &[PathStep]) -> Duration {
+pub fn path_duration(record: &RecordedRun, path: &[PathStep]) -> Duration {
     let steps = path.iter().filter_map(|link| record.steps.get(link.step));
     steps.filter_map(|step| record.end_of(step).checked_sub(step.started?)).sum()
 }
 
 /// Returns the step before `index` on the path, and the reason why `index` waited for it.
-fn previous(record: &Record, groups: &ConcurrencyGroups<'_>, index: usize) -> Option<(usize, PathReason)> {
+fn previous(
+    record: &RecordedRun,
+    groups: &ConcurrencyGroups<'_>,
+    index: usize,
+) -> Option<(usize, PathReason)> {
     let step = &record.steps[index];
     let started = step.started?;
     // The end of an earlier step, if it ended before this one started.
@@ -89,7 +93,7 @@ fn previous(record: &Record, groups: &ConcurrencyGroups<'_>, index: usize) -> Op
 struct ConcurrencyGroups<'a>(BTreeMap<&'a str, Vec<(Duration, usize)>>);
 
 impl<'a> ConcurrencyGroups<'a> {
-    fn of(record: &'a Record) -> Self {
+    fn of(record: &'a RecordedRun) -> Self {
         let mut groups: BTreeMap<&str, Vec<_>> = BTreeMap::new();
         for (at, step) in record.steps.iter().enumerate() {
             if let (Some(group), Some(ended), Some(_)) = (&step.concurrency_group, step.ended, step.started) {
@@ -116,7 +120,7 @@ pub(super) mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::timeline::record::StepEnd;
+    use crate::timeline::recorded_run::StepEnd;
 
     pub(crate) fn step(name: &str, group: Option<&str>, after: &[usize], from: u64, to: Option<u64>) -> Step {
         Step {
@@ -136,18 +140,18 @@ pub(super) mod tests {
         }
     }
 
-    pub(crate) fn record(steps: Vec<Step>) -> Record {
+    pub(crate) fn record(steps: Vec<Step>) -> RecordedRun {
         let ends = steps.iter().flat_map(|step| [step.started, step.ended]).flatten();
         let duration = ends.max().unwrap_or_default();
-        Record {
+        RecordedRun {
             steps,
             duration,
             concurrency_groups: [("network".to_owned(), 1)].into(),
-            ..Record::default()
+            ..RecordedRun::default()
         }
     }
 
-    fn names(record: &Record) -> Vec<(&str, PathReason)> {
+    fn names(record: &RecordedRun) -> Vec<(&str, PathReason)> {
         critical_path(record).into_iter().map(|link| (&*record.steps[link.step].name, link.reason)).collect()
     }
 
@@ -192,10 +196,10 @@ pub(super) mod tests {
     fn a_killed_run_has_a_path() {
         let record = record(vec![step("a", None, &[], 0, Some(10)), step("b", None, &[0], 12, None)]);
         assert_eq!(names(&record), [("a", PathReason::First), ("b", PathReason::Dependency)]);
-        assert_eq!(critical_path(&Record::default()), []);
+        assert_eq!(critical_path(&RecordedRun::default()), []);
     }
 
-    pub(crate) fn any_record() -> impl Strategy<Value = Record> {
+    pub(crate) fn any_record() -> impl Strategy<Value = RecordedRun> {
         let times = (0u64..50, prop::option::weighted(0.9, 0u64..20), any::<bool>());
         let edges = prop::collection::vec(any::<prop::sample::Index>(), 0..3);
         prop::collection::vec((times, edges), 0..30).prop_map(|steps| {

@@ -12,7 +12,7 @@ use std::{
 
 use serde::Serialize;
 
-use super::record::{Record, StepEnd};
+use super::recorded_run::{RecordedRun, StepEnd};
 use crate::{
     cluster,
     events::{GraphStep, Outcome},
@@ -90,7 +90,7 @@ pub struct StepDurations {
 
 impl StepDurations {
     /// Returns the median duration of each kind of step in earlier runs in the same cloud and zone.
-    pub fn of<'a>(records: impl IntoIterator<Item = &'a Record>, cloud: &str, zone: &str) -> Self {
+    pub fn of<'a>(records: impl IntoIterator<Item = &'a RecordedRun>, cloud: &str, zone: &str) -> Self {
         let mut seen: BTreeMap<String, Vec<Duration>> = BTreeMap::new();
         let mut runs = 0;
         for record in records {
@@ -256,7 +256,7 @@ mod tests {
         }
     }
 
-    fn earlier(took: u64) -> Record {
+    fn earlier(took: u64) -> RecordedRun {
         let mut record = record(vec![step("start", None, &[], 0, Some(took))]);
         record.ended = Some(crate::timeline::Ended { outcome: Outcome::Done, calls: 1 });
         record.run.zone = "here".into();

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::{
     critical::PathReason,
-    record::Record,
+    recorded_run::RecordedRun,
     summary::Summary,
     svg::{details, readable, svg, title},
 };
@@ -14,7 +14,7 @@ const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
 
 /// Makes the page.
-pub fn html(record: &Record) -> String {
+pub fn html(record: &RecordedRun) -> String {
     let summary = Summary::of(record);
     let steps: Vec<_> = (0..record.steps.len()).map(|at| json!(details(record, at))).collect();
     // `</script>` in a text would end the script.

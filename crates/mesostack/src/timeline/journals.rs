@@ -9,7 +9,7 @@ use std::{
 
 use jiff::Timestamp;
 
-use super::{record::Record, recorder::Recorder};
+use super::{journal_writer::JournalWriter, recorded_run::RecordedRun};
 
 /// Number of runs that are kept.
 pub const RUNS_KEPT: usize = 20;
@@ -38,7 +38,7 @@ impl Journals {
     ///
     /// # Errors
     /// The file or its folder cannot be created.
-    pub fn start(&self) -> io::Result<Recorder> {
+    pub fn start(&self) -> io::Result<JournalWriter> {
         DirBuilder::new().recursive(true).mode(0o700).create(&self.folder)?;
         let mut number = self.numbers()?.last().map_or(1, |last| last + 1);
         let file = loop {
@@ -55,7 +55,7 @@ impl Journals {
         for old in &numbers[..numbers.len().saturating_sub(RUNS_KEPT)] {
             let _ = std::fs::remove_file(self.path(*old));
         }
-        Ok(Recorder::new(file, Timestamp::now()))
+        Ok(JournalWriter::new(file, Timestamp::now()))
     }
 
     fn create(&self, number: u64) -> io::Result<File> {
@@ -84,9 +84,9 @@ impl Journals {
     ///
     /// # Errors
     /// The file cannot be read.
-    pub fn read(&self, number: u64) -> io::Result<Option<Record>> {
+    pub fn read(&self, number: u64) -> io::Result<Option<RecordedRun>> {
         let bytes = std::fs::read(self.path(number))?;
-        Ok(Record::read(&String::from_utf8_lossy(&bytes)))
+        Ok(RecordedRun::read(&String::from_utf8_lossy(&bytes)))
     }
 
     /// Returns whether the process of a run still writes its journal.
@@ -96,7 +96,7 @@ impl Journals {
     }
 
     /// Reads the newest runs for estimates: at most 5 runs and 32 MiB, to be fast.
-    pub fn recent(&self) -> Vec<Record> {
+    pub fn recent(&self) -> Vec<RecordedRun> {
         const RUNS: usize = 5;
         const BYTES: u64 = 32 << 20;
         let mut left = BYTES;
@@ -110,7 +110,7 @@ impl Journals {
     }
 
     /// Reads all readable runs, the oldest first.
-    pub fn all(&self) -> Vec<(u64, Record)> {
+    pub fn all(&self) -> Vec<(u64, RecordedRun)> {
         let numbers = self.numbers().unwrap_or_default();
         numbers.into_iter().filter_map(|number| Some((number, self.read(number).ok()??))).collect()
     }

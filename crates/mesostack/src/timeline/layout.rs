@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use super::{
     critical::{PathStep, critical_path},
-    record::{Record, StepEnd},
+    recorded_run::{RecordedRun, StepEnd},
 };
 
 /// Largest number of steps with a row for each.
@@ -40,7 +40,7 @@ pub(super) struct Bar {
 }
 
 impl Layout {
-    pub(super) fn of(record: &Record) -> Self {
+    pub(super) fn of(record: &RecordedRun) -> Self {
         let path = critical_path(record);
         let mut bars = bars(record);
         bars.sort_by_key(|bar| (bar.from, bar.step));
@@ -67,7 +67,7 @@ impl Layout {
     }
 }
 
-fn bars(record: &Record) -> Vec<Bar> {
+fn bars(record: &RecordedRun) -> Vec<Bar> {
     let bar = |(at, step): (usize, &super::Step)| {
         Some(Bar { step: at, from: step.started?, to: record.end_of(step).max(step.started?) })
     };
@@ -76,7 +76,7 @@ fn bars(record: &Record) -> Vec<Bar> {
 
 /// Distributes the bars of each kind over as few rows as possible without overlaps. Above the limit, bars overlap in the last
 /// row.
-fn tracks(record: &Record, bars: Vec<Bar>) -> Vec<Row> {
+fn tracks(record: &RecordedRun, bars: Vec<Bar>) -> Vec<Row> {
     let mut kinds: BTreeMap<&str, Vec<Vec<Bar>>> = BTreeMap::new();
     for bar in bars {
         let tracks = kinds.entry(&record.steps[bar.step].kind).or_default();

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::{
     critical::{PathReason, critical_path, path_duration},
-    record::{Ended, Record, StepEnd},
+    recorded_run::{Ended, RecordedRun, StepEnd},
 };
 use crate::events::{RunInfo, seconds};
 
@@ -81,7 +81,7 @@ pub struct Kind {
 
 impl Summary {
     /// Summarizes a record.
-    pub fn of(record: &Record) -> Self {
+    pub fn of(record: &RecordedRun) -> Self {
         let path = critical_path(record);
         let done = record.steps.iter().filter(|step| matches!(step.end, StepEnd::Done(_))).count();
         let failed = record.steps.iter().filter_map(|step| match &step.end {
@@ -129,7 +129,7 @@ fn spent_on(step: &super::Step) -> Option<String> {
     jobs.chain(waits).max_by_key(|(took, _)| *took).map(|(_, what)| what)
 }
 
-fn kinds(record: &Record) -> Vec<Kind> {
+fn kinds(record: &RecordedRun) -> Vec<Kind> {
     let mut kinds: BTreeMap<&str, Vec<(Duration, &str)>> = BTreeMap::new();
     for (at, step) in record.steps.iter().enumerate() {
         if let (StepEnd::Done(_), Some(took)) = (&step.end, record.duration_of(at)) {

@@ -4,7 +4,7 @@ use std::{fmt::Write, time::Duration};
 
 use super::{
     layout::{Bar, Layout, Row},
-    record::{Record, StepEnd},
+    recorded_run::{RecordedRun, StepEnd},
 };
 use crate::{
     counted,
@@ -26,7 +26,7 @@ const STYLE: &str = ".grid{stroke:#ddd;stroke-width:1}\
 .odd{fill:#212429}.bar{fill:#4f6f95}.job{fill:#b9d0ee}g .c~.job{fill:#ffd9b8}}";
 
 /// Makes the drawing.
-pub fn svg(record: &Record) -> String {
+pub fn svg(record: &RecordedRun) -> String {
     let picture = Layout::of(record);
     let height = TOP + ROW * picture.rows.len() as f64 + 14.0;
     let mut out = drawing::open_svg(&title(record), height, STYLE);
@@ -42,7 +42,7 @@ pub fn svg(record: &Record) -> String {
 }
 
 /// Returns a title such as `apply of mesos in zone devcloud, 2026-11-25 04:10 UTC: done after 12.6 s`.
-pub(super) fn title(record: &Record) -> String {
+pub(super) fn title(record: &RecordedRun) -> String {
     let run = &record.run;
     let start =
         record.started_at.map(|start| start.strftime(", %Y-%m-%d %H:%M UTC").to_string()).unwrap_or_default();
@@ -88,7 +88,7 @@ impl Scale {
     }
 }
 
-fn legend(out: &mut String, record: &Record, picture: &Layout) {
+fn legend(out: &mut String, record: &RecordedRun, picture: &Layout) {
     let critical = super::path_duration(record, &picture.path);
     let calls = record.ended.map(|ended| format!(", {}", counted(ended.calls, "call"))).unwrap_or_default();
     let text = format!(
@@ -136,7 +136,7 @@ fn axis(out: &mut String, scale: &Scale, length: Duration, height: f64) {
     }
 }
 
-fn draw_row(out: &mut String, record: &Record, picture: &Layout, row: &Row, at: usize, scale: &Scale) {
+fn draw_row(out: &mut String, record: &RecordedRun, picture: &Layout, row: &Row, at: usize, scale: &Scale) {
     let y = TOP + ROW * at as f64;
     if at % 2 == 1 {
         let _ = writeln!(out, "<rect class=\"odd\" x=\"0\" y=\"{y}\" width=\"{LABELS}\" height=\"{ROW}\"/>");
@@ -163,7 +163,7 @@ fn draw_row(out: &mut String, record: &Record, picture: &Layout, row: &Row, at: 
     }
 }
 
-fn draw_bar(out: &mut String, record: &Record, picture: &Layout, bar: &Bar, y: f64, scale: &Scale) {
+fn draw_bar(out: &mut String, record: &RecordedRun, picture: &Layout, bar: &Bar, y: f64, scale: &Scale) {
     let step = &record.steps[bar.step];
     let class = match &step.end {
         StepEnd::Failed(_) => "bar f",
@@ -221,7 +221,7 @@ fn draw_path(out: &mut String, picture: &Layout, scale: &Scale) {
 }
 
 /// Describes a step in several lines.
-pub(super) fn details(record: &Record, at: usize) -> Vec<String> {
+pub(super) fn details(record: &RecordedRun, at: usize) -> Vec<String> {
     let step = &record.steps[at];
     let start = step.started.unwrap_or_default();
     let end = record.end_of(step);

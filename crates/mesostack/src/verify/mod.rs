@@ -4,10 +4,10 @@
 //! `watch` starts and observes a probe, and `removal` removes it. All requests go through a master's gateway.
 
 mod judge;
+mod observe;
 mod placement;
 mod probe;
 mod removal;
-mod watch;
 
 use std::{fmt, sync::Arc, time::Duration};
 
@@ -18,10 +18,12 @@ use serde::Serialize;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+#[doc(hidden)]
+pub use self::{CheckOutcome as Outcome, VerifyRequest as Request};
 use self::{
+    observe::request_deadline,
     placement::{Place, Placement},
     probe::{Kind, Probe},
-    watch::request_deadline,
 };
 use crate::{
     config::{Node, Packages, Spec},
@@ -35,7 +37,7 @@ const REMOVAL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Cluster, agents and limits of a verification.
 #[derive(Clone, Copy, Debug)]
-pub struct Request<'a> {
+pub struct VerifyRequest<'a> {
     pub spec: &'a Spec,
     /// Agents among which the probes are placed.
     pub agents: &'a [Node],
@@ -65,7 +67,7 @@ pub struct Check {
     pub name: CheckName,
     pub node: String,
     pub group: Option<String>,
-    pub outcome: Outcome,
+    pub outcome: CheckOutcome,
     /// Observation, cause of the failure, or reason why the check was not made.
     pub message: String,
     /// Advice after a failure.
@@ -96,7 +98,7 @@ pub enum CheckName {
 /// Result of a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Outcome {
+pub enum CheckOutcome {
     Passed,
     Failed,
     NotChecked,
@@ -124,7 +126,7 @@ pub enum Error {
 /// Fails if the cluster has no agents, or if Mesos or Marathon does not answer at the start.
 pub async fn verify(
     connect: Arc<dyn Connect>,
-    request: Request<'_>,
+    request: VerifyRequest<'_>,
     stop: &CancellationToken,
 ) -> Result<Report, Error> {
     if request.agents.is_empty() {
@@ -146,16 +148,16 @@ pub async fn verify(
             Check::of(
                 CheckName::Task,
                 &place.node,
-                Outcome::Failed,
+                CheckOutcome::Failed,
                 problem.to_string(),
                 Some(problem.next_step()),
             )
         }));
     }
     probes.retain(|_| !stop.is_cancelled());
-    let late = watch::Problems::new();
+    let late = observe::Problems::new();
     let running = probes.iter().map(|probe| async {
-        let checks = watch::check(&gateway, probe, request.deadline, stop, &late).await;
+        let checks = observe::check(&gateway, probe, request.deadline, stop, &late).await;
         // Other probes may wait for its resources. A failure is reported by the removal below.
         let _ = gateway.marathon.remove(probe.kind.definition_kind(), &probe.id(), request_deadline()).await;
         checks
@@ -163,12 +165,12 @@ pub async fn verify(
     checks.extend(join_all(running).await.concat());
     let left = removal::remove(&gateway, &probes, Instant::now() + removal_timeout).await;
     checks.sort_by_key(|check| (check.node.len(), check.node.clone(), check.name as u8));
-    let passed = left.is_empty() && checks.iter().all(|check| check.outcome != Outcome::Failed);
+    let passed = left.is_empty() && checks.iter().all(|check| check.outcome != CheckOutcome::Failed);
     Ok(Report { passed, checks, removed, left })
 }
 
 /// Returns the probes to run, and the results that are known without one.
-fn plan(request: &Request<'_>, placement: &Placement) -> (Vec<Probe>, Vec<Check>) {
+fn plan(request: &VerifyRequest<'_>, placement: &Placement) -> (Vec<Probe>, Vec<Check>) {
     let packages = &request.spec.image.packages;
     let promised = request.spec.tasks.as_ref();
     let effective = promised.map(|tasks| tasks.effective(packages));
@@ -189,7 +191,7 @@ fn plan(request: &Request<'_>, placement: &Placement) -> (Vec<Probe>, Vec<Check>
                     Check::of(
                         name,
                         node,
-                        Outcome::NotChecked,
+                        CheckOutcome::NotChecked,
                         "the stand-ins cannot do this".to_owned(),
                         None,
                     )
@@ -206,7 +208,7 @@ fn plan(request: &Request<'_>, placement: &Placement) -> (Vec<Probe>, Vec<Check>
         Check::of(
             CheckName::Task,
             node,
-            Outcome::Failed,
+            CheckOutcome::Failed,
             format!("the agent is not active{others}"),
             Some(next_step),
         )
@@ -218,7 +220,7 @@ impl Check {
     fn of(
         name: CheckName,
         node: &Node,
-        outcome: Outcome,
+        outcome: CheckOutcome,
         message: String,
         next_step: Option<String>,
     ) -> Self {

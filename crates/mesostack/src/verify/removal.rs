@@ -8,8 +8,8 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     Gateway,
+    observe::{INTERVAL, request_deadline},
     probe::{PREFIX, Probe, is_probe},
-    watch::{INTERVAL, request_deadline},
 };
 
 /// Removes the probes that earlier runs have left. Returns their ids.

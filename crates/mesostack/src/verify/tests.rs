@@ -141,14 +141,14 @@ async fn run(spec: &Spec, cluster: Cluster, stop_after: Duration) -> (Report, Cl
     });
     let deadline = Instant::now() + Duration::from_secs(180);
     let request =
-        Request { spec, agents: &spec.agents(), every_agent: false, image: DEFAULT_IMAGE, deadline };
+        VerifyRequest { spec, agents: &spec.agents(), every_agent: false, image: DEFAULT_IMAGE, deadline };
     let report = verify(connect, request, &stop).await.unwrap();
     (report, std::mem::take(&mut *cluster.lock().unwrap()))
 }
 
 const NEVER: Duration = Duration::from_secs(3600);
 
-fn with_outcome(report: &Report, outcome: Outcome) -> Vec<String> {
+fn with_outcome(report: &Report, outcome: CheckOutcome) -> Vec<String> {
     let checks = report.checks.iter().filter(|check| check.outcome == outcome);
     checks.map(|check| format!("{} {}", check.node, check.name)).collect()
 }
@@ -158,7 +158,7 @@ async fn all_promises_are_checked_and_the_reservation_is_gone_at_the_end() {
     let spec = spec("cluster.agents = 1\n[tasks]");
     let (report, cluster) = run(&spec, cluster_of(&spec), NEVER).await;
     assert!(report.passed, "{report:#?}");
-    assert_eq!((with_outcome(&report, Outcome::Passed).len(), report.checks.len()), (12, 12));
+    assert_eq!((with_outcome(&report, CheckOutcome::Passed).len(), report.checks.len()), (12, 12));
     assert_eq!((cluster.created.len(), cluster.definitions.len(), cluster.reservations.len()), (8, 0, 0));
 }
 
@@ -171,8 +171,8 @@ async fn an_ingress_has_to_serve_the_web_servers_route_and_its_name() {
     ] {
         let spec = spec(&format!("cluster.agents = 1\ningress.allow = ['0.0.0.0/0']\n{lines}"));
         let (report, _) = run(&spec, cluster_of(&spec), NEVER).await;
-        assert_eq!(with_outcome(&report, Outcome::Failed), failed, "{report:#?}");
-        assert_eq!(with_outcome(&report, Outcome::Passed).len(), 6 - failed.len());
+        assert_eq!(with_outcome(&report, CheckOutcome::Failed), failed, "{report:#?}");
+        assert_eq!(with_outcome(&report, CheckOutcome::Passed).len(), 6 - failed.len());
     }
 }
 
@@ -207,15 +207,15 @@ async fn checks_fail_at_the_deadline_and_those_that_need_their_task_are_not_chec
     let spec = spec("cluster.agents = 1");
     let (report, cluster) = run(&spec, Cluster { launches_nothing: true, ..cluster_of(&spec) }, NEVER).await;
     assert!(!report.passed && cluster.definitions.is_empty());
-    assert_eq!(with_outcome(&report, Outcome::Failed), ["agent-1 task", "agent-1 pod"]);
-    assert_eq!(with_outcome(&report, Outcome::NotChecked), ["agent-1 health check", "agent-1 log"]);
+    assert_eq!(with_outcome(&report, CheckOutcome::Failed), ["agent-1 task", "agent-1 pod"]);
+    assert_eq!(with_outcome(&report, CheckOutcome::NotChecked), ["agent-1 health check", "agent-1 log"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_reservation_that_stays_is_named_and_fails_the_run() {
     let spec = spec("cluster.agents = 1\n[tasks]");
     let (report, _) = run(&spec, Cluster { keeps_reservations: true, ..cluster_of(&spec) }, NEVER).await;
-    assert!(!report.passed && with_outcome(&report, Outcome::Failed).is_empty());
+    assert!(!report.passed && with_outcome(&report, CheckOutcome::Failed).is_empty());
     assert!(
         matches!(report.left.as_slice(), [left] if left.ends_with("-volume on agent-1")),
         "{:?}",
@@ -228,8 +228,8 @@ async fn what_stand_ins_cannot_run_is_not_sent_and_does_not_pass() {
     let spec = spec("image.packages = \"standin\"\ncluster.agents = 1\n[tasks]");
     let (report, cluster) = run(&spec, cluster_of(&spec), NEVER).await;
     let passed = ["agent-1 task", "agent-1 health check", "agent-1 log", "agent-1 user"];
-    assert_eq!(with_outcome(&report, Outcome::Passed), passed);
-    assert_eq!((with_outcome(&report, Outcome::NotChecked).len(), cluster.created.len()), (8, 1));
+    assert_eq!(with_outcome(&report, CheckOutcome::Passed), passed);
+    assert_eq!((with_outcome(&report, CheckOutcome::NotChecked).len(), cluster.created.len()), (8, 1));
 }
 
 #[tokio::test(start_paused = true)]
@@ -240,9 +240,9 @@ async fn each_group_gets_all_checks_once_and_one_without_an_active_agent_fails()
     cluster.agents[8]["deactivated"] = json!(true);
     cluster.agents[9]["active"] = json!(false);
     let (report, _) = run(&spec, cluster, NEVER).await;
-    let passed = with_outcome(&report, Outcome::Passed);
+    let passed = with_outcome(&report, CheckOutcome::Passed);
     let nodes = |check| passed.iter().filter_map(|text| text.strip_suffix(check)).collect::<Vec<_>>();
     assert_eq!(nodes(" pod"), ["agent-7", "agent-8"]);
     assert_eq!(nodes(" task"), ["agent-3", "agent-4", "agent-5", "agent-6", "agent-7", "agent-8"]);
-    assert_eq!(with_outcome(&report, Outcome::Failed), ["agent-10 task"]);
+    assert_eq!(with_outcome(&report, CheckOutcome::Failed), ["agent-10 task"]);
 }

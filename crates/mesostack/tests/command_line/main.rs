@@ -17,6 +17,7 @@ mod package;
 mod pages;
 mod plans;
 mod private_keys;
+mod released_names;
 mod settings;
 mod simulated;
 mod terminal;

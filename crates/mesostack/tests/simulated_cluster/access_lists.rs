@@ -3,7 +3,7 @@
 use cloudstack::resource::*;
 use mesostack::{
     cluster::RequestedChanges,
-    operations::apply::{Request, apply},
+    operations::apply::{ApplyRequest, apply},
 };
 
 use crate::{
@@ -33,7 +33,7 @@ async fn warns(zone: &TestCluster, file: &str, prune: bool) -> bool {
     (command.is_dry_run, command.caller_address) = (true, Some([198, 18, 0, 1].into()));
     let mut operation = command.operation(zone, zone.client(), file);
     operation.desired.changes.prune = prune;
-    let outcome = Box::pin(apply(&operation, Request::default())).await.expect("a plan");
+    let outcome = Box::pin(apply(&operation, ApplyRequest::default())).await.expect("a plan");
     let plan = outcome.expect("no question").planned.plan;
     assert!(!plan.is_empty(), "{plan}");
     plan.remarks.iter().any(|remark| remark.contains("cannot be reached from here"))

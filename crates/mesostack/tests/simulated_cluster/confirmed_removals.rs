@@ -22,7 +22,7 @@ async fn an_upgrade_replaces_no_node_that_its_overview_did_not_name() {
     cluster.upgrade(&file(3, 1), &Options { only: Some(Role::Master), canary: 0, ..OPTIONS }).await;
     let command = TestCommand::with_slow_user(&cluster);
     let operation = command.operation(&cluster, cluster.client(), &file(3, 1));
-    let request = upgrade::Request { options: OPTIONS, destroy_volumes: false };
+    let request = upgrade::UpgradeRequest { options: OPTIONS, destroy_volumes: false };
     let (refused, _) = tokio::join!(Box::pin(upgrade::upgrade(&operation, request)), async {
         command.question_is_open().await;
         cluster.build_newer_image("mesos-agent-1", "1.11.24").await
@@ -54,7 +54,7 @@ async fn a_recovery_shows_the_agents_that_it_removes() {
     let cluster = TestCluster::running(&file(3, 2)).await;
     cluster.lose_masters().await;
     let command = TestCommand::of(&cluster);
-    let request = recover::Request { folder: cluster.nodes.disks.folder(), without_data: true };
+    let request = recover::RecoverRequest { folder: cluster.nodes.disks.folder(), without_data: true };
     let operation = command.operation(&cluster, cluster.client(), &file(3, 1));
     Box::pin(recover(&operation, request)).await.expect("a recovery").expect("a confirmation");
     let shown = command.shown.take();

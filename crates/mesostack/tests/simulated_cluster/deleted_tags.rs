@@ -93,14 +93,14 @@ async fn one_command_writes_the_tags_back_in_each_kind_of_network_and_no_other_c
         assert_eq!(observed.network.expect("the cluster").tags, tags);
         assert_eq!(inventory::clusters(&zone.client()).await.expect("lists")[0].running, 5);
         for destroys in [false, true] {
-            let request = apply::Request { destroys, ..Default::default() };
+            let request = apply::ApplyRequest { destroys, ..Default::default() };
             assert_refused(Box::pin(apply(&operation, request)).await, "recover --tags");
         }
         assert_refused(
             Box::pin(protect(&operation, Change::NewPasswords { all: true })).await,
             "recover --tags",
         );
-        let request = recover::Request { folder: zone.nodes.disks.folder(), without_data: true };
+        let request = recover::RecoverRequest { folder: zone.nodes.disks.folder(), without_data: true };
         assert_refused(Box::pin(recover(&operation, request)).await, "recover --tags");
         assert_eq!(resources_by_id(&zone).await, before);
 

@@ -52,7 +52,8 @@ async fn a_dry_run_shows_an_operation_and_changes_nothing() {
     let events = dry_run(&cluster, async |operation| {
         let rotated = Box::pin(protect(operation, Change::NewPasswords { all: true })).await;
         assert_eq!(rotated.expect("no refusal"), None);
-        let request = restore::Request { file: &path, backup: &backup, folder, destroy_volumes: false };
+        let request =
+            restore::RestoreRequest { file: &path, backup: &backup, folder, destroy_volumes: false };
         assert_eq!(Box::pin(restore(operation, request)).await.expect("no refusal"), None);
         assert_eq!(Box::pin(restore_applications(operation, &backup, true)).await.expect("no refusal"), None);
     });
@@ -68,7 +69,7 @@ async fn a_dry_run_shows_an_operation_and_changes_nothing() {
 
     cluster.lose_masters().await;
     let events = dry_run(&cluster, async |operation| {
-        let request = recover::Request { folder, without_data: false };
+        let request = recover::RecoverRequest { folder, without_data: false };
         assert_eq!(Box::pin(recover(operation, request)).await.expect("no refusal"), None);
     });
     assert_eq!(events.await, ["recover"]);

@@ -74,7 +74,7 @@ impl TestCluster {
         let command = TestCommand::of(self);
         let mut operation = command.operation(self, self.client(), &file(3, 3));
         operation.desired = operation.desired.with_moves(moves);
-        Box::pin(upgrade::upgrade(&operation, upgrade::Request { options, destroy_volumes: false }))
+        Box::pin(upgrade::upgrade(&operation, upgrade::UpgradeRequest { options, destroy_volumes: false }))
             .await
             .map(drop)
     }
@@ -200,7 +200,7 @@ async fn the_wait_for_an_application_warns_at_once_of_the_first_new_failure() {
         sleep(Duration::from_secs(5)).await;
     };
     tokio::select! {
-        ended = Box::pin(apply::apply(&operation, apply::Request::default())) => panic!("{:?}", ended.map(drop)),
+        ended = Box::pin(apply::apply(&operation, apply::ApplyRequest::default())) => panic!("{:?}", ended.map(drop)),
         () = watching => {}
     }
     assert_eq!(command.warnings(), "the run waits for /web, whose last task has failed: No such user 'shop'");

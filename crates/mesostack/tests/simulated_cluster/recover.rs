@@ -5,7 +5,7 @@ use std::time::Duration;
 use cloudstack::Client;
 use mesostack::{
     cluster::after_masters_removal,
-    operations::recover::{Recovered, Request, recover},
+    operations::recover::{RecoverRequest, Recovered, recover},
 };
 
 use crate::{
@@ -30,7 +30,7 @@ impl TestCluster {
 
     pub(crate) async fn recover(&self, client: Client, file: &str) -> miette::Result<Recovered> {
         let command = TestCommand::of(self);
-        let request = Request { folder: self.nodes.disks.folder(), without_data: false };
+        let request = RecoverRequest { folder: self.nodes.disks.folder(), without_data: false };
         Ok(Box::pin(recover(&command.operation(self, client, file), request)).await?.expect("a confirmation"))
     }
 }

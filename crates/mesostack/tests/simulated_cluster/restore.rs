@@ -8,7 +8,7 @@ use mesostack::{
     events::NullListener,
     operations::{
         Inventory,
-        restore::{Request, Restored, restore, restore_applications},
+        restore::{RestoreRequest, Restored, restore, restore_applications},
     },
 };
 
@@ -36,7 +36,7 @@ impl TestCluster {
     ) -> miette::Result<Restored> {
         let (path, backup) = self.backup();
         self.nodes.applications.lock().expect("no panic").all.clone_from(&backup.definitions.apps);
-        let request = Request {
+        let request = RestoreRequest {
             file: &path,
             backup: &backup,
             folder: self.nodes.disks.folder(),

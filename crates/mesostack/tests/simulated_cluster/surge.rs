@@ -47,7 +47,7 @@ impl TestCluster {
     ) -> miette::Result<Plan> {
         let desired = self.desired(&request).with_moves(MoveOptions::new(true, false));
         let operation = Operation { desired, ..command.operation(self, client, &request.file) };
-        let outcome = Box::pin(apply::apply(&operation, apply::Request::default())).await?;
+        let outcome = Box::pin(apply::apply(&operation, apply::ApplyRequest::default())).await?;
         Ok(outcome.expect("a confirmation").planned.plan)
     }
 }

@@ -426,7 +426,7 @@ impl TestCluster {
         let wanted = then.unwrap_or(file);
         let operation =
             Operation { desired: self.desired(wanted), ..command.operation(self, client, &wanted.file) };
-        let request = operations::apply::Request { destroys: then.is_none(), ..Default::default() };
+        let request = operations::apply::ApplyRequest { destroys: then.is_none(), ..Default::default() };
         let ended = Box::pin(operations::apply::apply(&operation, request)).await;
         ended.map_err(|error| Stopped::from(error).to_string())?.expect("a confirmation");
         Ok(())

@@ -49,7 +49,9 @@ async fn no_command_changes_a_cluster_with_an_unknown_measure_of_protection() {
     let operation = command.operation(&cluster, cluster.client(), &three);
 
     for destroys in [false, true] {
-        assert_refused(Box::pin(apply(&operation, apply::Request { destroys, ..Default::default() })).await);
+        assert_refused(
+            Box::pin(apply(&operation, apply::ApplyRequest { destroys, ..Default::default() })).await,
+        );
     }
     for change in [Change::NewPasswords { all: true }, Change::ToFile] {
         assert_refused(Box::pin(protect(&operation, change)).await);
@@ -58,7 +60,7 @@ async fn no_command_changes_a_cluster_with_an_unknown_measure_of_protection() {
     for change in [LoginChange::Add(name(), LoginKind::Full), LoginChange::Remove(name())] {
         assert_refused(Box::pin(change_logins(&operation, &change)).await);
     }
-    let request = restore::Request { file: &path, backup: &backup, folder, destroy_volumes: false };
+    let request = restore::RestoreRequest { file: &path, backup: &backup, folder, destroy_volumes: false };
     assert_refused(Box::pin(restore(&operation, request)).await);
     assert_refused(Box::pin(restore_applications(&operation, &backup, true)).await);
     let stopped = cluster.try_upgrade(cluster.client(), &three, &OPTIONS).await.expect_err("a refusal");
@@ -66,7 +68,9 @@ async fn no_command_changes_a_cluster_with_an_unknown_measure_of_protection() {
     cluster.break_agent("agent-1");
     assert_refused(Box::pin(Healer::new(operation.clone()).expect("a key").repair_all()).await);
     cluster.lose_masters().await;
-    assert_refused(Box::pin(recover(&operation, recover::Request { folder, without_data: true })).await);
+    assert_refused(
+        Box::pin(recover(&operation, recover::RecoverRequest { folder, without_data: true })).await,
+    );
 
     assert!(command.questions.borrow().is_empty() && command.journals().is_empty());
     assert_eq!(cluster.nodes.change_counts(), changes);

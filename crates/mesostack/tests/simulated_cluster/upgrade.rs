@@ -13,7 +13,7 @@ use mesostack::{
     cluster::{RequestedChanges, Unfinished},
     config::{NodeName, Role},
     operations::Operation,
-    upgrade::{MaxUnavailable, Options, Request, previous_image, upgrade},
+    upgrade::{MaxUnavailable, Options, UpgradeRequest, previous_image, upgrade},
 };
 use miette::Report;
 use tokio::time::{Instant, sleep};
@@ -107,7 +107,8 @@ impl TestCluster {
             self.desired(file).with_changes(RequestedChanges { image, ..RequestedChanges::default() });
         let operation = Operation { desired, ..command.operation(self, client, file) };
         let destroy_volumes = self.nodes.volumes.lock().expect("no panic").upgrade_may_destroy;
-        let upgraded = Box::pin(upgrade(&operation, Request { options: *options, destroy_volumes })).await?;
+        let upgraded =
+            Box::pin(upgrade(&operation, UpgradeRequest { options: *options, destroy_volumes })).await?;
         Ok(upgraded.expect("a confirmed upgrade").replaced)
     }
 

@@ -3,11 +3,11 @@ use std::io::Write;
 use super::*;
 use crate::apps::read_definitions;
 
-fn plan(before: &StoredDefinitions, file: &Value) -> Planned {
+fn plan(before: &StoredDefinitions, file: &Value) -> PlannedCalls {
     let mut written = tempfile::NamedTempFile::new().unwrap();
     write!(written, "{file}").unwrap();
     let definitions = read_definitions(&[written.path().to_owned()]).unwrap();
-    Planned::of(before, definitions.into_iter().map(Request::Put).collect())
+    PlannedCalls::of(before, definitions.into_iter().map(MarathonCall::Put).collect())
 }
 
 fn with_apps(apps: &[Value]) -> StoredDefinitions {

@@ -3,7 +3,7 @@
 use std::{fmt::Write, time::Duration};
 
 use mesostack::{
-    apps::{Action, Change, Client, LogReader, Planned, Progress, Stream, Verdict},
+    apps::{Action, Change, Client, DeploymentState, LogReader, Observations, PlannedCalls, Stream},
     counted,
     node::ApplicationProblem,
 };
@@ -32,7 +32,7 @@ const LATE: &str =
 pub(super) async fn carry_out(
     run: &Run,
     opened: &mut Opened,
-    plan: impl AsyncFn(&Opened) -> miette::Result<Planned>,
+    plan: impl AsyncFn(&Opened) -> miette::Result<PlannedCalls>,
     options: ChangeOptions,
     destroy_volumes: bool,
 ) -> miette::Result<Exit> {
@@ -109,20 +109,20 @@ async fn follow(
     changes: &[Change],
 ) -> miette::Result<Result<(), (Option<ApplicationProblem>, String)>> {
     let (deadline, mut progress, mut shown) =
-        (run.deadline(DEPLOYMENT_TIMEOUT), Progress::default(), Vec::new());
+        (run.deadline(DEPLOYMENT_TIMEOUT), Observations::default(), Vec::new());
     let waited = timeout_at(deadline, async {
         loop {
             let began = Instant::now();
             match progress.observe(client, changes).await {
-                Ok(Verdict::Done) => return Ok(Ok(())),
-                Ok(Verdict::Failed(problem)) => return Ok(Err((Some(problem), FAILED.to_owned()))),
-                Ok(Verdict::Replaced(id)) => {
+                Ok(DeploymentState::Done) => return Ok(Ok(())),
+                Ok(DeploymentState::Failed(problem)) => return Ok(Err((Some(problem), FAILED.to_owned()))),
+                Ok(DeploymentState::Replaced(id)) => {
                     return Ok(Err((
                         None,
                         format!("somebody else has changed or removed {id} during this deployment"),
                     )));
                 }
-                Ok(Verdict::Waiting(lines)) => {
+                Ok(DeploymentState::Waiting(lines)) => {
                     for line in lines.iter().filter(|line| !shown.contains(*line)) {
                         run.print_event("deploying", &json!({ "message": line }), || line.clone())?;
                     }

@@ -9,7 +9,7 @@ use std::{io::IsTerminal, time::Duration};
 
 use mesos::RunSpec;
 use mesostack::{
-    apps::{Client, Planned, Task, exec_command, read_definitions},
+    apps::{Client, PlannedCalls, Task, exec_command, read_definitions},
     cluster::Observed,
 };
 
@@ -56,7 +56,7 @@ pub(super) async fn apps(run: &Run, command: Option<Apps>) -> miette::Result<Exi
             (options, false)
         }
     };
-    let plan = async |Opened { cluster, client, .. }: &Opened| -> miette::Result<Planned> {
+    let plan = async |Opened { cluster, client, .. }: &Opened| -> miette::Result<PlannedCalls> {
         let planned = match &command {
             Apps::Remove { ids, .. } => client.plan_removal(ids).await,
             Apps::Scale { id, instances, .. } => {

@@ -25,7 +25,7 @@ const MAX_LISTED: usize = 8;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Outcome {
+pub(super) enum Rating {
     Ok,
     /// Something to know that prevents nothing.
     Warning,
@@ -34,7 +34,7 @@ pub(super) enum Outcome {
     NotChecked,
 }
 
-impl Outcome {
+impl Rating {
     pub(super) fn word(self) -> &'static str {
         match self {
             Self::Ok => "ok",
@@ -49,7 +49,7 @@ impl Outcome {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Check {
     pub(super) name: &'static str,
-    pub(super) outcome: Outcome,
+    pub(super) outcome: Rating,
     pub(super) message: String,
     /// Next step for the user.
     pub(super) cure: Option<String>,
@@ -57,19 +57,19 @@ pub(super) struct Check {
 
 impl Check {
     pub(super) fn ok(name: &'static str, message: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::Ok, message: message.into(), cure: None }
+        Self { name, outcome: Rating::Ok, message: message.into(), cure: None }
     }
 
     pub(super) fn not_checked(name: &'static str, message: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::NotChecked, message: message.into(), cure: None }
+        Self { name, outcome: Rating::NotChecked, message: message.into(), cure: None }
     }
 
     pub(super) fn warning(name: &'static str, message: impl Into<String>, cure: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::Warning, message: message.into(), cure: Some(cure.into()) }
+        Self { name, outcome: Rating::Warning, message: message.into(), cure: Some(cure.into()) }
     }
 
     pub(super) fn failed(name: &'static str, message: impl Into<String>, cure: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::Failed, message: message.into(), cure: Some(cure.into()) }
+        Self { name, outcome: Rating::Failed, message: message.into(), cure: Some(cure.into()) }
     }
 }
 
@@ -235,11 +235,11 @@ mod tests {
     #[test]
     fn a_clock_that_is_wrong_by_minutes_fails() {
         for (seconds, outcome) in [
-            (0, Outcome::Ok),
-            (-29, Outcome::Ok),
-            (45, Outcome::Warning),
-            (-299, Outcome::Warning),
-            (300, Outcome::Failed),
+            (0, Rating::Ok),
+            (-29, Rating::Ok),
+            (45, Rating::Warning),
+            (-299, Rating::Warning),
+            (300, Rating::Failed),
         ] {
             assert_eq!(clock(SignedDuration::from_secs(seconds)).outcome, outcome, "{seconds}");
         }
@@ -262,14 +262,14 @@ mod tests {
         let without = |missing: &str| {
             permissions(&all.iter().filter(|name| **name != missing).map(|name| (*name).to_owned()).collect())
         };
-        assert_eq!(without("").outcome, Outcome::Ok);
-        assert_eq!(without("reserveIpAddress").outcome, Outcome::Warning);
-        assert_eq!(without("createTemplate").outcome, Outcome::Warning);
+        assert_eq!(without("").outcome, Rating::Ok);
+        assert_eq!(without("reserveIpAddress").outcome, Rating::Warning);
+        assert_eq!(without("createTemplate").outcome, Rating::Warning);
         assert_eq!(without("attachVolume").message, "the role cannot use data disks: it lacks attachVolume");
         let failed = without("deployVirtualMachine");
         assert_eq!(
             (failed.outcome, failed.message.as_str()),
-            (Outcome::Failed, "the role lacks deployVirtualMachine")
+            (Rating::Failed, "the role lacks deployVirtualMachine")
         );
     }
 
@@ -277,11 +277,11 @@ mod tests {
     fn an_address_behind_nat_is_unknown_until_a_master_sees_it() {
         let allow = ["203.0.113.0/24".parse().unwrap()];
         for (address, seen, outcome) in [
-            ("203.0.113.9", Seen::Here, Outcome::Ok),
-            ("198.51.100.1", Seen::Here, Outcome::Failed),
-            ("192.168.1.5", Seen::Here, Outcome::Warning),
-            ("100.64.0.1", Seen::Here, Outcome::Warning),
-            ("192.168.1.5", Seen::ByMaster, Outcome::Failed),
+            ("203.0.113.9", Seen::Here, Rating::Ok),
+            ("198.51.100.1", Seen::Here, Rating::Failed),
+            ("192.168.1.5", Seen::Here, Rating::Warning),
+            ("100.64.0.1", Seen::Here, Rating::Warning),
+            ("192.168.1.5", Seen::ByMaster, Rating::Failed),
         ] {
             assert_eq!(own_address(address.parse().unwrap(), seen, &allow).outcome, outcome, "{address}");
         }
@@ -298,9 +298,9 @@ mod tests {
         let problems =
             vec![problem("cloud.zone", false), problem("cluster.agents", true), problem("image.base", false)];
         let checks = names(&Validation { problems, ..Validation::default() });
-        let failed = checks.iter().filter(|check| check.outcome == Outcome::Failed).map(|check| check.name);
+        let failed = checks.iter().filter(|check| check.outcome == Rating::Failed).map(|check| check.name);
         assert_eq!(failed.collect::<Vec<_>>(), ["zone", "templates", "limits"]);
-        assert_eq!(checks.last().map(|check| (check.name, check.outcome)), Some((PLAN, Outcome::NotChecked)));
+        assert_eq!(checks.last().map(|check| (check.name, check.outcome)), Some((PLAN, Rating::NotChecked)));
         for (path, row) in [
             ("access.key_pair", "key pair"),
             ("access.allow", "network"),

@@ -20,7 +20,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use self::check::{Check, Outcome, Seen, listed, own_address};
+use self::check::{Check, Rating, Seen, listed, own_address};
 use super::{
     cloud, cluster::Cluster, config::messages, connection::ConnectionSettings, connection_errors::explain,
     exit::Exit, key_errors::cause, report::check_machines_are_real, run::Run,
@@ -44,7 +44,7 @@ pub(super) async fn doctor(run: &Run) -> miette::Result<Exit> {
     let longest = KEYS_TIMEOUT + SERVER_TIMEOUT + 2 * LIST_TIMEOUT + NODES_TIMEOUT.max(plan::TIMEOUT);
     let checks = run.within(longest, async { Ok(examine(run).await) }).await?;
     run.print_answer(&checks, || text(&checks))?;
-    let has_failed = checks.iter().any(|check| check.outcome == Outcome::Failed);
+    let has_failed = checks.iter().any(|check| check.outcome == Rating::Failed);
     Ok(if has_failed { Exit::Failed } else { Exit::Done })
 }
 
@@ -235,7 +235,7 @@ async fn examine_cloud(run: &Run, cluster: &Cluster) -> Vec<Check> {
             let mut names = check::names(&validation);
             let planning = async {
                 if let Some(passed) =
-                    names.iter_mut().find(|it| it.name == check::PLAN && it.outcome == Outcome::Ok)
+                    names.iter_mut().find(|it| it.name == check::PLAN && it.outcome == Rating::Ok)
                 {
                     *passed = plan::examine(run, cluster).await;
                 }

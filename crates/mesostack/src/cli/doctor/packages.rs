@@ -38,14 +38,14 @@ fn judge(found: &Findings) -> Check {
 mod tests {
     use mesostack::cluster::Obstacle;
 
-    use super::{super::check::Outcome, *};
+    use super::{super::check::Rating, *};
 
     #[test]
     fn only_a_problem_of_the_source_fails() {
         let mut found = Findings { offers: vec!["0.8 for Debian 12".to_owned()], ..Findings::default() };
-        assert_eq!(judge(&found).outcome, Outcome::Ok);
+        assert_eq!(judge(&found).outcome, Rating::Ok);
         found.remarks.push("no answer".to_owned());
-        assert_eq!(judge(&found).outcome, Outcome::Warning);
+        assert_eq!(judge(&found).outcome, Rating::Warning);
         let (path, message, help) = (String::new(), "no 0.9".to_owned(), Some("write 0.8".to_owned()));
         found.problems.push(Obstacle { path, message, help, is_limit: false });
         let message = "no 0.9; no answer; the archive offers 0.8 for Debian 12";

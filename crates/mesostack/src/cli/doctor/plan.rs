@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use mesostack::{
     cluster::Obstacle,
-    operations::apply::{Request, preview},
+    operations::apply::{ApplyRequest, preview},
 };
 use tokio::time::timeout;
 
@@ -46,6 +46,6 @@ async fn obstacles(run: &Run, cluster: &Cluster) -> miette::Result<Vec<Obstacle>
         time_budget: run.time_budget(),
     };
     let operation = terminal.operation("plan");
-    let planned = preview(&operation, Request::default()).await?;
+    let planned = preview(&operation, ApplyRequest::default()).await?;
     Ok(planned.plan.obstacles)
 }

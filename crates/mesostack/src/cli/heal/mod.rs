@@ -5,7 +5,7 @@ mod unit;
 use mesostack::{
     config::Document,
     counted,
-    heal::{Healer, Overview, given_up_text},
+    heal::{HealOverview, Healer, given_up_text},
 };
 
 use super::{advice::advice_text, arguments::Heal, exit::Exit, run::Run, terminal::Terminal};
@@ -47,7 +47,7 @@ fn exit(is_healthy: bool) -> Exit {
     if is_healthy { Exit::Done } else { Exit::Unhealthy }
 }
 
-fn text(overview: &Overview) -> String {
+fn text(overview: &HealOverview) -> String {
     let mut lines = overview.repairs.iter().map(|repair| format!("  {repair}")).collect::<Vec<_>>();
     if !overview.repairs.is_empty() {
         lines.push("A node that stays broken gets a new virtual machine.".to_owned());
@@ -80,7 +80,7 @@ mod tests {
     #[test]
     fn a_next_step_is_shown_once() {
         let problems = ["master-2", "master-3"].map(|node| Problem::of(node, Cause::MachineMissing));
-        let overview = Overview { problems: problems.into(), ..Overview::default() };
+        let overview = HealOverview { problems: problems.into(), ..HealOverview::default() };
         assert_eq!(
             text(&overview),
             "! master-2 has no virtual machine\n! master-3 has no virtual machine\n  \

@@ -29,7 +29,7 @@ pub(in crate::cluster) struct Task<L> {
 
 /// The outcome of a step.
 #[derive(Debug)]
-pub(in crate::cluster) enum Outcome<E> {
+pub(in crate::cluster) enum Ending<E> {
     /// The step succeeded.
     Done,
     /// The step failed.
@@ -40,7 +40,7 @@ pub(in crate::cluster) enum Outcome<E> {
     Abandoned,
 }
 
-impl<E> Outcome<E> {
+impl<E> Ending<E> {
     fn is_done(&self) -> bool {
         matches!(self, Self::Done)
     }
@@ -64,7 +64,7 @@ pub(in crate::cluster) async fn run<L, E, F>(
     nodes: &[Task<L>],
     ways: RunOptions<'_, impl Fn(L) -> usize>,
     run_step: impl Fn(usize) -> F,
-) -> Vec<Outcome<E>>
+) -> Vec<Ending<E>>
 where
     L: Copy + Ord,
     F: Future<Output = Result<(), E>>,
@@ -93,7 +93,7 @@ where
             () = sleep_until(abandon_at.unwrap_or_else(Instant::now)), if abandon_at.is_some() => break,
         };
         if let Some((at, result)) = ended {
-            scheduler.finish(at, result.map_or_else(Outcome::Failed, |()| Outcome::Done));
+            scheduler.finish(at, result.map_or_else(Ending::Failed, |()| Ending::Done));
         }
     }
     scheduler.outcomes()
@@ -111,7 +111,7 @@ struct Scheduler<'a, L, E> {
     /// The number of running steps, by group.
     running: BTreeMap<L, usize>,
     started: Vec<bool>,
-    outcomes: Vec<Option<Outcome<E>>>,
+    outcomes: Vec<Option<Ending<E>>>,
 }
 
 impl<'a, L: Copy + Ord, E> Scheduler<'a, L, E> {
@@ -155,7 +155,7 @@ impl<'a, L: Copy + Ord, E> Scheduler<'a, L, E> {
     }
 
     /// Records a step's outcome. If it failed, the steps that need its success are skipped.
-    fn finish(&mut self, at: usize, outcome: Outcome<E>) {
+    fn finish(&mut self, at: usize, outcome: Ending<E>) {
         *self.running.entry(self.nodes[at].group).or_default() -= 1;
         let mut over = vec![(at, outcome.is_done())];
         self.outcomes[at] = Some(outcome);
@@ -166,7 +166,7 @@ impl<'a, L: Copy + Ord, E> Scheduler<'a, L, E> {
                     continue;
                 }
                 if needs && !succeeded {
-                    self.outcomes[later] = Some(Outcome::Skipped);
+                    self.outcomes[later] = Some(Ending::Skipped);
                     over.push((later, false));
                 } else if self.unfinished_dependencies[later] == 0 {
                     self.ready.entry(self.nodes[later].group).or_default().insert(later);
@@ -175,8 +175,8 @@ impl<'a, L: Copy + Ord, E> Scheduler<'a, L, E> {
         }
     }
 
-    fn outcomes(self) -> Vec<Outcome<E>> {
-        let rest = |begun: bool| if begun { Outcome::Abandoned } else { Outcome::Skipped };
+    fn outcomes(self) -> Vec<Ending<E>> {
+        let rest = |begun: bool| if begun { Ending::Abandoned } else { Ending::Skipped };
         self.outcomes
             .into_iter()
             .zip(self.started)
@@ -207,7 +207,7 @@ mod tests {
         width: usize,
         fails: &[usize],
         stop: &CancellationToken,
-    ) -> (Vec<Outcome<()>>, Vec<String>) {
+    ) -> (Vec<Ending<()>>, Vec<String>) {
         let log = Rc::new(RefCell::new(Vec::new()));
         let outcomes = run(nodes, run_options(|_| width, &Notify::new(), stop), |at| {
             let log = Rc::clone(&log);
@@ -236,8 +236,8 @@ mod tests {
         let nodes = [task(&[], 0), task(&[], 1), task(&[1], 0)];
         let (widened, stop) = (Notify::new(), CancellationToken::new());
         let options = run_options(|group| usize::from(group == 0), &widened, &stop);
-        let outcomes: Vec<Outcome<()>> = run(&nodes, options, |_| async { Ok(()) }).await;
-        assert!(matches!(outcomes.as_slice(), [Outcome::Done, Outcome::Skipped, Outcome::Skipped]));
+        let outcomes: Vec<Ending<()>> = run(&nodes, options, |_| async { Ok(()) }).await;
+        assert!(matches!(outcomes.as_slice(), [Ending::Done, Ending::Skipped, Ending::Skipped]));
     }
 
     #[tokio::test(start_paused = true)]
@@ -247,7 +247,7 @@ mod tests {
         let (outcomes, _) = run_with_log(&nodes, 1, &[0], &CancellationToken::new()).await;
         assert!(matches!(
             outcomes.as_slice(),
-            [Outcome::Failed(()), Outcome::Skipped, Outcome::Done, Outcome::Skipped, Outcome::Done]
+            [Ending::Failed(()), Ending::Skipped, Ending::Done, Ending::Skipped, Ending::Done]
         ));
     }
 
@@ -260,7 +260,7 @@ mod tests {
             stop.cancel();
         };
         let ((outcomes, _), ()) = tokio::join!(run_with_log(&nodes, 1, &[], &stop), stopper);
-        assert!(matches!(outcomes.as_slice(), [Outcome::Done, Outcome::Skipped]));
+        assert!(matches!(outcomes.as_slice(), [Ending::Done, Ending::Skipped]));
     }
 
     #[tokio::test(start_paused = true)]
@@ -279,7 +279,7 @@ mod tests {
             stop_later.cancel();
         };
         let (outcomes, ()) = tokio::join!(run, stopper);
-        assert!(matches!(outcomes.as_slice(), [Outcome::Abandoned]));
+        assert!(matches!(outcomes.as_slice(), [Ending::Abandoned]));
         assert_eq!(started_at.elapsed(), Duration::from_secs(6));
     }
 
@@ -316,7 +316,7 @@ mod tests {
                 .collect::<Vec<_>>();
             let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().expect("a runtime");
             let (outcomes, log) = runtime.block_on(run_with_log(&nodes, width, &[], &CancellationToken::new()));
-            prop_assert!(outcomes.iter().all(Outcome::is_done));
+            prop_assert!(outcomes.iter().all(Ending::is_done));
             let place = |entry: String| log.iter().position(|line| *line == entry).expect("logged");
             prop_assert_eq!(log.len(), 2 * nodes.len());
             for (at, node) in nodes.iter().enumerate() {

@@ -10,9 +10,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     HeldLease, Lease, LeaseError, LeaseEvent, LeaseRequest,
+    descriptions::{GroupNames, LeaseRecord, RenewalRecord, RunId, later, truncate_to_second},
     groups::LeaseGroups,
     period::{LeasePeriod, ServerTime},
-    record::{GroupNames, LeaseRecord, RenewalRecord, RunId, later, truncate_to_second},
     snapshot::{LeaseSnapshot, NextStep},
 };
 use crate::cluster::engine::retry_policy;

@@ -9,7 +9,7 @@ use cloudstack::{
 use jiff::Timestamp;
 use tokio::time::{Instant, sleep};
 
-use super::{LeaseError, record::GroupNames, snapshot::LeaseSnapshot};
+use super::{LeaseError, descriptions::GroupNames, snapshot::LeaseSnapshot};
 use crate::cluster::{
     engine::retry_policy::{self, Verdict},
     state::identity,

@@ -14,9 +14,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     LeaseError,
+    descriptions::{RenewalRecord, RunId},
     groups::LeaseGroups,
     period::LeasePeriod,
-    record::{RenewalRecord, RunId},
     snapshot::LeaseSnapshot,
 };
 

@@ -26,10 +26,10 @@
 //! nothing afterwards.
 
 mod acquire;
+mod descriptions;
 mod groups;
 mod held;
 mod period;
-mod record;
 mod snapshot;
 
 use std::time::Duration;
@@ -42,10 +42,10 @@ use cloudstack::Client;
 
 pub use self::{
     acquire::acquire,
+    descriptions::Holder,
     held::{Lease, ReleaseOutcome},
-    record::Holder,
 };
-use self::{groups::LeaseGroups, record::GroupNames, snapshot::NextStep};
+use self::{descriptions::GroupNames, groups::LeaseGroups, snapshot::NextStep};
 
 /// Minimum duration: enough for a few calls and one failed renewal.
 pub const MIN_DURATION: Duration = Duration::from_secs(10);

@@ -9,7 +9,7 @@ use cloudstack::WriteDeadline;
 use jiff::{SignedDuration, Timestamp};
 use tokio::time::Instant;
 
-use super::record::later;
+use super::descriptions::later;
 
 /// Delay after a lease's end before another run may close it.
 pub(super) const CLOSE_DELAY: Duration = Duration::from_secs(2);
@@ -67,7 +67,7 @@ impl LeasePeriod {
 
     /// Returns the end that a renewal at `now` writes.
     pub(super) fn next_end(&self, now: Instant) -> Timestamp {
-        super::record::truncate_to_second(later(self.time.earliest(now), self.length))
+        super::descriptions::truncate_to_second(later(self.time.earliest(now), self.length))
     }
 
     /// Returns true if the end that the local clock wrote differs too much from the server's time.
@@ -131,7 +131,11 @@ mod tests {
         /// Returns what a machine derives from a job that was created at `made`, with the delays of its call.
         fn server_time(&self, made: Duration, there: Duration, back: Duration) -> ServerTime {
             let at = self.origin + Duration::from_secs(3_600) + made;
-            ServerTime::new(super::super::record::truncate_to_second(self.there(at)), at - there, at + back)
+            ServerTime::new(
+                super::super::descriptions::truncate_to_second(self.there(at)),
+                at - there,
+                at + back,
+            )
         }
     }
 
@@ -168,7 +172,7 @@ mod tests {
             let length = Duration::from_secs(length);
             let time = world.server_time(ms(made), ms(delays[0]), ms(delays[1]));
             let created = time.created;
-            let written = super::super::record::truncate_to_second(created.saturating_add(SignedDuration::from_millis(skew)).unwrap());
+            let written = super::super::descriptions::truncate_to_second(created.saturating_add(SignedDuration::from_millis(skew)).unwrap());
             let written = later(written, length);
             let first = LeasePeriod::first(written, length, time);
             let (shown, grant, born) = if renews {

@@ -7,8 +7,8 @@ use jiff::Timestamp;
 
 use super::{
     HeldLease,
+    descriptions::{GroupKind, GroupNames, LeaseRecord, RenewalRecord, RunId},
     period::has_expired,
-    record::{GroupKind, GroupNames, LeaseRecord, RenewalRecord, RunId},
 };
 
 /// Parsed list of a lease's groups.
@@ -105,7 +105,7 @@ mod tests {
     use rand::{SeedableRng, rngs::StdRng};
 
     use super::*;
-    use crate::cluster::lease::record::{Holder, later};
+    use crate::cluster::lease::descriptions::{Holder, later};
 
     fn time(seconds: u64) -> Timestamp {
         later(Timestamp::from_second(1_790_000_000).unwrap(), Duration::from_secs(seconds))

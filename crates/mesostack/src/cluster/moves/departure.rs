@@ -20,7 +20,7 @@ pub(crate) enum Way {
 
 /// The answer to the question whether an agent may leave now.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum MayLeave {
     Leaves,
     /// The agent's tasks may have room when other agents are back.
     AwaitsOthers,
@@ -54,21 +54,21 @@ impl Capacity {
     }
 
     /// Decides whether an agent may leave while others are `away`.
-    pub(crate) fn may_leave(&self, agent: Ipv4Addr, way: Way, away: &BTreeSet<Ipv4Addr>) -> Verdict {
+    pub(crate) fn may_leave(&self, agent: Ipv4Addr, way: Way, away: &BTreeSet<Ipv4Addr>) -> MayLeave {
         let gone = away.iter().copied().chain([agent]).collect::<BTreeSet<_>>();
         let has_room = self.task_use.fits_without(&self.agents, &gone);
         let stays = |one: &AgentResources| {
             one.agent.takes_tasks() && agent_address(one).is_none_or(|address| !gone.contains(&address))
         };
         match (way, &self.problem) {
-            (Way::Marked, _) => Verdict::Leaves,
+            (Way::Marked, _) => MayLeave::Leaves,
             (Way::NewId, _) if away.is_empty() || has_room && self.agents.iter().any(stays) => {
-                Verdict::Leaves
+                MayLeave::Leaves
             }
-            (Way::Upgrade, Some(why)) => Verdict::Unhealthy(why.clone()),
-            (Way::Upgrade, None) if has_room => Verdict::Leaves,
-            (Way::Upgrade, None) if away.is_empty() && self.all_there => Verdict::NoRoom,
-            (Way::NewId | Way::Upgrade, _) => Verdict::AwaitsOthers,
+            (Way::Upgrade, Some(why)) => MayLeave::Unhealthy(why.clone()),
+            (Way::Upgrade, None) if has_room => MayLeave::Leaves,
+            (Way::Upgrade, None) if away.is_empty() && self.all_there => MayLeave::NoRoom,
+            (Way::NewId | Way::Upgrade, _) => MayLeave::AwaitsOthers,
         }
     }
 }
@@ -92,7 +92,7 @@ mod tests {
 
     use mesos::{Address, RegisteredAgent};
 
-    use super::{Verdict::*, *};
+    use super::{MayLeave::*, *};
 
     /// Agents 10.0.0.1 and on, each with its cpus and how many of them are used.
     fn agents(cpus: &[(u32, u32)]) -> Vec<AgentResources> {

@@ -13,7 +13,7 @@ mod spread;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::departure::{Capacity, Verdict, Way, resources_of_other_frameworks};
+pub(crate) use self::departure::{Capacity, MayLeave, Way, resources_of_other_frameworks};
 pub use self::forecast::{InstanceLoss, LossCause};
 pub(crate) use self::spread::{Crowded, crowded};
 pub(super) use self::{

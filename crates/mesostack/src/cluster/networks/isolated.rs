@@ -15,7 +15,7 @@ use crate::{
     cluster::{
         convert,
         engine::Engine,
-        state::{EgressRule, OpenPortRange, Surroundings},
+        state::{EgressRule, OpenPortRange, UserResources},
     },
     config::Spec,
 };
@@ -86,7 +86,7 @@ impl NetworkKind for Isolated {
     }
 
     /// Reports nothing: every server has firewall rules, and those of the cluster's address are the cluster's.
-    async fn check_guard(&self, _: &Client, _: &Spec, _: &mut Surroundings) -> Result<(), Error> {
+    async fn check_guard(&self, _: &Client, _: &Spec, _: &mut UserResources) -> Result<(), Error> {
         Ok(())
     }
 }

@@ -24,7 +24,7 @@ use super::{
     convert::EVERYWHERE,
     desired::Desired,
     engine::Engine,
-    state::{EgressRule, FirewallRule, Observed, OpenPortRange, Surroundings},
+    state::{EgressRule, FirewallRule, Observed, OpenPortRange, UserResources},
 };
 use crate::config::Spec;
 
@@ -64,7 +64,8 @@ pub(in crate::cluster) trait NetworkKind: Send + Sync {
     async fn close_ports(&self, engine: &Engine, rule: &Id) -> Result<(), Error>;
 
     /// Reports why the server, or rules of others, would not let exactly the file's networks in.
-    async fn check_guard(&self, client: &Client, spec: &Spec, found: &mut Surroundings) -> Result<(), Error>;
+    async fn check_guard(&self, client: &Client, spec: &Spec, found: &mut UserResources)
+    -> Result<(), Error>;
 }
 
 /// The resource that decides who may connect to the nodes' SSH ports.

@@ -23,7 +23,7 @@ use crate::{
         convert,
         engine::Engine,
         state::{
-            EgressRule, FirewallRule, Obstacle, OpenPortRange, Surroundings,
+            EgressRule, FirewallRule, Obstacle, OpenPortRange, UserResources,
             names::{find_only, resource_ref},
             open_ports::join_ranges,
         },
@@ -97,7 +97,12 @@ impl NetworkKind for VpcTier {
         engine.run_network_job(&DeleteNetworkAcl::new(rule)).await.map(drop)
     }
 
-    async fn check_guard(&self, client: &Client, spec: &Spec, found: &mut Surroundings) -> Result<(), Error> {
+    async fn check_guard(
+        &self,
+        client: &Client,
+        spec: &Spec,
+        found: &mut UserResources,
+    ) -> Result<(), Error> {
         let version = client.call(&ListCapabilities::new()).await?.cloudstack_version;
         let ingress = spec.ingress.iter().map(|ingress| ("ingress.allow", &ingress.allow));
         let lists = [("access.allow", &spec.access.allow)].into_iter().chain(ingress);

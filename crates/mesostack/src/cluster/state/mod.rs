@@ -14,7 +14,7 @@ mod offered_sizes;
 pub(in crate::cluster) mod open_ports;
 mod record_copy;
 pub(in crate::cluster) mod removed;
-mod surroundings;
+mod user_resources;
 mod volumes;
 
 pub(in crate::cluster) use self::first_few::join_first_few;
@@ -34,6 +34,6 @@ pub use self::{
     open_ports::OpenPortRange,
     record_copy::RecordCopy,
     removed::Removed,
-    surroundings::{Surroundings, Tier},
+    user_resources::{Tier, UserResources},
     volumes::{PersistentVolume, VolumeLoss, VolumesAtRisk},
 };

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Allowance, ChangesOfOthers, DataDisks, GivenAddress, HasName, NameIndex, Obstacle, OfferedSizes,
-    OpenPortRange, RecordCopy, Removed, Size, Surroundings, Tier, identity,
+    OpenPortRange, RecordCopy, Removed, Size, Tier, UserResources, identity,
 };
 use crate::config::{Role, TaskFeatures};
 
@@ -19,7 +19,7 @@ use crate::config::{Role, TaskFeatures};
 #[derive(Clone, Debug, Default)]
 pub struct Observed {
     pub network: Option<Network>,
-    pub surroundings: Surroundings,
+    pub surroundings: UserResources,
     /// The copy of the network's tags.
     pub record_copy: RecordCopy,
     /// Changes by another user or tool that a comparison with the file does not show.

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::config::{Error, Problem, Source};
+use crate::config::{Error, Mistake, Source};
 
 /// A problem that has to be solved before a plan can be applied.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -31,7 +31,7 @@ impl Obstacle {
     }
 
     /// Adds the line in the file.
-    pub fn to_problem(&self, source: &Source) -> Problem {
+    pub fn to_problem(&self, source: &Source) -> Mistake {
         let problem = source.problem(&self.path, &self.message);
         match &self.help {
             Some(help) => problem.help(help),

@@ -50,7 +50,9 @@ pub(super) fn allowed_instead(program: Program, flag: Flag, text: &str) -> Optio
         (_, ValueType::Json) => {
             serde_json::from_str(text).map_or(Ok(()), |json| check_json(flag.name, &json))
         }
-        (_, ValueType::Duration) => check_duration(flag.name, units::nanoseconds(text).unwrap_or_default()),
+        (_, ValueType::Duration) => {
+            check_duration(flag.name, quantities::nanoseconds(text).unwrap_or_default())
+        }
         _ => check_mesos(flag.name, text),
     };
     checked.err()
@@ -125,7 +127,7 @@ fn check_mesos(name: &str, text: &str) -> Checked {
         ),
         "agent_removal_rate_limit" => {
             let is_rate = |(agents, time): (&str, &str)| {
-                agents.parse::<i32>().is_ok_and(|agents| agents > 0) && units::is_mesos_duration(time)
+                agents.parse::<i32>().is_ok_and(|agents| agents > 0) && quantities::is_mesos_duration(time)
             };
             require(text.split_once('/').is_some_and(is_rate), "agents per time, such as \"1/10mins\"")
         }

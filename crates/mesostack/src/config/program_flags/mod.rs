@@ -9,10 +9,10 @@ mod local_file;
 mod logins;
 mod mesos_value;
 mod near_misses;
+mod quantities;
 mod reserved;
 #[cfg(test)]
 mod tests;
-mod units;
 mod value;
 
 use std::{collections::BTreeMap, fmt};
@@ -23,7 +23,7 @@ pub(super) use self::{
     flag_name::is_flag,
     local_file::is_plain,
     logins::{Conflict, conflicts as login_conflicts},
-    units::megabytes,
+    quantities::megabytes,
 };
 pub(crate) use self::{
     local_file::LocalFile,
@@ -31,7 +31,7 @@ pub(crate) use self::{
 };
 use super::{
     base_path::BasePath,
-    problem::{MAX_SHOWN, Problem},
+    mistake::{MAX_SHOWN, Mistake},
     section::Section,
     similarity::most_similar,
 };
@@ -189,11 +189,11 @@ pub(super) fn read_program(program: Program, section: Section<'_, '_>, base_path
         let path = section.path_of(&key.value);
         section.found.spans.insert(path.clone(), written.span());
         let Some(named) = flag_name::find_flag(program, &key.value) else {
-            let problem = Problem::new(key.span, format!("`{path}` is not a flag of {}", program.name()));
+            let problem = Mistake::new(key.span, format!("`{path}` is not a flag of {}", program.name()));
             // The search for a similar flag takes time.
             let help =
                 (section.found.problems.len() < MAX_SHOWN).then(|| advice_for_unknown(program, &key.value));
-            section.found.add_problem(Problem { help, ..problem.label("unknown flag") });
+            section.found.add_problem(Mistake { help, ..problem.label("unknown flag") });
             continue;
         };
         let name = named.flag.name;
@@ -204,14 +204,14 @@ pub(super) fn read_program(program: Program, section: Section<'_, '_>, base_path
         }
         if values.contains_key(name) {
             let message = format!("`{path}` sets `{name}` a second time");
-            section.found.add_problem(Problem::new(key.span, message).label("set before"));
+            section.found.add_problem(Mistake::new(key.span, message).label("set before"));
             continue;
         }
         match value::read_value(program, &named, written, &path, base_path) {
             Ok(Some(value)) => {
                 if let FlagValue::Text(text) = &value {
                     if let Some(allowed) = limits::allowed_instead(program, named.flag, text) {
-                        let problem = Problem::new(written.span(), format!("`{path}` must be {allowed}"));
+                        let problem = Mistake::new(written.span(), format!("`{path}` must be {allowed}"));
                         section
                             .found
                             .add_problem(problem.label(format!("{} would not start", program.name())));
@@ -265,6 +265,6 @@ fn reject_other_keys(mesos: Section<'_, '_>) {
             false => format!("move it to {}", sections.join(" or ")),
         };
         let message = format!("`{}` is not a key of this file", mesos.path_of(&key.value));
-        mesos.found.add_problem(Problem::new(key.span, message).label("unknown key").help(help));
+        mesos.found.add_problem(Mistake::new(key.span, message).label("unknown key").help(help));
     }
 }

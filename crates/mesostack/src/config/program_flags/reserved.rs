@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use mesos::flags::Program;
 
-use super::Problem;
+use super::Mistake;
 
 /// The reason why the file cannot set a flag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,8 +15,8 @@ pub(super) struct ReservedFlag {
 }
 
 impl ReservedFlag {
-    pub(super) fn problem(self, name: &str, span: Range<usize>) -> Problem {
-        let problem = Problem::new(span, format!("mesostack sets `{name}` itself: {}", self.reason));
+    pub(super) fn problem(self, name: &str, span: Range<usize>) -> Mistake {
+        let problem = Mistake::new(span, format!("mesostack sets `{name}` itself: {}", self.reason));
         let help = match self.key {
             Some(key) => format!("change `{key}` instead"),
             None => "remove it".to_owned(),

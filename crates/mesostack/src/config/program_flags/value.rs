@@ -10,7 +10,7 @@ use super::{
     mesos_value::{self, MesosValue},
     units,
 };
-use crate::config::{base_path::BasePath, problem::Problem, section::wrong_type};
+use crate::config::{base_path::BasePath, mistake::Mistake, section::wrong_type};
 
 /// A problem with the value of a flag.
 enum InvalidValue {
@@ -35,7 +35,7 @@ pub(super) fn read_value(
     written: &Spanned<DeValue<'_>>,
     path: &str,
     base_path: &BasePath,
-) -> Result<Option<FlagValue>, Problem> {
+) -> Result<Option<FlagValue>, Mistake> {
     let (span, got) = (written.span(), written.get_ref());
     let flag = named.flag;
     let names_values = matches!(flag.kind, ValueType::Attributes | ValueType::Resources | ValueType::Weights);
@@ -58,11 +58,11 @@ pub(super) fn read_value(
                 })));
             }
         };
-        return Err(Problem::new(span, format!("`{path}`: {problem}")));
+        return Err(Mistake::new(span, format!("`{path}`: {problem}")));
     }
     if flag.is_secret() {
         let problem =
-            Problem::new(span, format!("`{path}` is a secret, and secrets are not allowed in this file"));
+            Mistake::new(span, format!("`{path}` is a secret, and secrets are not allowed in this file"));
         let help = format!("write it into another file: {} = {{ file = \"…\" }}", flag.name);
         return Err(problem.label("a secret").help(help));
     }
@@ -84,8 +84,8 @@ pub(super) fn read_value(
     text.map(|text| Some(FlagValue::Text(text))).map_err(|wrong| match wrong {
         InvalidValue::Type(expected) => wrong_type(path, span, expected, got),
         InvalidValue::Text(message, help) => {
-            let problem = Problem::new(span, format!("`{path}`: {message}"));
-            Problem { help, ..problem }
+            let problem = Mistake::new(span, format!("`{path}`: {message}"));
+            Mistake { help, ..problem }
         }
     })
 }
@@ -136,10 +136,14 @@ fn text_of(kind: ValueType, value: &DeValue<'_>) -> FlagText {
             let number = number.filter(|number| number.is_finite());
             number.map(|number| number.to_string()).ok_or(InvalidValue::Type("a number"))
         }
-        ValueType::Duration => {
-            read_with_unit(value, "a time such as \"15secs\", \"10mins\" or \"2hrs\"", units::mesos_duration)
+        ValueType::Duration => read_with_unit(
+            value,
+            "a time such as \"15secs\", \"10mins\" or \"2hrs\"",
+            quantities::mesos_duration,
+        ),
+        ValueType::Size => {
+            read_with_unit(value, "a size such as \"512MB\" or \"2GB\"", quantities::mesos_size)
         }
-        ValueType::Size => read_with_unit(value, "a size such as \"512MB\" or \"2GB\"", units::mesos_size),
         ValueType::Milliseconds => {
             read_number_with_unit(value, "a whole number of milliseconds, or a time such as \"30s\"", 1e6)
         }
@@ -178,7 +182,7 @@ fn read_number_with_unit(value: &DeValue<'_>, expected: &'static str, unit: f64)
     let text = scalar(value).ok_or(InvalidValue::Type(expected))?;
     let number = text.trim().parse::<u64>().ok().map(|number| number.to_string());
     number
-        .or_else(|| units::whole_units(&text, unit))
+        .or_else(|| quantities::whole_units(&text, unit))
         .ok_or_else(|| InvalidValue::text(format!("`{text}` is not {expected}")))
 }
 
@@ -340,7 +344,7 @@ fn resources(value: &DeValue<'_>) -> FlagText {
 fn resource_value(name: &str, text: &str) -> Option<MesosValue> {
     match MesosValue::parse(text).ok()? {
         MesosValue::Text(text) if matches!(name.split('(').next(), Some("mem" | "disk")) => {
-            units::megabytes(&text).map(MesosValue::Scalar)
+            quantities::megabytes(&text).map(MesosValue::Scalar)
         }
         MesosValue::Text(text) => mesos_value::range(&text).map(|range| MesosValue::Ranges(vec![range])),
         MesosValue::Scalar(number) if number < 0.0 => None,

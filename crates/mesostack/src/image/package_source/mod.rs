@@ -4,9 +4,9 @@
 //! reachable for the cloud's machines alone. The check gives no trust: the build machine verifies all that it installs.
 
 mod archive;
+mod container_registry;
 mod judge;
 mod openpgp;
-mod registry;
 mod web;
 
 #[cfg(test)]
@@ -72,12 +72,12 @@ impl Findings {
 pub async fn check(packages: &Packages, base: &str) -> Findings {
     let Packages::ClusterD { marathon, archive } = packages else { return Findings::default() };
     let wanted = Wanted { archive, marathon, base, now: Timestamp::now() };
-    check_at(Web::new(), wanted, &registry::manifest_url(marathon)).await
+    check_at(Web::new(), wanted, &container_registry::manifest_url(marathon)).await
 }
 
 async fn check_at(web: Web, wanted: Wanted<'_>, manifest: &str) -> Findings {
     let (mut findings, image) =
-        tokio::join!(check_mesos(web, wanted), registry::find_manifest(web, manifest));
+        tokio::join!(check_mesos(web, wanted), container_registry::find_manifest(web, manifest));
     if let Err(failure) = image {
         let help = "name a copy in `image.packages.clusterd`: `marathon = \"registry.example.org/marathon@sha256:…\"`";
         findings.note("Marathon's container image", &failure, || help.to_owned());

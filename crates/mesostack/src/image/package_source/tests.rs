@@ -90,7 +90,8 @@ impl Source {
     async fn check_line(&self, line: &str, base: &str) -> Findings {
         let Packages::ClusterD { marathon, archive } = &packages(line) else { panic!("{line}") };
         let wanted = Wanted { archive, marathon, base, now: Timestamp::now() };
-        check_at(patient(), wanted, &registry::manifest_url(marathon).replace("https:", "http:")).await
+        check_at(patient(), wanted, &container_registry::manifest_url(marathon).replace("https:", "http:"))
+            .await
     }
 }
 
@@ -267,19 +268,22 @@ async fn a_registry_is_asked_again_with_an_anonymous_token() {
     ] {
         fs::write(folder.path().join(name), contents).unwrap();
     }
-    registry::find_manifest(patient(), &url("there")).await.unwrap();
-    assert_eq!(registry::find_manifest(patient(), &url("gone")).await.unwrap_err().cause, Cause::Missing);
+    container_registry::find_manifest(patient(), &url("there")).await.unwrap();
+    assert_eq!(
+        container_registry::find_manifest(patient(), &url("gone")).await.unwrap_err().cause,
+        Cause::Missing
+    );
 }
 
 #[test]
 fn docker_hub_has_another_host_than_its_name() {
-    let url = registry::manifest_url(&ContainerImage::last_marathon_release());
+    let url = container_registry::manifest_url(&ContainerImage::last_marathon_release());
     assert_eq!(url, "https://registry-1.docker.io/v2/mesosphere/marathon/manifests/v1.11.24");
     let digest = format!("sha256:{}", "0".repeat(64));
     let pinned = packages(&format!("packages.clusterd.marathon = 'example.org:5000/m@{digest}'"));
     let Packages::ClusterD { marathon, .. } = pinned else { panic!("{pinned:?}") };
     assert_eq!(
-        registry::manifest_url(&marathon),
+        container_registry::manifest_url(&marathon),
         format!("https://example.org:5000/v2/m/manifests/{digest}")
     );
 }

@@ -97,7 +97,7 @@ fn unknown(name: &str) -> String {
     format!("`{name}` is not known here")
 }
 
-type Outcome<T = Value> = Result<T, String>;
+type Computed<T = Value> = Result<T, String>;
 
 struct Evaluator<'a> {
     context: &'a Context,
@@ -107,16 +107,16 @@ struct Evaluator<'a> {
 }
 
 impl Evaluator<'_> {
-    fn take_steps(&self, steps: usize) -> Outcome<()> {
+    fn take_steps(&self, steps: usize) -> Computed<()> {
         self.steps_left.set(self.steps_left.get().saturating_sub(steps));
         if self.steps_left.get() > 0 { Ok(()) } else { Err(TOO_MANY_STEPS.to_owned()) }
     }
 
-    fn counted(&self, value: Value) -> Outcome {
+    fn counted(&self, value: Value) -> Computed {
         self.take_steps(size(&value)).map(|()| value)
     }
 
-    fn value(&self, expression: &Expression) -> Outcome {
+    fn value(&self, expression: &Expression) -> Computed {
         self.take_steps(1)?;
         match expression {
             Expression::Array(list) => list.iter().map(|entry| self.value(entry)).collect(),
@@ -125,7 +125,7 @@ impl Evaluator<'_> {
                     ObjectKey::Expression(key) => Ok((self.key(key)?, self.value(value)?)),
                     name => Ok((name.to_string(), self.value(value)?)),
                 });
-                entries.collect::<Outcome<_>>().map(Value::Object)
+                entries.collect::<Computed<_>>().map(Value::Object)
             }
             Expression::TemplateExpr(template) => self.template(template),
             Expression::Variable(name) => self.part(self.variable(name.as_str())?, &[]),
@@ -149,15 +149,15 @@ impl Evaluator<'_> {
         }
     }
 
-    fn key(&self, expression: &Expression) -> Outcome<String> {
+    fn key(&self, expression: &Expression) -> Computed<String> {
         text(&self.value(expression)?).ok_or_else(no_value)
     }
 
-    fn is_true(&self, expression: &Expression) -> Outcome<bool> {
+    fn is_true(&self, expression: &Expression) -> Computed<bool> {
         truth(&self.value(expression)?).and_then(|value| value.as_bool()).ok_or_else(no_value)
     }
 
-    fn variable(&self, name: &str) -> Outcome<&Value> {
+    fn variable(&self, name: &str) -> Computed<&Value> {
         let bound = self.bound.iter().rev().find(|(one, _)| *one == name).map(|(_, value)| *value);
         bound.or_else(|| self.context.variables.get(name)).ok_or_else(|| unknown(name))
     }
@@ -169,7 +169,7 @@ impl Evaluator<'_> {
     }
 
     /// Returns the part of a value that attributes, indexes and splats lead to.
-    fn part(&self, mut value: &Value, path: &[TraversalOperator]) -> Outcome {
+    fn part(&self, mut value: &Value, path: &[TraversalOperator]) -> Computed {
         for (at, operator) in path.iter().enumerate() {
             self.take_steps(1)?;
             value = match operator {
@@ -193,7 +193,7 @@ impl Evaluator<'_> {
                         one => std::slice::from_ref(one),
                     };
                     let list: Value =
-                        entries.iter().map(|entry| self.part(entry, of_each)).collect::<Outcome>()?;
+                        entries.iter().map(|entry| self.part(entry, of_each)).collect::<Computed>()?;
                     return if of_list.is_empty() { Ok(list) } else { self.part(&list, of_list) };
                 }
             };
@@ -201,7 +201,7 @@ impl Evaluator<'_> {
         self.counted(value.clone())
     }
 
-    fn call(&self, call: &FuncCall) -> Outcome {
+    fn call(&self, call: &FuncCall) -> Computed {
         let name = call.name.to_string();
         if name == "try" {
             let mut outcome = Err(no_value());
@@ -213,7 +213,7 @@ impl Evaluator<'_> {
         let function =
             functions::named(&name).ok_or_else(|| format!("the function `{name}` is not known here"))?;
         let mut arguments =
-            call.args.iter().map(|argument| self.value(argument)).collect::<Outcome<Vec<_>>>()?;
+            call.args.iter().map(|argument| self.value(argument)).collect::<Computed<Vec<_>>>()?;
         if call.expand_final {
             let Some(Value::Array(last)) = arguments.pop() else { return Err(no_value()) };
             arguments.extend(last);
@@ -233,7 +233,7 @@ impl Evaluator<'_> {
         self.counted(function(&arguments).ok_or_else(|| format!("`{name}` has no result here"))?)
     }
 
-    fn for_expression(&self, each: &ForExpr) -> Outcome {
+    fn for_expression(&self, each: &ForExpr) -> Computed {
         let (mut list, mut object) = (Vec::new(), Map::new());
         self.repeat((each.key_var.as_ref(), &each.value_var), &each.collection_expr, |inner| {
             if !each.cond_expr.as_ref().map_or(Ok(true), |condition| inner.is_true(condition))? {
@@ -262,8 +262,8 @@ impl Evaluator<'_> {
         &self,
         (key_name, value_name): (Option<&Identifier>, &Identifier),
         collection: &Expression,
-        mut visit: impl FnMut(&Evaluator<'_>) -> Outcome<()>,
-    ) -> Outcome<()> {
+        mut visit: impl FnMut(&Evaluator<'_>) -> Computed<()>,
+    ) -> Computed<()> {
         let entries: Vec<(Value, Value)> = match sorted(self.value(collection)?) {
             Value::Array(list) => (0_u64..).map(Value::from).zip(list).collect(),
             Value::Object(object) => {
@@ -282,7 +282,7 @@ impl Evaluator<'_> {
 }
 
 /// Returns the entry of a list or a map. Both accept numbers and texts as index.
-fn entry<'a>(collection: &'a Value, index: &Value) -> Outcome<&'a Value> {
+fn entry<'a>(collection: &'a Value, index: &Value) -> Computed<&'a Value> {
     let entry = match collection {
         Value::Array(list) => whole(index).and_then(|index| list.get(usize::try_from(index).ok()?)),
         Value::Object(object) => text(index).and_then(|key| object.get(&key)),

@@ -5,11 +5,11 @@ use hcl::{
     expr::{BinaryOp, BinaryOperator, Operation, UnaryOperator},
 };
 
-use super::{Evaluator, Outcome, no_value};
+use super::{Computed, Evaluator, no_value};
 use crate::import::functions::number;
 
 impl Evaluator<'_> {
-    pub(super) fn operation(&self, operation: &Operation) -> Outcome {
+    pub(super) fn operation(&self, operation: &Operation) -> Computed {
         let BinaryOp { lhs_expr: left, operator, rhs_expr: right } = match operation {
             Operation::Binary(binary) => binary,
             Operation::Unary(unary) if unary.operator == UnaryOperator::Not => {
@@ -17,9 +17,9 @@ impl Evaluator<'_> {
             }
             Operation::Unary(unary) => return Ok(Value::Number(-self.number(&unary.expr)?)),
         };
-        let numbers = || Outcome::Ok((self.number(left)?, self.number(right)?));
+        let numbers = || Computed::Ok((self.number(left)?, self.number(right)?));
         let order = || numbers().and_then(|(left, right)| left.partial_cmp(&right).ok_or_else(no_value));
-        let calculate = |of_whole: fn(i64, i64) -> Option<i64>, of_any: fn(f64, f64) -> f64| -> Outcome {
+        let calculate = |of_whole: fn(i64, i64) -> Option<i64>, of_any: fn(f64, f64) -> f64| -> Computed {
             let (left, right) = numbers()?;
             let whole = || of_whole(left.as_i64()?, right.as_i64()?).map(Number::from);
             let any = || Number::from_f64(of_any(left.as_f64()?, right.as_f64()?));
@@ -43,7 +43,7 @@ impl Evaluator<'_> {
         }))
     }
 
-    fn number(&self, expression: &Expression) -> Outcome<Number> {
+    fn number(&self, expression: &Expression) -> Computed<Number> {
         number(&self.value(expression)?).and_then(|value| value.as_number().copied()).ok_or_else(no_value)
     }
 }

@@ -7,11 +7,11 @@ use hcl::{
     template::{Directive, Element, ForDirective, Interpolation, Template},
 };
 
-use super::{Evaluator, Outcome, no_value};
+use super::{Computed, Evaluator, no_value};
 use crate::import::functions::text;
 
 impl Evaluator<'_> {
-    pub(super) fn template(&self, expression: &TemplateExpr) -> Outcome {
+    pub(super) fn template(&self, expression: &TemplateExpr) -> Computed {
         let length = match expression {
             TemplateExpr::QuotedString(text) => text.len(),
             TemplateExpr::Heredoc(heredoc) => heredoc.template.len(),
@@ -25,7 +25,7 @@ impl Evaluator<'_> {
     }
 
     /// `length` is that of the whole text, which each repetition of a loop copies at most.
-    fn with_literals(&self, template: &Template, length: usize) -> Outcome<Template> {
+    fn with_literals(&self, template: &Template, length: usize) -> Computed<Template> {
         let mut template = template.clone();
         for element in template.elements_mut() {
             match element {
@@ -54,7 +54,7 @@ impl Evaluator<'_> {
     }
 
     /// Returns a loop with one repetition, which has the text of all repetitions of `each`.
-    fn unrolled(&self, each: &ForDirective, length: usize) -> Outcome<ForDirective> {
+    fn unrolled(&self, each: &ForDirective, length: usize) -> Computed<ForDirective> {
         let once = |template: Template| ForDirective {
             collection_expr: Expression::Array(vec![Expression::Null]),
             template,
@@ -71,6 +71,6 @@ impl Evaluator<'_> {
     }
 }
 
-fn joined(template: &Template) -> Outcome<String> {
+fn joined(template: &Template) -> Computed<String> {
     template.evaluate(&hcl::eval::Context::new()).map_err(|_| no_value())
 }

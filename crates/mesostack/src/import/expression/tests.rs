@@ -2,7 +2,7 @@
 
 use super::*;
 
-fn value(expression: &str) -> Outcome {
+fn value(expression: &str) -> Computed {
     let mut context = Context::new();
     let machines = r#"{ none = [], all = [{ id = "a", ips = [1, 2] }, { id = "b", ips = [3, 4] }] }"#;
     context.declare_var("var", evaluate(&machines.parse().unwrap(), &context).unwrap());

@@ -9,7 +9,7 @@ use crate::import::{expression::Context, paths::absolute, syntax::Block};
 /// Modules are evaluated anew when their arguments become known. More evaluations than this are not made.
 const MAX_EVALUATIONS: usize = 2_000;
 
-/// The surroundings of a module.
+/// The scope in which a module is evaluated.
 #[derive(Clone)]
 pub(super) struct Scope {
     /// Absolute path of the folder in which Terraform runs.
@@ -29,7 +29,7 @@ impl Scope {
         Self { root, workspace, address: String::new(), evaluations_left, shared: Rc::new(Context::new()) }
     }
 
-    /// Returns the surroundings of an instance of a called module.
+    /// Returns the scope of an instance of a called module.
     pub(super) fn inside(&self, call: &Block, key: &Value) -> Self {
         Self { address: format!("{}{}[{key}].", self.address, call.label(0)), ..self.clone() }
     }

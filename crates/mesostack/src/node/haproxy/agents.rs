@@ -4,7 +4,7 @@
 //! names no agent, so that a new agent does not change it. Every address of the guest network is allowed,
 //! except those of masters and the router.
 
-use super::guard::Guard;
+use super::guard::PortGuard;
 use crate::{
     config::{Node, Spec},
     node::ports::AGENT_PORT,
@@ -21,7 +21,7 @@ pub(super) fn rules() -> String {
 
 /// Backend that takes the agent's address from the path. Browsers never show a task's file as a page of the
 /// interface.
-pub(super) fn backend(spec: &Spec, masters: &[Node], guard: &Guard) -> String {
+pub(super) fn backend(spec: &Spec, masters: &[Node], guard: &PortGuard) -> String {
     let range = spec.network.range;
     let router = range.hosts().next();
     let others: String = router

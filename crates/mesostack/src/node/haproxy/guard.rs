@@ -12,7 +12,7 @@ use crate::{
 
 /// Protection of the gateway's ports.
 #[derive(Clone, Debug)]
-pub(super) struct Guard {
+pub(super) struct PortGuard {
     protection: Option<Protection>,
     /// Access control list with the addresses of the masters, which ask each other's gateways.
     masters: String,
@@ -37,7 +37,7 @@ pub(super) fn master_addresses(masters: &[Node]) -> String {
     masters.iter().map(|master| format!("    acl master src {}\n", master.address)).collect()
 }
 
-impl Guard {
+impl PortGuard {
     pub(super) fn of(protection: Option<Protection>, masters: &[Node]) -> Self {
         Self { protection, masters: master_addresses(masters) }
     }

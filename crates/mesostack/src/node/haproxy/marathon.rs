@@ -1,6 +1,6 @@
 //! Access to the leading Marathon.
 
-use super::{guard::Guard, leader_backend};
+use super::{guard::PortGuard, leader_backend};
 use crate::{
     config::Node,
     node::ports::{GATEWAY_MARATHON_PORT, MARATHON_PORT},
@@ -17,7 +17,7 @@ const LONGEST_WAIT: u32 = 30;
 /// Number of Marathon's connections from which no request waits. Mesos' port needs the gateway's other connections.
 const MAX_WAITING: u32 = 300;
 
-pub(super) fn frontend(guard: &Guard) -> String {
+pub(super) fn frontend(guard: &PortGuard) -> String {
     format!(
         "frontend marathon\n{}\
          \x20   http-request wait-for-body time 15s unless {{ req.hdr(Content-Length) -m found }}\n\
@@ -54,7 +54,7 @@ pub(super) fn await_leader() -> String {
 ///
 /// `/ping` never waits for a leader, since monitors and `status` ask it for the present state. A waiting request whose
 /// client has gone is dropped, since it could overwrite a later one.
-pub(super) fn backend(masters: &[Node], guard: &Guard) -> String {
+pub(super) fn backend(masters: &[Node], guard: &PortGuard) -> String {
     let rules = "\x20   http-check send meth GET uri /ping ver HTTP/1.1 hdr Host marathon hdr X-Marathon-Via \"1.1 %[srv_name]\"\n\
                  \x20   http-check expect status 200\n\
                  \x20   http-check expect ! hdr name \"x-marathon-via\"\n\

@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use super::{agents, guard::Guard, leader_backend, metrics};
+use super::{agents, guard::PortGuard, leader_backend, metrics};
 use crate::{
     config::{MESOS_PORT, Node},
     node::ports::{GATEWAY_MESOS_PORT, MASTER_PORT},
@@ -19,7 +19,7 @@ const ELECTED: &str = r#"^(?=.*master\\?/elected"[ ]*:[ ]*1([.]0+)?[ ]*[,}])(.{5
 /// forever.
 ///
 /// A scheduler sends its calls on a connection that is idle in between, so only the router's limit of 50 s closes that connection.
-pub(super) fn frontend(guard: &Guard) -> String {
+pub(super) fn frontend(guard: &PortGuard) -> String {
     format!(
         "frontend mesos\n{}\
          \x20   timeout http-keep-alive 5m\n\
@@ -40,7 +40,7 @@ pub(super) fn frontend(guard: &Guard) -> String {
 /// Backend with all masters. More than one counts as elected just after the gateway's start, before the first
 /// checks, and briefly during a change of leader. A master that does not lead answers with 307. The leader
 /// does that only at `/redirect`.
-pub(super) fn backend(masters: &[Node], public_address: Ipv4Addr, guard: &Guard) -> String {
+pub(super) fn backend(masters: &[Node], public_address: Ipv4Addr, guard: &PortGuard) -> String {
     let unknown = "content-type text/plain string \"No Mesos master leads at the moment. Ask again in a few seconds.\\n\" \
                    hdr Retry-After 2";
     let rules = format!(

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tokio::time::Instant;
 
-use super::{Ailment, History, Repair};
+use super::{History, NodeFault, Repair};
 use crate::{
     config::{NodeName, Role},
     node::{Cause, Status, Unit, ZooKeeperRole},
@@ -24,7 +24,7 @@ pub const LOST_MASTERS: &str =
 /// Input of the choice.
 #[derive(Clone, Copy, Debug)]
 pub struct Case<'a> {
-    pub ailing: &'a BTreeMap<NodeName, Ailment>,
+    pub ailing: &'a BTreeMap<NodeName, NodeFault>,
     pub status: &'a Status,
 }
 
@@ -46,15 +46,15 @@ pub enum Next {
 /// masters before agents.
 /// A machine is replaced only after restarts did not help: one at a time, and a master only if the quorum survives.
 pub fn next(case: &Case<'_>, history: &History, now: Instant) -> Next {
-    let Case { ailing, status } = *case;
+    let Case { ailing: faults, status } = *case;
     let outdated = status.problems.iter().filter(|problem| problem.cause == Cause::LoginsOutdated);
     let mut outdated = outdated.filter_map(|problem| problem.node.as_ref()?.parse().ok());
     let is_due = |name: &NodeName| !history.attempts(*name).was_set_up;
     // A master is set up only while all masters work. A start or a new machine sets it up too.
-    if let Some(name) = outdated.find(is_due).filter(|_| ailing.keys().all(|name| name.role == Role::Agent)) {
+    if let Some(name) = outdated.find(is_due).filter(|_| faults.keys().all(|name| name.role == Role::Agent)) {
         return Next::Repair(Repair::SetUp(name));
     }
-    if ailing.is_empty() {
+    if faults.is_empty() {
         // Services that are no daemons come last, get one attempt, and are no reason for a new machine.
         let stopped = status.with_stopped_services().filter(|name| !history.attempts(*name).started_services);
         let stopped = stopped.map(|name| (name, BTreeSet::new())).collect::<BTreeMap<_, _>>();
@@ -63,39 +63,39 @@ pub fn next(case: &Case<'_>, history: &History, now: Instant) -> Next {
     if status.has_unfinished_restore() {
         let reason =
             "a restore has not finished: if it was interrupted, run the same `mesostack restore` again";
-        return Next::GivenUp(ailing.keys().map(|name| (*name, reason.to_owned())).collect());
+        return Next::GivenUp(faults.keys().map(|name| (*name, reason.to_owned())).collect());
     }
     if status.has_lost_masters() {
-        return Next::GivenUp(ailing.keys().map(|name| (*name, LOST_MASTERS.to_owned())).collect());
+        return Next::GivenUp(faults.keys().map(|name| (*name, LOST_MASTERS.to_owned())).collect());
     }
-    let changing = ailing.iter().find(|(_, ailment)| **ailment == Ailment::Changing);
+    let changing = faults.iter().find(|(_, fault)| **fault == NodeFault::Changing);
     if let Some((name, _)) = changing {
         return Next::Wait(format!("the cloud is changing the machine of {name}"));
     }
     let is_tried = |name: NodeName| history.refusal(name, now).is_none();
-    let settling = ailing.keys().find(|name| is_tried(**name) && history.is_settling(**name, now));
+    let settling = faults.keys().find(|name| is_tried(**name) && history.is_settling(**name, now));
     if let Some(name) = settling {
         return Next::Wait(format!("{name} gets time to recover"));
     }
     let has_attempts = |name: NodeName| is_tried(name) && history.attempts(name).machines < MAX_MACHINES;
-    let stopped = nodes(ailing, |name, ailment| *ailment == Ailment::Stopped && has_attempts(name));
+    let stopped = nodes(faults, |name, fault| *fault == NodeFault::Stopped && has_attempts(name));
     if !stopped.is_empty() {
         return Next::Repair(Repair::Start(stopped));
     }
     if is_cut_off(case) {
         return Next::Wait("no master can be reached from here".to_owned());
     }
-    let restarts = services(ailing, |name, ailment| {
+    let restarts = services(faults, |name, fault| {
         is_tried(name)
             && history.attempts(name).restarts < MAX_RESTARTS
-            && !history.may_recover(name, ailment, now)
+            && !history.may_recover(name, fault, now)
     });
     let (masters, agents): (BTreeMap<_, _>, BTreeMap<_, _>) =
         restarts.into_iter().partition(|(name, _)| name.role == Role::Master);
     if let Some(one) = masters.into_iter().next() {
         return Next::Repair(Repair::Restart([one].into()));
     }
-    let missing = nodes(ailing, |name, ailment| *ailment == Ailment::Missing && has_attempts(name));
+    let missing = nodes(faults, |name, fault| *fault == NodeFault::Missing && has_attempts(name));
     let (masters, missing): (BTreeSet<_>, BTreeSet<_>) =
         missing.into_iter().partition(|name| name.role == Role::Master);
     if let Some(one) = masters.into_iter().next() {
@@ -105,7 +105,7 @@ pub fn next(case: &Case<'_>, history: &History, now: Instant) -> Next {
     if !missing.is_empty() && leads {
         return Next::Repair(Repair::Create(missing));
     }
-    if !leads && ailing.keys().all(|name| name.role == Role::Agent) {
+    if !leads && faults.keys().all(|name| name.role == Role::Agent) {
         return Next::Wait("the masters have to elect a leader".to_owned());
     }
     if !agents.is_empty() {
@@ -113,12 +113,12 @@ pub fn next(case: &Case<'_>, history: &History, now: Instant) -> Next {
     }
     let mut given_up = BTreeMap::new();
     let mut waiting = None;
-    for (name, ailment) in ailing {
-        if history.may_recover(*name, ailment, now) {
+    for (name, fault) in faults {
+        if history.may_recover(*name, fault, now) {
             waiting.get_or_insert(*name);
             continue;
         }
-        match may_replace(case, (history, now), *name, ailment) {
+        match may_replace(case, (history, now), *name, fault) {
             Ok(()) => return Next::Repair(Repair::Replace(*name)),
             Err(reason) => drop(given_up.insert(*name, reason)),
         }
@@ -131,19 +131,19 @@ pub fn next(case: &Case<'_>, history: &History, now: Instant) -> Next {
 
 /// Returns the repairs in their order, if each of them helps at once.
 pub fn steps(case: &Case<'_>) -> (Vec<Repair>, BTreeMap<NodeName, String>) {
-    let (mut ailing, mut repairs) = (case.ailing.clone(), Vec::new());
-    ailing.retain(|_, ailment| !matches!(ailment, Ailment::Changing | Ailment::Recovering(_)));
+    let (mut faults, mut repairs) = (case.ailing.clone(), Vec::new());
+    faults.retain(|_, fault| !matches!(fault, NodeFault::Changing | NodeFault::Recovering(_)));
     let (mut history, now) = (History::default(), Instant::now());
     loop {
-        match next(&Case { ailing: &ailing, status: case.status }, &history, now) {
+        match next(&Case { ailing: &faults, status: case.status }, &history, now) {
             Next::Repair(repair) => {
-                ailing.retain(|name, _| !repair.nodes().contains(name));
+                faults.retain(|name, _| !repair.nodes().contains(name));
                 history.note(&repair, now);
                 repairs.push(repair);
             }
             Next::GivenUp(reasons) => return (repairs, reasons),
             Next::Wait(reason) => {
-                return (repairs, ailing.into_keys().map(|name| (name, reason.clone())).collect());
+                return (repairs, faults.into_keys().map(|name| (name, reason.clone())).collect());
             }
             Next::Nothing => return (repairs, BTreeMap::new()),
         }
@@ -151,19 +151,19 @@ pub fn steps(case: &Case<'_>) -> (Vec<Repair>, BTreeMap<NodeName, String>) {
 }
 
 fn nodes(
-    ailing: &BTreeMap<NodeName, Ailment>,
-    judge: impl Fn(NodeName, &Ailment) -> bool,
+    faults: &BTreeMap<NodeName, NodeFault>,
+    judge: impl Fn(NodeName, &NodeFault) -> bool,
 ) -> BTreeSet<NodeName> {
-    ailing.iter().filter(|(name, ailment)| judge(**name, ailment)).map(|(name, _)| *name).collect()
+    faults.iter().filter(|(name, fault)| judge(**name, fault)).map(|(name, _)| *name).collect()
 }
 
 fn services(
-    ailing: &BTreeMap<NodeName, Ailment>,
-    judge: impl Fn(NodeName, &Ailment) -> bool,
+    faults: &BTreeMap<NodeName, NodeFault>,
+    judge: impl Fn(NodeName, &NodeFault) -> bool,
 ) -> BTreeMap<NodeName, BTreeSet<Unit>> {
-    let broken = ailing.iter().filter(|(name, ailment)| judge(**name, ailment));
-    let broken = broken.filter_map(|(name, ailment)| match ailment {
-        Ailment::Services(units) | Ailment::Recovering(units) => Some((*name, units.clone())),
+    let broken = faults.iter().filter(|(name, fault)| judge(**name, fault));
+    let broken = broken.filter_map(|(name, fault)| match fault {
+        NodeFault::Services(units) | NodeFault::Recovering(units) => Some((*name, units.clone())),
         _ => None,
     });
     broken.collect()
@@ -171,11 +171,11 @@ fn services(
 
 /// Returns true if no running master answers anything. The connection from here is broken then, or all masters are: in
 /// both cases a repair of single nodes does harm.
-fn is_cut_off(Case { ailing, status }: &Case<'_>) -> bool {
+fn is_cut_off(Case { ailing: faults, status }: &Case<'_>) -> bool {
     let runs = |node: &str| {
         let name = node.parse().ok();
-        name.and_then(|name: NodeName| ailing.get(&name))
-            .is_none_or(|ailment| !matches!(ailment, Ailment::Missing | Ailment::Stopped))
+        name.and_then(|name: NodeName| faults.get(&name))
+            .is_none_or(|fault| !matches!(fault, NodeFault::Missing | NodeFault::Stopped))
     };
     let mut running = status.zookeeper.iter().filter(|server| runs(&server.node)).peekable();
     running.peek().is_some()
@@ -190,10 +190,10 @@ fn is_cut_off(Case { ailing, status }: &Case<'_>) -> bool {
 /// # Errors
 /// The reason why not.
 fn may_replace(
-    Case { ailing, status }: &Case<'_>,
+    Case { ailing: faults, status }: &Case<'_>,
     (history, now): (&History, Instant),
     name: NodeName,
-    ailment: &Ailment,
+    fault: &NodeFault,
 ) -> Result<(), String> {
     if let Some(reason) = history.refusal(name, now) {
         return Err(reason.to_owned());
@@ -202,18 +202,18 @@ fn may_replace(
     if attempts.replacements > 0 {
         return Err("it is still broken with a new machine".to_owned());
     }
-    match ailment {
-        Ailment::Missing if attempts.machines < MAX_MACHINES => {
+    match fault {
+        NodeFault::Missing if attempts.machines < MAX_MACHINES => {
             return Err("no master leads, so a new agent could not register".to_owned());
         }
-        Ailment::Missing | Ailment::Stopped => return Err("its machine does not start".to_owned()),
+        NodeFault::Missing | NodeFault::Stopped => return Err("its machine does not start".to_owned()),
         // Only a repair of this run may have created it. An interrupted `apply` continues with the same machine.
-        Ailment::NotSetUp if attempts.machines == 0 => {
+        NodeFault::NotSetUp if attempts.machines == 0 => {
             return Err("it was not set up completely: `mesostack apply` continues the set-up".to_owned());
         }
         _ => {}
     }
-    let failed = ailing.keys().filter(|name| history.attempts(**name).replacements > 0).count();
+    let failed = faults.keys().filter(|name| history.attempts(**name).replacements > 0).count();
     if failed >= MAX_FAILED_REPLACEMENTS {
         return Err("new machines did not help other nodes either".to_owned());
     }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use miette::Result;
 use tokio::time::Instant;
 
-use super::{Ailment, Case, History, Next, ailments, next};
+use super::{Case, History, Next, NodeFault, next, node_faults};
 use crate::{
     config::NodeName,
     node::{Status, stopped_services},
@@ -28,7 +28,7 @@ pub struct Healer<'a> {
 /// Result of a reading of the cluster.
 pub(super) struct Finding {
     pub(super) status: Status,
-    pub(super) ailing: BTreeMap<NodeName, Ailment>,
+    pub(super) faults: BTreeMap<NodeName, NodeFault>,
 }
 
 impl<'a> Healer<'a> {
@@ -45,8 +45,8 @@ impl<'a> Healer<'a> {
     pub(super) async fn examine(&mut self) -> Result<(Finding, Next)> {
         let found = self.read(&self.operation.clone()).await?;
         let now = Instant::now();
-        self.history.observe(&found.ailing, now);
-        let next = next(&Case { ailing: &found.ailing, status: &found.status }, &self.history, now);
+        self.history.observe(&found.faults, now);
+        let next = next(&Case { ailing: &found.faults, status: &found.status }, &self.history, now);
         Ok((found, next))
     }
 
@@ -68,13 +68,13 @@ impl<'a> Healer<'a> {
             let asked = async { Ok(self.nodes.conditions(&endpoints, deadline).await) };
             status.explain_unfinished_restore(&cancellable(stop, deadline, asked).await?);
         }
-        let ailing = ailments(&existing, &observed, &status);
-        if ailing.is_empty() {
+        let faults = node_faults(&existing, &observed, &status);
+        if faults.is_empty() {
             let endpoints = inventory.condition_endpoints(&status, false);
             let asked = stop.run_until_cancelled(stopped_services(&*self.nodes, &endpoints, deadline));
             status.problems.extend(asked.await.into_iter().flatten());
         }
         status.problems.extend(inventory.outdated_logins());
-        Ok(Finding { ailing, status })
+        Ok(Finding { faults, status })
     }
 }

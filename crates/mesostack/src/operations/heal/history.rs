@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use tokio::time::Instant;
 
-use super::{Ailment, Repair};
+use super::{NodeFault, Repair};
 use crate::config::NodeName;
 
 /// Time for a node to recover after a repair, before anything else is done.
@@ -49,14 +49,14 @@ impl History {
     }
 
     /// Takes note of the nodes that do not work at present.
-    pub fn observe(&mut self, ailing: &BTreeMap<NodeName, Ailment>, now: Instant) {
-        for name in ailing.keys() {
+    pub fn observe(&mut self, faults: &BTreeMap<NodeName, NodeFault>, now: Instant) {
+        for name in faults.keys() {
             let node = self.nodes.entry(*name).or_default();
             node.works_since = None;
             node.broken_since.get_or_insert(now);
         }
         self.nodes.retain(|name, node| {
-            if ailing.contains_key(name) {
+            if faults.contains_key(name) {
                 return true;
             }
             (node.broken_since, node.refused) = (None, None);
@@ -119,10 +119,10 @@ impl History {
     }
 
     /// Returns true if a node may still recover by itself.
-    pub(super) fn may_recover(&self, name: NodeName, ailment: &Ailment, now: Instant) -> bool {
-        let time = match ailment {
-            Ailment::Services(_) => self.patience,
-            Ailment::Recovering(_) => RECOVERY_TIME,
+    pub(super) fn may_recover(&self, name: NodeName, fault: &NodeFault, now: Instant) -> bool {
+        let time = match fault {
+            NodeFault::Services(_) => self.patience,
+            NodeFault::Recovering(_) => RECOVERY_TIME,
             _ => return false,
         };
         let since = self.nodes.get(&name).and_then(|node| node.broken_since).unwrap_or(now);

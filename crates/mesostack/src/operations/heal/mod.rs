@@ -1,22 +1,22 @@
 //! Repairs of a running cluster, one step at a time.
 //!
-//! `ailments` finds out which nodes do not work and what they lack, and [`next`] chooses the next repair. Both are
+//! `node_faults` finds out which nodes do not work and what they lack, and [`next`] chooses the next repair. Both are
 //! pure functions. [`History`] remembers what was tried: a service that fails is restarted, a node that stays broken
 //! gets a new machine, and after that it is given up. A [`Healer`] reads the cluster and makes the repairs.
 //!
-//! Differences from the file are no ailments: only `apply` changes them.
+//! Differences from the file are no faults: only `apply` changes them.
 
-mod ailments;
 mod choice;
+mod continuous;
 mod events;
 mod healer;
 mod history;
 mod image;
+mod node_faults;
 mod once;
 mod repair;
 #[cfg(test)]
 mod tests;
-mod watch;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,14 +25,16 @@ use std::{
 
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 
+#[doc(hidden)]
+pub use self::{HealOverview as Overview, NodeFault as Ailment, node_faults as ailments};
 pub use self::{
-    ailments::{Ailment, ailments},
     choice::{Case, LOST_MASTERS, Next, next, steps},
     events::given_up_text,
     healer::Healer,
     history::History,
     image::keep_running_image,
-    once::{Healed, Overview},
+    node_faults::{NodeFault, node_faults},
+    once::{HealOverview, Healed},
 };
 use crate::{config::NodeName, node::Unit};
 

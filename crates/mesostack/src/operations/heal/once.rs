@@ -7,7 +7,7 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{
-    Ailment, Case, Healer, Next, Repair,
+    Case, Healer, Next, NodeFault, Repair,
     events::HealEvent,
     repair::{Failed, limited_to},
     steps,
@@ -20,7 +20,7 @@ use crate::{
 
 /// The repairs that are needed, as they are shown before they are made.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Overview {
+pub struct HealOverview {
     pub repairs: Vec<Repair>,
     /// Nodes that cannot be repaired at present, with the reasons.
     pub given_up: BTreeMap<NodeName, String>,
@@ -51,12 +51,12 @@ impl Healer<'_> {
     ///
     /// # Errors
     /// The cloud or the nodes cannot be asked.
-    pub async fn overview(&mut self) -> Result<Overview> {
+    pub async fn overview(&mut self) -> Result<HealOverview> {
         let (found, _) = self.examine().await?;
-        let (repairs, given_up) = steps(&Case { ailing: &found.ailing, status: &found.status });
-        let differs_from_file = self.differs_from_file(&found.ailing).await?;
+        let (repairs, given_up) = steps(&Case { ailing: &found.faults, status: &found.status });
+        let differs_from_file = self.differs_from_file(&found.faults).await?;
         let (problems, healthy) = (found.status.problems, found.status.healthy);
-        Ok(Overview { repairs, given_up, problems, differs_from_file, healthy })
+        Ok(HealOverview { repairs, given_up, problems, differs_from_file, healthy })
     }
 
     /// Makes repairs until the cluster is healthy or nothing more can be done.
@@ -93,7 +93,7 @@ impl Healer<'_> {
                 Next::Wait(reason) => reason,
             };
             if Instant::now() + HEALTH_INTERVAL >= waits_until {
-                break (found.status, found.ailing.keys().map(|node| (*node, reason.clone())).collect());
+                break (found.status, found.faults.keys().map(|node| (*node, reason.clone())).collect());
             }
             if shown != reason {
                 HealEvent::Waiting { reason: &reason }.show(&self.operation)?;
@@ -106,10 +106,10 @@ impl Healer<'_> {
     }
 
     /// Finds out whether `apply` would change more than machines that do not run.
-    async fn differs_from_file(&self, ailing: &BTreeMap<NodeName, Ailment>) -> Result<bool> {
+    async fn differs_from_file(&self, faults: &BTreeMap<NodeName, NodeFault>) -> Result<bool> {
         let whole = self.operation.plan(&self.operation.desired, None).await?;
         let nodes =
-            ailing.iter().filter(|(_, ailment)| matches!(ailment, Ailment::Missing | Ailment::Stopped));
+            faults.iter().filter(|(_, fault)| matches!(fault, NodeFault::Missing | NodeFault::Stopped));
         let nodes = nodes.map(|(name, _)| *name).collect();
         let limited = limited_to(&whole.desired, &whole.observed, nodes, None);
         let limited = Planned::with_image(&limited, whole.observed, None).plan;

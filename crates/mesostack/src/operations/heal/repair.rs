@@ -103,7 +103,7 @@ impl Healer<'_> {
         let stopped = found.status.with_stopped_services().filter(|_| starts_services);
         // The plan of a set-up that is not needed any more has no steps.
         let is_set_up = matches!(repair, Repair::SetUp(_));
-        if !is_set_up && repair.nodes().is_disjoint(&stopped.chain(found.ailing.keys().copied()).collect()) {
+        if !is_set_up && repair.nodes().is_disjoint(&stopped.chain(found.faults.keys().copied()).collect()) {
             return Ok(Err(Ended::Recovered));
         }
         if found.status.has_lost_masters() {

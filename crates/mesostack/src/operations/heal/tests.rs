@@ -38,18 +38,18 @@ impl Model {
         Self(nodes(Role::Master, masters).into_iter().chain(nodes(Role::Agent, agents)).collect())
     }
 
-    fn ailing(&self) -> BTreeMap<NodeName, Ailment> {
-        let ailment = |name: &NodeName, cure: &Cure| {
+    fn faults(&self) -> BTreeMap<NodeName, NodeFault> {
+        let fault = |name: &NodeName, cure: &Cure| {
             let unit = if name.role == Role::Master { Unit::ZooKeeper } else { Unit::MesosAgent };
             Some(match cure {
                 Cure::None => return None,
-                Cure::Time => Ailment::Recovering([unit].into()),
-                Cure::Restart | Cure::Replace | Cure::Never => Ailment::Services([unit].into()),
-                Cure::Start => Ailment::Stopped,
-                Cure::Create => Ailment::Missing,
+                Cure::Time => NodeFault::Recovering([unit].into()),
+                Cure::Restart | Cure::Replace | Cure::Never => NodeFault::Services([unit].into()),
+                Cure::Start => NodeFault::Stopped,
+                Cure::Create => NodeFault::Missing,
             })
         };
-        self.0.iter().filter_map(|(name, cure)| Some((*name, ailment(name, cure)?))).collect()
+        self.0.iter().filter_map(|(name, cure)| Some((*name, fault(name, cure)?))).collect()
     }
 
     fn serving_masters(&self) -> usize {
@@ -108,13 +108,13 @@ impl Model {
 fn heal(model: &mut Model) -> Result<(Vec<Repair>, Next), TestCaseError> {
     let (mut history, mut now, mut repairs) = (History::default(), Instant::now(), Vec::new());
     for _ in 0..10_000 {
-        let (ailing, status) = (model.ailing(), model.status());
-        history.observe(&ailing, now);
-        match next(&Case { ailing: &ailing, status: &status }, &history, now) {
+        let (faults, status) = (model.faults(), model.status());
+        history.observe(&faults, now);
+        match next(&Case { ailing: &faults, status: &status }, &history, now) {
             Next::Repair(repair) => {
                 let nodes = repair.nodes();
                 prop_assert!(
-                    nodes.iter().all(|name| ailing.contains_key(name)),
+                    nodes.iter().all(|name| faults.contains_key(name)),
                     "{repair} of nodes that work"
                 );
                 let masters = nodes.iter().filter(|name| name.role == Role::Master).count();
@@ -148,13 +148,13 @@ proptest! {
         masters in prop::collection::vec(cures(), 1..6), agents in prop::collection::vec(cures(), 0..6),
     ) {
         let mut model = Model::new(&masters, &agents);
-        let damaged = model.ailing().len();
+        let damaged = model.faults().len();
         let (repairs, ended) = heal(&mut model)?;
         prop_assert!(repairs.len() <= damaged * 5, "{} repairs of {damaged} nodes", repairs.len());
-        prop_assert_eq!(ended == Next::Nothing, model.ailing().is_empty());
+        prop_assert_eq!(ended == Next::Nothing, model.faults().is_empty());
         let curable = |cures: &[Cure]| !cures.contains(&Cure::Never) && !cures.contains(&Cure::Replace);
         if curable(&masters) && curable(&agents) {
-            prop_assert!(model.ailing().is_empty(), "{model:?} after {repairs:?}");
+            prop_assert!(model.faults().is_empty(), "{model:?} after {repairs:?}");
         }
     }
 }
@@ -175,7 +175,7 @@ fn the_steps_are_shown_in_their_order() {
         &[Cure::Restart, Cure::None, Cure::Create, Cure::None, Cure::None],
         &[Cure::Create, Cure::Restart, Cure::Start, Cure::Create],
     );
-    let (repairs, given_up) = steps(&Case { ailing: &model.ailing(), status: &model.status() });
+    let (repairs, given_up) = steps(&Case { ailing: &model.faults(), status: &model.status() });
     assert_eq!(
         texts(&repairs),
         [
@@ -213,19 +213,19 @@ fn nothing_is_repaired_while_no_master_can_be_reached() {
     let mut status = model.status();
     status.zookeeper.iter_mut().for_each(|server| server.role = ZooKeeperRole::Unreachable);
     let (history, now) = (History::default(), Instant::now());
-    let chosen = next(&Case { ailing: &model.ailing(), status: &status }, &history, now);
+    let chosen = next(&Case { ailing: &model.faults(), status: &status }, &history, now);
     assert_eq!(chosen, Next::Wait("no master can be reached from here".to_owned()));
 }
 
 #[test]
 fn a_watching_run_lets_a_change_of_leader_pass() {
     let model = Model::new(&[Cure::Restart, Cure::None, Cure::None], &[]);
-    let (ailing, status) = (model.ailing(), model.status());
+    let (faults, status) = (model.faults(), model.status());
     let (mut history, now) = (History::with_patience(Duration::from_secs(20)), Instant::now());
     let mut next_at = |seconds| {
         let now = now + Duration::from_secs(seconds);
-        history.observe(&ailing, now);
-        next(&Case { ailing: &ailing, status: &status }, &history, now)
+        history.observe(&faults, now);
+        next(&Case { ailing: &faults, status: &status }, &history, now)
     };
     assert!(matches!(next_at(0), Next::Wait(_)) && matches!(next_at(15), Next::Wait(_)));
     assert!(matches!(next_at(20), Next::Repair(Repair::Restart(_))));
@@ -233,11 +233,11 @@ fn a_watching_run_lets_a_change_of_leader_pass() {
 
 #[test]
 fn nothing_is_repaired_before_an_interrupted_restore_is_continued() {
-    let ailing = Model::new(&[Cure::Restart; 3], &[Cure::Create]).ailing();
+    let faults = Model::new(&[Cure::Restart; 3], &[Cure::Create]).faults();
     let problems = vec![Problem::of("master-1", Cause::RestoreUnfinished)];
     let status = Status { problems, ..Status::default() };
     let Next::GivenUp(reasons) =
-        next(&Case { ailing: &ailing, status: &status }, &History::default(), Instant::now())
+        next(&Case { ailing: &faults, status: &status }, &History::default(), Instant::now())
     else {
         panic!("a repair");
     };
@@ -250,7 +250,7 @@ fn nothing_is_repaired_after_the_loss_of_most_masters() {
     let mut status = model.status();
     status.problems = vec![Problem::of("master-2", Cause::MachineMissing)];
     status.explain_lost_masters();
-    let case = Case { ailing: &model.ailing(), status: &status };
+    let case = Case { ailing: &model.faults(), status: &status };
     let Next::GivenUp(reasons) = next(&case, &History::default(), Instant::now()) else { panic!("a repair") };
     assert!(reasons.len() == 4 && reasons.values().all(|reason| reason.contains("`mesostack recover`")));
     assert_eq!(steps(&case), (Vec::new(), reasons));
@@ -259,8 +259,8 @@ fn nothing_is_repaired_after_the_loss_of_most_masters() {
 #[test]
 fn an_interrupted_set_up_is_left_to_apply() {
     let (status, history) = (Model::new(&[Cure::None; 3], &[]).status(), History::default());
-    let ailing = [("agent-6".parse().unwrap(), Ailment::NotSetUp)].into();
-    let Next::GivenUp(reasons) = next(&Case { ailing: &ailing, status: &status }, &history, Instant::now())
+    let faults = [("agent-6".parse().unwrap(), NodeFault::NotSetUp)].into();
+    let Next::GivenUp(reasons) = next(&Case { ailing: &faults, status: &status }, &history, Instant::now())
     else {
         panic!("a repair");
     };
@@ -272,11 +272,11 @@ fn a_refused_set_up_of_a_working_master_is_not_tried_again_at_once() {
     use crate::node::{Cause, Problem};
     let status =
         Status { problems: vec![Problem::of("master-1", Cause::LoginsOutdated)], ..Status::default() };
-    let (ailing, mut history, now) = (BTreeMap::new(), History::default(), Instant::now());
-    let case = Case { ailing: &ailing, status: &status };
+    let (faults, mut history, now) = (BTreeMap::new(), History::default(), Instant::now());
+    let case = Case { ailing: &faults, status: &status };
     let repair = Repair::SetUp("master-1".parse().unwrap());
     assert_eq!(next(&case, &history, now), Next::Repair(repair.clone()));
     history.refuse(&repair, "an obstacle", now);
-    history.observe(&ailing, now);
+    history.observe(&faults, now);
     assert_eq!(next(&case, &history, now), Next::Nothing);
 }

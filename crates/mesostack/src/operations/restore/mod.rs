@@ -16,8 +16,10 @@ use miette::{Report, Result};
 use serde::Serialize;
 use tokio::time::Instant;
 
+#[doc(hidden)]
+pub use self::RestoreRequest as Request;
 pub use self::applications::{Sent, restore_applications};
-use self::overview::Overview;
+use self::overview::RestoreOverview;
 use super::{
     ErrorContext, Operation, Planned, Services, UserError,
     change::{Confirmed, Proposal},
@@ -40,7 +42,7 @@ const MARATHON_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The request for a restore.
 #[derive(Clone, Copy, Debug)]
-pub struct Request<'a> {
+pub struct RestoreRequest<'a> {
     pub file: &'a Path,
     /// Contents of the file.
     pub backup: &'a Backup,
@@ -79,7 +81,7 @@ pub async fn read_backup(file: &Path) -> Result<Backup> {
 ///
 /// # Errors
 /// The restore was refused, or did not finish. The same restore continues it.
-pub async fn restore(operation: &Operation<'_>, request: Request<'_>) -> Result<Option<Restored>> {
+pub async fn restore(operation: &Operation<'_>, request: RestoreRequest<'_>) -> Result<Option<Restored>> {
     let restoring = operation.run(async |operation| {
         let (planned, prepared) = Prepared::new(operation, request).await?;
         Ok(Proposal::ask("Replace ZooKeeper's data?", planned, async move |confirmed, planned| {
@@ -91,7 +93,7 @@ pub async fn restore(operation: &Operation<'_>, request: Request<'_>) -> Result<
 
 /// A restore that has the lease, and was checked and shown.
 pub(super) struct Prepared<'a> {
-    request: Request<'a>,
+    request: RestoreRequest<'a>,
     nodes: Arc<dyn Services>,
     masters: Vec<NodeEndpoint>,
     readiness: Vec<Readiness>,
@@ -101,7 +103,10 @@ pub(super) struct Prepared<'a> {
 
 impl<'a> Prepared<'a> {
     /// Checks a restore, and shows its effects. Changes nothing. The plan ends a recovery that waits for the data.
-    pub(super) async fn new(operation: &Operation<'_>, request: Request<'a>) -> Result<(Planned, Self)> {
+    pub(super) async fn new(
+        operation: &Operation<'_>,
+        request: RestoreRequest<'a>,
+    ) -> Result<(Planned, Self)> {
         let (desired, backup) = (&operation.desired, request.backup);
         let mut planned = recovery_end(operation, operation.observe_existing().await?);
         operation.check(&mut planned, "nothing was changed").await?;
@@ -119,7 +124,7 @@ impl<'a> Prepared<'a> {
             let volumes =
                 found.loss.volumes.into_iter().filter(|volume| is_unknown_to(backup, volume)).collect();
             let is_allowed = request.destroy_volumes;
-            let overview = Overview {
+            let overview = RestoreOverview {
                 volume_loss: VolumeLoss { volumes, unchecked_agents: Vec::new(), is_allowed },
                 remark: found.remark,
                 role_change,

@@ -12,7 +12,7 @@ use crate::{
 
 /// Effects of a restore, shown before the confirmation.
 #[derive(Debug, Serialize)]
-pub(super) struct Overview<'a> {
+pub(super) struct RestoreOverview<'a> {
     pub(super) backup: Summary<'a>,
     /// Masters whose data is replaced.
     pub(super) masters: Vec<String>,
@@ -33,7 +33,7 @@ pub(super) struct Overview<'a> {
     pub(super) is_of_other_cluster: bool,
 }
 
-impl Overview<'_> {
+impl RestoreOverview<'_> {
     pub(super) fn text(&self) -> String {
         let mut text = self.backup.text();
         let _ = writeln!(text, "replaces all data of ZooKeeper on {}", self.masters.join(", "));

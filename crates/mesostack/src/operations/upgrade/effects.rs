@@ -1,10 +1,10 @@
-//! The interface between the rounds of an upgrade and their surroundings.
+//! The interface between the rounds of an upgrade and the command that runs them.
 
 use std::{sync::Arc, time::Duration};
 
 use tokio::time::Instant;
 
-use super::{Error, Overview};
+use super::{Error, UpgradeOverview};
 use crate::{
     cluster::{self, Desired, Observed, Plan},
     config::NodeName,
@@ -53,7 +53,7 @@ pub trait Command {
     }
 
     /// Shows the upgrade and asks whether to begin. It is called once, and only if there is something to do.
-    fn confirm(&self, overview: &Overview<'_>) -> impl Future<Output = Result<bool, Self::Error>>;
+    fn confirm(&self, overview: &UpgradeOverview<'_>) -> impl Future<Output = Result<bool, Self::Error>>;
 
     /// Tells the user what happens.
     fn note(&self, text: &str);

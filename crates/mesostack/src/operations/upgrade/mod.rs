@@ -19,15 +19,17 @@ use std::{fmt, net::Ipv4Addr, str::FromStr, time::Duration};
 use mesos::AgentResources;
 use serde::Serialize;
 
+#[doc(hidden)]
+pub use self::{UpgradeOverview as Overview, UpgradeRequest as Request};
 pub use self::{
     effects::Command,
     error::Error,
     marathon::MarathonChange,
-    operation::{Request, preview, upgrade},
-    rounds::{Overview, Rounds, Upgraded, previous_image},
+    operation::{UpgradeRequest, preview, upgrade},
+    rounds::{Rounds, UpgradeOverview, Upgraded, previous_image},
 };
 use crate::{
-    cluster::{Capacity, Desired, Observed, ResourceRef, Soak, Verdict, Way},
+    cluster::{Capacity, Desired, MayLeave, Observed, ResourceRef, Soak, Way},
     config::{NodeName, Role},
     node::Status,
 };
@@ -218,7 +220,7 @@ impl Upgrade {
         let capacity = Capacity::of(resources.ok_or(NoCapacity::Unknown)?.to_vec());
         let verdict =
             self.addresses.first().map(|agent| capacity.may_leave(*agent, Way::Upgrade, &[].into()));
-        if verdict != Some(Verdict::Leaves) {
+        if verdict != Some(MayLeave::Leaves) {
             return Err(NoCapacity::Full(*first));
         }
         let count = if canary > 0 { canary } else { self.agents.len() };

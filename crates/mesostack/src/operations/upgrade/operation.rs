@@ -6,7 +6,7 @@ use futures::FutureExt;
 use miette::{Report, Result, miette};
 use tokio::time::Instant;
 
-use super::{Command, Options, Overview, Rounds, Upgrade, Upgraded};
+use super::{Command, Options, Rounds, Upgrade, UpgradeOverview, Upgraded};
 use crate::{
     cluster::{self, Desired, Observed, Plan},
     config::NodeName,
@@ -22,7 +22,7 @@ const QUESTION: &str = "Upgrade the cluster?";
 
 /// The request for an upgrade. The operation's changes name the image, unless that is the one that new machines get.
 #[derive(Clone, Copy, Debug)]
-pub struct Request {
+pub struct UpgradeRequest {
     pub options: Options,
     /// True if the persistent volumes that the overview names may be destroyed.
     pub destroy_volumes: bool,
@@ -32,13 +32,13 @@ pub struct Request {
 ///
 /// # Errors
 /// The upgrade was refused, a node could not be replaced, or the cluster did not stay healthy. Another upgrade continues.
-pub async fn upgrade(operation: &Operation<'_>, request: Request) -> Result<Option<Upgraded>> {
+pub async fn upgrade(operation: &Operation<'_>, request: UpgradeRequest) -> Result<Option<Upgraded>> {
     let upgrading = operation.run(async |operation| {
         operation.lease.inspect(|lease| lease.expect_leftover_groups());
         let (reading, mut labels) = (Upgrading { operation, confirmed: None, request }, None);
         let (observed, plan, upgrade) =
             reading.rounds().observe_and_inspect(reading.deadline(OBSERVE_TIMEOUT), &mut labels).await?;
-        let overview = Overview { upgrade: &upgrade, plan: &plan };
+        let overview = UpgradeOverview { upgrade: &upgrade, plan: &plan };
         // Without nodes to replace, the rounds only finish what an interrupted upgrade has left.
         let question = (!overview.is_empty()).then_some(QUESTION);
         if question.is_some() {
@@ -60,7 +60,7 @@ pub async fn upgrade(operation: &Operation<'_>, request: Request) -> Result<Opti
 ///
 /// # Errors
 /// The state could not be read, or the upgrade would be refused.
-pub async fn preview(operation: &Operation<'_>, request: Request) -> Result<(Plan, Upgrade)> {
+pub async fn preview(operation: &Operation<'_>, request: UpgradeRequest) -> Result<(Plan, Upgrade)> {
     let reading = Upgrading { operation, confirmed: None, request };
     let (_, plan, upgrade) =
         reading.rounds().observe(reading.deadline(OBSERVE_TIMEOUT)).boxed_local().await?;
@@ -71,7 +71,7 @@ pub async fn preview(operation: &Operation<'_>, request: Request) -> Result<(Pla
 struct Upgrading<'a> {
     operation: &'a Operation<'a>,
     confirmed: Option<&'a Confirmed<'a>>,
-    request: Request,
+    request: UpgradeRequest,
 }
 
 impl Upgrading<'_> {
@@ -117,7 +117,7 @@ impl Command for Upgrading<'_> {
         Ok(())
     }
 
-    async fn confirm(&self, _: &Overview<'_>) -> Result<bool> {
+    async fn confirm(&self, _: &UpgradeOverview<'_>) -> Result<bool> {
         self.operation.confirm(QUESTION).await
     }
 

@@ -139,7 +139,7 @@ impl Scenario {
         let operation = Operation { desired, ..command.operation(cluster, client, &file) };
         let ended = match self.0 {
             Run::Upgrade | Run::UpgradeWithSurge => {
-                let request = upgrade::Request { options: OPTIONS, destroy_volumes: false };
+                let request = upgrade::UpgradeRequest { options: OPTIONS, destroy_volumes: false };
                 Box::pin(upgrade::upgrade(&operation, request)).await.map(drop)
             }
             Run::HealLostAgent | Run::HealBrokenAgent => {
@@ -152,10 +152,11 @@ impl Scenario {
             }
             Run::Rotate => Box::pin(protect(&operation, Change::NewPasswords { all: true })).await.map(drop),
             Run::Recover => {
-                let request = recover::Request { folder: cluster.nodes.disks.folder(), without_data: false };
+                let request =
+                    recover::RecoverRequest { folder: cluster.nodes.disks.folder(), without_data: false };
                 Box::pin(recover::recover(&operation, request)).await.map(drop)
             }
-            _ => Box::pin(apply::apply(&operation, apply::Request::default())).await.map(drop),
+            _ => Box::pin(apply::apply(&operation, apply::ApplyRequest::default())).await.map(drop),
         };
         ended.map_err(|error| match error.downcast_ref::<Unfinished>() {
             Some(unfinished) => all_text(unfinished),

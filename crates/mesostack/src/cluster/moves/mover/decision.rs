@@ -47,7 +47,7 @@ type Leaving<'a> = (&'a RunSpec, Vec<&'a Instance>);
 
 /// The state of the applications that the moves concern.
 #[derive(Default)]
-struct Progress<'a> {
+struct MoveProgress<'a> {
     /// Requests that lower raised numbers.
     lowerings: Vec<WorkloadChange>,
     /// Applications that have their instances, and tasks that have yet to move.
@@ -251,8 +251,8 @@ impl Mover {
     }
 
     /// Checks each application that has tasks on a moving agent, or that a move has changed.
-    fn follow_applications<'a>(&mut self, view: &View<'a>) -> Progress<'a> {
-        let (mut progress, mut unfinished) = (Progress::default(), BTreeSet::new());
+    fn follow_applications<'a>(&mut self, view: &View<'a>) -> MoveProgress<'a> {
+        let (mut progress, mut unfinished) = (MoveProgress::default(), BTreeSet::new());
         for spec in &view.run_specs {
             let own = self.own_number(spec);
             let mut application =
@@ -292,7 +292,7 @@ impl Mover {
         view: &View<'a>,
         (spec, own, mut leaving): (&'a RunSpec, u32, Vec<&'a Instance>),
         application: &mut Application,
-        progress: &mut Progress<'a>,
+        progress: &mut MoveProgress<'a>,
     ) -> bool {
         let (is_raised, now) = (own < spec.wanted, view.now);
         let has_instances = application.has_its_instances(spec, self.time_limit, now);
@@ -362,7 +362,7 @@ impl Mover {
     fn plan_starts<'a>(
         &mut self,
         view: &View<'a>,
-        progress: &Progress<'a>,
+        progress: &MoveProgress<'a>,
     ) -> (Vec<WorkloadChange>, Vec<Leaving<'a>>) {
         if progress.to_move.is_empty() || progress.is_placing || self.failure.is_some() {
             return (Vec::new(), Vec::new());

@@ -17,7 +17,7 @@ use super::{Check, Deadline, RunContext, Wait, move_tasks::marked_departure};
 use crate::{
     cluster::{
         engine::StepError,
-        moves::{Capacity, Departure, Verdict, Way, resources_of_other_frameworks},
+        moves::{Capacity, Departure, MayLeave, Way, resources_of_other_frameworks},
     },
     config::{Node, Role},
     events::Work,
@@ -120,18 +120,18 @@ impl RunContext<'_> {
             let (_, capacity) = last.insert(answer);
             may_reuse = false;
             let (waits_for, deadline) = match capacity.may_leave(agent.address, way, &away.addresses()) {
-                Verdict::NoRoom if self.protects_applications() => {
+                MayLeave::NoRoom if self.protects_applications() => {
                     return Err(StepError::NoRoomForTasks { node: agent.name() });
                 }
-                Verdict::Leaves | Verdict::NoRoom => {
+                MayLeave::Leaves | MayLeave::NoRoom => {
                     away.lock().insert(self.host_name(agent), agent.address);
                     return Ok(Check::Done(()));
                 }
-                Verdict::AwaitsOthers => {
+                MayLeave::AwaitsOthers => {
                     unhealthy_since = None;
                     ("other agents to return, so that they can take its tasks".to_owned(), Deadline::OfOthers)
                 }
-                Verdict::Unhealthy(why) => {
+                MayLeave::Unhealthy(why) => {
                     let since = *unhealthy_since.get_or_insert_with(Instant::now);
                     let waits_for = format!("the cluster to be healthy: {why}");
                     let error = StepError::ClusterUnhealthy { node: agent.name(), why };

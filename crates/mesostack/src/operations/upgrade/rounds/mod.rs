@@ -32,14 +32,14 @@ const MAX_FAILED_CHECKS: u32 = 3;
 
 /// An upgrade with the steps that come first.
 #[derive(Debug, Serialize)]
-pub struct Overview<'a> {
+pub struct UpgradeOverview<'a> {
     #[serde(flatten)]
     pub upgrade: &'a Upgrade,
     /// Steps that an apply would do, such as the rest of an interrupted run.
     pub plan: &'a Plan,
 }
 
-impl Overview<'_> {
+impl UpgradeOverview<'_> {
     /// Describes the upgrade for people.
     pub fn text(&self, options: &Options) -> String {
         let mut upgrade = self.upgrade.describe(options);
@@ -175,7 +175,7 @@ impl<C: Command> Rounds<'_, C> {
         let mut labels = None;
         let (observed, plan, upgrade) =
             self.observe_and_inspect(self.command.deadline(observe_timeout), &mut labels).await?;
-        let overview = Overview { upgrade: &upgrade, plan: &plan };
+        let overview = UpgradeOverview { upgrade: &upgrade, plan: &plan };
         if !overview.is_empty() && !self.command.confirm(&overview).await? {
             return Ok(None);
         }

@@ -33,7 +33,7 @@ pub enum Error {
 
 impl Error {
     /// Lists the problems of the contents. The list is empty if the file could not be read.
-    pub fn problems(&self) -> &[Problem] {
+    pub fn problems(&self) -> &[Mistake] {
         match self {
             Self::Unreadable { .. } => &[],
             Self::Invalid(invalid) => &invalid.problems,
@@ -47,12 +47,12 @@ pub struct Invalid {
     pub(super) name: String,
     pub(super) source: NamedSource<String>,
     /// Sorted by line.
-    pub(super) problems: Vec<Problem>,
+    pub(super) problems: Vec<Mistake>,
 }
 
 impl Invalid {
     /// Lists all problems, sorted by line.
-    pub fn problems(&self) -> &[Problem] {
+    pub fn problems(&self) -> &[Mistake] {
         &self.problems
     }
 }
@@ -91,7 +91,7 @@ impl Diagnostic for Invalid {
 /// A problem of a file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Diagnostic)]
 #[error("{message}")]
-pub struct Problem {
+pub struct Mistake {
     /// Description of the problem.
     pub message: String,
     /// Bytes of the file that are underlined.
@@ -104,7 +104,7 @@ pub struct Problem {
     pub help: Option<String>,
 }
 
-impl Problem {
+impl Mistake {
     /// Makes a problem with the text at `span`.
     pub fn new(span: Range<usize>, message: impl Into<String>) -> Self {
         Self { message: message.into(), span: span.into(), label: "here".to_owned(), help: None }

@@ -10,7 +10,7 @@ use crate::{
 
 /// Fault of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Ailment {
+pub enum NodeFault {
     /// The machine is stopped.
     Stopped,
     /// Missing machine, or one that cannot be started.
@@ -31,43 +31,43 @@ pub enum Ailment {
 ///
 /// Agents that an operator deactivated or drains are left out, and so are machines of others that are stopped: both
 /// can be on purpose. Marathon is left out while an interrupted upgrade keeps it stopped: only one of its versions may run.
-pub fn ailments(desired: &Desired, observed: &Observed, status: &Status) -> BTreeMap<NodeName, Ailment> {
+pub fn node_faults(desired: &Desired, observed: &Observed, status: &Status) -> BTreeMap<NodeName, NodeFault> {
     let (mut found, mut of_daemons) = (BTreeMap::new(), of_daemons(status, observed.is_marathon_stopped()));
     for wanted in &desired.machines {
         let name = NodeName { role: wanted.node.role, number: wanted.node.number };
         let machine = observed.machine(&wanted.host_name);
-        let ailment = match machine.map(|machine| machine.state) {
-            None | Some(MachineState::Failed) => Some(Ailment::Missing),
-            Some(MachineState::Changing | MachineState::BeingDestroyed) => Some(Ailment::Changing),
+        let fault = match machine.map(|machine| machine.state) {
+            None | Some(MachineState::Failed) => Some(NodeFault::Missing),
+            Some(MachineState::Changing | MachineState::BeingDestroyed) => Some(NodeFault::Changing),
             Some(MachineState::Stopped) => {
                 let is_adopted = machine.is_some_and(|machine| observed.is_adopted(machine));
-                (!is_adopted).then_some(Ailment::Stopped)
+                (!is_adopted).then_some(NodeFault::Stopped)
             }
             Some(MachineState::Running) if status.has_unfinished_set_up(&name.to_string()) => {
-                Some(Ailment::NotSetUp)
+                Some(NodeFault::NotSetUp)
             }
             Some(MachineState::Running) => of_daemons.remove(name.to_string().as_str()),
         };
-        found.extend(ailment.map(|ailment| (name, ailment)));
+        found.extend(fault.map(|fault| (name, fault)));
     }
     found
 }
 
-/// Returns the ailments that the checks of the daemons find, by node. Broken daemons precede those that may recover.
-fn of_daemons(status: &Status, is_marathon_stopped: bool) -> BTreeMap<&str, Ailment> {
-    let with = |wanted, ailment: fn(BTreeSet<Unit>) -> Ailment| {
+/// Returns the faults that the checks of the daemons find, by node. Broken daemons precede those that may recover.
+fn of_daemons(status: &Status, is_marathon_stopped: bool) -> BTreeMap<&str, NodeFault> {
+    let with = |wanted, fault: fn(BTreeSet<Unit>) -> NodeFault| {
         let mut units = BTreeMap::<_, BTreeSet<_>>::new();
         for (node, unit, fault) in status.faults() {
             if fault == wanted && !(unit == Unit::Marathon && is_marathon_stopped) {
                 units.entry(node).or_default().insert(unit);
             }
         }
-        units.into_iter().map(move |(node, units)| (node, ailment(units)))
+        units.into_iter().map(move |(node, units)| (node, fault(units)))
     };
-    let mut found = BTreeMap::from_iter(with(Fault::Recovering, Ailment::Recovering));
-    found.extend(with(Fault::Broken, Ailment::Services));
+    let mut found = BTreeMap::from_iter(with(Fault::Recovering, NodeFault::Recovering));
+    found.extend(with(Fault::Broken, NodeFault::Services));
     let gone = status.agents.iter().filter(|agent| agent.state == AgentState::Gone);
-    found.extend(gone.map(|agent| (agent.node.as_str(), Ailment::Gone)));
+    found.extend(gone.map(|agent| (agent.node.as_str(), NodeFault::Gone)));
     found
 }
 
@@ -80,7 +80,7 @@ mod tests {
     fn marathon_is_not_restarted_while_an_upgrade_keeps_it_stopped() {
         let marathon = MarathonStatus { node: "master-1".to_owned(), answers: false, leading: false };
         let status = Status { marathon: vec![marathon], ..Status::default() };
-        assert_eq!(of_daemons(&status, false)["master-1"], Ailment::Services([Unit::Marathon].into()));
+        assert_eq!(of_daemons(&status, false)["master-1"], NodeFault::Services([Unit::Marathon].into()));
         assert_eq!(of_daemons(&status, true), BTreeMap::new());
     }
 }

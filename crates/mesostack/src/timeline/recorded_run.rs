@@ -12,7 +12,7 @@ use crate::events::{self, Event, Outcome, SCHEMA, Work, seconds};
 
 /// A run.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Record {
+pub struct RecordedRun {
     /// Command, cluster and cloud of the run.
     pub run: events::RunInfo,
     /// Start of the run.
@@ -118,7 +118,7 @@ struct Line {
     event: Event,
 }
 
-impl Record {
+impl RecordedRun {
     /// Reads a journal. Returns `None` if no line can be read.
     ///
     /// Unreadable lines are skipped: the last one can be incomplete, and others can come from a later version.
@@ -151,7 +151,7 @@ impl Record {
 #[derive(Default)]
 struct RecordBuilder {
     any: bool,
-    record: Record,
+    record: RecordedRun,
     places: HashMap<Work, usize>,
 }
 
@@ -244,7 +244,7 @@ impl RecordBuilder {
         &mut steps[at]
     }
 
-    fn finish(mut self) -> Record {
+    fn finish(mut self) -> RecordedRun {
         let end = self.record.duration;
         for step in &mut self.record.steps {
             let end = step.ended.unwrap_or(end);
@@ -290,7 +290,7 @@ mod tests {
 
     #[test]
     fn the_journal_of_a_killed_run_is_readable() {
-        let record = Record::read(JOURNAL).unwrap();
+        let record = RecordedRun::read(JOURNAL).unwrap();
         assert_eq!(record.ended, None);
         assert_eq!(record.duration, Duration::from_secs(3));
         assert_eq!(record.started_at.unwrap().to_string(), "2026-11-25T04:00:00Z");
@@ -305,7 +305,7 @@ mod tests {
 
     #[test]
     fn empty_journals_and_other_versions_are_rejected() {
-        assert_eq!(Record::read(""), None);
-        assert_eq!(Record::read(&JOURNAL.replace("\"v\":1", "\"v\":2")), None);
+        assert_eq!(RecordedRun::read(""), None);
+        assert_eq!(RecordedRun::read(&JOURNAL.replace("\"v\":1", "\"v\":2")), None);
     }
 }

@@ -11,7 +11,7 @@ use super::{Network, Obstacle, ResourceRef};
 
 /// The user's VPC, network and machines. A cluster in an isolated network of its own has only `lacks_tcp_proxy`.
 #[derive(Clone, Debug, Default)]
-pub struct Surroundings {
+pub struct UserResources {
     /// The existing network that the file names, while the cluster is not in it.
     pub network: Option<Network>,
     /// The VPC that the file names.

@@ -21,7 +21,7 @@ const PROBLEM_TIME: Duration = Duration::from_secs(30);
 
 /// The state of the deployments of a command.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Verdict {
+pub enum DeploymentState {
     /// With a line for each application or pod that is not done.
     Waiting(Vec<String>),
     Done,
@@ -32,7 +32,7 @@ pub enum Verdict {
 
 /// The results of earlier observations.
 #[derive(Debug, Default)]
-pub struct Progress {
+pub struct Observations {
     failures: BTreeMap<String, BTreeSet<Timestamp>>,
     /// The first and the last time at which each problem was seen.
     problems: BTreeMap<String, (Instant, Instant)>,
@@ -44,12 +44,16 @@ pub struct Progress {
     pub last_problem: Option<ApplicationProblem>,
 }
 
-impl Progress {
+impl Observations {
     /// Asks Marathon, and judges its answers.
     ///
     /// # Errors
     /// Marathon does not answer.
-    pub async fn observe(&mut self, client: &Client, changes: &[Change]) -> Result<Verdict, mesos::Error> {
+    pub async fn observe(
+        &mut self,
+        client: &Client,
+        changes: &[Change],
+    ) -> Result<DeploymentState, mesos::Error> {
         let locked = client.gateway.marathon.locked(soon()).await?;
         let (all, problems) = read_applications(&client.gateway.marathon, &locked, soon()).await?;
         Ok(self.judge(changes, (&all, &problems, &locked), Instant::now()))
@@ -60,7 +64,7 @@ impl Progress {
         changes: &[Change],
         (all, problems, locked): (&[RunSpec], &[ApplicationProblem], &BTreeSet<String>),
         now: Instant,
-    ) -> Verdict {
+    ) -> DeploymentState {
         let all = all.iter().map(|one| (&one.id, one)).collect::<BTreeMap<_, _>>();
         let own = changes
             .iter()
@@ -71,7 +75,7 @@ impl Progress {
             if all.get(id).is_none_or(|one| {
                 *self.versions.entry(id.clone()).or_insert(one.changed_at) != one.changed_at
             }) {
-                return Verdict::Replaced(id.clone());
+                return DeploymentState::Replaced(id.clone());
             }
         }
         let problems = problems.iter().filter(|problem| own.contains_key(&problem.id));
@@ -96,7 +100,7 @@ impl Progress {
                 _ => self.lasts(problem, now),
             };
             if has_failed {
-                return Verdict::Failed(problem.clone());
+                return DeploymentState::Failed(problem.clone());
             }
         }
         let (mut waiting, mut instances) = (Vec::new(), Vec::new());
@@ -123,7 +127,7 @@ impl Progress {
             self.stable.take().filter(|(before, _)| *before == instances).map_or(now, |(_, since)| since);
         let is_done = waiting.is_empty() && (instances.is_empty() || now - since >= STABLE_TIME);
         self.stable = waiting.is_empty().then_some((instances, since));
-        if is_done { Verdict::Done } else { Verdict::Waiting(waiting) }
+        if is_done { DeploymentState::Done } else { DeploymentState::Waiting(waiting) }
     }
 
     /// Returns true if a problem has lasted too long. A short pause does not end it: a task that fails starts again.
@@ -155,7 +159,7 @@ mod tests {
             remarks: vec![],
             destroys_volumes: false,
         }];
-        let (mut progress, start) = (Progress::default(), Instant::now());
+        let (mut progress, start) = (Observations::default(), Instant::now());
         let judge = |(second, launches, cause): (u64, u32, Option<ApplicationCause>)| {
             let instances = vec![Instance { launches, is_ready: cause.is_none(), ..Instance::default() }];
             let spec = RunSpec {
@@ -182,10 +186,10 @@ mod tests {
                 (&[spec], &problems, &BTreeSet::new()),
                 start + Duration::from_secs(second),
             ) {
-                Verdict::Waiting(_) => "waits",
-                Verdict::Done => "done",
-                Verdict::Failed(_) => "failed",
-                Verdict::Replaced(_) => "replaced",
+                DeploymentState::Waiting(_) => "waits",
+                DeploymentState::Done => "done",
+                DeploymentState::Failed(_) => "failed",
+                DeploymentState::Replaced(_) => "replaced",
             }
         };
         observations.into_iter().map(judge).collect()

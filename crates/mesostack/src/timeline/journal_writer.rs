@@ -14,13 +14,13 @@ use tokio::time::Instant;
 use crate::events::{Event, Listener, SCHEMA, seconds};
 
 /// Writes the events of a run to its journal.
-pub struct Recorder {
+pub struct JournalWriter {
     started: Instant,
     started_at: Timestamp,
     journal: Mutex<Box<dyn Write + Send>>,
 }
 
-impl fmt::Debug for Recorder {
+impl fmt::Debug for JournalWriter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Recorder").field("began_at", &self.started_at).finish_non_exhaustive()
     }
@@ -36,14 +36,14 @@ struct Line<'a> {
     event: &'a Event,
 }
 
-impl Recorder {
+impl JournalWriter {
     /// Starts a journal. The run starts now, at the time `began_at`.
     pub fn new(journal: impl Write + Send + 'static, started_at: Timestamp) -> Self {
         Self { started: Instant::now(), started_at, journal: Mutex::new(Box::new(journal)) }
     }
 }
 
-impl Listener for Recorder {
+impl Listener for JournalWriter {
     fn on_event(&self, event: Event) {
         // The output of machines can be long, and can contain secrets.
         if matches!(event, Event::Output { .. }) {

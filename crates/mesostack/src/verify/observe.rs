@@ -12,8 +12,8 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    Check, CheckName, Gateway, Outcome,
-    judge::{Failure, Observation, Verdict, judge},
+    Check, CheckName, CheckOutcome, Gateway,
+    judge::{CheckState, Failure, Observation, judge},
     probe::Probe,
 };
 use crate::{
@@ -50,7 +50,7 @@ pub(super) async fn check(
     let mut seen = Observation::default();
     let mut verdicts = probe.checks.iter().map(|check| judge(*check, probe, &seen)).collect::<Vec<_>>();
     match create(gateway, probe, deadline, stop).await {
-        Err(failure) => verdicts[0] = Verdict::Failed(failure),
+        Err(failure) => verdicts[0] = CheckState::Failed(failure),
         Ok(()) => {
             let watched = timeout_at(deadline, watch(gateway, probe, &mut seen, &mut verdicts));
             let is_late = matches!(stop.run_until_cancelled(watched).await, Some(Err(_)));
@@ -58,7 +58,7 @@ pub(super) async fn check(
                 && !seen.is_running()
                 && let Some(failure) = launch_failure(gateway, probe, problems).await
             {
-                verdicts[0] = Verdict::Failed(failure);
+                verdicts[0] = CheckState::Failed(failure);
             }
         }
     }
@@ -89,8 +89,8 @@ async fn create(
     }
 }
 
-async fn watch(gateway: &Gateway, probe: &Probe, seen: &mut Observation, verdicts: &mut [Verdict]) {
-    let is_waiting = |verdict: &Verdict| matches!(verdict, Verdict::Waiting(_));
+async fn watch(gateway: &Gateway, probe: &Probe, seen: &mut Observation, verdicts: &mut [CheckState]) {
+    let is_waiting = |verdict: &CheckState| matches!(verdict, CheckState::Waiting(_));
     let mut executor = None;
     let started = Instant::now();
     while verdicts.iter().any(is_waiting) {
@@ -109,9 +109,12 @@ async fn watch(gateway: &Gateway, probe: &Probe, seen: &mut Observation, verdict
             }
             Ok(None) => {
                 let next_step = "run one `mesostack verify` at a time: each removes what others have made";
-                Some(Verdict::Failed(Failure::new(format!("somebody has removed {}", probe.id()), next_step)))
+                Some(CheckState::Failed(Failure::new(
+                    format!("somebody has removed {}", probe.id()),
+                    next_step,
+                )))
             }
-            Err(error) => Some(Verdict::Waiting(Failure::new(error.to_string(), STATUS))),
+            Err(error) => Some(CheckState::Waiting(Failure::new(error.to_string(), STATUS))),
         };
         for (check, verdict) in
             probe.checks.iter().zip(&mut *verdicts).filter(|(_, verdict)| is_waiting(verdict))
@@ -197,16 +200,18 @@ async fn launch_failure(gateway: &Gateway, probe: &Probe, problems: &Problems) -
 }
 
 /// Turns verdicts into results. After a failure of the first check, the others that have not passed are not checked.
-fn results(probe: &Probe, verdicts: Vec<Verdict>) -> Vec<Check> {
-    let has_task = matches!(verdicts[0], Verdict::Passed(_));
+fn results(probe: &Probe, verdicts: Vec<CheckState>) -> Vec<Check> {
+    let has_task = matches!(verdicts[0], CheckState::Passed(_));
     let results = probe.checks.iter().zip(verdicts).enumerate().map(|(index, (name, verdict))| {
         let (outcome, message, next_step) = match verdict {
-            Verdict::Passed(message) => (Outcome::Passed, message, None),
-            _ if index > 0 && !has_task => (Outcome::NotChecked, "it needs the task".to_owned(), None),
-            Verdict::Failed(Failure { message, next_step }) => (Outcome::Failed, message, Some(next_step)),
-            Verdict::Waiting(Failure { message, next_step }) => {
+            CheckState::Passed(message) => (CheckOutcome::Passed, message, None),
+            _ if index > 0 && !has_task => (CheckOutcome::NotChecked, "it needs the task".to_owned(), None),
+            CheckState::Failed(Failure { message, next_step }) => {
+                (CheckOutcome::Failed, message, Some(next_step))
+            }
+            CheckState::Waiting(Failure { message, next_step }) => {
                 let next_step = format!("{next_step}; `--deadline 15m` gives slow agents more time");
-                (Outcome::Failed, format!("at the deadline, {message}"), Some(next_step))
+                (CheckOutcome::Failed, format!("at the deadline, {message}"), Some(next_step))
             }
         };
         Check::of(*name, &probe.place.node, outcome, message, next_step)
