@@ -8,6 +8,7 @@ use cloudstack::{
 };
 use ipnet::Ipv4Net;
 
+pub(super) use super::state::removed::is_being_removed;
 use crate::{
     cluster::{
         record::{self},
@@ -77,10 +78,6 @@ pub(super) fn virtual_machine(machine: resource::VirtualMachine, network: &Id) -
             ..Size::default()
         },
     }
-}
-
-pub(super) fn is_being_removed(state: &resource::RuleState) -> bool {
-    matches!(state, resource::RuleState::Revoke | resource::RuleState::Deleting)
 }
 
 /// Parses a list of IPv4 ranges. An address is a range of one, bits beyond the prefix are ignored, and

@@ -28,7 +28,7 @@ mod offerings;
 mod project;
 mod removed;
 mod root_disks;
-mod separated_machines;
+pub(super) mod separated_machines;
 mod user_resources;
 
 use cloudstack::{

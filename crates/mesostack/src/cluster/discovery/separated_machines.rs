@@ -3,7 +3,7 @@
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use cloudstack::{
-    Client, Error,
+    Client, Error, Id,
     resource::{GetVirtualMachineUserData, ListVirtualMachines, VirtualMachine},
 };
 use secrecy::ExposeSecret as _;
@@ -89,7 +89,7 @@ impl Observed {
         self.changes_of_others.machines_in_named_network = names.collect();
         machines.retain(|machine| is_node(record::host_name_of(machine)));
         for machine in machines.iter().take(MAX_EXAMINED) {
-            if is_made_by_mesostack(client, machine).await? {
+            if node::is_user_data_of_node(&read_user_data(client, &machine.id).await?) {
                 let names = join_first_few(machines.iter().map(|machine| &machine.name));
                 let network = machine.nic.first().map(|nic| nic.network_name.as_str()).unwrap_or_default();
                 let message = format!(
@@ -113,10 +113,9 @@ fn exists(machine: &VirtualMachine) -> bool {
     MachineState::of(machine.state.as_str()).is_usable()
 }
 
-/// Returns true if a machine has the user-data of a node.
-async fn is_made_by_mesostack(client: &Client, machine: &VirtualMachine) -> Result<bool, Error> {
-    let user_data = client.call(&GetVirtualMachineUserData::new(&machine.id)).await?.user_data;
-    let bytes =
-        user_data.and_then(|data| BASE64_STANDARD.decode(data.0.expose_secret()).ok().map(Zeroizing::new));
-    Ok(bytes.is_some_and(|bytes| std::str::from_utf8(&bytes).is_ok_and(node::is_user_data_of_node)))
+/// Reads the user-data of a machine. The text can have a private host key, and is empty for a machine without user-data.
+pub(in crate::cluster) async fn read_user_data(client: &Client, id: &Id) -> Result<Zeroizing<String>, Error> {
+    let user_data = client.call(&GetVirtualMachineUserData::new(id)).await?.user_data;
+    let bytes = user_data.and_then(|data| BASE64_STANDARD.decode(data.0.expose_secret()).ok());
+    Ok(Zeroizing::new(String::from_utf8_lossy(&Zeroizing::new(bytes.unwrap_or_default())).into_owned()))
 }

@@ -10,12 +10,12 @@ use std::collections::BTreeMap;
 
 use cloudstack::{
     Id,
-    resource::{LoadBalancerRule, Network, RuleState, Tag},
+    resource::{LoadBalancerRule, Network, Tag},
 };
 use jiff::Timestamp;
 
 use super::{Record, Tags, kind::PREFIX, left_by};
-use crate::cluster::state::{Observed, Obstacle, RecordCopy};
+use crate::cluster::state::{Observed, Obstacle, RecordCopy, removed::is_being_removed};
 
 /// Key of the one tag that only the copy has. Its value is the time at which a run last marked a node as set up. The time is never
 /// before the creation of a root disk that the run knows, even if the operator's clock is behind the server's.
@@ -32,7 +32,7 @@ pub(crate) fn add_deleted_tags(
     networks: &mut [Network],
     rules: &[LoadBalancerRule],
 ) -> BTreeMap<Id, RecordCopy> {
-    let rules = rules.iter().filter(|rule| !matches!(rule.state, RuleState::Revoke | RuleState::Deleting));
+    let rules = rules.iter().filter(|rule| !is_being_removed(&rule.state));
     let rules = rules.filter(|rule| rule.tags.iter().any(|tag| tag.key.starts_with(PREFIX)));
     let rules = rules.map(|rule| (&rule.network_id, rule)).collect::<BTreeMap<_, _>>();
     let complete = |network: &mut Network| {

@@ -1,15 +1,21 @@
-//! The remains of removed machines where the account may not expunge.
+//! The remains of removed machines where the account may not expunge, and rules that are being removed.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::Ipv4Addr,
 };
 
+use cloudstack::resource::RuleState;
+
 use super::{ResourceRef, VirtualMachine};
 
 /// Explanation for messages about something that a destroyed machine keeps.
 pub(in crate::cluster) const KEPT_UNTIL: &str =
     "until the cloud expunges it, by default one or two days after its destruction";
+
+pub(in crate::cluster) fn is_being_removed(state: &RuleState) -> bool {
+    matches!(state, RuleState::Revoke | RuleState::Deleting)
+}
 
 /// The remains of removed machines and clusters, where the account may not expunge.
 ///

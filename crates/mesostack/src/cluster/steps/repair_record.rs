@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::{CreateDataDisk, RunContext, Sign, StepKind, StepResult};
+use super::{RunContext, Sign, StepKind, StepResult};
 use crate::{cluster::state::join_first_few, counted, events::Work};
 
 /// Writes the tags that others have deleted, and completes the copy of the network's tags.
@@ -34,11 +34,10 @@ impl StepKind for RepairRecord {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        for host_name in self.data_disks.iter().cloned() {
-            // For a disk that exists, this step only writes the tag.
-            CreateDataDisk { host_name, size_gib: 0, offering: None, is_custom: false }
-                .run(run, work)
-                .await?;
+        for (host_name, disk) in &run.observed.data_disks.by_agent {
+            if self.data_disks.contains(host_name) {
+                run.tag_data_disk(work, host_name, disk.reference.id.clone()).await?;
+            }
         }
         run.update_tags(work, &[], &[]).await.map(|()| None)
     }

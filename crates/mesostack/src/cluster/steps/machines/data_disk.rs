@@ -51,15 +51,7 @@ impl StepKind for CreateDataDisk {
             Some(untagged) => untagged.reference.id.clone(),
             None => self.create(run, work).await?,
         };
-        let command = data_disks::tag_command(&disk, &self.host_name);
-        let find = async || Ok(run.fetch_data_disk(&disk).await?.filter(|disk| disk.is_tagged).map(drop));
-        let engine = &run.engine;
-        let tag = async || {
-            engine.client.run(&command, JobLength::Short, engine.short_job_deadline()).await.map(drop)
-        };
-        engine.create_once(work, find, tag).await?;
-        run.known().data_disks.insert(self.host_name.clone(), disk);
-        Ok(None)
+        run.tag_data_disk(work, &self.host_name, disk).await.map(|()| None)
     }
 }
 
@@ -156,6 +148,24 @@ impl StepKind for DeleteDataDisk {
 }
 
 impl RunContext<'_> {
+    /// Gives an agent's data disk its tag.
+    pub(in crate::cluster::steps) async fn tag_data_disk(
+        &self,
+        work: &Work,
+        host_name: &str,
+        disk: Id,
+    ) -> Result<(), StepError> {
+        let command = data_disks::tag_command(&disk, host_name);
+        let find = async || Ok(self.fetch_data_disk(&disk).await?.filter(|disk| disk.is_tagged).map(drop));
+        let engine = &self.engine;
+        let tag = async || {
+            engine.client.run(&command, JobLength::Short, engine.short_job_deadline()).await.map(drop)
+        };
+        engine.create_once(work, find, tag).await?;
+        self.known().data_disks.insert(host_name.to_owned(), disk);
+        Ok(())
+    }
+
     /// Returns the data disk that an agent's next machine mounts. Returns `None` if it gets none.
     pub(in crate::cluster::steps) fn next_data_disk(&self, host_name: &str) -> Option<Id> {
         let gets_one = self.desired.gets_data_disk(self.desired.machine(host_name)?, self.observed);

@@ -1,12 +1,13 @@
 //! The user-data of new machines, with their host keys.
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
-use cloudstack::{Id, UserData, resource::GetVirtualMachineUserData};
-use secrecy::ExposeSecret as _;
-use zeroize::Zeroizing;
+use cloudstack::{Id, UserData};
 
 use super::RunContext;
-use crate::{cluster::engine::StepError, config::Node, node};
+use crate::{
+    cluster::{discovery::separated_machines::read_user_data, engine::StepError},
+    config::Node,
+    node,
+};
 
 impl RunContext<'_> {
     /// Returns the user-data of a node's new machine, with the host key that this run has generated.
@@ -45,10 +46,7 @@ impl RunContext<'_> {
     /// repeats a deployment, the second one is refused, though the machine is ours.
     pub(super) async fn has_our_key(&self, host_name: &str, machine: &Id) -> Result<bool, StepError> {
         let ours = self.known().host_keys.get(host_name).map(|pair| pair.public.to_string());
-        let user_data = self.engine.client.call(&GetVirtualMachineUserData::new(machine)).await?.user_data;
-        let text = user_data.and_then(|data| BASE64_STANDARD.decode(data.0.expose_secret()).ok());
-        let text = text.map(Zeroizing::new);
-        let text = text.as_ref().map(|text| String::from_utf8_lossy(text));
-        Ok(ours.zip(text).is_some_and(|(ours, text)| text.contains(&ours)))
+        let text = read_user_data(&self.engine.client, machine).await?;
+        Ok(ours.is_some_and(|ours| text.contains(&ours)))
     }
 }
