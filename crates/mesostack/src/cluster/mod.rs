@@ -48,7 +48,7 @@ pub(crate) use self::engine::refusal_advice;
 pub(crate) use self::inspection::inspect_limits;
 pub(crate) use self::moves::{Capacity, MayLeave, Way, crowded, resources_of_other_frameworks};
 pub(crate) use self::networks::suitable::{
-    build_services, cluster_services, network_offering_problem, network_problem, zone_problem,
+    cluster_services, network_offering_problem, network_problem, zone_problem,
 };
 pub(crate) use self::planner::limits::{Needs, check as check_limits, shortage};
 pub(crate) use self::planner::{
@@ -59,7 +59,7 @@ pub(crate) use self::record::{
     Record, Soak, add_deleted_tags, builds, data_disks, host_name_of, left_by, tags_of, templates,
 };
 pub(crate) use self::state::identity::node_of;
-pub(crate) use self::state::names::{find_newest, find_only, resource_ref, unsuitable};
+pub(crate) use self::state::names::{find_by_id_or_name, find_newest, resource_ref, unsuitable};
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},

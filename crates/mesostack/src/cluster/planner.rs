@@ -273,11 +273,7 @@ fn tag_and_key_steps(
         .filter(|machine| machine.is_master() && ensemble_state.is_replacement(machine.node.number));
     let recorded = observed.protection();
     let protection = desired.protection(observed).filter(|wanted| recorded != Some(*wanted));
-    let entries = [
-        (!record.is_adopted() && !observed.is_in_existing_network())
-            .then_some(Entry::Cluster(desired.cluster())),
-        protection.map(Entry::Protection),
-    ];
+    let entries = [observed.name_entry(desired.cluster()), protection.map(Entry::Protection)];
     let set = entries
         .into_iter()
         .flatten()
@@ -303,8 +299,8 @@ fn tag_and_key_steps(
         .collect::<BTreeSet<_>>();
     let (set, drop) = (Vec::from_iter(set), Vec::from_iter(drop));
     let tags = (!set.is_empty() || !host_keys.is_empty() || !drop.is_empty()).then(|| {
-        // The host key tag is needed as long as the old machine exists. In an existing network, it also says whose machine that is.
-        let failed = machines.failed.keys().filter(|_| observed.is_in_existing_network());
+        // The host key tag is needed as long as the old machine exists.
+        let failed = machines.failed.keys().filter(|_| observed.knows_machines_only_by_tags());
         let replaced = machines.replaced.keys().chain(failed).filter_map(|name| discarded.get(*name));
         let after = before.network.iter().chain(replaced).copied().collect::<Vec<_>>();
         plan.add(WriteTags { set, host_keys, drop }, after, [])
@@ -434,7 +430,7 @@ fn describe_drift(
     rules::add_unmanaged_rules(desired, observed, machines, leftovers, &builds, &mut unmanaged);
     unmanaged.add_addresses(observed, &builds);
     unmanaged.describe(desired, plan);
-    if let Some(network) = observed.network.as_ref().filter(|_| !observed.is_in_existing_network()) {
+    if let Some(network) = observed.own_network() {
         if !network.offering.matches(&desired.spec.network.offering) {
             let note = format!("the file says {}; not changed", desired.spec.network.offering);
             plan.add_changed(

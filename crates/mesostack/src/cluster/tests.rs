@@ -61,3 +61,24 @@ fn the_modules_of_the_cluster_import_each_other_in_one_direction() {
     }
     assert_eq!(wrong, [] as [String; 0]);
 }
+
+#[test]
+fn the_planner_and_the_image_build_do_not_ask_for_the_kind_of_a_network() {
+    let asks = Regex::new(concat!(
+        r"\b(Isolated|VpcTier|is_existing|is_in_existing_network|is_tier|vpc_id)\b|\b(tier|isolated|existing)::",
+        r"|(network|wanted)\s*\.(existing|vpc|tier)\b|\b(vpc|tier)\s*\.(is_some|is_none)|(if|match|!|&&|\|\|) *(\w+\.)?is_acl"
+    ))
+    .expect("a pattern");
+    let all = sources(Path::new("src"));
+    let uses_in = |folders: &[&str]| {
+        let chosen = all.iter().filter(|(path, _)| folders.iter().any(|folder| path.starts_with(folder)));
+        chosen
+            .filter_map(|(path, code)| Some(format!("{path}: {}", asks.find(code)?.as_str())))
+            .collect::<Vec<_>>()
+    };
+    assert_ne!(uses_in(&["src/cluster/networks/"]), [] as [String; 0], "the pattern finds nothing");
+    assert_eq!(
+        uses_in(&["src/cluster/planner", "src/image/build", "src/image/limits", "src/image/lookup"]),
+        [] as [String; 0]
+    );
+}

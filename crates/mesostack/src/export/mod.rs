@@ -94,7 +94,7 @@ impl Export {
                 .take(1)
                 .map(|list| ("cloudstack_network_acl", desired.cluster().to_owned(), list.clone())),
         );
-        if let Some(network) = observed.network.as_ref().filter(|_| !observed.is_in_existing_network()) {
+        if let Some(network) = observed.own_network() {
             resources.push((
                 "cloudstack_network",
                 network.reference.name.clone(),

@@ -3,13 +3,12 @@
 use cloudstack::Client;
 
 use super::{
-    build_network::BuildNetwork,
     error::{Error, Result},
     lookup::BuildInputs,
 };
 use crate::{
     cluster::{LimitedResource::*, Needs, Obstacle, check_limits, read_allowance, shortage},
-    config::{BuildAccess, Spec},
+    config::Spec,
 };
 
 /// The build machine, and the machine that tests the template. The second is created while the first still counts.
@@ -23,11 +22,6 @@ pub(super) async fn check(client: &Client, spec: &Spec, inputs: &BuildInputs) ->
     let failed = |source| Error::Cloud { doing: "read the limits".to_owned(), source: Box::new(source) };
     let (allowance, owners) = read_allowance(client).await.map_err(failed)?;
     let BuildInputs { offering, size, disk, network, .. } = inputs;
-    let is_forwarded = spec.image.access == BuildAccess::PortForwarding;
-    let (is_temporary, needs_address) = match network {
-        BuildNetwork::Temporary { tier, .. } => (true, is_forwarded || tier.is_none()),
-        BuildNetwork::Existing { vpc, .. } => (false, is_forwarded && vpc.is_some()),
-    };
     let mut needs = Needs::default();
     for (resource, amount) in [
         (Machines, MACHINES),
@@ -35,8 +29,8 @@ pub(super) async fn check(client: &Client, spec: &Spec, inputs: &BuildInputs) ->
         (Processors, MACHINES * size.processors.or(offering.cpu_number).map_or(0, u64::from)),
         (Memory, MACHINES * size.memory_mib.map(u64::from).or(offering.memory).unwrap_or_default()),
         (PrimaryStorage, MACHINES * disk.gib),
-        (Networks, is_temporary.into()),
-        (Addresses, needs_address.into()),
+        (Networks, network.is_temporary().into()),
+        (Addresses, network.takes_address(spec.image.access).into()),
         (Templates, 1),
     ] {
         needs.add_new(resource, amount);

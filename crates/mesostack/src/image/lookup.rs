@@ -8,13 +8,12 @@ use cloudstack::{
     },
 };
 
-use super::{
-    build_network::{self, BuildNetwork},
-    error::{Error, Result},
-};
+use super::error::{Error, Result};
 use crate::{
     cluster::{
-        BuildDisk, Obstacle, OfferedSizes, ResourceRef, find_newest, find_offering, find_only, resource_ref,
+        BuildDisk, Obstacle, OfferedSizes, ResourceRef, find_by_id_or_name, find_newest, find_offering,
+        networks::image_build::{self, BuildNetwork},
+        resource_ref,
         templates::{is_simulator, simulated_zone_help},
         unsuitable, zone_in_templates, zone_problem,
     },
@@ -63,7 +62,7 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
         client.list(&offerings),
         client.list(&templates),
         zones,
-        build_network::choose(client, spec)
+        image_build::choose(client, spec)
     );
     let (offerings, templates, zones, network) = found.map_err(failed)?;
 
@@ -124,23 +123,6 @@ impl Obstacles {
     fn record<T>(&mut self, outcome: std::result::Result<T, Obstacle>) -> Option<T> {
         outcome.map_err(|obstacle| self.0.push(obstacle)).ok()
     }
-}
-
-/// Finds the only resource whose id or name is `wanted`.
-pub(super) fn find_by_id_or_name<T>(
-    path: &str,
-    kind: &str,
-    wanted: &str,
-    things: Vec<T>,
-    id_and_name: impl Fn(&T) -> (&Id, &String),
-) -> std::result::Result<T, Obstacle> {
-    let names = things.iter().map(&id_and_name).map(|(id, name)| resource_ref(id, name)).collect::<Vec<_>>();
-    let found = find_only(path, kind, wanted, &names)?;
-    let is_found = |thing: &T| *id_and_name(thing).0 == found.id;
-    things
-        .into_iter()
-        .find(is_found)
-        .ok_or_else(|| Obstacle::new(path, format!("there is no {kind} {wanted}")))
 }
 
 /// Finds the zone with this name. Refuses a zone without isolated networks, which a build needs.

@@ -10,7 +10,6 @@
 //! one that is ready.
 
 pub mod build;
-mod build_network;
 pub mod catalogue;
 mod error;
 pub mod leftover;

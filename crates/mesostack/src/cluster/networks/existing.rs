@@ -14,9 +14,9 @@ use crate::{
     cluster::{
         convert,
         desired::WantedLoadBalancerRule,
-        record::{self, Record},
+        record::{self, Entry, Record},
         state::{
-            Observed, Obstacle, identity,
+            self, Observed, Obstacle, identity,
             names::{find_only, resource_ref, unsuitable},
         },
     },
@@ -27,7 +27,7 @@ use crate::{
 ///
 /// # Errors
 /// There is no such network, no cluster can use it, or another cluster is in it.
-pub(crate) fn choose<'a>(
+pub(in crate::cluster) fn choose<'a>(
     spec: &Spec,
     vpc: Option<&Vpc>,
     networks: &'a [Network],
@@ -60,7 +60,7 @@ pub(crate) fn choose<'a>(
 ///
 /// # Errors
 /// The call failed.
-pub(crate) async fn lets_traffic_out(client: &Client, network: &Network) -> Result<bool, cloudstack::Error> {
+pub(super) async fn lets_traffic_out(client: &Client, network: &Network) -> Result<bool, cloudstack::Error> {
     let guests = network.cidr.parse().unwrap_or(convert::EVERYWHERE);
     let mut rules = client.list(&ListEgressFirewallRules::new().network_id(&network.id)).await?;
     rules.retain(|rule| matches!(convert::protocol(&rule.protocol), Protocol::All | Protocol::Tcp));
@@ -87,6 +87,21 @@ pub(super) fn egress_remark(rules: &str) -> String {
 }
 
 impl Observed {
+    /// Returns the network if the cluster has chosen its offering, and deletes it in the end.
+    pub(crate) fn own_network(&self) -> Option<&state::Network> {
+        self.network.as_ref().filter(|_| !self.is_in_existing_network())
+    }
+
+    /// Returns the tag with the cluster's name, unless the network gets another one when the cluster joins or adopts it.
+    pub(in crate::cluster) fn name_entry<'a>(&self, cluster: &'a str) -> Option<Entry<'a>> {
+        (!self.record().is_adopted() && !self.is_in_existing_network()).then_some(Entry::Cluster(cluster))
+    }
+
+    /// Returns true if a machine without the tag of its host key counts as a machine of others, even if it has failed.
+    pub(in crate::cluster) fn knows_machines_only_by_tags(&self) -> bool {
+        self.is_in_existing_network()
+    }
+
     /// Takes the machines and the port forwarding rules of others out of these lists, and notes what they occupy.
     ///
     /// A machine is the cluster's if it has a node's name and a recorded host key. The tag is written before the machine is

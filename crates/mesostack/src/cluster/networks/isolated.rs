@@ -10,12 +10,13 @@ use cloudstack::{
 };
 use ipnet::Ipv4Net;
 
-use super::{Guard, ListedRule, NetworkKind};
+use super::{Firewall, ListedRule, NetworkKind};
 use crate::{
     cluster::{
         convert,
+        desired::Desired,
         engine::Engine,
-        state::{EgressRule, OpenPortRange, UserResources},
+        state::{EgressRule, Observed, OpenPortRange, UserResources},
     },
     config::Spec,
 };
@@ -28,8 +29,18 @@ pub(super) struct Isolated {
 
 #[async_trait]
 impl NetworkKind for Isolated {
-    fn guard(&self) -> Guard {
-        Guard::FirewallRules
+    fn firewall(&self, desired: &Desired) -> Firewall {
+        // An extra agent is set up through a port that no node has had.
+        let (ports, repair_ports) = (desired.open_ports.clone(), desired.ports_of_extra_agents());
+        Firewall { ports, repair_ports, guards_load_balancer: true, ..Firewall::default() }
+    }
+
+    /// Leaves the egress rules of an existing network to the user.
+    fn needs_egress_rule(&self, observed: &Observed) -> bool {
+        let by_default = observed.network.as_ref().map(|network| network.egress_allowed);
+        !(self.is_existing
+            || by_default.unwrap_or(observed.catalogue.egress_allowed)
+            || observed.is_egress_open())
     }
 
     fn has_own_address(&self) -> bool {
@@ -55,12 +66,8 @@ impl NetworkKind for Isolated {
                 denies_ssh: false,
             }
         };
-        Ok(client
-            .list(&ListFirewallRules::new().network_id(network))
-            .await?
-            .into_iter()
-            .map(listed)
-            .collect())
+        let rules = client.list(&ListFirewallRules::new().network_id(network)).await?;
+        Ok(rules.into_iter().map(listed).collect())
     }
 
     async fn egress_rules(

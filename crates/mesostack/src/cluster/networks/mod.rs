@@ -6,8 +6,11 @@
 //! | isolated, existing | an address of its own | firewall rules |
 //! | tier, the cluster's own | an address of its own | the ACL list for SSH; each load balancer rule has its sources |
 //! | tier, existing | an address of its own | each port forwarding rule and each load balancer rule has its sources |
+//!
+//! The planner and the image build ask these modules what to do, and never which kind a network is.
 
-pub(crate) mod existing;
+pub(super) mod existing;
+pub(crate) mod image_build;
 mod isolated;
 pub(crate) mod suitable;
 pub(crate) mod tier;
@@ -24,7 +27,7 @@ use super::{
     convert::EVERYWHERE,
     desired::Desired,
     engine::Engine,
-    state::{EgressRule, FirewallRule, Observed, OpenPortRange, UserResources},
+    state::{EgressRule, FirewallRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources},
 };
 use crate::config::Spec;
 
@@ -34,8 +37,28 @@ pub(in crate::cluster) const SSH: u16 = 22;
 /// The calls and rules that differ between the kinds of networks. The steps repeat the calls that fail.
 #[async_trait]
 pub(in crate::cluster) trait NetworkKind: Send + Sync {
-    /// Returns what enforces `access.allow` and `ingress.allow`.
-    fn guard(&self) -> Guard;
+    /// Returns the firewall rules or ACL rules that enforce `access.allow` and `ingress.allow`.
+    fn firewall(&self, desired: &Desired) -> Firewall;
+
+    /// Returns the sources that a port forwarding rule itself has to accept. Returns `None` if they do not matter.
+    fn forward_sources(&self, _: &Desired, _: &Observed) -> Option<Vec<Ipv4Net>> {
+        None
+    }
+
+    /// Returns the sources that the load balancer rule of a port itself has to accept. Returns `None` if they do not matter.
+    fn balancer_sources(&self, _: &Desired, _port: u16) -> Option<Vec<Ipv4Net>> {
+        None
+    }
+
+    /// Returns the VPC in which the cluster's ACL list has to be created or attached, before the network and its rules.
+    fn missing_acl_list(&self, _: &Observed) -> Option<ResourceRef> {
+        None
+    }
+
+    /// Returns true if a plan has to add an egress rule, so that the nodes can reach other servers.
+    fn needs_egress_rule(&self, _: &Observed) -> bool {
+        false
+    }
 
     /// Returns true if the cluster acquires an address beside the source NAT address, and releases that address itself.
     fn has_own_address(&self) -> bool;
@@ -57,7 +80,7 @@ pub(in crate::cluster) trait NetworkKind: Send + Sync {
         guests: Ipv4Net,
     ) -> Result<Option<Vec<EgressRule>>, Error>;
 
-    /// Creates a rule that opens ports of [`Guard::firewall_ports`].
+    /// Creates a rule that opens ports of [`Firewall::ports`].
     async fn open_ports(&self, engine: &Engine, address: &Id, opening: &OpenPortRange) -> Result<(), Error>;
 
     /// Deletes a rule of [`Self::firewall_rules`].
@@ -68,49 +91,18 @@ pub(in crate::cluster) trait NetworkKind: Send + Sync {
     -> Result<(), Error>;
 }
 
-/// The resource that decides who may connect to the nodes' SSH ports.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cluster) enum Guard {
-    /// Firewall rules of the public address. They guard the load balancer rules too.
-    FirewallRules,
-    /// The cluster's ACL list. It does not guard load balancer rules.
-    AclList,
-    /// The list of sources in each port forwarding rule.
-    SourceLists,
-}
-
-impl Guard {
-    /// Returns the ports that firewall rules or ACL rules have to open.
-    pub(in crate::cluster) fn firewall_ports(self, desired: &Desired) -> Vec<OpenPortRange> {
-        match self {
-            Self::FirewallRules => desired.open_ports.clone(),
-            // An ACL rule sees the port of the machine.
-            Self::AclList => vec![OpenPortRange::new(SSH, SSH, desired.spec.access.allow.iter().copied())],
-            Self::SourceLists => Vec::new(),
-        }
-    }
-
-    /// Returns the sources that a port forwarding rule itself has to accept. Returns `None` if they do not matter.
-    ///
-    /// A repair takes the sources of the nodes' present rules, since the file can have an edit that nobody has applied.
-    pub(in crate::cluster) fn forward_sources(
-        self,
-        desired: &Desired,
-        observed: &Observed,
-    ) -> Option<Vec<Ipv4Net>> {
-        let (rules, is_repair) = (&observed.port_forwarding_rules, desired.changes.only.is_some());
-        let mut ports =
-            desired.machines.iter().filter_map(|wanted| wanted.node.ssh_port).filter(|_| is_repair);
-        let applied = ports.find_map(|port| rules.iter().find(|rule| rule.public_ports == (port, port)));
-        let sources = applied.map_or(&desired.spec.access.allow, |rule| &rule.sources);
-        (self == Self::SourceLists).then(|| Ipv4Net::aggregate(sources))
-    }
-
-    /// Returns the sources that the load balancer rule of a port itself has to accept. Returns `None` if they do not matter.
-    pub(in crate::cluster) fn balancer_sources(self, desired: &Desired, port: u16) -> Option<Vec<Ipv4Net>> {
-        let opening = desired.open_ports.iter().find(|open| (open.first..=open.last).contains(&port));
-        opening.filter(|_| self != Self::FirewallRules).map(|opening| opening.sources.clone())
-    }
+/// The ports that firewall rules or ACL rules open, and the ways in which a plan may change these rules.
+#[derive(Clone, Debug, Default)]
+pub(in crate::cluster) struct Firewall {
+    pub(in crate::cluster) ports: Vec<OpenPortRange>,
+    /// The ports that a limited plan, such as a repair, may open. The file can have an edit that nobody has applied.
+    pub(in crate::cluster) repair_ports: Vec<OpenPortRange>,
+    /// True if a limited plan may create a load balancer rule, since such a rule opens no port by itself.
+    pub(in crate::cluster) guards_load_balancer: bool,
+    /// True if a new rule can be created before the rule that it replaces is removed.
+    pub(in crate::cluster) opens_before_closing: bool,
+    /// The value for the steps that open and close ports, which name the rules by it.
+    pub(in crate::cluster) is_acl: bool,
 }
 
 /// Returns the parameter `cidrlist` for these sources. A rule without the parameter accepts all sources, on every server.
@@ -148,6 +140,33 @@ impl ListedRule {
 }
 
 impl Observed {
+    /// Reports that the cluster is in another kind of network than the file says.
+    pub(in crate::cluster) fn move_obstacle(&self, desired: &Desired) -> Option<Obstacle> {
+        let (wanted, network) = (&desired.spec.network, self.network.as_ref()?);
+        let is_existing = network.record().is_existing();
+        let vpc = network.tier.as_ref().map(|tier| &tier.vpc);
+        let has_other_vpc = match (&wanted.vpc, vpc) {
+            (Some(_), Some(vpc)) => self.surroundings.vpc.as_ref().is_none_or(|named| named.id != vpc.id),
+            (None, Some(_)) => !is_existing,
+            (named, None) => named.is_some(),
+        };
+        let (key, what, line) = match (is_existing, wanted.existing, vpc) {
+            (true, false, _) => ("existing", "existed before the cluster", "write `existing = true`"),
+            (false, true, _) => ("existing", "belongs to the cluster", "remove `existing`"),
+            _ if !has_other_vpc => return None,
+            (.., None) => ("vpc", "is in no VPC", "remove `vpc`"),
+            (.., Some(ResourceRef { name, .. })) => (
+                "vpc",
+                &*format!("is a tier of the VPC {name}"),
+                &*format!("write `vpc = {}`", toml::Value::from(name.as_str())),
+            ),
+        };
+        let message =
+            format!("cluster {} is in network {}, which {what}", desired.cluster(), network.reference.name);
+        let help = format!("a cluster cannot move to another network: {line} in [network]");
+        Some(Obstacle::new(&format!("network.{key}"), message).with_help(help))
+    }
+
     /// Returns the kind of the cluster's network, also before the network exists. The cloud decides, and not the file.
     pub(in crate::cluster) fn network_kind(&self) -> Box<dyn NetworkKind> {
         self.network_kind_with(self.acl_lists.first().cloned())

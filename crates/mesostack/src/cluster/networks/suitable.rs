@@ -29,7 +29,7 @@ pub(crate) fn cluster_services(is_tier: bool) -> Services {
 
 /// Returns the services that a build needs. No build has a load balancer rule, and only one kind of access has a port
 /// forwarding rule.
-pub(crate) fn build_services(access: BuildAccess, is_tier: bool) -> Services {
+pub(super) fn build_services(access: BuildAccess, is_tier: bool) -> Services {
     let all = cluster_services(is_tier);
     &all[..all.len() - 1 - usize::from(access != BuildAccess::PortForwarding)]
 }

@@ -14,16 +14,17 @@ use cloudstack::{
 use ipnet::Ipv4Net;
 
 use super::{
-    Guard, ListedRule, NetworkKind, SSH, cidr_list,
+    Firewall, ListedRule, NetworkKind, SSH, cidr_list,
     existing::egress_remark,
     suitable::{cluster_services, lacking_services},
 };
 use crate::{
     cluster::{
         convert,
+        desired::Desired,
         engine::Engine,
         state::{
-            EgressRule, FirewallRule, Obstacle, OpenPortRange, UserResources,
+            EgressRule, FirewallRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources,
             names::{find_only, resource_ref},
             open_ports::join_ranges,
         },
@@ -42,8 +43,33 @@ pub(super) struct VpcTier {
 
 #[async_trait]
 impl NetworkKind for VpcTier {
-    fn guard(&self) -> Guard {
-        if self.is_existing { Guard::SourceLists } else { Guard::AclList }
+    fn firewall(&self, desired: &Desired) -> Firewall {
+        // An ACL rule sees the port of the machine, so one rule is for all nodes.
+        let ssh = OpenPortRange::new(SSH, SSH, desired.spec.access.allow.iter().copied());
+        let ports = Vec::from_iter((!self.is_existing).then_some(ssh));
+        Firewall { ports, opens_before_closing: true, is_acl: true, ..Firewall::default() }
+    }
+
+    /// Gives a repair the sources of the nodes' present rules, since the file can have an edit that nobody has applied.
+    fn forward_sources(&self, desired: &Desired, observed: &Observed) -> Option<Vec<Ipv4Net>> {
+        let (rules, is_repair) = (&observed.port_forwarding_rules, desired.changes.only.is_some());
+        let mut ports =
+            desired.machines.iter().filter_map(|wanted| wanted.node.ssh_port).filter(|_| is_repair);
+        let applied = ports.find_map(|port| rules.iter().find(|rule| rule.public_ports == (port, port)));
+        let sources = applied.map_or(&desired.spec.access.allow, |rule| &rule.sources);
+        self.is_existing.then(|| Ipv4Net::aggregate(sources))
+    }
+
+    fn balancer_sources(&self, desired: &Desired, port: u16) -> Option<Vec<Ipv4Net>> {
+        let opening = desired.open_ports.iter().find(|open| (open.first..=open.last).contains(&port));
+        opening.map(|opening| opening.sources.clone())
+    }
+
+    fn missing_acl_list(&self, observed: &Observed) -> Option<ResourceRef> {
+        let attached = observed.network.as_ref().map(|network| network.tier.as_ref()?.acl_list.as_ref());
+        let has_list =
+            observed.acl_lists.first().is_some_and(|own| attached.is_none_or(|list| list == Some(own)));
+        observed.surroundings.vpc.clone().filter(|_| !self.is_existing && !has_list)
     }
 
     fn has_own_address(&self) -> bool {
@@ -132,7 +158,7 @@ impl NetworkKind for VpcTier {
 }
 
 /// Lists the rules of an ACL list in the order in which they apply. Makes no call without a list.
-pub(crate) async fn acl_rules(client: &Client, list: Option<&Id>) -> Result<Vec<NetworkAcl>, Error> {
+pub(super) async fn acl_rules(client: &Client, list: Option<&Id>) -> Result<Vec<NetworkAcl>, Error> {
     let Some(list) = list else { return Ok(Vec::new()) };
     let mut rules = client.list(&ListNetworkAcls::new().acl_id(list)).await?;
     rules.sort_by_key(|rule| rule.number);
@@ -186,7 +212,7 @@ fn listed(rule: &NetworkAcl) -> ListedRule {
 }
 
 /// Checks that the rules of the user's ACL list let SSH in. Returns a remark if they do so for only a part of `allow`.
-pub(crate) fn check_ssh(rules: &[NetworkAcl], allow: &[Ipv4Net]) -> Result<Option<String>, Obstacle> {
+pub(super) fn check_ssh(rules: &[NetworkAcl], allow: &[Ipv4Net]) -> Result<Option<String>, Obstacle> {
     let rules = rules.iter().filter(|rule| !convert::is_being_removed(&rule.state));
     let rules = rules.filter_map(|rule| Some((allows(rule), matched(rule)?)));
     let rules = rules.filter(|(_, ports)| (ports.first..=ports.last).contains(&SSH)).collect::<Vec<_>>();
@@ -225,7 +251,7 @@ pub(crate) fn check_ssh(rules: &[NetworkAcl], allow: &[Ipv4Net]) -> Result<Optio
 }
 
 /// Returns an obstacle if port forwarding rules need a list of sources, and the server has no such lists.
-pub(crate) fn forwards_obstacle(version: &str, spec: &Spec) -> Option<Obstacle> {
+pub(super) fn forwards_obstacle(version: &str, spec: &Spec) -> Option<Obstacle> {
     let is_old = numbers(version).is_some_and(|version| version < [4, 19, 2] || version == [4, 20, 0]);
     let message = format!(
         "CloudStack {version} cannot enforce `access.allow` in this tier: port forwarding rules have a list of sources only from \
@@ -241,7 +267,11 @@ fn numbers(version: &str) -> Option<[u32; 3]> {
 }
 
 /// Finds the VPC with this name or id in the file's zone.
-pub(crate) fn find_vpc<'a>(spec: &Spec, wanted: &str, vpcs: &'a [Vpc]) -> Result<&'a Vpc, Obstacle> {
+pub(in crate::cluster) fn find_vpc<'a>(
+    spec: &Spec,
+    wanted: &str,
+    vpcs: &'a [Vpc],
+) -> Result<&'a Vpc, Obstacle> {
     let here =
         || vpcs.iter().filter(|vpc| resource_ref(&vpc.zone_id, &vpc.zone_name).matches(&spec.cloud.zone));
     let names = here().map(|vpc| resource_ref(&vpc.id, &vpc.name)).collect::<Vec<_>>();

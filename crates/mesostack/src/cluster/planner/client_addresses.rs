@@ -9,7 +9,6 @@ use super::{blocked_nodes::BlockedNodes, rules};
 use crate::{
     cluster::{
         desired::{Desired, WantedLoadBalancerRule},
-        networks::Guard,
         plan::Plan,
         state::{Observed, Obstacle},
         steps::Action,
@@ -31,8 +30,8 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
 
 /// Splits the wanted rules into those that the plan replaces by their other form, and the rest.
 ///
-/// A limited plan replaces none. Neither does a plan that cannot set every master up. In a tier, a limited plan also creates no
-/// rule, since a rule there opens its port to the sources that the file has now.
+/// A limited plan replaces none. Neither does a plan that cannot set every master up. A limited plan also creates no
+/// rule that opens its port to the sources that the file has now.
 pub(super) fn split_rules(
     desired: &Desired,
     observed: &Observed,
@@ -41,7 +40,7 @@ pub(super) fn split_rules(
     let can_replace =
         desired.changes.only.is_none() && blocked.usable_masters(desired) == desired.spec.cluster.masters;
     let can_create =
-        desired.changes.only.is_none() || observed.network_kind().guard() == Guard::FirewallRules;
+        desired.changes.only.is_none() || observed.network_kind().firewall(desired).guards_load_balancer;
     let rule_at = |port| rules::load_balancer_rule_at(observed, port);
     let all = desired.load_balancer_rules.iter().copied();
     all.filter(|wanted| can_create || rule_at(wanted.public_port).is_some()).partition(|wanted| {

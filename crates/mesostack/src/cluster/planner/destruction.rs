@@ -39,9 +39,8 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
         let is_unclear = !machines.is_empty() && plan.obstacles.is_empty();
         plan.obstacles.extend(is_unclear.then(|| Obstacle::new("network.name", message).with_help(help)));
     }
-    plan.obstacles.extend(
-        network::other_kind(desired, observed).into_iter().chain(network::taken_ports(observed, |_| true)),
-    );
+    plan.obstacles.extend(observed.move_obstacle(desired));
+    plan.obstacles.extend(network::taken_ports(observed, |_| true));
     given_address::check_destruction(desired, observed, &mut plan.obstacles);
     if !plan.obstacles.is_empty() {
         return plan;

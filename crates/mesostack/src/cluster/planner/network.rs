@@ -5,7 +5,6 @@ use cloudstack::Id;
 use super::machines::MachineChanges;
 use crate::cluster::{
     desired::{Desired, WantedMachine},
-    networks::Guard,
     plan::Plan,
     state::{Observed, Obstacle, join_first_few},
     steps::{
@@ -16,7 +15,7 @@ use crate::cluster::{
 
 pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
     let wanted = &desired.spec.network;
-    obstacles.extend(observed.surroundings.problems.iter().cloned().chain(other_kind(desired, observed)));
+    obstacles.extend(observed.surroundings.problems.iter().cloned().chain(observed.move_obstacle(desired)));
     let Some(network) = observed.present_network() else {
         obstacles.extend(observed.networks_of_same_name.first().map(|id| taken_name(desired, observed, id)));
         return;
@@ -43,40 +42,6 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
         };
         obstacles.push(Obstacle::new("network.range", message).with_help(help));
     }
-}
-
-/// Reports that the cluster is in another kind of network than the file says.
-pub(super) fn other_kind(desired: &Desired, observed: &Observed) -> Option<Obstacle> {
-    let (wanted, network) = (&desired.spec.network, observed.network.as_ref()?);
-    let is_existing = network.record().is_existing();
-    let vpc = network.tier.as_ref().map(|tier| &tier.vpc);
-    let has_other_vpc = match (&wanted.vpc, vpc) {
-        (Some(_), Some(vpc)) => observed.surroundings.vpc.as_ref().is_none_or(|named| named.id != vpc.id),
-        (None, Some(_)) => !is_existing,
-        (named, None) => named.is_some(),
-    };
-    let (path, what, line) = match (is_existing, vpc) {
-        (true, _) if !wanted.existing => (
-            "network.existing",
-            "existed before the cluster".to_owned(),
-            "write `existing = true`".to_owned(),
-        ),
-        (false, _) if wanted.existing => {
-            ("network.existing", "belongs to the cluster".to_owned(), "remove `existing`".to_owned())
-        }
-        (_, Some(vpc)) if has_other_vpc => {
-            let line = format!("write `vpc = {}`", toml::Value::from(vpc.name.as_str()));
-            ("network.vpc", format!("is a tier of the VPC {}", vpc.name), line)
-        }
-        (_, None) if has_other_vpc => ("network.vpc", "is in no VPC".to_owned(), "remove `vpc`".to_owned()),
-        _ => return None,
-    };
-    let message =
-        format!("cluster {} is in network {}, which {what}", desired.cluster(), network.reference.name);
-    Some(
-        Obstacle::new(path, message)
-            .with_help(format!("a cluster cannot move to another network: {line} in [network]")),
-    )
 }
 
 /// Reports the addresses, names and public ports of new machines that others have in an existing network.
@@ -167,25 +132,12 @@ fn taken_name(desired: &Desired, observed: &Observed, network: &Id) -> Obstacle 
 
 /// Adds the steps after which the network is the cluster's, and its router is not changing.
 pub(super) fn steps(desired: &Desired, observed: &Observed, plan: &mut Plan) -> Vec<usize> {
-    let (spec, vpc) = (&desired.spec, observed.surroundings.vpc.clone());
-    let mut steps = Vec::from_iter(
-        observed
-            .surroundings
-            .network
-            .as_ref()
-            .map(|network| plan.add(JoinNetwork { network: network.reference.clone() }, [], [])),
-    );
+    let to_join = observed.surroundings.network.as_ref().map(|network| network.reference.clone());
+    let mut steps = Vec::from_iter(to_join.map(|network| plan.add(JoinNetwork { network }, [], [])));
     if observed.router_is_changing() {
         steps = vec![plan.add(AwaitNetwork, steps, [])];
     }
-    let present_list = observed
-        .network
-        .as_ref()
-        .map(|network| network.tier.as_ref().and_then(|tier| tier.acl_list.as_ref()));
-    let has_list =
-        observed.acl_lists.first().is_some_and(|own| present_list.is_none_or(|list| list == Some(own)));
-    if let Some(vpc) = vpc.clone().filter(|_| observed.network_kind().guard() == Guard::AclList && !has_list)
-    {
+    if let Some(vpc) = observed.network_kind().missing_acl_list(observed) {
         let tier = observed.network.as_ref().map(|network| network.reference.clone());
         steps = vec![plan.add(ProvideAclList { vpc, tier }, steps, [])];
     }
@@ -193,12 +145,12 @@ pub(super) fn steps(desired: &Desired, observed: &Observed, plan: &mut Plan) -> 
         (observed.present_network(), &observed.catalogue.zone, &observed.catalogue.network_offering)
     {
         let action = CreateNetwork {
-            name: spec.network.name.clone(),
+            name: desired.spec.network.name.clone(),
             range: desired.range(),
             gateway: desired.gateway(),
             offering: offering.clone(),
             zone: zone.clone(),
-            vpc,
+            vpc: observed.surroundings.vpc.clone(),
         };
         steps = vec![plan.add(action, steps, [])];
     }
@@ -241,9 +193,9 @@ pub(super) fn removal_steps(
             vec![plan.add(ReleaseOwnAddress { id: own.id.clone(), address: own.address }, before, disbanded)];
     }
     if let Some(network) = observed.network.as_ref().map(|network| network.reference.clone()) {
-        match observed.is_in_existing_network() {
-            true => plan.add(LeaveNetwork { network }, before, disbanded),
-            false => plan.add(DeleteNetwork { name: network.name, network: network.id }, before, disbanded),
+        match observed.own_network() {
+            None => plan.add(LeaveNetwork { network }, before, disbanded),
+            Some(_) => plan.add(DeleteNetwork { name: network.name, network: network.id }, before, disbanded),
         };
     }
     let everything = (0..plan.steps.len()).collect::<Vec<_>>();

@@ -16,7 +16,7 @@ use super::{
 };
 use crate::cluster::{
     desired::{Desired, WantedLoadBalancerRule, WantedMachine, adopted},
-    networks::Guard,
+    networks::Firewall,
     plan::Plan,
     state::{
         EgressRule, FirewallRule, LoadBalancerRule, Observed, Obstacle, OpenPortRange, PortForwardingRule,
@@ -144,13 +144,10 @@ pub(super) fn firewall_steps(
     let rules = observed.firewall_rules.iter().filter_map(|rule| Some((rule, rule.open_ports.clone()?)));
     let rules = rules.collect::<Vec<_>>();
     let present = rules.iter().map(|(_, opening)| opening.clone()).collect::<Vec<_>>();
-    let guard = observed.network_kind().guard();
-    let (wanted, is_acl) = (guard.firewall_ports(desired), guard == Guard::AclList);
+    let kind = observed.network_kind();
+    let Firewall { ports: wanted, repair_ports, opens_before_closing, is_acl, .. } = kind.firewall(desired);
     if desired.changes.only.is_some() {
-        // A limited plan leaves the firewall as it is, but an extra agent is set up through a port that no node has had.
-        // An ACL rule is for the SSH port of all machines.
-        let needed = if guard == Guard::FirewallRules { desired.ports_of_extra_agents() } else { Vec::new() };
-        let missing = open_ports::missing(&needed, &present).into_iter();
+        let missing = open_ports::missing(&repair_ports, &present).into_iter();
         let opened =
             missing.map(|opening| plan.add(OpenPorts { opening, is_acl }, before.address.clone(), []));
         return FirewallSteps { opened: opened.collect(), closed: Vec::new() };
@@ -162,14 +159,8 @@ pub(super) fn firewall_steps(
     let not_allowed = excessive.iter().map(|at| {
         let (rule, range) = &rules[*at];
         let mut ports = desired.spec.ingress.iter().flat_map(Ingress::public_ports);
-        (
-            *rule,
-            if ports.any(|port| port == range.first) {
-                "not in ingress.allow"
-            } else {
-                "not in access.allow"
-            },
-        )
+        let is_of_ingress = ports.any(|port| port == range.first);
+        (*rule, if is_of_ingress { "not in ingress.allow" } else { "not in access.allow" })
     });
     let left_over = leftovers.firewall_rules.iter().map(|rule| (*rule, leftovers.reason));
     let left_over = left_over.filter(|(rule, _)| excessive.iter().all(|at| rules[*at].0.id != rule.id));
@@ -187,7 +178,7 @@ pub(super) fn firewall_steps(
     };
     // CloudStack refuses a rule that shares a port and a source with an existing one.
     let conflicts = |rule: &FirewallRule| openings.iter().any(|opening| rule.conflicts_with(opening));
-    let (first, last) = match observed.replaces_adopted_rules || is_acl {
+    let (first, last) = match observed.replaces_adopted_rules || opens_before_closing {
         true => closing.into_iter().partition::<Vec<_>, _>(|(rule, _)| conflicts(rule)),
         false => (closing, Vec::new()),
     };
@@ -205,10 +196,7 @@ pub(super) fn firewall_steps(
     let after = before.network.iter().chain(&opened).copied().collect::<Vec<_>>();
     closed.extend(last.into_iter().map(|rule| plan.add(close(rule), after.clone(), [])));
 
-    let allowed =
-        observed.network.as_ref().map_or(observed.catalogue.egress_allowed, |network| network.egress_allowed);
-    // A tier has no egress rules, and those of an existing network are the user's.
-    if !allowed && !observed.is_egress_open() && !observed.network_kind().has_own_address() {
+    if kind.needs_egress_rule(observed) {
         plan.add(OpenEgress { range: desired.range() }, before.network.clone(), []);
     }
     FirewallSteps { closed, opened }
@@ -250,9 +238,9 @@ pub(super) fn load_balancer_steps(
         let machines = forwards.filter_map(|forward| machine_name(observed, &forward.machine));
         machines.filter_map(|name| discarded.get(name)).copied().collect::<Vec<_>>()
     };
-    let (guard, mut steps) = (observed.network_kind().guard(), BTreeMap::new());
+    let (kind, mut steps) = (observed.network_kind(), BTreeMap::new());
     for wanted in rules {
-        let sources = guard.balancer_sources(desired, wanted.public_port);
+        let sources = kind.balancer_sources(desired, wanted.public_port);
         let present = load_balancer_rule_at(observed, wanted.public_port);
         if present.is_some_and(|rule| {
             !has_other_sources(desired, (rule.public_port, &rule.sources), sources.as_deref())
@@ -274,7 +262,7 @@ pub(super) fn load_balancer_creation(
     observed: &Observed,
     wanted: WantedLoadBalancerRule,
 ) -> CreateLoadBalancerRule {
-    let sources = observed.network_kind().guard().balancer_sources(desired, wanted.public_port);
+    let sources = observed.network_kind().balancer_sources(desired, wanted.public_port);
     CreateLoadBalancerRule {
         name: wanted.name_in_cloud(),
         public_port: wanted.public_port,
@@ -342,8 +330,7 @@ pub(super) fn port_forwarding_steps(
     (before, deployed): (&Prerequisites, &BTreeMap<String, usize>),
     plan: &mut Plan,
 ) -> BTreeMap<String, usize> {
-    let (sources, mut steps) =
-        (observed.network_kind().guard().forward_sources(desired, observed), BTreeMap::new());
+    let (sources, mut steps) = (observed.network_kind().forward_sources(desired, observed), BTreeMap::new());
     let included = desired.machines.iter().filter(|wanted| desired.changes.include(&wanted.node));
     for wanted in included {
         let Some(public_port) = wanted.node.ssh_port else { continue };
@@ -387,8 +374,7 @@ pub(super) fn add_unmanaged_rules(
     builds: &ImageBuilds<'_>,
     unmanaged: &mut Unmanaged,
 ) {
-    let guard = observed.network_kind().guard();
-    let needed_ports = guard.firewall_ports(desired);
+    let Firewall { ports: needed_ports, is_acl, .. } = observed.network_kind().firewall(desired);
     let among = |judge: fn(&[OpenPortRange], &[OpenPortRange]) -> BTreeSet<usize>,
                  opening: &OpenPortRange| {
         !judge(&needed_ports, std::slice::from_ref(opening)).is_empty()
@@ -399,7 +385,7 @@ pub(super) fn add_unmanaged_rules(
     };
     let firewall = observed.firewall_rules.iter().filter(|rule| !leftovers.has_firewall_rule(&rule.id));
     for rule in firewall.filter(|rule| rule.open_ports.as_ref().is_none_or(unasked)) {
-        let text = format!("{} {}", rule_name(guard == Guard::AclList), rule.text);
+        let text = format!("{} {}", rule_name(is_acl), rule.text);
         match builds.has_firewall_rule(rule) {
             true => unmanaged.add_protected(text, ImageBuilds::NOTE),
             false => unmanaged.add(UnmanagedKind::Rule(RuleKind::Firewall, rule.id.clone()), text),

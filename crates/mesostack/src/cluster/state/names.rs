@@ -33,6 +33,23 @@ pub(crate) fn find_only(
     }
 }
 
+/// Finds the only resource whose id or name is `wanted`.
+pub(crate) fn find_by_id_or_name<T>(
+    path: &str,
+    kind: &str,
+    wanted: &str,
+    things: Vec<T>,
+    id_and_name: impl Fn(&T) -> (&Id, &String),
+) -> Result<T, Obstacle> {
+    let names = things.iter().map(&id_and_name).map(|(id, name)| resource_ref(id, name)).collect::<Vec<_>>();
+    let found = find_only(path, kind, wanted, &names)?;
+    let is_found = |thing: &T| *id_and_name(thing).0 == found.id;
+    things
+        .into_iter()
+        .find(is_found)
+        .ok_or_else(|| Obstacle::new(path, format!("there is no {kind} {wanted}")))
+}
+
 /// Finds the newest of several templates with this name: a template that is published again keeps its name.
 ///
 /// Templates of other accounts or for other hypervisors are no newer versions. With them, the name is refused.

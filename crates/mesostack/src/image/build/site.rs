@@ -32,10 +32,12 @@ use super::{
     temporary::{BuildId, Purpose},
 };
 use crate::{
-    cluster::{MachineState, NetworkState, networks::cidr_list},
+    cluster::{
+        MachineState, NetworkState,
+        networks::{cidr_list, image_build::Origin},
+    },
     config::{BuildAccess, Spec},
     image::{
-        build_network::BuildNetwork,
         error::{Error, Result},
         lookup::BuildInputs,
     },
@@ -69,20 +71,20 @@ pub(super) struct PublicPorts {
     id: OnceLock<Id>,
     pub(super) address: Ipv4Addr,
     pub(super) first_port: u16,
-    /// The VPC for which the address is acquired, if the network is a tier.
-    vpc: Option<Id>,
+    /// The command that acquires an address for the build alone. None for the network's source NAT address.
+    own_address: Option<AssociateIpAddress>,
     /// The parameter `cidrlist` of the port forwarding rules.
     pub(super) sources: Vec<String>,
 }
 
 impl PublicPorts {
-    /// Returns the id of the address. In a tier, the first call acquires the address.
+    /// Returns the id of the address. The first call acquires an address that is the build's own.
     pub(super) async fn acquired(&self, run: &Run<'_>) -> Result<&Id> {
         if let Some(id) = self.id.get() {
             return Ok(id);
         }
-        let mut command = AssociateIpAddress::new().ip_address(self.address);
-        command.vpc_id.clone_from(&self.vpc);
+        let command =
+            self.own_address.clone().unwrap_or_else(AssociateIpAddress::new).ip_address(self.address);
         let acquired = run.run_job("acquire a public address", &command, JobLength::Short).await?;
         Ok(self.id.get_or_init(|| acquired.id))
     }
@@ -98,55 +100,37 @@ impl Site {
         purpose: &Purpose,
         work: &str,
     ) -> Result<Self> {
-        match &place.network {
-            BuildNetwork::Temporary { offering, range, tier } => {
-                let mut command = CreateNetwork::new(build.name(), offering, &place.zone.id)
+        let (chosen, is_temporary) = (&place.network, place.network.is_temporary());
+        let (network, needs_egress_rule, addresses) = match &chosen.origin {
+            Origin::Temporary { offering, range } => {
+                let command = CreateNetwork::new(build.name(), offering, &place.zone.id)
                     .display_text(purpose.to_string())
                     .gateway(first_host(*range))
                     .netmask(range.netmask());
-                (command.vpc_id, command.acl_id) = tier.clone().map(|tier| (tier.vpc, tier.acl_list)).unzip();
-                let network = run.call("make the temporary network", &command).await?;
-                let entrance = match (spec.image.access, tier) {
-                    (BuildAccess::PortForwarding, None) => Some(acquire_address(run, &network.id).await?),
-                    (BuildAccess::PortForwarding, Some(tier)) => {
-                        Some(choose_address(run, spec, place, (build, &tier.vpc)).await?)
-                    }
-                    (BuildAccess::GuestAddress | BuildAccess::None, _) => None,
-                };
-                // The default egress policy of the offering decides what a rule does: if traffic is allowed
-                // by default, a rule denies it. A tier has no egress rules.
-                if network.egress_default_policy != Some(true) && tier.is_none() {
-                    let rule = CreateEgressFirewallRule::new(&network.id, Protocol::All);
-                    run.run_job("allow outgoing traffic of the build machine", &rule, JobLength::Short)
-                        .await?;
-                }
-                Ok(Self {
-                    network: network.id,
-                    is_temporary: true,
-                    public_ports: entrance,
-                    addresses: Vec::new(),
-                })
+                let network = run.call("make the temporary network", &chosen.creation(command)).await?;
+                (network.id.clone(), chosen.needs_egress_rule(&network), Vec::new())
             }
-            BuildNetwork::Existing { id: network, vpc, spare_addresses } => {
-                let entrance = match (spec.image.access, vpc) {
-                    (BuildAccess::PortForwarding, None) => {
-                        wait_for_router(run, network, work).await?;
-                        Some(find_public_ports(run, network, build).await?)
-                    }
-                    (BuildAccess::PortForwarding, Some(vpc)) => {
-                        Some(choose_address(run, spec, place, (build, vpc)).await?)
-                    }
-                    (BuildAccess::GuestAddress | BuildAccess::None, _) => None,
-                };
-                let addresses = spare_addresses.clone();
-                Ok(Self { network: network.clone(), is_temporary: false, public_ports: entrance, addresses })
+            Origin::Existing { id, spare_addresses } => (id.clone(), false, spare_addresses.clone()),
+        };
+        let public_ports = match chosen.own_address() {
+            _ if spec.image.access != BuildAccess::PortForwarding => None,
+            Some(command) => Some(choose_address(run, spec, place, (build, command)).await?),
+            None if is_temporary => Some(acquire_address(run, &network).await?),
+            None => {
+                wait_for_router(run, &network, work).await?;
+                Some(find_public_ports(run, &network, build).await?)
             }
+        };
+        if needs_egress_rule {
+            let rule = CreateEgressFirewallRule::new(&network, Protocol::All);
+            run.run_job("allow outgoing traffic of the build machine", &rule, JobLength::Short).await?;
         }
+        Ok(Self { network, is_temporary, public_ports, addresses })
     }
 
-    /// Returns the public ports unless the deletion of a temporary network removes them. An address of a VPC outlives its tier.
+    /// Returns the public ports unless the deletion of a temporary network removes them.
     pub(super) fn ports_to_close(&self) -> Option<&PublicPorts> {
-        self.public_ports.as_ref().filter(|entrance| !self.is_temporary || entrance.vpc.is_some())
+        self.public_ports.as_ref().filter(|entrance| !self.is_temporary || entrance.own_address.is_some())
     }
 
     /// Description for this site's machines and templates.
@@ -155,9 +139,10 @@ impl Site {
         Purpose { opened, ..purpose.clone() }
     }
 
-    /// Opens the two ports to the operator's networks only. A tier has no firewall rules.
+    /// Opens the two ports to the operator's networks only. The build's own address has no firewall rules.
     pub(super) async fn open_firewall(&self, run: &Run<'_>, allow: &[Ipv4Net], work: &str) -> Result<()> {
-        let Some(entrance) = self.public_ports.as_ref().filter(|entrance| entrance.vpc.is_none()) else {
+        let Some(entrance) = self.public_ports.as_ref().filter(|entrance| entrance.own_address.is_none())
+        else {
             return Ok(());
         };
         let rule = CreateFirewallRule::new(entrance.acquired(run).await?, Protocol::Tcp)
@@ -225,12 +210,12 @@ async fn acquire_address(run: &Run<'_>, network: &Id) -> Result<PublicPorts> {
     public_ports(&address, 2201)
 }
 
-/// Chooses a free address for a build in a tier. The choice depends on the build's id, so that two builds rarely choose the same.
+/// Chooses a free address for the build alone. The choice depends on the build's id, so that two builds rarely choose the same.
 async fn choose_address(
     run: &Run<'_>,
     spec: &Spec,
     place: &BuildInputs,
-    (build, vpc): (&BuildId, &Id),
+    (build, acquisition): (&BuildId, AssociateIpAddress),
 ) -> Result<PublicPorts> {
     let command = ListPublicIpAddresses::new().allocated_only(false).state("Free").zone_id(&place.zone.id);
     let mut free = run.list("find a free public address", &command).await?;
@@ -242,10 +227,10 @@ async fn choose_address(
                     .to_owned(),
             ],
         })?;
-    let sources = cidr_list(&spec.access.allow);
+    let (own_address, sources) = (Some(acquisition), cidr_list(&spec.access.allow));
     Ok(PublicPorts {
         id: OnceLock::new(),
-        vpc: Some(vpc.clone()),
+        own_address,
         sources,
         ..public_ports(address, build.first_port())?
     })
@@ -279,13 +264,8 @@ fn public_ports(address: &PublicIpAddress, first_port: u16) -> Result<PublicPort
     let parsed = address.ip_address.ok_or_else(|| Error::Invalid {
         problems: vec!["the cloud returned a public address without an IP address".to_owned()],
     })?;
-    Ok(PublicPorts {
-        id: address.id.clone().into(),
-        address: parsed,
-        first_port,
-        vpc: None,
-        sources: Vec::new(),
-    })
+    let id = address.id.clone().into();
+    Ok(PublicPorts { id, address: parsed, first_port, own_address: None, sources: Vec::new() })
 }
 
 /// First free pair of ports at or after `first`. The search wraps around once.

@@ -65,12 +65,8 @@ impl StepKind for CreatePortForwardingRule {
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
         let machine = cloud.machine(&self.host_name).reference.id.clone();
-        let sources = cloud
-            .observed
-            .network_kind()
-            .guard()
-            .forward_sources(cloud.desired, cloud.observed)
-            .unwrap_or_default();
+        let sources =
+            cloud.observed.network_kind().forward_sources(cloud.desired, cloud.observed).unwrap_or_default();
         let rules = &mut cloud.observed.port_forwarding_rules;
         let port = self.public_port;
         assert!(rules.iter().all(|rule| rule.public_ports.0 != port), "{port} is forwarded already");
@@ -139,7 +135,7 @@ impl RunContext<'_> {
         let (address, network) = (self.address_id()?, self.network_id()?);
         let machine = self.machine_id(host_name)?;
         let (tcp, new) = (Protocol::Tcp, resource::CreatePortForwardingRule::new);
-        let sources = self.network_kind().guard().forward_sources(&self.desired, self.observed);
+        let sources = self.network_kind().forward_sources(&self.desired, self.observed);
         let command = new(&address, tcp, public_port, &machine, private_port)
             .open_firewall(false)
             .network_id(&network)

@@ -1,25 +1,26 @@
-//! Chooses the network of a build.
+//! Chooses the network of an image build, and tells the build how its machines are reached there.
 //!
 //! `image.network` decides. Without it, a build uses the cluster's tier or existing network if the build machine can reach the
 //! package sources from there. Otherwise the build gets a temporary network: a tier in the file's VPC, or an isolated network.
 
 use std::net::Ipv4Addr;
 
-use cloudstack::{
-    Client, Id,
-    resource::{
-        ListCapabilities, ListNetworkAclLists, ListNetworkOfferings, ListNetworks, ListVirtualMachines,
-        ListVpcs, Network, NetworkOffering, Vpc,
-    },
-};
+use cloudstack::{Client, Id, resource::*};
 use ipnet::Ipv4Net;
 
-use super::lookup::find_by_id_or_name;
+use super::{
+    existing,
+    suitable::{build_services, network_offering_problem},
+    tier,
+};
 use crate::{
     cluster::{
-        Desired, Obstacle, build_services, find_only, network_offering_problem,
-        networks::{existing, tier},
-        resource_ref, unsuitable,
+        desired::Desired,
+        record::is_network_of,
+        state::{
+            Obstacle,
+            names::{find_by_id_or_name, find_only, resource_ref, unsuitable},
+        },
     },
     config::{BuildAccess, Spec},
 };
@@ -29,31 +30,57 @@ const TIER_PREFIX: u8 = 28;
 
 /// Network of the build machine.
 #[derive(Clone, Debug)]
-pub(super) enum BuildNetwork {
-    /// A temporary network for this build.
-    Temporary { offering: Id, range: Ipv4Net, tier: Option<TemporaryTier> },
-    /// A network that exists and stays.
-    Existing {
-        id: Id,
-        vpc: Option<Id>,
-        /// Addresses for the two machines that no node needs; empty unless the network is the cluster's.
-        spare_addresses: Vec<Ipv4Addr>,
-    },
+pub(crate) struct BuildNetwork {
+    pub(crate) origin: Origin,
+    /// The VPC, if the network is a tier.
+    vpc: Option<Id>,
+    /// CloudStack's list `default_allow`, for a temporary tier. The port forwarding rules have the sources, so that no ACL list can
+    /// be left over.
+    acl_list: Option<Id>,
 }
 
-/// The place of a temporary tier.
 #[derive(Clone, Debug)]
-pub(super) struct TemporaryTier {
-    pub(super) vpc: Id,
-    /// CloudStack's list `default_allow`. The port forwarding rules have the sources, so that no ACL list can be left over.
-    pub(super) acl_list: Id,
+pub(crate) enum Origin {
+    /// A temporary network for this build.
+    Temporary { offering: Id, range: Ipv4Net },
+    /// A network that exists and stays. The machines get addresses that no node needs; there are none unless the network is the cluster's.
+    Existing { id: Id, spare_addresses: Vec<Ipv4Addr> },
+}
+
+impl BuildNetwork {
+    pub(crate) fn is_temporary(&self) -> bool {
+        matches!(self.origin, Origin::Temporary { .. })
+    }
+
+    /// Completes the command that creates the temporary network.
+    pub(crate) fn creation(&self, mut command: CreateNetwork) -> CreateNetwork {
+        (command.vpc_id, command.acl_id) = (self.vpc.clone(), self.acl_list.clone());
+        command
+    }
+
+    /// Returns true if the new network needs a rule to let traffic out. Where traffic is allowed by default, a rule would deny it.
+    pub(crate) fn needs_egress_rule(&self, created: &Network) -> bool {
+        self.vpc.is_none() && created.egress_default_policy != Some(true)
+    }
+
+    /// Returns the command that acquires an address for the build alone. That address outlives the network, and has no firewall rules.
+    /// Returns `None` if the build uses the source NAT address.
+    pub(crate) fn own_address(&self) -> Option<AssociateIpAddress> {
+        self.vpc.as_ref().map(|vpc| AssociateIpAddress::new().vpc_id(vpc))
+    }
+
+    /// Returns true if the build takes a public address of the account's limit.
+    pub(crate) fn takes_address(&self, access: BuildAccess) -> bool {
+        let is_forwarded = access == BuildAccess::PortForwarding;
+        if self.vpc.is_some() { is_forwarded } else { self.is_temporary() }
+    }
 }
 
 /// The result of the calls, and then that of the choice.
 type Chosen = Result<Result<BuildNetwork, Obstacle>, cloudstack::Error>;
 
 /// Chooses the network. Makes one call, and up to five more for a cluster in a VPC or in an existing network.
-pub(super) async fn choose(client: &Client, spec: &Spec) -> Chosen {
+pub(crate) async fn choose(client: &Client, spec: &Spec) -> Chosen {
     let wanted = &spec.network;
     if spec.image.network.is_none() && !wanted.existing && wanted.vpc.is_none() {
         return temporary(client, spec, None).await;
@@ -86,7 +113,7 @@ pub(super) async fn choose(client: &Client, spec: &Spec) -> Chosen {
             let chosen = temporary(client, spec, None).await?;
             Ok(chosen.map_err(|problem| Obstacle::new("network.name", message(problem)).with_help(help)))
         }
-        Ok(network) if wanted.existing || crate::cluster::is_network_of(network, &spec.cluster.name) => {
+        Ok(network) if wanted.existing || is_network_of(network, &spec.cluster.name) => {
             in_existing(client, spec, network).await
         }
         Err(problem) if wanted.existing => Ok(Err(problem)),
@@ -113,7 +140,8 @@ async fn in_existing(client: &Client, spec: &Spec, network: &Network) -> Chosen 
         spare_addresses = Desired::of(spec, None).spare_addresses(&uuid::Uuid::new_v4().to_string());
         spare_addresses.retain(|address| taken.insert(*address));
     }
-    Ok(Ok(BuildNetwork::Existing { id: network.id.clone(), vpc: network.vpc_id.clone(), spare_addresses }))
+    let origin = Origin::Existing { id: network.id.clone(), spare_addresses };
+    Ok(Ok(BuildNetwork { origin, vpc: network.vpc_id.clone(), acl_list: None }))
 }
 
 /// Returns an obstacle if the server cannot limit the build's port forwarding rules in a tier to `access.allow`.
@@ -131,7 +159,8 @@ async fn temporary(client: &Client, spec: &Spec, vpc: Option<(&Vpc, &[Network])>
         Err(problem) => return Ok(Err(problem)),
     };
     let Some((vpc, networks)) = vpc else {
-        return Ok(Ok(BuildNetwork::Temporary { offering, range: spec.network.range, tier: None }));
+        let origin = Origin::Temporary { offering, range: spec.network.range };
+        return Ok(Ok(BuildNetwork { origin, vpc: None, acl_list: None }));
     };
     if spec.image.access == BuildAccess::PortForwarding
         && let Some(problem) = old_server(client, spec).await?
@@ -144,8 +173,8 @@ async fn temporary(client: &Client, spec: &Spec, vpc: Option<(&Vpc, &[Network])>
     let range = tier::free_ranges(vpc, networks, TIER_PREFIX, Some(spec.network.range)).last();
     let lacking = if range.is_none() { "free range" } else { "ACL list default_allow" };
     let chosen = range.zip(list).map(|(range, list)| {
-        let tier = Some(TemporaryTier { vpc: vpc.id.clone(), acl_list: list.id });
-        BuildNetwork::Temporary { offering, range, tier }
+        let origin = Origin::Temporary { offering, range };
+        BuildNetwork { origin, vpc: Some(vpc.id.clone()), acl_list: Some(list.id) }
     });
     Ok(chosen.ok_or_else(|| {
         let message = format!("the VPC {} has no {lacking} for the temporary tier of a build", vpc.name);
