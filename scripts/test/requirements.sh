@@ -4,7 +4,7 @@
 on_machines='binary(=end_to_end) or binary(=machines) or test(/^(guests|killed::hosted)::/)'
 simulated='binary(=simulated_cluster)'
 # Other tests start the first two as processes, and `make test-cloud` starts the third.
-no_tests='test(=killed::serves_until_it_is_killed) or test(=login::log_in_with_the_agent) or test(=life::on_the_cloud_of_the_environment)'
+no_tests='test(=killed::serves_until_it_is_killed) or test(=login::log_in_with_the_agent) or test(=each_network_kind::on_the_cloud_of_the_environment)'
 
 has() { for program; do command -v "$program" >/dev/null || return; done; }
 is_root() { [ "$(uname -s) $(id -u)" = "Linux 0" ]; }

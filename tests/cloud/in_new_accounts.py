@@ -116,7 +116,7 @@ def check_conformance(admin: Keys, is_root: bool) -> tuple[bool, list[str]]:
 
 def check_life(admin: Keys, place: str) -> tuple[bool, list[str]]:
     test = ["cargo", "test", "--locked", "--workspace", "--quiet", "--test", "simulated_cluster", "--"]
-    test += ["--ignored", "--exact", "--nocapture", "life::on_the_cloud_of_the_environment"]
+    test += ["--ignored", "--exact", "--nocapture", "each_network_kind::on_the_cloud_of_the_environment"]
     with new_account(admin, f"Aa1-{secrets.token_hex(12)}") as (_, keys):
         passed, lines = run(test, keys.variables() | {"CLOUDSTACK_PLACE": place})
     stages = [line for line in lines if line.startswith("passed: ")]

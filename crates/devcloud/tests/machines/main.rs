@@ -8,7 +8,7 @@
 
 mod balancing;
 mod host;
-mod keeping;
+mod life_cycle;
 mod rehearsal;
 mod rules;
 mod tiers;

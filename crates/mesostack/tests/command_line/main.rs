@@ -19,7 +19,7 @@ mod plans;
 mod private_keys;
 mod released_names;
 mod settings;
-mod simulated;
+mod simulated_machines;
 mod terminal;
 mod vpcs;
 mod zone;

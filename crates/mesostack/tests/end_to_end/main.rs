@@ -18,7 +18,7 @@ mod from_2015;
 mod host;
 mod http;
 mod lifecycle;
-mod operations;
 mod outsiders;
+mod protect_restore_upgrade;
 mod rehearsal;
 mod web_server;

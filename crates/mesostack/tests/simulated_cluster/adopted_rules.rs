@@ -7,11 +7,11 @@ use tokio::time::sleep;
 
 use crate::{
     adoption::{adopted_by_terraform as adopted, assert_no_steps},
-    census::{census, difference},
     crashes::{RESTART, kill_after_polls},
     terraform::{Provider, Variant},
     test_cluster::{Request, TestCluster},
     transport::NetworkFaults,
+    zone_contents::{census, difference},
 };
 
 /// The ports at which an adopted cluster answers.

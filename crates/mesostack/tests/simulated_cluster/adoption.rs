@@ -16,12 +16,12 @@ use serde_json::Value;
 use tokio::time::sleep;
 
 use crate::{
-    census::{census, difference, resources_by_id},
     command::TestCommand,
     crashes::{RESTART, kill_after_polls},
     terraform::{Provider, Variant, state_file, terraform_apply},
     test_cluster::{Request, TestCluster, file},
     transport::NetworkFaults,
+    zone_contents::{census, difference, resources_by_id},
 };
 
 /// The file for the cluster that Terraform made.

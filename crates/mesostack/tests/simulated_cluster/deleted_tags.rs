@@ -21,13 +21,13 @@ use tokio::time::{Instant, sleep};
 
 use crate::{
     account::Place,
-    census::resources_by_id,
     changes_of_others::PlacedCluster,
     command::TestCommand,
     crashes::{RESTART, kill::kill_after_polls},
     sample::sample,
     test_cluster::{Request, TestCluster, file, stock_settings},
     upgrade::OPTIONS,
+    zone_contents::resources_by_id,
 };
 
 impl TestCluster {

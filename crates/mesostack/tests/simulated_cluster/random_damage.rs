@@ -16,10 +16,10 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    census::resources_by_id,
     counts::note,
     crashes::{RESTART, kill_after_polls, seeds},
     test_cluster::{TestCluster, file, file_with_bastion, stock_settings},
+    zone_contents::resources_by_id,
 };
 
 /// A manual change to the zone.

@@ -10,7 +10,7 @@ use mesostack::{
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    lifecycle::RecordedEvents,
+    apply_and_destroy::RecordedEvents,
     test_cluster::{Request, TestCluster, file},
 };
 

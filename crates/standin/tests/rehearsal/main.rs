@@ -10,7 +10,7 @@ mod definitions;
 mod drain;
 mod election;
 mod facts;
-mod leaving;
+mod lost_agents;
 mod maintenance;
 mod marathon;
 mod program;

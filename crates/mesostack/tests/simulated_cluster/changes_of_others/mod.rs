@@ -165,7 +165,7 @@ async fn check_changes(place: Place) {
             StdRng::seed_from_u64(seed() << 16 | at << 3 | (place as u64) << 1 | u64::from(is_pair));
         let second = CHANGES.choose(&mut random).filter(|_| is_pair).map(|(calls, _)| *calls);
         let cluster = finished.fork().await;
-        let before = crate::census::resources_by_id(&cluster.zone).await;
+        let before = crate::zone_contents::resources_by_id(&cluster.zone).await;
         let mut user = OtherUser::new(cluster.zone.client(), random);
         let mut made = user.change(calls).await;
         if let Some(second) = second {
@@ -173,7 +173,7 @@ async fn check_changes(place: Place) {
         }
         if let Err(refusal) = &made {
             println!("{place:?}: {}: {refusal}", second.unwrap_or(calls));
-            if crate::census::resources_by_id(&cluster.zone).await == before {
+            if crate::zone_contents::resources_by_id(&cluster.zone).await == before {
                 continue;
             }
         }

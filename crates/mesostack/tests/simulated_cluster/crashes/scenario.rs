@@ -7,9 +7,9 @@ use devcloud::ZoneConfig;
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    census::{Census, census, difference},
     test_cluster::{Request, TestCluster, file, stock_settings},
     transport::NetworkFaults,
+    zone_contents::{Census, census, difference},
 };
 
 /// The time after which all jobs of a killed run have ended.

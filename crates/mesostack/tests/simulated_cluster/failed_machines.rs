@@ -27,7 +27,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    lifecycle::RecordedEvents,
+    apply_and_destroy::RecordedEvents,
     test_cluster::{Request, TestCluster, file, file_with_bastion},
 };
 
