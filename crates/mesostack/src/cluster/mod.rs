@@ -59,7 +59,7 @@ pub(crate) use self::record::{
     Record, Soak, add_deleted_tags, builds, data_disks, host_name_of, left_by, tags_of, templates,
 };
 pub(crate) use self::state::identity::node_of;
-pub(crate) use self::state::names::{find_by_id_or_name, find_newest, resource_ref, unsuitable};
+pub(crate) use self::state::names::{find_newest, find_suitable, resource_ref};
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},

@@ -11,11 +11,11 @@ use cloudstack::{
 use super::error::{Error, Result};
 use crate::{
     cluster::{
-        BuildDisk, Obstacle, OfferedSizes, ResourceRef, find_by_id_or_name, find_newest, find_offering,
+        BuildDisk, Obstacle, OfferedSizes, ResourceRef, find_newest, find_offering, find_suitable,
         networks::image_build::{self, BuildNetwork},
         resource_ref,
         templates::{is_simulator, simulated_zone_help},
-        unsuitable, zone_in_templates, zone_problem,
+        zone_in_templates, zone_problem,
     },
     config::{BuildAccess, CustomSize, Spec},
 };
@@ -69,12 +69,10 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
     let mut obstacles = Obstacles::default();
     let wanted = &spec.cloud.zone;
     let zone = match (zones, zone_in_templates(wanted, &templates)) {
-        (Some(zones), _) => obstacles.record(pick_with_isolated_networks(wanted, zones)),
+        (Some(zones), _) => obstacles.record(find_zone(wanted, &zones, true)),
         (None, Some(zone)) => Some(zone),
         (None, None) => {
-            let zones = client.list(&ListZones::new()).await.map_err(failed)?;
-            let zone = find_by_id_or_name("cloud.zone", "zone", wanted, zones, |it| (&it.id, &it.name));
-            obstacles.record(zone.map(|zone| resource_ref(&zone.id, &zone.name)))
+            obstacles.record(find_zone(wanted, &client.list(&ListZones::new()).await.map_err(failed)?, false))
         }
     };
     let in_zone = |id: &Id| zone.as_ref().is_none_or(|zone| id.is_empty() || *id == zone.id);
@@ -125,15 +123,11 @@ impl Obstacles {
     }
 }
 
-/// Finds the zone with this name. Refuses a zone without isolated networks, which a build needs.
-fn pick_with_isolated_networks(wanted: &str, zones: Vec<Zone>) -> std::result::Result<ResourceRef, Obstacle> {
-    let suitable = zones.iter().filter(|zone| zone_problem(zone).is_none());
-    let suitable = suitable.map(|zone| resource_ref(&zone.id, &zone.name)).collect::<Vec<_>>();
-    let zone = find_by_id_or_name("cloud.zone", "zone", wanted, zones, |it| (&it.id, &it.name))?;
-    match zone_problem(&zone) {
-        None => Ok(resource_ref(&zone.id, &zone.name)),
-        Some(why) => Err(unsuitable("cloud.zone", "zone", wanted, why, &suitable)),
-    }
+/// Finds the zone with this name. Refuses a zone without isolated networks if the build can need a temporary network.
+fn find_zone(wanted: &str, zones: &[Zone], is_checked: bool) -> std::result::Result<ResourceRef, Obstacle> {
+    let reference = |zone: &Zone| resource_ref(&zone.id, &zone.name);
+    let problem = |zone: &Zone| zone_problem(zone).filter(|_| is_checked).map(str::to_owned);
+    find_suitable(("cloud.zone", "zone", wanted), zones.iter(), reference, problem).map(reference)
 }
 
 #[cfg(test)]
@@ -156,7 +150,8 @@ mod tests {
     }
 
     fn picked(wanted: &str) -> std::result::Result<String, Obstacle> {
-        find_by_id_or_name("image.offering", "service offering", wanted, things(), |it| (&it.0, &it.1))
+        let (things, named) = (things(), ("image.offering", "service offering", wanted));
+        find_suitable(named, things.iter(), |(id, name)| resource_ref(id, name), |_| None)
             .map(|(id, _)| id.to_string())
     }
 
@@ -172,8 +167,7 @@ mod tests {
             let zone = serde_json::json!({ "id": name, "name": name, "networktype": kind });
             serde_json::from_value::<Zone>(zone).expect("a zone")
         };
-        let pick =
-            |wanted| pick_with_isolated_networks(wanted, vec![zone("old", "Basic"), zone("new", "Advanced")]);
+        let pick = |wanted| find_zone(wanted, &[zone("old", "Basic"), zone("new", "Advanced")], true);
         assert_eq!(pick("new").map(|zone| zone.name).as_deref(), Ok("new"));
         let obstacle = pick("old").unwrap_err();
         assert!(obstacle.message.contains("Basic"), "{obstacle:?}");

@@ -11,7 +11,7 @@ use crate::{
             list_all, resource_ref, unsuitable,
         },
         error::Error,
-        networks::suitable::{cluster_services, network_offering_problem, zone_problem},
+        networks::suitable::{self, cluster_services, network_offering_problem, zone_problem},
         record::templates::{
             is_simulator, is_unmanaged, lacks_wireguard, marathon_version, simulated_zone_help, task_features,
         },
@@ -140,27 +140,13 @@ impl Catalogue {
         }
         let (wanted, needed) = (network.offering.as_str(), cluster_services(network.vpc.is_some()));
         let suits = |offering: &&NetworkOffering| network_offering_problem(offering, needed).is_none();
-        let suitable = offerings.iter().filter(suits);
-        let suitable =
-            suitable.map(|offering| resource_ref(&offering.id, &offering.name)).collect::<Vec<_>>();
         // Of several offerings with the same name, only those count that can be used.
-        let all = offerings.iter().map(|offering| resource_ref(&offering.id, &offering.name));
-        let all = all.collect::<Vec<_>>();
-        let has_name = |offerings: &[ResourceRef]| offerings.iter().any(|offering| offering.matches(wanted));
-        let among = if has_name(&all) && !has_name(&suitable) { &all } else { &suitable };
-        let found = match find_only("network.offering", "network offering", wanted, among) {
-            Ok(found) => offerings.iter().find(|offering| offering.id == found.id),
-            Err(problem) => {
-                self.problems.push(problem);
-                None
-            }
-        };
-        let Some(found) = found else { return };
-        if let Some(why) = network_offering_problem(found, needed) {
-            let path = "network.offering";
-            self.problems.push(unsuitable(path, "network offering", wanted, &why, &suitable));
-            return;
-        }
+        let named =
+            offerings.iter().filter(|offering| resource_ref(&offering.id, &offering.name).matches(wanted));
+        let is_unusable = named.map(|offering| suits(&offering)).max() == Some(false);
+        let among = offerings.iter().filter(|offering| is_unusable || suits(offering));
+        let found = suitable::find_offering(wanted, among, needed);
+        let Ok(found) = found.map_err(|problem| self.problems.push(problem)) else { return };
         if found.is_persistent && network.public_address.is_some() && network.vpc.is_none() {
             let message = format!(
                 "networks of the offering {wanted} are persistent, and get another public address at once"

@@ -17,7 +17,7 @@ use crate::{
         record::{self, Entry, Record},
         state::{
             self, Observed, Obstacle, identity,
-            names::{find_only, resource_ref, unsuitable},
+            names::{find_suitable, resource_ref},
         },
     },
     config::Spec,
@@ -32,15 +32,10 @@ pub(in crate::cluster) fn choose<'a>(
     vpc: Option<&Vpc>,
     networks: &'a [Network],
 ) -> Result<&'a Network, Obstacle> {
-    const KEY: &str = "network.name";
-    let wanted = &spec.network.name;
     let is_here = |network: &&Network| {
         resource_ref(&network.zone_id, &network.zone_name).matches(&spec.cloud.zone)
             && vpc.is_none_or(|vpc| network.vpc_id.as_ref() == Some(&vpc.id))
     };
-    let here = || networks.iter().filter(is_here);
-    let reference = |network: &Network| resource_ref(&network.id, &network.name);
-    let found = find_only(KEY, "network", wanted, &here().map(reference).collect::<Vec<_>>())?;
     let problem = |network: &Network| {
         let tags = record::tags_of(network);
         let other = Record::of(&tags).cluster().filter(|cluster| *cluster != spec.cluster.name);
@@ -48,12 +43,9 @@ pub(in crate::cluster) fn choose<'a>(
             other.map(|other| format!("has the cluster {other}, and a network can have only one cluster"));
         other.or_else(|| network_problem(network))
     };
-    let network = here().find(|network| network.id == found.id);
-    let why = network.and_then(problem);
-    network.filter(|_| why.is_none()).ok_or_else(|| {
-        let suitable = here().filter(|network| problem(network).is_none()).map(reference);
-        unsuitable(KEY, "network", wanted, &why.unwrap_or_default(), &suitable.collect::<Vec<_>>())
-    })
+    let (named, here) =
+        (("network.name", "network", spec.network.name.as_str()), networks.iter().filter(is_here));
+    find_suitable(named, here, |network| resource_ref(&network.id, &network.name), problem)
 }
 
 /// Returns true if the egress rules of an isolated network let every guest reach web servers, as an image build needs.

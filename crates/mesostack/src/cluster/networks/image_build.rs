@@ -10,7 +10,7 @@ use ipnet::Ipv4Net;
 
 use super::{
     existing,
-    suitable::{build_services, network_offering_problem},
+    suitable::{build_services, find_offering},
     tier,
 };
 use crate::{
@@ -19,7 +19,7 @@ use crate::{
         record::is_network_of,
         state::{
             Obstacle,
-            names::{find_by_id_or_name, find_only, resource_ref, unsuitable},
+            names::{find_suitable, resource_ref},
         },
     },
     config::{BuildAccess, Spec},
@@ -90,8 +90,8 @@ pub(crate) async fn choose(client: &Client, spec: &Spec) -> Chosen {
         let is_here = |it: &&Network| {
             it.zone_id.is_empty() || resource_ref(&it.zone_id, &it.zone_name).matches(&spec.cloud.zone)
         };
-        let here = networks.iter().filter(is_here).collect::<Vec<_>>();
-        return match find_by_id_or_name("image.network", "network", name, here, |it| (&it.id, &it.name)) {
+        let (here, named) = (networks.iter().filter(is_here), ("image.network", "network", name.as_str()));
+        return match find_suitable(named, here, |it| resource_ref(&it.id, &it.name), |_| None) {
             Ok(network) => in_existing(client, spec, network).await,
             Err(problem) => Ok(Err(problem)),
         };
@@ -154,8 +154,10 @@ async fn old_server(client: &Client, spec: &Spec) -> Result<Option<Obstacle>, cl
 /// Chooses a temporary isolated network, or a temporary tier of a VPC beside the account's `networks`.
 async fn temporary(client: &Client, spec: &Spec, vpc: Option<(&Vpc, &[Network])>) -> Chosen {
     let offerings = client.list(&ListNetworkOfferings::new().state("Enabled")).await?;
-    let offering = match find_offering(spec, &offerings, vpc.is_some()) {
-        Ok(offering) => offering,
+    let (services, wanted) =
+        (build_services(spec.image.access, vpc.is_some()), spec.network.offering.as_str());
+    let offering = match find_offering(wanted, offerings.iter(), services) {
+        Ok(offering) => offering.id.clone(),
         Err(problem) => return Ok(Err(problem)),
     };
     let Some((vpc, networks)) = vpc else {
@@ -180,21 +182,4 @@ async fn temporary(client: &Client, spec: &Spec, vpc: Option<(&Vpc, &[Network])>
         let message = format!("the VPC {} has no {lacking} for the temporary tier of a build", vpc.name);
         Obstacle::new("network.vpc", message).with_help("name an existing network or tier in `image.network`")
     }))
-}
-
-/// Finds the offering of a temporary network. The build machine is reached through the router, which also provides its user-data.
-fn find_offering(spec: &Spec, offerings: &[NetworkOffering], is_tier: bool) -> Result<Id, Obstacle> {
-    const KEY: &str = "network.offering";
-    let wanted = &spec.network.offering;
-    let problem = |offering: &NetworkOffering| {
-        network_offering_problem(offering, build_services(spec.image.access, is_tier))
-    };
-    let reference = |offering: &NetworkOffering| resource_ref(&offering.id, &offering.name);
-    let found =
-        find_only(KEY, "network offering", wanted, &offerings.iter().map(reference).collect::<Vec<_>>())?;
-    let Some(why) = offerings.iter().find(|offering| offering.id == found.id).and_then(problem) else {
-        return Ok(found.id);
-    };
-    let suitable = offerings.iter().filter(|offering| problem(offering).is_none()).map(reference);
-    Err(unsuitable(KEY, "network offering", wanted, &why, &suitable.collect::<Vec<_>>()))
 }

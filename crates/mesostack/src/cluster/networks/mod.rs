@@ -63,6 +63,11 @@ pub(in crate::cluster) trait NetworkKind: Send + Sync {
     /// Returns true if the cluster acquires an address beside the source NAT address, and releases that address itself.
     fn has_own_address(&self) -> bool;
 
+    /// Names what the cluster's own network keeps as long as destroyed machines prevent its deletion.
+    fn kept_by_network(&self) -> &'static str {
+        if self.has_own_address() { "its range in the VPC" } else { "its public address" }
+    }
+
     /// Returns the command that lists the public addresses which the network can use.
     fn list_addresses(&self, network: &Id) -> ListPublicIpAddresses;
 

@@ -3,7 +3,13 @@
 
 use cloudstack::resource::{Network, NetworkOffering, NetworkService, Zone};
 
-use crate::config::BuildAccess;
+use crate::{
+    cluster::state::{
+        Obstacle,
+        names::{find_suitable, resource_ref},
+    },
+    config::BuildAccess,
+};
 
 /// Services of a network: CloudStack's name of each service, and the name for messages.
 type Services = &'static [(&'static str, &'static str)];
@@ -40,6 +46,17 @@ pub(crate) fn zone_problem(zone: &Zone) -> Option<&'static str> {
         return Some("is of type Basic, which has no isolated networks");
     }
     zone.security_groups_enabled.then_some("has security groups and no isolated networks")
+}
+
+/// Finds the offering that `network.offering` names, and refuses an offering without the needed services.
+pub(in crate::cluster) fn find_offering<'a>(
+    wanted: &str,
+    offerings: impl Iterator<Item = &'a NetworkOffering> + Clone,
+    needed: Services,
+) -> Result<&'a NetworkOffering, Obstacle> {
+    let problem = |offering: &NetworkOffering| network_offering_problem(offering, needed);
+    let named = ("network.offering", "network offering", wanted);
+    find_suitable(named, offerings, |offering| resource_ref(&offering.id, &offering.name), problem)
 }
 
 /// Returns the reason if an offering cannot be used.

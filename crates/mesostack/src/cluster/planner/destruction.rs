@@ -87,10 +87,7 @@ impl Plan {
         for step in &mut self.steps {
             let Action::DeleteNetwork(DeleteNetwork { name, network }) = &step.action else { continue };
             if has_machines && own == Some(network) {
-                let kept = match observed.network_kind().has_own_address() {
-                    true => "its range in the VPC",
-                    false => "its public address",
-                };
+                let kept = observed.network_kind().kept_by_network();
                 self.remarks.push(format!(
                     "the network keeps {kept}, and the machines keep their root disks. The cloud expunges the machines after one or \
                      two days by default; `mesostack destroy` can then delete the network"

@@ -33,21 +33,20 @@ pub(crate) fn find_only(
     }
 }
 
-/// Finds the only resource whose id or name is `wanted`.
-pub(crate) fn find_by_id_or_name<T>(
-    path: &str,
-    kind: &str,
-    wanted: &str,
-    things: Vec<T>,
-    id_and_name: impl Fn(&T) -> (&Id, &String),
-) -> Result<T, Obstacle> {
-    let names = things.iter().map(&id_and_name).map(|(id, name)| resource_ref(id, name)).collect::<Vec<_>>();
-    let found = find_only(path, kind, wanted, &names)?;
-    let is_found = |thing: &T| *id_and_name(thing).0 == found.id;
-    things
-        .into_iter()
-        .find(is_found)
-        .ok_or_else(|| Obstacle::new(path, format!("there is no {kind} {wanted}")))
+/// Finds the only resource whose id or name is `wanted`, and refuses it if `problem` returns a reason.
+pub(crate) fn find_suitable<'a, T>(
+    (path, kind, wanted): (&str, &str, &str),
+    things: impl Iterator<Item = &'a T> + Clone,
+    reference: impl Fn(&T) -> ResourceRef,
+    problem: impl Fn(&T) -> Option<String>,
+) -> Result<&'a T, Obstacle> {
+    let id = find_only(path, kind, wanted, &things.clone().map(&reference).collect::<Vec<_>>())?.id;
+    let found = things.clone().find(|thing| reference(thing).id == id);
+    let why = found.and_then(&problem);
+    found.filter(|_| why.is_none()).ok_or_else(|| {
+        let suitable = things.filter(|thing| problem(thing).is_none()).map(&reference);
+        unsuitable(path, kind, wanted, &why.unwrap_or_default(), &suitable.collect::<Vec<_>>())
+    })
 }
 
 /// Finds the newest of several templates with this name: a template that is published again keeps its name.

@@ -237,8 +237,7 @@ impl DeleteNetwork {
             let keys = run.record.read(|record| record.own_keys().collect::<Vec<_>>());
             run.update_tags(work, &[], &keys).await?;
         }
-        let with =
-            if run.network_kind().has_own_address() { "its range in the VPC" } else { "its public address" };
+        let with = run.network_kind().kept_by_network();
         let message = format!(
             "the cloud keeps the destroyed machines with their root disks, by default for one or two days, since this account \
              may not expunge them. So the network {id} and {with} stay. Delete that network afterwards: in \
