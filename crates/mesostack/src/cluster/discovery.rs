@@ -158,7 +158,7 @@ impl Observed {
         let spec = &desired.spec;
         let ClusterResources { mut observed, balancers } = existing;
         let mut catalogue = Catalogue::default();
-        observed.network_kind().check_guard(client, spec, &mut observed.surroundings).await?;
+        observed.network_kind().check(client, spec, &mut observed.surroundings).await?;
         match observed.present_network().map(|network| (network.reference.id.clone(), network.zone.clone())) {
             Some((id, zone)) => {
                 observed.read_network(client, desired, &id, balancers).await?;

@@ -37,7 +37,7 @@ pub(super) struct Failure {
 
 /// State of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum CheckState {
+pub(super) enum Judgement {
     Passed(String),
     Failed(Failure),
     /// The check can still pass. It has this failure if the deadline comes first.
@@ -100,17 +100,15 @@ fn log_line(line: &str) -> Option<(char, &str)> {
 }
 
 /// Judges one check of a probe.
-pub(super) fn judge(check: CheckName, probe: &Probe, seen: &Observation) -> CheckState {
+pub(super) fn judge(check: CheckName, probe: &Probe, seen: &Observation) -> Judgement {
     if check == CheckName::MemoryLimit && is_ended_for_memory(probe, seen) {
-        return CheckState::Passed(format!(
-            "a task with {MEMORY_MB} MB was ended when it took {TAKEN_MB} MB"
-        ));
+        return Judgement::Passed(format!("a task with {MEMORY_MB} MB was ended when it took {TAKEN_MB} MB"));
     }
     if let Some(message) = &seen.failure {
-        return CheckState::Failed(task_failure(probe, message, seen));
+        return Judgement::Failed(task_failure(probe, message, seen));
     }
     if !seen.is_running() {
-        return CheckState::Waiting(not_running(probe, seen));
+        return Judgement::Waiting(not_running(probe, seen));
     }
     match check {
         CheckName::Task
@@ -119,55 +117,55 @@ pub(super) fn judge(check: CheckName, probe: &Probe, seen: &Observation) -> Chec
         | CheckName::MesosImage
         | CheckName::MesosBridge => reply(probe, seen),
         CheckName::HealthCheck => health(probe, seen, "a MESOS_HTTP check passes"),
-        CheckName::Pod if !probe.checks_pod => CheckState::Passed(
-            "a pod runs; ClusterD with limits cannot run command checks of pods".to_owned(),
-        ),
+        CheckName::Pod if !probe.checks_pod => {
+            Judgement::Passed("a pod runs; ClusterD with limits cannot run command checks of pods".to_owned())
+        }
         CheckName::Pod => health(probe, seen, "a pod runs, and its command check passes"),
         CheckName::Log => match seen.printed(probe, "user") {
-            Some(_) => CheckState::Passed("the task's output can be read at the public address".to_owned()),
+            Some(_) => Judgement::Passed("the task's output can be read at the public address".to_owned()),
             None => no_output(probe, seen),
         },
         CheckName::User => match seen.printed(probe, "user") {
             Some(user) if Some(user) == probe.user.as_deref() => {
-                CheckState::Passed(format!("the task runs as {user}"))
+                Judgement::Passed(format!("the task runs as {user}"))
             }
             Some(user) => {
                 let wanted = probe.user.as_deref().unwrap_or_default();
                 let message = format!("the task runs as {}, not as {wanted}", one_line(user));
-                CheckState::Failed(Failure::new(message, APPLY_TASKS))
+                Judgement::Failed(Failure::new(message, APPLY_TASKS))
             }
             None => no_output(probe, seen),
         },
         CheckName::ProcessorLimit => match seen.throttled {
-            Some(0) => CheckState::Failed(Failure::new("a busy task was never throttled", APPLY_TASKS)),
-            Some(_) => CheckState::Passed("a busy task was throttled".to_owned()),
+            Some(0) => Judgement::Failed(Failure::new("a busy task was never throttled", APPLY_TASKS)),
+            Some(_) => Judgement::Passed("a busy task was throttled".to_owned()),
             None => no_output(probe, seen),
         },
         CheckName::MemoryLimit => match seen.printed(probe, "has taken") {
             Some(_) => {
                 let message = format!("a task with {MEMORY_MB} MB took {TAKEN_MB} MB, and was not ended");
-                CheckState::Failed(Failure::new(message, APPLY_TASKS))
+                Judgement::Failed(Failure::new(message, APPLY_TASKS))
             }
             None => no_output(probe, seen),
         },
         CheckName::Route => route(probe, seen),
         CheckName::Name => match seen.printed(probe, "resolves to") {
             Some(address) if address == probe.place.node.address.to_string() => {
-                CheckState::Passed("the task resolves its name in marathon.mesos".to_owned())
+                Judgement::Passed("the task resolves its name in marathon.mesos".to_owned())
             }
-            Some(address) => CheckState::Failed(Failure::new(
+            Some(address) => Judgement::Failed(Failure::new(
                 format!("the task's name has the address {}", one_line(address)),
                 INGRESS,
             )),
-            None => CheckState::Waiting(Failure::new(
+            None => Judgement::Waiting(Failure::new(
                 "the task has not resolved its name in marathon.mesos",
                 "names need nodes from an image that was built with [ingress]: `mesostack image build`, `mesostack upgrade`",
             )),
         },
         CheckName::Volume => match seen.printed(probe, "is kept") {
-            Some(_) => CheckState::Passed("a second task has read what the first one wrote".to_owned()),
+            Some(_) => Judgement::Passed("a second task has read what the first one wrote".to_owned()),
             None if seen.sandbox_error.is_some() => no_output(probe, seen),
-            None => CheckState::Waiting(Failure::new(
+            None => Judgement::Waiting(Failure::new(
                 "no second task has read what the first one wrote",
                 logs(probe),
             )),
@@ -231,19 +229,19 @@ fn not_running(probe: &Probe, seen: &Observation) -> Failure {
     }
 }
 
-fn no_output(probe: &Probe, seen: &Observation) -> CheckState {
+fn no_output(probe: &Probe, seen: &Observation) -> Judgement {
     let message = match &seen.sandbox_error {
         Some(error) => format!("the task's sandbox was not read: {error}"),
         None => "the task has not printed its line".to_owned(),
     };
-    CheckState::Waiting(Failure::new(message, logs(probe)))
+    Judgement::Waiting(Failure::new(message, logs(probe)))
 }
 
-fn reply(probe: &Probe, seen: &Observation) -> CheckState {
+fn reply(probe: &Probe, seen: &Observation) -> Judgement {
     let reason = match &seen.reply {
         Some(Ok(reply)) if reply.contains(&probe.name) => {
             let task = if probe.kind.has_image() { &probe.image } else { "a web server" };
-            return CheckState::Passed(format!("{task} answers a request from a master"));
+            return Judgement::Passed(format!("{task} answers a request from a master"));
         }
         Some(Ok(reply)) => format!("the reply is \"{}\"", one_line(reply)),
         Some(Err(error)) => error.clone(),
@@ -252,36 +250,35 @@ fn reply(probe: &Probe, seen: &Observation) -> CheckState {
     let message = format!("the task runs, and does not answer a request from a master: {reason}");
     let next_step =
         format!("`mesostack ssh {} -- sudo nft list ruleset` shows its firewall", probe.place.node.name());
-    CheckState::Waiting(Failure::new(message, next_step))
+    Judgement::Waiting(Failure::new(message, next_step))
 }
 
-fn route(probe: &Probe, seen: &Observation) -> CheckState {
+fn route(probe: &Probe, seen: &Observation) -> Judgement {
     let message = match seen.routed.iter().find(|(_, reply)| !reply.contains(&probe.name)) {
         _ if seen.routed.is_empty() => "the task is not healthy, so it has no route".to_owned(),
-        None => return CheckState::Passed("the ingress of each master leads to the task".to_owned()),
+        None => return Judgement::Passed("the ingress of each master leads to the task".to_owned()),
         Some((master, reply)) => {
             format!("the ingress of {master} does not lead to the task: {}", one_line(reply))
         }
     };
-    CheckState::Waiting(Failure::new(message, INGRESS))
+    Judgement::Waiting(Failure::new(message, INGRESS))
 }
 
-fn health(probe: &Probe, seen: &Observation, passed: &str) -> CheckState {
+fn health(probe: &Probe, seen: &Observation, passed: &str) -> Judgement {
     match seen.health_failure() {
-        _ if seen.is_healthy() => CheckState::Passed(passed.to_owned()),
+        _ if seen.is_healthy() => Judgement::Passed(passed.to_owned()),
         Some(reason) if reason.contains("Failed to os::execvpe on path 'curl'") => {
-            CheckState::Failed(Failure::new(
+            Judgement::Failed(Failure::new(
                 "the agent has no curl, which Mesos calls for HTTP health checks",
                 "`mesostack image build` makes an image with curl, and `mesostack upgrade` gives it to the agents",
             ))
         }
         Some(reason) => {
-            CheckState::Waiting(Failure::new(format!("the health check fails: {reason}"), logs(probe)))
+            Judgement::Waiting(Failure::new(format!("the health check fails: {reason}"), logs(probe)))
         }
-        None => CheckState::Waiting(Failure::new(
-            "the task runs, and its health check has no result",
-            logs(probe),
-        )),
+        None => {
+            Judgement::Waiting(Failure::new("the task runs, and its health check has no result", logs(probe)))
+        }
     }
 }
 
@@ -307,7 +304,7 @@ mod tests {
     #[track_caller]
     fn failure(check: CheckName, probe: &Probe, seen: &Observation) -> Failure {
         match judge(check, probe, seen) {
-            CheckState::Failed(failure) => failure,
+            Judgement::Failed(failure) => failure,
             other => panic!("{other:?}"),
         }
     }
@@ -334,7 +331,7 @@ mod tests {
             logged("curl exited with status 7: curl: (7) Failed to connect to 127.0.0.1 port 31540");
         let verdict = judge(CheckName::HealthCheck, &probe, &refused);
         assert!(
-            matches!(&verdict, CheckState::Waiting(failure) if failure.message.ends_with("port 31540")),
+            matches!(&verdict, Judgement::Waiting(failure) if failure.message.ends_with("port 31540")),
             "{verdict:?}"
         );
     }
@@ -351,13 +348,13 @@ mod tests {
         {
             assert!(matches!(
                 judge(CheckName::MemoryLimit, &probe, &ended("takes", message)),
-                CheckState::Passed(_)
+                Judgement::Passed(_)
             ));
         }
         // The sandbox of an ended task can be unreadable for a moment.
         let unread =
             judge(CheckName::MemoryLimit, &probe, &ended("", "Memory limit exceeded: Requested: 64MB"));
-        assert!(matches!(unread, CheckState::Passed(_)));
+        assert!(matches!(unread, Judgement::Passed(_)));
         let killed = "Command exited with status 137";
         assert!(failure(CheckName::MemoryLimit, &probe, &ended("", killed)).message.contains(killed));
         failure(CheckName::MemoryLimit, &probe, &ended("takes", "Command exited with status 127"));
@@ -377,7 +374,7 @@ mod tests {
             ..running(&probe, words)
         };
         let verdict = judge(CheckName::MemoryLimit, &probe, &ended("takes", "Killed\n"));
-        assert!(matches!(verdict, CheckState::Passed(_)), "{verdict:?}");
+        assert!(matches!(verdict, Judgement::Passed(_)), "{verdict:?}");
         failure(CheckName::MemoryLimit, &probe, &ended("takes", ""));
         failure(CheckName::MemoryLimit, &probe, &ended("", "Killed\n"));
     }
@@ -385,10 +382,10 @@ mod tests {
     #[test]
     fn a_pod_has_no_command_check_where_the_agent_cannot_run_one() {
         let with = probe(Kind::Pod);
-        assert!(matches!(judge(CheckName::Pod, &with, &running(&with, "")), CheckState::Waiting(_)));
+        assert!(matches!(judge(CheckName::Pod, &with, &running(&with, "")), Judgement::Waiting(_)));
         let without = Probe { checks_pod: false, ..with };
         assert!(without.definition()["containers"][0]["healthCheck"].is_null());
-        assert!(matches!(judge(CheckName::Pod, &without, &running(&without, "")), CheckState::Passed(_)));
+        assert!(matches!(judge(CheckName::Pod, &without, &running(&without, "")), Judgement::Passed(_)));
     }
 
     #[test]
@@ -404,7 +401,7 @@ mod tests {
         let probe = probe(Kind::DockerBridge);
         let seen =
             Observation { reply: Some(Ok("HTTP/1.0 200 OK\r\n\r\nhello".to_owned())), ..running(&probe, "") };
-        assert!(matches!(judge(CheckName::DockerBridge, &probe, &seen), CheckState::Waiting(_)));
+        assert!(matches!(judge(CheckName::DockerBridge, &probe, &seen), Judgement::Waiting(_)));
     }
 
     #[test]

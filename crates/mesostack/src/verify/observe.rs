@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     Check, CheckName, CheckOutcome, Gateway,
-    judge::{CheckState, Failure, Observation, judge},
+    judge::{Failure, Judgement, Observation, judge},
     probe::Probe,
 };
 use crate::{
@@ -50,7 +50,7 @@ pub(super) async fn check(
     let mut seen = Observation::default();
     let mut verdicts = probe.checks.iter().map(|check| judge(*check, probe, &seen)).collect::<Vec<_>>();
     match create(gateway, probe, deadline, stop).await {
-        Err(failure) => verdicts[0] = CheckState::Failed(failure),
+        Err(failure) => verdicts[0] = Judgement::Failed(failure),
         Ok(()) => {
             let watched = timeout_at(deadline, watch(gateway, probe, &mut seen, &mut verdicts));
             let is_late = matches!(stop.run_until_cancelled(watched).await, Some(Err(_)));
@@ -58,7 +58,7 @@ pub(super) async fn check(
                 && !seen.is_running()
                 && let Some(failure) = launch_failure(gateway, probe, problems).await
             {
-                verdicts[0] = CheckState::Failed(failure);
+                verdicts[0] = Judgement::Failed(failure);
             }
         }
     }
@@ -89,8 +89,8 @@ async fn create(
     }
 }
 
-async fn watch(gateway: &Gateway, probe: &Probe, seen: &mut Observation, verdicts: &mut [CheckState]) {
-    let is_waiting = |verdict: &CheckState| matches!(verdict, CheckState::Waiting(_));
+async fn watch(gateway: &Gateway, probe: &Probe, seen: &mut Observation, verdicts: &mut [Judgement]) {
+    let is_waiting = |verdict: &Judgement| matches!(verdict, Judgement::Waiting(_));
     let mut executor = None;
     let started = Instant::now();
     while verdicts.iter().any(is_waiting) {
@@ -109,12 +109,12 @@ async fn watch(gateway: &Gateway, probe: &Probe, seen: &mut Observation, verdict
             }
             Ok(None) => {
                 let next_step = "run one `mesostack verify` at a time: each removes what others have made";
-                Some(CheckState::Failed(Failure::new(
+                Some(Judgement::Failed(Failure::new(
                     format!("somebody has removed {}", probe.id()),
                     next_step,
                 )))
             }
-            Err(error) => Some(CheckState::Waiting(Failure::new(error.to_string(), STATUS))),
+            Err(error) => Some(Judgement::Waiting(Failure::new(error.to_string(), STATUS))),
         };
         for (check, verdict) in
             probe.checks.iter().zip(&mut *verdicts).filter(|(_, verdict)| is_waiting(verdict))
@@ -200,16 +200,16 @@ async fn launch_failure(gateway: &Gateway, probe: &Probe, problems: &Problems) -
 }
 
 /// Turns verdicts into results. After a failure of the first check, the others that have not passed are not checked.
-fn results(probe: &Probe, verdicts: Vec<CheckState>) -> Vec<Check> {
-    let has_task = matches!(verdicts[0], CheckState::Passed(_));
+fn results(probe: &Probe, verdicts: Vec<Judgement>) -> Vec<Check> {
+    let has_task = matches!(verdicts[0], Judgement::Passed(_));
     let results = probe.checks.iter().zip(verdicts).enumerate().map(|(index, (name, verdict))| {
         let (outcome, message, next_step) = match verdict {
-            CheckState::Passed(message) => (CheckOutcome::Passed, message, None),
+            Judgement::Passed(message) => (CheckOutcome::Passed, message, None),
             _ if index > 0 && !has_task => (CheckOutcome::NotChecked, "it needs the task".to_owned(), None),
-            CheckState::Failed(Failure { message, next_step }) => {
+            Judgement::Failed(Failure { message, next_step }) => {
                 (CheckOutcome::Failed, message, Some(next_step))
             }
-            CheckState::Waiting(Failure { message, next_step }) => {
+            Judgement::Waiting(Failure { message, next_step }) => {
                 let next_step = format!("{next_step}; `--deadline 15m` gives slow agents more time");
                 (CheckOutcome::Failed, format!("at the deadline, {message}"), Some(next_step))
             }

@@ -93,7 +93,7 @@ impl NetworkKind for Isolated {
     }
 
     /// Reports nothing: every server has firewall rules, and those of the cluster's address are the cluster's.
-    async fn check_guard(&self, _: &Client, _: &Spec, _: &mut UserResources) -> Result<(), Error> {
+    async fn check(&self, _: &Client, _: &Spec, _: &mut UserResources) -> Result<(), Error> {
         Ok(())
     }
 }

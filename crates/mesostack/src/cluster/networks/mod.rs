@@ -92,8 +92,7 @@ pub(in crate::cluster) trait NetworkKind: Send + Sync {
     async fn close_ports(&self, engine: &Engine, rule: &Id) -> Result<(), Error>;
 
     /// Reports why the server, or rules of others, would not let exactly the file's networks in.
-    async fn check_guard(&self, client: &Client, spec: &Spec, found: &mut UserResources)
-    -> Result<(), Error>;
+    async fn check(&self, client: &Client, spec: &Spec, found: &mut UserResources) -> Result<(), Error>;
 }
 
 /// The ports that firewall rules or ACL rules open, and the ways in which a plan may change these rules.

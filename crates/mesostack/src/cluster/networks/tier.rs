@@ -123,12 +123,7 @@ impl NetworkKind for VpcTier {
         engine.run_network_job(&DeleteNetworkAcl::new(rule)).await.map(drop)
     }
 
-    async fn check_guard(
-        &self,
-        client: &Client,
-        spec: &Spec,
-        found: &mut UserResources,
-    ) -> Result<(), Error> {
+    async fn check(&self, client: &Client, spec: &Spec, found: &mut UserResources) -> Result<(), Error> {
         let version = client.call(&ListCapabilities::new()).await?.cloudstack_version;
         let ingress = spec.ingress.iter().map(|ingress| ("ingress.allow", &ingress.allow));
         let lists = [("access.allow", &spec.access.allow)].into_iter().chain(ingress);

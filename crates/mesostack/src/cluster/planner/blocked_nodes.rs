@@ -18,7 +18,7 @@ use crate::{
 /// Blocked nodes by machine name, with the reasons.
 #[derive(Debug, Default)]
 pub(super) struct BlockedNodes<'a> {
-    nodes: BTreeMap<&'a str, Vec<NodeProblem>>,
+    nodes: BTreeMap<&'a str, Vec<Blocker>>,
     blocked_masters: u16,
     /// Masters that cannot have the address that the file says, as obstacles.
     moved_masters: Vec<Obstacle>,
@@ -26,7 +26,7 @@ pub(super) struct BlockedNodes<'a> {
 
 /// A problem of a node, and its solution.
 #[derive(Debug)]
-struct NodeProblem {
+struct Blocker {
     what: String,
     remedy: String,
 }
@@ -55,7 +55,7 @@ impl<'a> BlockedNodes<'a> {
                 "not changed, because its identity cannot be verified. Run `mesostack replace {node}`, or \
                  write the host key that its console shows into the network tag {tag}"
             );
-            self.add(wanted, NodeProblem { what, remedy: note });
+            self.add(wanted, Blocker { what, remedy: note });
         }
         fit
     }
@@ -68,10 +68,7 @@ impl<'a> BlockedNodes<'a> {
         );
         self.add(
             wanted,
-            NodeProblem {
-                what: format!("virtual machine {name}: {address} instead of {right}"),
-                remedy: note,
-            },
+            Blocker { what: format!("virtual machine {name}: {address} instead of {right}"), remedy: note },
         );
         if wanted.is_master() {
             let message = format!("{name} has the address {address}, but the file says {right}");
@@ -113,7 +110,7 @@ impl<'a> BlockedNodes<'a> {
             _ => "run `mesostack apply` again when that machine is gone".to_owned(),
         };
         let what = format!("virtual machine {name}: {taken_by} has its address {address}");
-        self.add(wanted, NodeProblem { what, remedy: format!("not created; {frees}") });
+        self.add(wanted, Blocker { what, remedy: format!("not created; {frees}") });
     }
 
     /// Adds a master whose address a destroyed machine keeps. It is an obstacle unless the other masters can serve meanwhile.
@@ -146,10 +143,10 @@ impl<'a> BlockedNodes<'a> {
             true => obstacles.push(obstacle),
             false => self.moved_masters.push(obstacle),
         }
-        self.add(wanted, NodeProblem { what, remedy: format!("not created; {remedy}") });
+        self.add(wanted, Blocker { what, remedy: format!("not created; {remedy}") });
     }
 
-    fn add(&mut self, wanted: &'a WantedMachine, why: NodeProblem) {
+    fn add(&mut self, wanted: &'a WantedMachine, why: Blocker) {
         let reasons = self.nodes.entry(&wanted.host_name).or_default();
         self.blocked_masters += u16::from(wanted.is_master() && reasons.is_empty());
         reasons.push(why);
@@ -180,7 +177,7 @@ impl<'a> BlockedNodes<'a> {
 
     /// Reports the nodes and their remedies.
     pub(super) fn describe(&self, plan: &mut Plan) {
-        for NodeProblem { what, remedy: note } in self.nodes.values().flatten() {
+        for Blocker { what, remedy: note } in self.nodes.values().flatten() {
             plan.add_unresolved(what.clone(), note.clone());
         }
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use mesos::flags::{Flag, Program, ValueType};
 use serde_json::Value;
 
-use super::{MesosValue, entries, units};
+use super::{MesosValue, amounts, entries};
 
 const SECOND: f64 = 1e9;
 const MINUTE: f64 = 60.0 * SECOND;
@@ -50,9 +50,7 @@ pub(super) fn allowed_instead(program: Program, flag: Flag, text: &str) -> Optio
         (_, ValueType::Json) => {
             serde_json::from_str(text).map_or(Ok(()), |json| check_json(flag.name, &json))
         }
-        (_, ValueType::Duration) => {
-            check_duration(flag.name, quantities::nanoseconds(text).unwrap_or_default())
-        }
+        (_, ValueType::Duration) => check_duration(flag.name, amounts::nanoseconds(text).unwrap_or_default()),
         _ => check_mesos(flag.name, text),
     };
     checked.err()
@@ -127,7 +125,7 @@ fn check_mesos(name: &str, text: &str) -> Checked {
         ),
         "agent_removal_rate_limit" => {
             let is_rate = |(agents, time): (&str, &str)| {
-                agents.parse::<i32>().is_ok_and(|agents| agents > 0) && quantities::is_mesos_duration(time)
+                agents.parse::<i32>().is_ok_and(|agents| agents > 0) && amounts::is_mesos_duration(time)
             };
             require(text.split_once('/').is_some_and(is_rate), "agents per time, such as \"1/10mins\"")
         }

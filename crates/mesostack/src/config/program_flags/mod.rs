@@ -3,13 +3,13 @@
 //! A value can have a TOML type (a number, a list, a table) or the form of the program's own documentation. Both become the
 //! text that the program reads.
 
+mod amounts;
 mod flag_name;
 mod limits;
 mod local_file;
 mod logins;
 mod mesos_value;
 mod near_misses;
-mod quantities;
 mod reserved;
 #[cfg(test)]
 mod tests;
@@ -20,10 +20,10 @@ use std::{collections::BTreeMap, fmt};
 use mesos::flags::{Flag, Program};
 
 pub(super) use self::{
+    amounts::megabytes,
     flag_name::is_flag,
     local_file::is_plain,
     logins::{Conflict, conflicts as login_conflicts},
-    quantities::megabytes,
 };
 pub(crate) use self::{
     local_file::LocalFile,

@@ -4,11 +4,10 @@ use mesos::flags::{Program, ValueType};
 use toml::{Spanned, de::DeValue};
 
 use super::{
-    FlagValue,
+    FlagValue, amounts,
     flag_name::NamedFlag,
     local_file::{LocalFile, is_plain},
     mesos_value::{self, MesosValue},
-    units,
 };
 use crate::config::{base_path::BasePath, mistake::Mistake, section::wrong_type};
 
@@ -139,11 +138,9 @@ fn text_of(kind: ValueType, value: &DeValue<'_>) -> FlagText {
         ValueType::Duration => read_with_unit(
             value,
             "a time such as \"15secs\", \"10mins\" or \"2hrs\"",
-            quantities::mesos_duration,
+            amounts::mesos_duration,
         ),
-        ValueType::Size => {
-            read_with_unit(value, "a size such as \"512MB\" or \"2GB\"", quantities::mesos_size)
-        }
+        ValueType::Size => read_with_unit(value, "a size such as \"512MB\" or \"2GB\"", amounts::mesos_size),
         ValueType::Milliseconds => {
             read_number_with_unit(value, "a whole number of milliseconds, or a time such as \"30s\"", 1e6)
         }
@@ -182,7 +179,7 @@ fn read_number_with_unit(value: &DeValue<'_>, expected: &'static str, unit: f64)
     let text = scalar(value).ok_or(InvalidValue::Type(expected))?;
     let number = text.trim().parse::<u64>().ok().map(|number| number.to_string());
     number
-        .or_else(|| quantities::whole_units(&text, unit))
+        .or_else(|| amounts::whole_units(&text, unit))
         .ok_or_else(|| InvalidValue::text(format!("`{text}` is not {expected}")))
 }
 
@@ -344,7 +341,7 @@ fn resources(value: &DeValue<'_>) -> FlagText {
 fn resource_value(name: &str, text: &str) -> Option<MesosValue> {
     match MesosValue::parse(text).ok()? {
         MesosValue::Text(text) if matches!(name.split('(').next(), Some("mem" | "disk")) => {
-            quantities::megabytes(&text).map(MesosValue::Scalar)
+            amounts::megabytes(&text).map(MesosValue::Scalar)
         }
         MesosValue::Text(text) => mesos_value::range(&text).map(|range| MesosValue::Ranges(vec![range])),
         MesosValue::Scalar(number) if number < 0.0 => None,
