@@ -181,18 +181,21 @@ impl Engine {
     }
 
     /// Runs a machine's job, and returns the machine. `is_done` says in which states the job has reached its goal; `known` is
-    /// the machine's id, where it exists already.
+    /// the machine's id, where it exists already. `before_polls` runs after the cloud has accepted the job.
     pub(super) async fn run_machine_job<C: AsyncCommand<Outcome = VirtualMachine>>(
         &self,
         command: &C,
         length: JobLength,
         is_done: impl Fn(MachineState) -> bool,
         known: Option<&Id>,
+        before_polls: impl Future<Output = ()>,
     ) -> Result<VirtualMachine, cloudstack::Error> {
         let deadline = match length {
             JobLength::Short => self.short_job_deadline(),
             JobLength::Long => self.long_job_deadline(),
         };
-        self.vm_status_batch.run(&self.client, command, (length, deadline), is_done, known).await
+        let started = self.client.start(command).await?;
+        before_polls.await;
+        self.vm_status_batch.wait::<C>(&self.client, &started, (length, deadline), is_done, known).await
     }
 }

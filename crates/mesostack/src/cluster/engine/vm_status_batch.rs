@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use cloudstack::{AsyncCommand, Client, Finished, Id, JobLength, resource::*};
+use cloudstack::{AsyncCommand, Client, Finished, Id, JobLength, Started, resource::*};
 use futures::{
     FutureExt,
     future::{BoxFuture, Shared},
@@ -36,20 +36,19 @@ struct PendingBatch {
 }
 
 impl VmStatusBatch {
-    /// Runs a machine's job, and returns the machine if its state is `right`. Otherwise returns the job's own result.
+    /// Waits for a machine's job, and returns the machine if its state is `right`. Otherwise returns the job's own result.
     ///
     /// # Errors
-    /// The job was refused, failed, or timed out.
-    pub(super) async fn run<C: AsyncCommand<Outcome = VirtualMachine>>(
+    /// The job failed or timed out.
+    pub(super) async fn wait<C: AsyncCommand<Outcome = VirtualMachine>>(
         &self,
         client: &Client,
-        command: &C,
+        started: &Started,
         (length, deadline): (JobLength, Instant),
         right: impl Fn(MachineState) -> bool,
         known: Option<&Id>,
     ) -> Result<VirtualMachine, cloudstack::Error> {
-        let started = client.start(command).await?;
-        if let Finished::Succeeded(machine) = client.wait_finished::<C>(&started, length, deadline).await? {
+        if let Finished::Succeeded(machine) = client.wait_finished::<C>(started, length, deadline).await? {
             return Ok(machine);
         }
         let machine = match known.or(started.id.as_ref()) {
@@ -58,7 +57,7 @@ impl VmStatusBatch {
         };
         match machine {
             Some(machine) if right(MachineState::of(machine.state.as_str())) => Ok(machine),
-            _ => client.wait::<C>(&started, length, deadline).await,
+            _ => client.wait::<C>(started, length, deadline).await,
         }
     }
 

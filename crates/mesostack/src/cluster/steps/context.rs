@@ -20,7 +20,7 @@ use crate::{
         engine::{Engine, StepError},
         networks::NetworkKind,
         record::{Recorder, SetUpMark, Tags},
-        state::{MachineState, Observed, VolumeLoss},
+        state::{MachineState, NetworkState, Observed, VolumeLoss},
         volumes::VolumeSearch,
     },
     config::{Node, Role},
@@ -37,6 +37,8 @@ pub(in crate::cluster) struct RunContext<'a> {
     pub(super) observed: &'a Observed,
     nodes: Option<&'a dyn Nodes>,
     known: Mutex<KnownResources>,
+    /// True until a machine's start has brought up the network's router. It is locked during that start.
+    pub(super) needs_first_start: tokio::sync::Mutex<bool>,
     /// Slots for health checks.
     pub(super) health_check_slots: Semaphore,
     /// Agents that an upgrade replaces, or that get a new id.
@@ -71,12 +73,14 @@ impl<'a> RunContext<'a> {
             Action::RollOut(step) => Some(&step.stages),
             _ => None,
         });
+        let state = observed.network.as_ref().map(|network| network.state);
         Self {
             moves: Moves::new(&with_agents, observed, &actions, &engine.limits),
             known: Mutex::new(KnownResources::of(&with_agents, observed)),
             desired: with_agents,
             observed,
             nodes,
+            needs_first_start: tokio::sync::Mutex::new(state != Some(NetworkState::Implemented)),
             health_check_slots: Semaphore::new(engine.limits.nodes.max(1)),
             protection: desired.protection(observed),
             secrets: OnceCell::new(),

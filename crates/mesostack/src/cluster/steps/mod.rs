@@ -47,6 +47,7 @@ mod cloud {
 mod machines {
     pub(super) mod create_machine;
     pub(super) mod data_disk;
+    mod first_start;
     mod reinstall;
     pub(super) mod remove_machine;
     mod retire;
@@ -54,7 +55,9 @@ mod machines {
     mod trial_deployment;
     mod user_data;
 
-    use super::{Action, Check, Deploy, Phase, RunContext, SSH, Sign, StepKind, StepResult, context};
+    use super::{
+        Action, Check, Deadline, Deploy, Phase, RunContext, SSH, Sign, StepKind, StepResult, context,
+    };
 }
 
 /// Steps for the masters: their quorum, their leaders, and Marathon.

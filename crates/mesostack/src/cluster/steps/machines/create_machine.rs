@@ -200,11 +200,7 @@ impl RunContext<'_> {
         starts: bool,
     ) -> Result<MachineState, StepError> {
         let (network, host_name) = (self.network_id()?, step.host_name.as_str());
-        let length = if starts { JobLength::Long } else { JobLength::Short };
-        let is_done = |state| match starts {
-            true => state == MachineState::Running,
-            false => !matches!(state, MachineState::Failed | MachineState::BeingDestroyed),
-        };
+        let exists = |state| !matches!(state, MachineState::Failed | MachineState::BeingDestroyed);
         let (name, node, began) = (host_name.to_owned(), step.node.clone(), Instant::now());
         let in_file = self.desired.spec.node(node.role, node.number).map(|node| node.address);
         let mut progress =
@@ -216,8 +212,13 @@ impl RunContext<'_> {
         let mut wrong_addresses = 1;
         let machine = loop {
             let command = self.deploy_command(step, &progress.node)?.name(&progress.name);
-            let command = if starts { command } else { command.start_vm(false) };
-            let machine = match self.engine.run_machine_job(&command, length, &is_done, None).await {
+            let deployed = if starts {
+                self.run_start_job(work, &command, None).await?
+            } else {
+                let command = command.start_vm(false);
+                self.engine.run_machine_job(&command, JobLength::Short, exists, None, async {}).await
+            };
+            let machine = match deployed {
                 Ok(machine) => machine,
                 Err(error) => {
                     // A job that failed had started: the name was free, and the machine is its own.

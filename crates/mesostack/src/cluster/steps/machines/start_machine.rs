@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cloudstack::{Id, JobLength, resource::*};
+use cloudstack::{Id, resource::*};
 use serde::Serialize;
 use tokio::time::Instant;
 
@@ -142,9 +142,7 @@ impl RunContext<'_> {
         let mut attempt = 1;
         loop {
             let command = StartVirtualMachine::new(&id);
-            let is_running = |state| state == MachineState::Running;
-            let started = self.engine.run_machine_job(&command, JobLength::Long, is_running, Some(&id)).await;
-            let Err(error) = started else { return Ok(()) };
+            let Err(error) = self.run_start_job(work, &command, Some(&id)).await? else { return Ok(()) };
             let verdict = retry_policy::verdict(&error, attempt);
             // A job that took too long goes on in the cloud. The next run waits for the machine's state.
             if verdict == Verdict::StopRun || matches!(error, cloudstack::Error::Deadline { .. }) {

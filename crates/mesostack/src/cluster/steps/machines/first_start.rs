@@ -1,0 +1,70 @@
+//! The order of starts in a network without a router: one machine first, and the others when the router runs.
+//!
+//! The job that starts the first machine holds CloudStack's lock of the network until the router runs and the network is
+//! `Implemented`. Any other start that finds the network locked sleeps for 5 s, and often again, since the sleeping jobs wake
+//! at the same time and lock each other out. A start in an implemented network takes no lock.
+
+use std::time::Duration;
+
+use cloudstack::{AsyncCommand, Id, JobLength, resource::*};
+use tokio::time::Instant;
+
+use super::{Check, Deadline, RunContext};
+use crate::{
+    cluster::{
+        engine::StepError,
+        state::{MachineState, NetworkState},
+    },
+    events::Work,
+};
+
+/// The shortest pause before a list of the network. It grows to a second for each minute that the router has taken.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The time in which the first start has to reach the router. A job that fails or hangs before holds up the others this long.
+const ROUTER_BEGINS_WITHIN: Duration = Duration::from_secs(10);
+
+impl RunContext<'_> {
+    /// Runs a job that starts a machine, and returns the job's result. `known` is the machine's id, where it exists already.
+    ///
+    /// # Errors
+    /// The run was stopped before the call was sent.
+    pub(super) async fn run_start_job<C: AsyncCommand<Outcome = VirtualMachine>>(
+        &self,
+        work: &Work,
+        command: &C,
+        known: Option<&Id>,
+    ) -> Result<Result<VirtualMachine, cloudstack::Error>, StepError> {
+        let first = Some(self.needs_first_start.lock().await).filter(|is_needed| **is_needed);
+        self.wait(work, None).check_not_stopped()?;
+        // If the call is refused, the next machine is the first one.
+        let before_polls = async {
+            if let Some(mut is_needed) = first {
+                // The wait only fails when the run is stopped, and the job then has its grace period.
+                drop(self.poll_until_implemented(work).await);
+                *is_needed = false;
+            }
+        };
+        let is_running = |state| state == MachineState::Running;
+        Ok(self.engine.run_machine_job(command, JobLength::Long, is_running, known, before_polls).await)
+    }
+
+    /// Waits until the router runs, or until it is not expected any longer. These polls take the place of the polls of the
+    /// first machine's job, which cannot succeed before.
+    async fn poll_until_implemented(&self, work: &Work) -> Result<(), StepError> {
+        let (command, began) = (ListNetworks::new().id(self.network_id()?), Instant::now());
+        let check = async || {
+            let network = self.engine.client.poll_list(&command).await.unwrap_or_default().pop();
+            let limit = match network.map(|network| NetworkState::of(network.state.as_str())) {
+                Some(NetworkState::Implemented) => return Ok(Check::Done(())),
+                Some(NetworkState::Changing) => self.engine.limits.network,
+                Some(NetworkState::Allocated) | None => ROUTER_BEGINS_WITHIN,
+            };
+            let deadline = Deadline::At(began + limit.min(self.engine.limits.long_job), Ok(()));
+            let pause = POLL_INTERVAL.max(began.elapsed() / 60);
+            Ok(Check::Again(pause, "the network's router to start".to_owned(), deadline))
+        };
+        let wait = self.wait(work, None);
+        wait.pause(POLL_INTERVAL).await?;
+        wait.until(check).await
+    }
+}
