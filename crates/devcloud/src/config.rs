@@ -46,7 +46,7 @@ pub struct ZoneConfig {
     /// True to accept only signatures with CloudStack's own escaping. Otherwise those of older Go, Python and
     /// libcloud clients are accepted too.
     pub strict_signatures: bool,
-    /// Interval at which a call tries again to lock a public address (CloudStack: 5 s).
+    /// Interval at which a call or a job tries again to lock a public address or a network (CloudStack: 5 s).
     pub heartbeat: Duration,
     /// Interval at which the driver is asked which machines run, to notice those that stopped by themselves.
     /// `None` means never.

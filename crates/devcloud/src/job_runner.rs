@@ -17,7 +17,7 @@ use crate::command::{
 use crate::error::ApiError;
 use crate::fault_rules::{JobFault, run_failing};
 use crate::model::{Job, JobStatus, Model};
-use crate::queues::AddressLock;
+use crate::queues::RecordLock;
 use crate::zone_core::Core;
 
 impl Core {
@@ -30,7 +30,7 @@ impl Core {
         caller: &Caller,
         command: &'static Command,
         kind: JobKind,
-        lock: Option<AddressLock>,
+        lock: Option<RecordLock>,
         accept: impl FnOnce(&mut Model, Timestamp) -> Result<AcceptedJob, ApiError>,
     ) -> Result<(Uuid, Option<Uuid>), ApiError> {
         let (accepted, transaction) = self.transact(|model, now| {

@@ -103,8 +103,12 @@ impl Core {
         self.program_if_outdated(network, &mut programmed).await
     }
 
-    /// Starts the network's router if it does not run, and updates it.
+    /// Starts the network's router if it does not run, and updates it. Only a network without a running router is locked.
     pub(crate) async fn start_router(&self, network: Uuid) -> Result<(), ApiError> {
+        let _lock = match self.network_state(network) {
+            Some((NetworkState::Implemented, _)) | None => None,
+            Some(_) => Some(self.lock_network(network).await?),
+        };
         let router = self.routers().of(network);
         let mut programmed = router.lock().await;
         let failed = |error: DriverError| match error {

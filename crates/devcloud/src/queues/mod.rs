@@ -1,7 +1,7 @@
 //! Queues and locks that order the zone's operations.
 
-mod address_lock;
 mod operation_queue;
+mod record_lock;
 
-pub(crate) use self::address_lock::{AddressLock, AddressLocks};
 pub(crate) use self::operation_queue::{OperationQueue, OperationQueues};
+pub(crate) use self::record_lock::{LockKind, RecordLock, RecordLocks};

@@ -28,7 +28,7 @@ use crate::error::ApiError;
 use crate::fault_rules::{JobFaults, SocketFaults};
 use crate::latency::Latency;
 use crate::model::Model;
-use crate::queues::{AddressLock, AddressLocks, OperationQueues};
+use crate::queues::{LockKind, OperationQueues, RecordLock, RecordLocks};
 use crate::records::{Records, RecordsError};
 use crate::seeded_rng::SeededRng;
 
@@ -46,7 +46,7 @@ pub(crate) struct Core {
     faults_text: Mutex<String>,
     random: SeededRng,
     queues: OperationQueues,
-    address_locks: AddressLocks,
+    record_locks: RecordLocks,
     routers: Routers,
     pub(crate) idle_routers: IdleRouters,
     clock: Clock,
@@ -91,7 +91,7 @@ impl Core {
             faults_text: Mutex::default(),
             random: SeededRng::new(config.faults.seed),
             queues: OperationQueues::default(),
-            address_locks: AddressLocks::new(config.heartbeat),
+            record_locks: RecordLocks::new(config.heartbeat),
             routers: Routers::default(),
             idle_routers: IdleRouters::default(),
             clock,
@@ -134,7 +134,7 @@ impl Core {
         let settings =
             Settings { config: change(before.config.clone()), catalogue: before.catalogue.clone() };
         self.use_faults(&settings);
-        self.address_locks.set_retry_interval(settings.config.heartbeat);
+        self.record_locks.set_retry_interval(settings.config.heartbeat);
         *self.settings.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(settings);
         *current_text = faults_text;
         Ok(())
@@ -156,15 +156,21 @@ impl Core {
     }
 
     /// Locks a public address for a call that creates a rule, if the server's version does so.
-    pub(crate) async fn lock_address(&self, address: Uuid) -> Result<Option<AddressLock>, ApiError> {
+    pub(crate) async fn lock_address(&self, address: Uuid) -> Result<Option<RecordLock>, ApiError> {
         if !self.settings().differences().locks_addresses {
             return Ok(None);
         }
-        let lock = self.address_locks.lock(address, &self.random).await;
+        let lock = self.record_locks.lock(address, LockKind::ADDRESS, &self.random).await;
         let lock = lock.ok_or_else(ApiError::unknown_address)?;
         // Yields, so that concurrent calls find the address locked.
         tokio::task::yield_now().await;
         Ok(Some(lock))
+    }
+
+    /// Locks a network for the start of its router.
+    pub(crate) async fn lock_network(&self, network: Uuid) -> Result<RecordLock, ApiError> {
+        let lock = self.record_locks.lock(network, LockKind::NETWORK, &self.random).await;
+        lock.ok_or_else(|| ApiError::internal("Unable to acquire network configuration"))
     }
 
     pub(crate) fn routers(&self) -> &Routers {

@@ -25,6 +25,7 @@ mod kit;
 mod line;
 mod machine_moves;
 mod machines;
+mod network_lock;
 mod network_offerings;
 mod networks;
 mod optional_resources;

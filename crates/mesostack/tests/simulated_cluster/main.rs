@@ -37,6 +37,7 @@ mod lost_agents;
 mod manual_changes;
 mod master_disks;
 mod moves;
+mod network_lock;
 mod networks;
 mod node_answers;
 mod nodes;
