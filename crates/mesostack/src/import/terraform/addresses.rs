@@ -17,7 +17,7 @@ impl Addresses {
     /// Finds where port forwarding rules and static NAT lead to.
     pub(super) fn of(evaluated: &Evaluated, machines: &Machines<'_>) -> Self {
         let mut found = Self { own: Vec::new(), others: Vec::new() };
-        for record in evaluated.resources.iter().flat_map(|resource| &resource.instances) {
+        for record in evaluated.records() {
             let Some(address) = address(record).and_then(Setting::reference) else { continue };
             let targets = match record.kind.as_str() {
                 "cloudstack_port_forward" => record.all_blocks("forward"),
@@ -40,8 +40,7 @@ impl Addresses {
 
     /// Proposes the address that the files give to a `cloudstack_ipaddress` of the cluster.
     pub(super) fn propose(&self, evaluated: &Evaluated, proposal: &mut Proposal) {
-        let records = evaluated.resources.iter().flat_map(|resource| &resource.instances);
-        for record in records.filter(|record| record.kind == "cloudstack_ipaddress") {
+        for record in evaluated.records_of("cloudstack_ipaddress") {
             let is_own =
                 record.setting(&["id"]).and_then(Setting::reference).is_some_and(|id| self.is_own(&id));
             if let Some(given) =

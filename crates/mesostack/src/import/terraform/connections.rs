@@ -18,7 +18,7 @@ pub(super) fn propose(
     folder: &Path,
     proposal: &mut Proposal,
 ) {
-    for record in evaluated.resources.iter().flat_map(|resource| &resource.instances) {
+    for record in evaluated.records() {
         let is_machine = record.kind == "cloudstack_instance";
         for connection in record.all_blocks("connection") {
             let host = connection.setting(&["host"]).and_then(Setting::reference);

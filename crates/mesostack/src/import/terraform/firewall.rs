@@ -15,9 +15,8 @@ use crate::import::{
 
 /// Proposes `access.allow` from the rules that open the ports `ssh`. Says why others do not count.
 pub(super) fn propose(evaluated: &Evaluated, addresses: &Addresses, ssh: &[i64], proposal: &mut Proposal) {
-    let records = evaluated.resources.iter().flat_map(|resource| &resource.instances);
     let (mut allowed, mut others) = (Vec::new(), Vec::new());
-    for firewall in records.filter(|record| record.kind == "cloudstack_firewall") {
+    for firewall in evaluated.records_of("cloudstack_firewall") {
         for rule in firewall.all_blocks("rule") {
             if !addresses.can_have(firewall) {
                 let text =
@@ -41,8 +40,7 @@ pub(super) fn propose(evaluated: &Evaluated, addresses: &Addresses, ssh: &[i64],
 
 /// Proposes `access.allow` from the rules of the ACL list `list` that let SSH in. Such a rule has the machine's port.
 pub(super) fn propose_of_acl(evaluated: &Evaluated, list: &Setting, proposal: &mut Proposal) {
-    let records = evaluated.resources.iter().flat_map(|resource| &resource.instances);
-    let of_list = records.filter(|record| {
+    let of_list = evaluated.records().filter(|record| {
         ["cloudstack_network_acl_rule", "cloudstack_network_acl_ruleset"].contains(&record.kind.as_str())
             && record
                 .setting(&["acl_id", "aclid"])

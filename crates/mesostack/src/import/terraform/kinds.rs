@@ -148,17 +148,13 @@ struct DataDisks<'a> {
 
 impl<'a> DataDisks<'a> {
     fn of(evaluated: &'a Evaluated) -> Self {
-        let of_kind = |kind: &str| {
-            let records = evaluated.resources.iter().flat_map(|resource| &resource.instances);
-            records.filter(|record| record.kind == kind).collect::<Vec<_>>()
-        };
-        let attachments = of_kind("cloudstack_attach_volume");
+        let attachments = evaluated.records_of("cloudstack_attach_volume").collect::<Vec<_>>();
         let with_machine = |disk: &'a Record| {
             let attachment =
                 attachments.iter().find(|it| reference(it, "volume_id") == reference(disk, "id"));
             (disk, target(attachment.copied().unwrap_or(disk)))
         };
-        Self { others: of_kind("cloudstack_disk").into_iter().map(with_machine).collect() }
+        Self { others: evaluated.records_of("cloudstack_disk").map(with_machine).collect() }
     }
 
     /// Returns the size of an agent's first data disk, and proposes its offering.

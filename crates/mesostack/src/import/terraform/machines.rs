@@ -84,20 +84,15 @@ pub(super) struct Machines<'a> {
 impl<'a> Machines<'a> {
     pub(super) fn of(evaluated: &'a Evaluated, proposal: &mut Proposal) -> Self {
         let mut found = Self::default();
-        for resource in &evaluated.resources {
-            for record in &resource.instances {
-                if record.kind != "cloudstack_instance" {
-                    continue;
-                }
-                let label = record.labels.get(1).map(String::as_str).unwrap_or_default();
-                match Role::of_machine(record) {
-                    Some(role) => found.machines.push((role, record)),
-                    None => {
-                        let text = format!(
-                            "machine {label}: its name says neither master nor agent, so it is not in the cluster"
-                        );
-                        proposal.remark(Some(&record.place), text);
-                    }
+        for record in evaluated.records_of("cloudstack_instance") {
+            let label = record.labels.get(1).map(String::as_str).unwrap_or_default();
+            match Role::of_machine(record) {
+                Some(role) => found.machines.push((role, record)),
+                None => {
+                    let text = format!(
+                        "machine {label}: its name says neither master nor agent, so it is not in the cluster"
+                    );
+                    proposal.remark(Some(&record.place), text);
                 }
             }
         }
@@ -242,8 +237,7 @@ impl<'a> Machines<'a> {
             self.propose_addresses(role, proposal);
         }
         self.propose_name(proposal);
-        let records = evaluated.resources.iter().flat_map(|resource| &resource.instances);
-        for group in records.filter(|record| record.kind == "cloudstack_affinity_group") {
+        for group in evaluated.records_of("cloudstack_affinity_group") {
             if group.text(&["type"]).is_some_and(|kind| kind == NON_STRICT_HOST_ANTI_AFFINITY)
                 && self.has_master_in(group)
             {

@@ -52,6 +52,16 @@ pub(super) struct Evaluated {
 }
 
 impl Evaluated {
+    /// Returns the instances of all resources.
+    pub(super) fn records(&self) -> impl Iterator<Item = &Record> {
+        self.resources.iter().flat_map(|resource| &resource.instances)
+    }
+
+    /// Returns the instances of the resources of a kind, such as `cloudstack_network`.
+    pub(super) fn records_of(&self, kind: &'static str) -> impl Iterator<Item = &Record> {
+        self.records().filter(move |record| record.kind == kind)
+    }
+
     fn has_remark(&self, text: &str) -> bool {
         self.remarks.iter().any(|(_, known)| known == text)
     }

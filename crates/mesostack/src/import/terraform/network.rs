@@ -11,8 +11,7 @@ use crate::import::{
 
 /// Proposes what the files say about the cluster's network, or says that they do not make it.
 pub(super) fn propose(evaluated: &Evaluated, machines: &Machines<'_>, proposal: &mut Proposal) {
-    let records = evaluated.resources.iter().flat_map(|resource| &resource.instances);
-    let networks = records.filter(|record| record.kind == "cloudstack_network").collect::<Vec<_>>();
+    let networks = evaluated.records_of("cloudstack_network").collect::<Vec<_>>();
     let named = machines.settings(&["network_id", "network"]).next();
     let network = match (named, networks.as_slice()) {
         (Some(named), _) => networks.iter().copied().find(|network| is_named(network, named)),
@@ -55,8 +54,7 @@ fn is_named(network: &Record, named: &Setting) -> bool {
 /// Proposes the VPC of a tier, and `access.allow` from the tier's ACL list.
 fn propose_tier(evaluated: &Evaluated, network: &Record, proposal: &mut Proposal) {
     let Some(named) = network.setting(&["vpc_id", "vpc"]).filter(|vpc| !vpc.is_off()) else { return };
-    let mut records = evaluated.resources.iter().flat_map(|resource| &resource.instances);
-    match records.find(|record| record.kind == "cloudstack_vpc" && is_named(record, named)) {
+    match evaluated.records_of("cloudstack_vpc").find(|record| is_named(record, named)) {
         Some(vpc) => {
             vpc.setting(&["name"]).inspect(|name| propose_text(name, "network.vpc", proposal));
             proposal.remark(

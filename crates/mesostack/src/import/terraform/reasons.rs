@@ -74,7 +74,7 @@ const COVERED: &[&str] = &[
 
 /// Adds a remark for each part that is not carried over.
 pub(super) fn explain(evaluated: &Evaluated, body: &Body, proposal: &mut Proposal) {
-    for record in evaluated.resources.iter().flat_map(|resource| &resource.instances) {
+    for record in evaluated.records() {
         explain_resource(record, proposal);
         for provisioner in record.all_blocks("provisioner") {
             let kind = provisioner.labels.first().map(String::as_str).unwrap_or_default();

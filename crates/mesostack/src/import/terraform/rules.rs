@@ -19,8 +19,7 @@ const USUAL_SSH: [i64; 2] = [1222, 2222];
 
 /// Proposes the first SSH ports, and returns all of them. Says which ports are not opened any more.
 pub(super) fn propose(evaluated: &Evaluated, machines: &Machines<'_>, proposal: &mut Proposal) -> Vec<i64> {
-    let records = evaluated.resources.iter().flat_map(|resource| &resource.instances);
-    let forwards = records.filter(|record| record.kind == "cloudstack_port_forward");
+    let forwards = evaluated.records_of("cloudstack_port_forward");
     let (mut ssh, mut has_other_22) = (Vec::new(), false);
     for forward in forwards.flat_map(|record| record.all_blocks("forward")) {
         let role = target(forward).and_then(|machine| machines.role_of(&machine));
