@@ -150,6 +150,11 @@ impl Record {
         self.setting(names)?.text()
     }
 
+    /// Returns [`Setting::reference`] of the first of these settings that the record has.
+    pub(super) fn reference(&self, names: &[&str]) -> Option<String> {
+        self.setting(names)?.reference()
+    }
+
     /// Lists the blocks of a kind, at any depth.
     pub(super) fn all_blocks<'a>(&'a self, kind: &str) -> Vec<&'a Self> {
         let inner = self.blocks.iter().flat_map(|block| block.all_blocks(kind));

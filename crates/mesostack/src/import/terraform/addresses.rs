@@ -41,8 +41,7 @@ impl Addresses {
     /// Proposes the address that the files give to a `cloudstack_ipaddress` of the cluster.
     pub(super) fn propose(&self, evaluated: &Evaluated, proposal: &mut Proposal) {
         for record in evaluated.records_of("cloudstack_ipaddress") {
-            let is_own =
-                record.setting(&["id"]).and_then(Setting::reference).is_some_and(|id| self.is_own(&id));
+            let is_own = record.reference(&["id"]).is_some_and(|id| self.is_own(&id));
             if let Some(given) =
                 record.setting(&["ip_address"]).filter(|given| is_own && given.text().is_some())
             {
@@ -68,5 +67,5 @@ fn address(record: &Record) -> Option<&Setting> {
 
 /// Returns the name or the id of the machine to which a rule leads.
 pub(super) fn target(rule: &Record) -> Option<String> {
-    rule.setting(&["virtual_machine_id", "virtual_machine"])?.reference()
+    rule.reference(&["virtual_machine_id", "virtual_machine"])
 }

@@ -3,12 +3,7 @@
 use std::path::Path;
 
 use super::{addresses::Addresses, machines::Machines, module::Evaluated};
-use crate::import::{
-    evaluation::{Record, Setting},
-    explain::propose_text,
-    paths::absolute,
-    proposal::Proposal,
-};
+use crate::import::{evaluation::Record, explain::propose_text, paths::absolute, proposal::Proposal};
 
 /// Takes login name and private key from the connections to machines of the cluster.
 pub(super) fn propose(
@@ -21,7 +16,7 @@ pub(super) fn propose(
     for record in evaluated.records() {
         let is_machine = record.kind == "cloudstack_instance";
         for connection in record.all_blocks("connection") {
-            let host = connection.setting(&["host"]).and_then(Setting::reference);
+            let host = connection.reference(&["host"]);
             let is_host = |host: String| machines.has_host(&host) || addresses.is_own(&host);
             if machines.has(record) || (!is_machine && host.is_some_and(is_host)) {
                 propose_connection(connection, folder, proposal);

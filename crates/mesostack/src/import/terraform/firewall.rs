@@ -42,9 +42,7 @@ pub(super) fn propose(evaluated: &Evaluated, addresses: &Addresses, ssh: &[i64],
 pub(super) fn propose_of_acl(evaluated: &Evaluated, list: &Setting, proposal: &mut Proposal) {
     let of_list = evaluated.records().filter(|record| {
         ["cloudstack_network_acl_rule", "cloudstack_network_acl_ruleset"].contains(&record.kind.as_str())
-            && record
-                .setting(&["acl_id", "aclid"])
-                .is_some_and(|own| own.reference().is_some() && own.reference() == list.reference())
+            && record.reference(&["acl_id", "aclid"]).is_some_and(|own| Some(own) == list.reference())
     });
     let mut allowed = Vec::new();
     for rule in of_list.flat_map(|record| record.all_blocks("rule")) {

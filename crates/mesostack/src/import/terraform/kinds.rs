@@ -151,7 +151,7 @@ impl<'a> DataDisks<'a> {
         let attachments = evaluated.records_of("cloudstack_attach_volume").collect::<Vec<_>>();
         let with_machine = |disk: &'a Record| {
             let attachment =
-                attachments.iter().find(|it| reference(it, "volume_id") == reference(disk, "id"));
+                attachments.iter().find(|it| it.reference(&["volume_id"]) == disk.reference(&["id"]));
             (disk, target(attachment.copied().unwrap_or(disk)))
         };
         Self { others: evaluated.records_of("cloudstack_disk").map(with_machine).collect() }
@@ -164,7 +164,7 @@ impl<'a> DataDisks<'a> {
             proposal.remark(Some(&own?.place), "disk_offering: masters have no data disk");
             return None;
         }
-        let names = [reference(machine, "id"), reference(machine, "name")];
+        let names = [machine.reference(&["id"]), machine.reference(&["name"])];
         let disk = match own {
             Some(_) => machine,
             None => {
@@ -184,8 +184,4 @@ impl<'a> DataDisks<'a> {
             .and_then(as_disk_size)
             .or_else(|| Some(Setting { value: unknown, ..offering?.clone() }))
     }
-}
-
-fn reference(record: &Record, name: &str) -> Option<String> {
-    record.setting(&[name])?.reference()
 }

@@ -62,7 +62,7 @@ impl Role {
         let name = machine.text(&["name"]).unwrap_or_default();
         let possible = Self::in_name(&name).or_else(|| Self::in_name(machine.labels.get(1)?))?;
         // The id has the modules, the resource and the key, with dots between them.
-        let id = machine.setting(&["id"]).and_then(Setting::reference).unwrap_or_default();
+        let id = machine.reference(&["id"]).unwrap_or_default();
         Some(
             [name.as_str()].into_iter().chain(id.rsplit('.')).find_map(Self::only_one_in).unwrap_or(possible),
         )
@@ -187,7 +187,7 @@ impl<'a> Machines<'a> {
     pub(super) fn role_of(&self, reference: &str) -> Option<Role> {
         let is_named = |record: &Record| record.text(&["name"]).is_some_and(|name| name == reference);
         let by_name = self.machines.iter().find(|(_, record)| is_named(record)).map(|(role, _)| *role);
-        let id = |record: &Record| record.setting(&["id"]).and_then(Setting::reference);
+        let id = |record: &Record| record.reference(&["id"]);
         let by_id = || self.machines.iter().find(|(_, record)| id(record).is_some_and(|id| id == reference));
         by_name.or_else(|| by_id().map(|(role, _)| *role)).or_else(|| {
             // Not all instances of a resource are known. The key of one can say its role.
@@ -248,7 +248,7 @@ impl<'a> Machines<'a> {
 
     /// Returns whether a master names this affinity group, by its name or id.
     fn has_master_in(&self, group: &Record) -> bool {
-        let names = ["id", "name"].map(|name| group.setting(&[name]).and_then(Setting::reference));
+        let names = ["id", "name"].map(|name| group.reference(&[name]));
         let masters = self.machines.iter().filter(|(role, _)| *role == Role::Master);
         let named =
             masters.filter_map(|(_, record)| record.setting(&["affinity_group_ids", "affinity_group_names"]));

@@ -47,7 +47,7 @@ pub(super) fn propose(evaluated: &Evaluated, machines: &Machines<'_>, proposal: 
 
 /// Returns whether an attribute has the id or the name of a network or of a VPC.
 fn is_named(network: &Record, named: &Setting) -> bool {
-    let names = ["id", "name"].map(|name| network.setting(&[name]).and_then(Setting::reference));
+    let names = ["id", "name"].map(|name| network.reference(&[name]));
     named.reference().is_some_and(|named| names.contains(&Some(named)))
 }
 
