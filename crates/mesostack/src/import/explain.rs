@@ -48,3 +48,10 @@ pub(super) fn explain_others(
         proposal.remark(Some(&setting.place), format!("{name}: {reason}"));
     }
 }
+
+/// Proposes the text of the first of these settings that the record has.
+pub(super) fn propose_setting(record: &Record, names: &[&str], key: &str, proposal: &mut Proposal) {
+    if let Some(setting) = record.setting(names) {
+        propose_text(setting, key, proposal);
+    }
+}

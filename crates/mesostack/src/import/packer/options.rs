@@ -5,7 +5,7 @@ use std::path::Path;
 use super::text_template::without_moments;
 use crate::import::{
     evaluation::Record,
-    explain::{as_disk_size, explain_others, propose_text},
+    explain::{as_disk_size, explain_others, propose_setting, propose_text},
     paths::absolute,
     proposal::Proposal,
     ranges::propose_ranges,
@@ -84,8 +84,7 @@ const USER_DATA: &str = "mesostack writes the user-data of the build machine its
 pub(super) fn propose(builder: &Record, environment: Environment<'_>, proposal: &mut Proposal) {
     take_keys(builder, environment, proposal);
     for (options, key) in NAMES {
-        let Some(setting) = builder.setting(options) else { continue };
-        propose_text(setting, key, proposal);
+        propose_setting(builder, options, key, proposal);
     }
     propose_name(builder, proposal);
     if let Some(size) = builder.setting(&["disk_size"]).and_then(as_disk_size) {

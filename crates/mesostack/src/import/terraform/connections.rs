@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::{addresses::Addresses, machines::Machines, module::Evaluated};
-use crate::import::{evaluation::Record, explain::propose_text, paths::absolute, proposal::Proposal};
+use crate::import::{evaluation::Record, explain::propose_setting, paths::absolute, proposal::Proposal};
 
 /// Takes login name and private key from the connections to machines of the cluster.
 pub(super) fn propose(
@@ -32,9 +32,7 @@ pub(super) fn propose(
 }
 
 fn propose_connection(connection: &Record, folder: &Path, proposal: &mut Proposal) {
-    if let Some(user) = connection.setting(&["user"]) {
-        propose_text(user, "access.user", proposal);
-    }
+    propose_setting(connection, &["user"], "access.user", proposal);
     let Some(key) = connection.setting(&["private_key", "key_file"]) else { return };
     if !hide_key(connection, proposal)
         && let Some(path) = key.path()

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::import::{
     evaluation::{Record, Setting},
-    explain::{explain_missing, propose_text},
+    explain::{explain_missing, propose_setting},
     functions::MADE,
     proposal::Proposal,
     syntax::Place,
@@ -205,16 +205,10 @@ impl<'a> Machines<'a> {
     pub(super) fn propose(&self, evaluated: &Evaluated, proposal: &mut Proposal) {
         let in_groups = kinds::propose(evaluated, &self.counted, proposal);
         for (_, record) in &self.machines {
-            for (names, key) in [
-                (&["zone"][..], "cloud.zone"),
-                (&["project"], "cloud.project"),
-                (&["template"], "image.name"),
-                (&["keypair", "keypairs"], "access.key_pair"),
-            ] {
-                if let Some(setting) = record.setting(names) {
-                    propose_text(setting, key, proposal);
-                }
-            }
+            propose_setting(record, &["zone"], "cloud.zone", proposal);
+            propose_setting(record, &["project"], "cloud.project", proposal);
+            propose_setting(record, &["template"], "image.name", proposal);
+            propose_setting(record, &["keypair", "keypairs"], "access.key_pair", proposal);
         }
         for role in Role::ALL {
             let counts = self.counts.iter().filter(|(one, ..)| *one == role).collect::<Vec<_>>();

@@ -5,7 +5,7 @@ use ipnet::Ipv4Net;
 use super::{firewall, machines::Machines, module::Evaluated};
 use crate::import::{
     evaluation::{Record, Setting},
-    explain::{explain_missing, propose_text},
+    explain::{explain_missing, propose_setting, propose_text},
     proposal::Proposal,
 };
 
@@ -56,7 +56,7 @@ fn propose_tier(evaluated: &Evaluated, network: &Record, proposal: &mut Proposal
     let Some(named) = network.setting(&["vpc_id", "vpc"]).filter(|vpc| !vpc.is_off()) else { return };
     match evaluated.records_of("cloudstack_vpc").find(|record| is_named(record, named)) {
         Some(vpc) => {
-            vpc.setting(&["name"]).inspect(|name| propose_text(name, "network.vpc", proposal));
+            propose_setting(vpc, &["name"], "network.vpc", proposal);
             proposal.remark(
                 Some(&vpc.place),
                 "cloudstack_vpc: mesostack creates only the tier; keep the VPC in Terraform",
@@ -70,16 +70,10 @@ fn propose_tier(evaluated: &Evaluated, network: &Record, proposal: &mut Proposal
 }
 
 fn propose_values(network: &Record, proposal: &mut Proposal) {
-    for (name, key) in [
-        ("name", "network.name"),
-        ("network_offering", "network.offering"),
-        ("zone", "cloud.zone"),
-        ("project", "cloud.project"),
-    ] {
-        if let Some(setting) = network.setting(&[name]) {
-            propose_text(setting, key, proposal);
-        }
-    }
+    propose_setting(network, &["name"], "network.name", proposal);
+    propose_setting(network, &["network_offering"], "network.offering", proposal);
+    propose_setting(network, &["zone"], "cloud.zone", proposal);
+    propose_setting(network, &["project"], "cloud.project", proposal);
     let Some(cidr) = network.setting(&["cidr"]) else { return };
     match cidr.text().and_then(|text| text.parse::<Ipv4Net>().ok()) {
         Some(range) => proposal.add("network.range", range.trunc().to_string(), &cidr.place),

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::import::{
     evaluation::Record,
-    explain::propose_text,
+    explain::propose_setting,
     proposal::Proposal,
     secrets::{hide_keys, take_keys},
     syntax::{Attribute, Block},
@@ -88,9 +88,6 @@ pub(super) fn propose(
     }
     let Some(provider) = chosen else { return };
     take_keys(provider, environment, proposal);
-    for (name, key) in [("api_url", "cloud.api_url"), ("profile", "cloud.profile")] {
-        if let Some(setting) = provider.setting(&[name]) {
-            propose_text(setting, key, proposal);
-        }
-    }
+    propose_setting(provider, &["api_url"], "cloud.api_url", proposal);
+    propose_setting(provider, &["profile"], "cloud.profile", proposal);
 }
