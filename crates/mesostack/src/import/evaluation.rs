@@ -6,7 +6,7 @@ use super::{
     blocks::evaluate_blocks,
     expression::{Context, evaluate},
     functions::{FILE, MADE, MOMENT, text, whole},
-    syntax::{Attribute, Body, Place},
+    syntax::{Attribute, Block, Body, Place},
 };
 
 /// Turns a text into the number, truth value, list or object that it says. Old files have numbers in quotes, and calculate
@@ -178,4 +178,12 @@ pub(super) fn repetitions(body: &Body, context: &Context) -> Result<Vec<(Value, 
 pub(super) fn declare_each(context: &mut Context, name: &str, key: Value, value: Value) {
     let each = Map::from_iter([("key".to_owned(), key), ("value".to_owned(), value)]);
     context.declare_var(name, Value::Object(each));
+}
+
+/// Adds the value of a block below its kind and its name.
+pub(super) fn insert_by_labels(known: &mut Map<String, Value>, block: &Block, value: Value) {
+    let names = known.entry(block.label(0).to_owned()).or_insert_with(|| Value::Object(Map::new()));
+    if let Some(names) = names.as_object_mut() {
+        names.insert(block.label(1).to_owned(), value);
+    }
 }

@@ -7,7 +7,7 @@ use hcl::{Map, Value};
 use super::Build;
 use crate::import::{
     error::Error,
-    evaluation::{Record, Setting},
+    evaluation::{Record, Setting, insert_by_labels},
     expression::{Context, evaluate},
     files::Reader,
     functions::ENVIRONMENT,
@@ -135,13 +135,8 @@ fn context(
     context.declare_var("var", Value::Object(variables));
     let mut sources = Map::<String, Value>::new();
     for source in all.blocks("source") {
-        let names = sources.entry(source.label(0).to_owned()).or_insert_with(|| Value::Object(Map::new()));
-        if let Some(names) = names.as_object_mut() {
-            names.insert(
-                source.label(1).to_owned(),
-                Value::from(format!("{}.{}", source.label(0), source.label(1))),
-            );
-        }
+        let name = format!("{}.{}", source.label(0), source.label(1));
+        insert_by_labels(&mut sources, source, Value::from(name));
     }
     context.declare_var("source", Value::Object(sources.clone()));
     context.declare_var("sources", Value::Object(sources));

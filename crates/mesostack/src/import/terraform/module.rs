@@ -14,7 +14,7 @@ use super::{
 };
 use crate::import::{
     error::Error,
-    evaluation::{Record, Setting},
+    evaluation::{Record, Setting, insert_by_labels},
     expression::{Context, FAILED_LOCALS, TOO_MANY_STEPS, evaluate},
     files::Reader,
     paths::absolute,
@@ -233,14 +233,6 @@ impl Module {
             evaluated.resources.push(Resource { kind, name, place, provider, instances, count });
         }
         evaluated
-    }
-}
-
-/// Adds the value of a block below its kind and its name.
-fn insert_by_labels(known: &mut Map<String, Value>, block: &Block, value: Value) {
-    let names = known.entry(block.label(0).to_owned()).or_insert_with(|| Value::Object(Map::new()));
-    if let Some(names) = names.as_object_mut() {
-        names.insert(block.label(1).to_owned(), value);
     }
 }
 
