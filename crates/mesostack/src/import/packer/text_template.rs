@@ -16,15 +16,7 @@ pub(super) struct Names<'a> {
 impl Names<'_> {
     /// Replaces all templates of a text, or says why one has no value.
     pub(super) fn expand(&self, text: &str) -> Result<String, String> {
-        let (mut result, mut rest) = (String::new(), text);
-        while let Some((before, after)) = rest.split_once("{{") {
-            let Some((template, after)) = after.split_once("}}") else { break };
-            result.push_str(before);
-            result.push_str(&self.value(template)?);
-            rest = after;
-        }
-        result.push_str(rest);
-        Ok(result)
+        replace_templates(text, |template| self.value(template))
     }
 
     fn value(&self, template: &str) -> Result<String, String> {
@@ -45,16 +37,22 @@ impl Names<'_> {
     }
 }
 
-/// Removes times and random parts from a name: an image keeps its name, and the newest build counts.
-pub(super) fn without_moments(name: &str) -> String {
-    let (mut constant, mut rest) = (String::new(), name);
+/// Replaces each `{{…}}` of a text by the value of what stands between the braces.
+fn replace_templates(text: &str, value: impl Fn(&str) -> Result<String, String>) -> Result<String, String> {
+    let (mut result, mut rest) = (String::new(), text);
     while let Some((before, after)) = rest.split_once("{{") {
-        let Some((_, after)) = after.split_once("}}") else { break };
-        constant.push_str(before);
-        constant.push(MOMENT);
+        let Some((template, after)) = after.split_once("}}") else { break };
+        result.push_str(before);
+        result.push_str(&value(template)?);
         rest = after;
     }
-    constant.push_str(rest);
+    result.push_str(rest);
+    Ok(result)
+}
+
+/// Removes times and random parts from a name: an image keeps its name, and the newest build counts.
+pub(super) fn without_moments(name: &str) -> String {
+    let constant = replace_templates(name, |_| Ok(MOMENT.to_string())).unwrap_or_default();
     if !constant.contains(MOMENT) {
         return name.to_owned();
     }
