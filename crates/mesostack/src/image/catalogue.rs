@@ -42,7 +42,7 @@ pub struct Image {
 pub async fn list(client: &Client, zone: &str) -> Result<Vec<Image>> {
     let (templates, machines) = (ListTemplates::new(TemplateFilter::OwnOnly), ListVirtualMachines::new());
     let (templates, machines) = tokio::try_join!(client.list(&templates), client.list(&machines))
-        .map_err(|source| Error::Cloud { doing: "list images".to_owned(), source: Box::new(source) })?;
+        .map_err(Error::cloud("list images"))?;
     let mut zones: BTreeMap<Id, usize> = BTreeMap::new();
     for template in &templates {
         *zones.entry(template.id.clone()).or_default() += 1;
@@ -78,8 +78,7 @@ pub async fn list(client: &Client, zone: &str) -> Result<Vec<Image>> {
 /// [`Error::Cloud`] if the call fails.
 pub async fn labels(client: &Client) -> Result<BTreeMap<Id, Label>> {
     let templates = client.list(&ListTemplates::new(TemplateFilter::OwnOnly)).await;
-    let templates = templates
-        .map_err(|source| Error::Cloud { doing: "list images".to_owned(), source: Box::new(source) })?;
+    let templates = templates.map_err(Error::cloud("list images"))?;
     Ok(templates.iter().filter_map(|template| Some((template.id.clone(), Label::of(template)?))).collect())
 }
 
@@ -113,10 +112,8 @@ pub async fn delete(client: &Client, image: &Image, deadline: Instant) -> Result
     }
     let mut command = DeleteTemplate::new(&image.id);
     command.zone_id.clone_from(&image.only_in);
-    client.run(&command, JobLength::Short, deadline).await.map(|_| ()).map_err(|source| Error::Cloud {
-        doing: format!("delete image {}", image.name),
-        source: Box::new(source),
-    })
+    let doing = format!("delete image {}", image.name);
+    client.run(&command, JobLength::Short, deadline).await.map(drop).map_err(Error::cloud(&doing))
 }
 
 /// Images that no machine uses and that a newer, ready image of the same name replaces.

@@ -92,6 +92,16 @@ pub enum Error {
 }
 
 impl Error {
+    /// Returns a function that adds to an error of the cloud what was being done.
+    pub(super) fn cloud(doing: &str) -> impl FnOnce(cloudstack::Error) -> Self {
+        move |source| Self::Cloud { doing: doing.to_owned(), source: Box::new(source) }
+    }
+
+    /// Returns [`Self::Invalid`] with a single problem.
+    pub(super) fn invalid(problem: impl Into<String>) -> Self {
+        Self::Invalid { problems: vec![problem.into()] }
+    }
+
     /// Returns the cause and the next step, if the cloud has refused a call for a known reason.
     pub fn refusal_advice(&self) -> Option<String> {
         let Self::Cloud { source, .. } = self else { return None };

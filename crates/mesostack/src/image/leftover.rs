@@ -104,10 +104,7 @@ pub async fn find(client: &Client) -> Result<Vec<Leftovers>> {
     let (machines, templates, networks) =
         (ListVirtualMachines::new(), ListTemplates::new(TemplateFilter::OwnOnly), ListNetworks::new());
     let found = tokio::try_join!(client.list(&machines), client.list(&templates), client.list(&networks));
-    let (machines, templates, networks) = found.map_err(|source| Error::Cloud {
-        doing: "search for leftovers of builds".to_owned(),
-        source: Box::new(source),
-    })?;
+    let (machines, templates, networks) = found.map_err(Error::cloud("search for leftovers of builds"))?;
     let machines = machines.into_iter().map(|it| FoundResource {
         kind: Kind::Machine,
         id: it.id,

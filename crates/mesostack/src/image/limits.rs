@@ -19,8 +19,7 @@ const MACHINES: u64 = 2;
 /// # Errors
 /// [`Error::Obstacles`] with every limit that is too low, or the call that failed.
 pub(super) async fn check(client: &Client, spec: &Spec, inputs: &BuildInputs) -> Result<()> {
-    let failed = |source| Error::Cloud { doing: "read the limits".to_owned(), source: Box::new(source) };
-    let (allowance, owners) = read_allowance(client).await.map_err(failed)?;
+    let (allowance, owners) = read_allowance(client).await.map_err(Error::cloud("read the limits"))?;
     let BuildInputs { offering, size, disk, network, .. } = inputs;
     let mut needs = Needs::default();
     for (resource, amount) in [

@@ -102,7 +102,7 @@ impl Build<'_> {
         let user = &self.spec.image.user;
         let key = self.identity.public_openssh();
         let packed = user_data::attended(host_key, &key, user, self.options.lifetime)
-            .map_err(|error| Error::Invalid { problems: vec![error.to_string()] })?;
+            .map_err(|error| Error::invalid(error.to_string()))?;
         let description = site.purpose(&self.purpose).to_string();
         let order = NewMachine {
             name,
@@ -168,7 +168,7 @@ impl Build<'_> {
                 manifest = Some(Manifest::parse(text).map_err(|source| Error::Manifest { source })?);
             }
         }
-        manifest.ok_or_else(|| Error::Invalid { problems: vec!["the recipe writes no manifest".to_owned()] })
+        manifest.ok_or_else(|| Error::invalid("the recipe writes no manifest"))
     }
 
     async fn check_root_file_system(&self, shell: &dyn Shell) -> Result<()> {

@@ -46,9 +46,10 @@ pub(super) async fn deploy(
     command.root_disk_size =
         (place.disk.is_requested && *order.template == place.base.id).then_some(place.disk.gib);
     let started = run.start_job(&doing, &command).await?;
-    let id = started.id.clone().ok_or_else(|| Error::Invalid {
-        problems: vec![format!("the cloud returned no id for the machine {}", order.name)],
-    })?;
+    let id = started
+        .id
+        .clone()
+        .ok_or_else(|| Error::invalid(format!("the cloud returned no id for the machine {}", order.name)))?;
     Ok((id, started))
 }
 
@@ -90,9 +91,11 @@ pub(super) fn target(
     let (host, port) = match &site.public_ports {
         Some(entrance) => (entrance.address.to_string(), entrance.first_port + offset),
         None => {
-            let address = machine.nic.iter().find_map(|nic| nic.ip_address).ok_or_else(|| {
-                Error::Invalid { problems: vec![format!("the machine {} has no address", machine.name)] }
-            })?;
+            let address = machine
+                .nic
+                .iter()
+                .find_map(|nic| nic.ip_address)
+                .ok_or_else(|| Error::invalid(format!("the machine {} has no address", machine.name)))?;
             (address.to_string(), 22)
         }
     };

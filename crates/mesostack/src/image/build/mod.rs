@@ -248,7 +248,7 @@ impl Build<'_> {
             .step("destroy build machine", async {
                 let gone = leftover::destroy_machine(self.run.client, machine, self.run.deadline)
                     .await
-                    .map_err(run::cloud_error("destroy the build machine"))?;
+                    .map_err(Error::cloud("destroy the build machine"))?;
                 Ok((gone, None))
             })
             .await

@@ -43,19 +43,19 @@ impl Run<'_> {
 
     /// Lists all resources that match the command.
     pub(super) async fn list<C: ListCommand>(&self, doing: &str, command: &C) -> Result<Vec<C::Item>> {
-        self.until_stopped(doing, self.client.list(command)).await?.map_err(cloud_error(doing))
+        self.until_stopped(doing, self.client.list(command)).await?.map_err(Error::cloud(doing))
     }
 
     /// Runs a synchronous command.
     pub(super) async fn call<C: SyncCommand>(&self, doing: &str, command: &C) -> Result<C::Reply> {
         self.check_not_stopped(doing)?;
-        self.client.call(command).await.map_err(cloud_error(doing))
+        self.client.call(command).await.map_err(Error::cloud(doing))
     }
 
     /// Starts an asynchronous command and returns its job.
     pub(super) async fn start_job<C: AsyncCommand>(&self, doing: &str, command: &C) -> Result<Started> {
         self.check_not_stopped(doing)?;
-        self.client.start(command).await.map_err(cloud_error(doing))
+        self.client.start(command).await.map_err(Error::cloud(doing))
     }
 
     /// Waits for a job to finish.
@@ -70,7 +70,7 @@ impl Run<'_> {
             Err(cloudstack::Error::Deadline { .. }) => {
                 Err(Error::Deadline { waiting_for: doing.to_owned(), limit: self.limit })
             }
-            outcome => outcome.map_err(cloud_error(doing)),
+            outcome => outcome.map_err(Error::cloud(doing)),
         }
     }
 
@@ -126,9 +126,4 @@ impl Run<'_> {
         }
         Ok(())
     }
-}
-
-/// Adds the name of the operation to an error of the cloud.
-pub(super) fn cloud_error(doing: &str) -> impl FnOnce(cloudstack::Error) -> Error + '_ {
-    move |source| Error::Cloud { doing: doing.to_owned(), source: Box::new(source) }
 }

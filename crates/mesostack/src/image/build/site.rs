@@ -220,13 +220,11 @@ async fn choose_address(
     let command = ListPublicIpAddresses::new().allocated_only(false).state("Free").zone_id(&place.zone.id);
     let mut free = run.list("find a free public address", &command).await?;
     free.retain(|address| address.ip_address != spec.network.public_address);
-    let address =
-        free.get(usize::from(build.first_port() / 2) % free.len().max(1)).ok_or_else(|| Error::Invalid {
-            problems: vec![
-                "the zone has no free public address for the build; ask the cloud's administrator for more"
-                    .to_owned(),
-            ],
-        })?;
+    let address = free.get(usize::from(build.first_port() / 2) % free.len().max(1)).ok_or_else(|| {
+        Error::invalid(
+            "the zone has no free public address for the build; ask the cloud's administrator for more",
+        )
+    })?;
     let (own_address, sources) = (Some(acquisition), cidr_list(&spec.access.allow));
     Ok(PublicPorts {
         id: OnceLock::new(),
@@ -254,16 +252,16 @@ async fn find_public_ports(run: &Run<'_>, network: &Id, build: &BuildId) -> Resu
         .chain(openings?.iter().filter_map(|rule| Some((rule.start_port?, rule.end_port?))))
         .filter(|(first, last)| *first > 1 || *last < u16::MAX)
         .collect();
-    let port = free_port_pair(build.first_port(), &taken).ok_or_else(|| Error::Invalid {
-        problems: vec!["the network's address has no two free adjacent ports from 50000 to 59999".to_owned()],
+    let port = free_port_pair(build.first_port(), &taken).ok_or_else(|| {
+        Error::invalid("the network's address has no two free adjacent ports from 50000 to 59999")
     })?;
     public_ports(&address, port)
 }
 
 fn public_ports(address: &PublicIpAddress, first_port: u16) -> Result<PublicPorts> {
-    let parsed = address.ip_address.ok_or_else(|| Error::Invalid {
-        problems: vec!["the cloud returned a public address without an IP address".to_owned()],
-    })?;
+    let parsed = address
+        .ip_address
+        .ok_or_else(|| Error::invalid("the cloud returned a public address without an IP address"))?;
     let id = address.id.clone().into();
     Ok(PublicPorts { id, address: parsed, first_port, own_address: None, sources: Vec::new() })
 }

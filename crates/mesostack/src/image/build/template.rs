@@ -33,9 +33,7 @@ pub(super) async fn root_volume(run: &Run<'_>, machine: &Id) -> Result<Id> {
     let volumes = run.list(doing, &ListVolumes::new().virtual_machine_id(machine).type_("ROOT")).await?;
     match &volumes[..] {
         [volume] => Ok(volume.id.clone()),
-        other => Err(Error::Invalid {
-            problems: vec![format!("the build machine has {} root disks", other.len())],
-        }),
+        other => Err(Error::invalid(format!("the build machine has {} root disks", other.len()))),
     }
 }
 
@@ -59,9 +57,10 @@ pub(super) async fn make(
         run.report_waiting("make template", "the template to be ready");
         run.until_stopped(doing, sleep(POLL_INTERVAL)).await?;
         let found = run.list(doing, &ListTemplates::new(TemplateFilter::OwnOnly).id(&template.id)).await?;
-        template = found.into_iter().next().ok_or_else(|| Error::Invalid {
-            problems: vec!["the template disappeared before it was ready".to_owned()],
-        })?;
+        template = found
+            .into_iter()
+            .next()
+            .ok_or_else(|| Error::invalid("the template disappeared before it was ready"))?;
     }
     Ok(template)
 }

@@ -42,7 +42,7 @@ pub(in crate::image) fn check_user_data(image: &str, recipe: &Recipe) -> Result<
 
 impl Build<'_> {
     pub(super) async fn unattended(&self) -> Result<Finished> {
-        let too_long = |error: TooLong| Error::Invalid { problems: vec![error.to_string()] };
+        let too_long = |error: TooLong| Error::invalid(error.to_string());
         let circumstances = BuildContext { head: self.head(), build_key: None };
         let steps = self.recipe.steps(&circumstances);
         let work =
