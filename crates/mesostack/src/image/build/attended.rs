@@ -137,10 +137,7 @@ impl Build<'_> {
             let opened_to = opened_to.map(|names| format!(", open to {names} only")).unwrap_or_default();
             run.report_waiting(work, format!("SSH at {}:{}{opened_to}", target.host, target.port));
             let reached = self.access.reach(target, &self.identity, run.deadline);
-            let shell = run
-                .until_stopped(work, reached)
-                .await?
-                .map_err(|source| Error::Machine { doing: work.to_owned(), source })?;
+            let shell = run.on_machine(work, reached).await?;
             Ok((shell, None))
         })
         .await
@@ -151,9 +148,7 @@ impl Build<'_> {
         run.step("deliver files", async {
             self.check_root_file_system(shell).await?;
             let doing = "deliver the recipe's files";
-            run.until_stopped(doing, shell.deliver(self.recipe.files(), run.deadline))
-                .await?
-                .map_err(|source| Error::Machine { doing: doing.to_owned(), source })?;
+            run.on_machine(doing, shell.deliver(self.recipe.files(), run.deadline)).await?;
             Ok(((), Some(counted(self.recipe.files().len(), "file"))))
         })
         .await?;
@@ -173,10 +168,8 @@ impl Build<'_> {
 
     async fn check_root_file_system(&self, shell: &dyn Shell) -> Result<()> {
         let (run, doing) = (&self.run, "read the size of the root file system");
-        let answer = run
-            .until_stopped(doing, shell.run(root_file_system::QUESTION, run.deadline, &mut |_| {}))
-            .await?
-            .map_err(|source| Error::Machine { doing: doing.to_owned(), source })?;
+        let answer =
+            run.on_machine(doing, shell.run(root_file_system::QUESTION, run.deadline, &mut |_| {})).await?;
         if let Some(message) = root_file_system::warning(&answer.stdout, self.inputs.disk.gib) {
             run.listener.on_event(Event::Warning { message });
         }
@@ -191,10 +184,7 @@ impl Build<'_> {
                 None => Event::Output { work: work.clone(), line: line.to_owned() },
             });
         };
-        let ran = run
-            .until_stopped(step.name, shell.run(&step.script, run.deadline, &mut report))
-            .await?
-            .map_err(|source| Error::Machine { doing: step.name.to_owned(), source })?;
+        let ran = run.on_machine(step.name, shell.run(&step.script, run.deadline, &mut report)).await?;
         if ran.success {
             Ok(ran.stdout)
         } else {

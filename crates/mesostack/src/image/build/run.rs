@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
+use super::access::Failure;
 use crate::{
     events::{Event, Listener, Work, report_jobs},
     image::error::{Error, Result},
@@ -39,6 +40,16 @@ impl Run<'_> {
                 outcome.map_err(|_| Error::Deadline { waiting_for: doing.to_owned(), limit: self.limit })
             }
         }
+    }
+
+    /// Waits for work on a machine, until the build is stopped or its deadline has passed.
+    pub(super) async fn on_machine<T>(
+        &self,
+        doing: &str,
+        work: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<T> {
+        let outcome = self.until_stopped(doing, work).await?;
+        outcome.map_err(|source| Error::Machine { doing: doing.to_owned(), source })
     }
 
     /// Lists all resources that match the command.
