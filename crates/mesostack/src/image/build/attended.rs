@@ -80,7 +80,13 @@ impl Build<'_> {
                 run.report_waiting(work, "the network's router and the machine");
                 let (started, volume) =
                     tokio::join!(machine::start(run, &machine), template::root_volume(run, &machine));
-                let target = self.target(site, &started?, BUILD_PORT_OFFSET, &host_key)?;
+                let target = machine::target(
+                    site,
+                    &started?,
+                    BUILD_PORT_OFFSET,
+                    &self.spec.image.user,
+                    &host_key.public,
+                )?;
                 let detail = Some(format!("{}:{}", target.host, target.port));
                 Ok(((machine, volume?, target), detail))
             })
@@ -115,16 +121,6 @@ impl Build<'_> {
         let _: VirtualMachine =
             run.wait_for_job(&format!("make the machine {name}"), &started, JobLength::Short).await?;
         Ok(machine)
-    }
-
-    fn target(
-        &self,
-        site: &Site,
-        machine: &VirtualMachine,
-        offset: u16,
-        key: &HostKeyPair,
-    ) -> Result<Target> {
-        machine::target(site, machine, offset, &self.spec.image.user, &key.public)
     }
 
     async fn reach(&self, work: &str, target: &Target) -> Result<Box<dyn Shell>> {
@@ -212,7 +208,13 @@ impl Build<'_> {
                 let machine = self.deploy_stopped(site, &name, template, &host_key).await?;
                 machine::forward_ssh(run, site, &machine, TEST_PORT_OFFSET, work).await?;
                 let started = machine::start(run, &machine).await?;
-                let target = self.target(site, &started, TEST_PORT_OFFSET, &host_key)?;
+                let target = machine::target(
+                    site,
+                    &started,
+                    TEST_PORT_OFFSET,
+                    &self.spec.image.user,
+                    &host_key.public,
+                )?;
                 Ok(((machine, target), None))
             })
             .await?;
