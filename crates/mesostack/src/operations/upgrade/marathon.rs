@@ -67,13 +67,15 @@ impl MarathonChange {
 
     /// Returns the new instances that do not answer. An interrupted upgrade in the other direction has stopped them.
     pub(super) fn to_start(&self, status: &Status) -> Vec<NodeName> {
-        self.new.iter().copied().filter(|name| !answers(status, *name)).collect()
+        self.new.iter().copied().filter(|name| !status.marathon_answers(&name.to_string())).collect()
     }
 
     /// Returns the old instances to stop in a healthy cluster: all but the leading one, and that one too when a new one runs.
     pub(super) fn to_stop(&self, status: &Status) -> Vec<NodeName> {
         let leads = |name: &NodeName| status.leading_marathon.as_deref() == Some(&name.to_string());
-        let stops = |name: &NodeName| answers(status, *name) && !(self.new.is_empty() && leads(name));
+        let stops = |name: &NodeName| {
+            status.marathon_answers(&name.to_string()) && !(self.new.is_empty() && leads(name))
+        };
         self.old.iter().copied().filter(stops).collect()
     }
 
@@ -89,18 +91,14 @@ impl MarathonChange {
     pub(super) fn to_stop_at_once(&self, status: &Status) -> Vec<NodeName> {
         let has_problem =
             |name: &NodeName| status.problems.iter().any(|problem| problem.node == Some(name.to_string()));
-        let new_works = self.new.iter().any(|name| answers(status, *name) && !has_problem(name));
+        let new_works =
+            self.new.iter().any(|name| status.marathon_answers(&name.to_string()) && !has_problem(name));
         self.running_old(status).filter(|_| new_works).collect()
     }
 
     fn running_old(&self, status: &Status) -> impl Iterator<Item = NodeName> {
-        self.old.iter().copied().filter(|name| answers(status, *name))
+        self.old.iter().copied().filter(|name| status.marathon_answers(&name.to_string()))
     }
-}
-
-fn answers(status: &Status, name: NodeName) -> bool {
-    let name = name.to_string();
-    status.marathon.iter().any(|instance| instance.node == name && instance.answers)
 }
 
 impl fmt::Display for MarathonChange {
