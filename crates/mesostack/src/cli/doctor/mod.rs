@@ -64,9 +64,8 @@ async fn examine(run: &Run) -> Vec<Check> {
     checks.insert(0, file(&document));
     let (key, identity, key_check) = private_key(&document).await;
     checks.push(key_check);
-    match connect(&document).await {
-        Ok((client, found)) => {
-            checks.extend(found);
+    match connect(&document, &mut checks).await {
+        Ok(client) => {
             let desired = Desired::of(&document.spec, key);
             let identity = identity.map(OnceLock::from).unwrap_or_default();
             let cluster = Cluster { document, client, identity, desired };
@@ -75,8 +74,8 @@ async fn examine(run: &Run) -> Vec<Check> {
             checks.retain(|earlier| found.iter().all(|later| later.name != earlier.name));
             checks.extend(found);
         }
-        Err(found) => {
-            checks.extend(found);
+        Err(failed) => {
+            checks.push(failed);
             checks.extend(NEED_API.map(|name| Check::not_checked(name, "needs the API")));
         }
     }
@@ -142,36 +141,25 @@ async fn private_key(document: &Document) -> (Option<OperatorKey>, Option<Identi
     }
 }
 
-/// Checks keys, proxy, TLS and clock. Returns the client if the server answers.
-async fn connect(document: &Document) -> Result<(Client, Vec<Check>), Vec<Check>> {
-    let found = timeout(KEYS_TIMEOUT, ConnectionSettings::find(document)).await;
-    let settings = match found {
-        Ok(Ok(settings)) => settings,
-        Ok(Err(error)) => {
-            let cure = help_of(&error)
-                .unwrap_or_else(|| "docs/reference/settings.md lists the sources of keys".to_owned());
-            return Err(vec![Check::failed("API keys", messages(&error), cure)]);
-        }
-        Err(_) => {
-            return Err(vec![Check::failed(
-                "API keys",
-                "their source does not answer",
-                "run `cloud.command` yourself",
-            )]);
-        }
+/// Checks keys, proxy, TLS and clock, and adds the results to `checks`. Returns the client if the server answers,
+/// and otherwise the check that has failed.
+async fn connect(document: &Document, checks: &mut Vec<Check>) -> Result<Client, Check> {
+    let Ok(found) = timeout(KEYS_TIMEOUT, ConnectionSettings::find(document)).await else {
+        return Err(Check::failed(
+            "API keys",
+            "their source does not answer",
+            "run `cloud.command` yourself",
+        ));
     };
-    let mut checks = vec![Check::ok("API keys", format!("from {}", settings.credentials.source))];
-    let client = match cloud::client(&settings, &document.spec.cloud).await {
-        Ok(client) => client,
-        Err(error) => {
-            checks.push(Check::failed(
-                "connection",
-                messages(&error),
-                "correct the setting that the message names",
-            ));
-            return Err(checks);
-        }
-    };
+    let settings = found.map_err(|error| {
+        let cure = help_of(&error)
+            .unwrap_or_else(|| "docs/reference/settings.md lists the sources of keys".to_owned());
+        Check::failed("API keys", messages(&error), cure)
+    })?;
+    checks.push(Check::ok("API keys", format!("from {}", settings.credentials.source)));
+    let client = cloud::client(&settings, &document.spec.cloud).await.map_err(|error| {
+        Check::failed("connection", messages(&error), "correct the setting that the message names")
+    })?;
     let asked = Timestamp::now();
     let time = timeout(SERVER_TIMEOUT, client.server_time()).await;
     let received = Timestamp::now();
@@ -186,14 +174,12 @@ async fn connect(document: &Document) -> Result<(Client, Vec<Check>), Vec<Check>
             let why = explain(&error, &settings.endpoint.value);
             let (message, cure) =
                 why.map_or_else(|| (error.to_string(), String::new()), |why| (why.message, why.help));
-            checks.push(Check::failed("connection", format!("{address}: {message}"), cure));
-            return Err(checks);
+            return Err(Check::failed("connection", format!("{address}: {message}"), cure));
         }
         Err(_) => {
             let cure =
                 "check whether a firewall is in between, or whether this machine needs a VPN or a proxy";
-            checks.push(Check::failed("connection", format!("{address} does not answer"), cure));
-            return Err(checks);
+            return Err(Check::failed("connection", format!("{address} does not answer"), cure));
         }
     };
     let proxy = Proxy::of_environment(&settings.endpoint.value).ok().flatten();
@@ -207,7 +193,7 @@ async fn connect(document: &Document) -> Result<(Client, Vec<Check>), Vec<Check>
         Some(time) => check::clock(check::ahead_by(asked, received, time)),
         None => Check::not_checked("clock", "the server does not tell its time"),
     });
-    Ok((client, checks))
+    Ok(client)
 }
 
 /// Returns the error of a call if another server than the API answers it. Any web server tells its time.
