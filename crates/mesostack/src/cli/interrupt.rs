@@ -28,14 +28,13 @@ pub(crate) struct SignalTexts {
 impl SignalTexts {
     /// Returns the texts for a command.
     pub(crate) fn of(command: &Command) -> Self {
-        let first = Some("stopping; press Ctrl-C again to stop at once");
-        match command {
-            _ if command.is_dry_run() => Self { first, second: None },
+        let mut first = Some("stopping; press Ctrl-C again to stop at once");
+        let second = match command {
+            _ if command.is_dry_run() => return Self { first, second: None },
             // Ctrl-C is the usual end of a tunnel.
-            Command::Open(_) => Self::default(),
-            Command::Apply(_) | Command::Replace(_) | Command::Upgrade(_) | Command::Destroy(_) => Self {
-                first,
-                second: Some(match super::advice::other_continuation(command) {
+            Command::Open(_) => return Self::default(),
+            Command::Apply(_) | Command::Replace(_) | Command::Upgrade(_) | Command::Destroy(_) => {
+                match super::advice::other_continuation(command) {
                     Some(_) => {
                         "stopped at once; jobs continue in the cloud. `mesostack apply --wait` finishes what has begun"
                     }
@@ -43,32 +42,24 @@ impl SignalTexts {
                         "stopped at once; jobs continue in the cloud. Run the same command again with --wait: it continues \
                          as soon as the lease of this run ends"
                     }
-                }),
-            },
-            Command::Image(_) => Self {
-                first,
-                second: Some(
-                    "stopped at once; `mesostack image gc` removes what a build has left in the cloud",
-                ),
-            },
-            Command::Restore(_) => Self {
-                first,
-                second: Some(
-                    "stopped at once; if ZooKeeper is stopped, run the same command again: no other command starts ZooKeeper",
-                ),
-            },
-            Command::Heal(_) => Self {
-                first,
-                second: Some(
-                    "stopped at once; jobs continue in the cloud, and `mesostack heal` continues the repair",
-                ),
-            },
-            Command::Verify(_) => Self {
-                first: Some("removing the tasks of the checks; press Ctrl-C again to stop at once"),
-                second: Some("stopped at once; the next `mesostack verify` removes what is left"),
-            },
-            _ => Self { first, second: None },
-        }
+                }
+            }
+            Command::Image(_) => {
+                "stopped at once; `mesostack image gc` removes what a build has left in the cloud"
+            }
+            Command::Restore(_) => {
+                "stopped at once; if ZooKeeper is stopped, run the same command again: no other command starts ZooKeeper"
+            }
+            Command::Heal(_) => {
+                "stopped at once; jobs continue in the cloud, and `mesostack heal` continues the repair"
+            }
+            Command::Verify(_) => {
+                first = Some("removing the tasks of the checks; press Ctrl-C again to stop at once");
+                "stopped at once; the next `mesostack verify` removes what is left"
+            }
+            _ => return Self { first, second: None },
+        };
+        Self { first, second: Some(second) }
     }
 }
 
