@@ -24,7 +24,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 struct Answer {
     settings: Vec<Row>,
     /// Settings that are there and have no effect, because others win over them.
-    unused: Vec<UnusedRow>,
+    unused: Vec<Unused>,
     /// Reason why the keys or the address are missing.
     problem: Option<String>,
     /// Flags of the file that replace settings of mesostack.
@@ -41,12 +41,6 @@ struct Row {
     source: String,
 }
 
-#[derive(Debug, Serialize)]
-struct UnusedRow {
-    name: String,
-    value: Option<String>,
-}
-
 pub(super) async fn config(run: &Run) -> miette::Result<Exit> {
     let document = run.read_file()?;
     let connection = run.within(TIMEOUT, async { Ok(ConnectionSettings::find(&document).await) }).await?;
@@ -54,8 +48,8 @@ pub(super) async fn config(run: &Run) -> miette::Result<Exit> {
     let (mut unused, mut problem) = (Vec::new(), None);
     match connection {
         Ok(connection) => {
-            unused = connection.unused.iter().map(UnusedRow::of).collect();
             settings = with_connection(settings, &connection);
+            unused = connection.unused;
         }
         Err(error) => problem = Some(messages(&error)),
     }
@@ -68,12 +62,6 @@ pub(super) async fn config(run: &Run) -> miette::Result<Exit> {
 impl Row {
     fn new(name: &str, value: impl ToString, source: impl Into<String>) -> Self {
         Self { name: name.to_owned(), value: Some(value.to_string()), secret: false, source: source.into() }
-    }
-}
-
-impl UnusedRow {
-    fn of(unused: &Unused) -> Self {
-        Self { name: unused.name.clone(), value: unused.value.clone() }
     }
 }
 

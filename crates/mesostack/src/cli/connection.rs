@@ -6,6 +6,7 @@ use std::{fmt, path::PathBuf, time::Duration};
 
 use cloudstack::credentials::{self, Connection};
 use mesostack::config::{Cloud, Credentials, Document, expand_path, without_passwords};
+use serde::Serialize;
 use url::{Host, Url};
 
 use super::{environment, report::ErrorContext};
@@ -40,7 +41,7 @@ pub(super) struct ConnectionSettings {
 }
 
 /// A setting that is there, while another one is used.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Unused {
     pub(super) name: String,
     /// The value. `None` for a secret.
