@@ -40,22 +40,10 @@ impl<'a> Summary<'a> {
             counted(nodes, "node")
         );
         let _ = match self.marathon {
-            Some(MarathonPart { version, applications, pods: 0, .. }) => {
-                writeln!(
-                    text,
-                    "Marathon   {}: {}",
-                    version.escape_debug(),
-                    counted(applications, "application")
-                )
-            }
             Some(MarathonPart { version, applications, pods, .. }) => {
-                writeln!(
-                    text,
-                    "Marathon   {}: {}, {}",
-                    version.escape_debug(),
-                    counted(applications, "application"),
-                    counted(pods, "pod")
-                )
+                let applications = counted(applications, "application");
+                let pods = if *pods == 0 { String::new() } else { format!(", {}", counted(pods, "pod")) };
+                writeln!(text, "Marathon   {}: {applications}{pods}", version.escape_debug())
             }
             None => writeln!(text, "Marathon   did not answer: only its state in ZooKeeper is there"),
         };
