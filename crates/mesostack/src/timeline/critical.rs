@@ -41,17 +41,11 @@ pub fn critical_path(record: &RecordedRun) -> Vec<PathStep> {
         record.steps.iter().enumerate().filter(has_started).max_by_key(|(_, step)| record.end_of(step));
     let Some((mut at, _)) = last else { return Vec::new() };
     let mut path = Vec::new();
-    loop {
-        let (before, reason) = match previous(record, &groups, at) {
-            Some((before, reason)) => (Some(before), reason),
-            None => (None, PathReason::First),
-        };
+    while let Some((before, reason)) = previous(record, &groups, at) {
         path.push(PathStep { step: at, reason });
-        match before {
-            Some(before) => at = before,
-            None => break,
-        }
+        at = before;
     }
+    path.push(PathStep { step: at, reason: PathReason::First });
     path.reverse();
     path
 }
