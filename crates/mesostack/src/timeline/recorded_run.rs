@@ -37,7 +37,7 @@ pub struct Ended {
 }
 
 /// A step.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Step {
     /// Name.
     pub name: String,
@@ -227,17 +227,7 @@ impl RecordBuilder {
             steps.push(Step {
                 name: work.0.to_string(),
                 kind: work.0.replace(' ', "_").to_lowercase(),
-                phase: String::new(),
-                concurrency_group: None,
-                node: None,
-                after: Vec::new(),
-                parts: None,
-                started: None,
-                ended: None,
-                end: StepEnd::Unknown,
-                waits: Vec::new(),
-                jobs: Vec::new(),
-                ready: Vec::new(),
+                ..Step::default()
             });
             steps.len() - 1
         });
