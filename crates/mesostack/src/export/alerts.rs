@@ -50,28 +50,22 @@ fn text(cluster: &str, rules: impl IntoIterator<Item = Rule>) -> String {
     text
 }
 
+fn warning(name: &'static str, lasts: &'static str, expression: &str, summary: &str) -> Rule {
+    Rule { name, severity: "warning", lasts, expression: expression.to_owned(), summary: summary.to_owned() }
+}
+
+fn critical(name: &'static str, expression: &str, summary: &str) -> Rule {
+    Rule { severity: "critical", ..warning(name, "1m", expression, summary) }
+}
+
 fn rules(masters: u16, agents: u16) -> Vec<Rule> {
-    let critical = |name, expression: &str, summary: &str| Rule {
-        name,
-        severity: "critical",
-        lasts: "1m",
-        expression: expression.to_owned(),
-        summary: summary.to_owned(),
-    };
     // Without any answer, only the first alert is raised.
     let missing = |name, metric: &str, summary: &str| {
         critical(name, &format!("absent({metric} == 1) and on () count(up{{CLUSTER}} == 1)"), summary)
     };
-    let warning = |name, lasts, expression: String, summary: String| Rule {
-        name,
-        severity: "warning",
-        lasts,
-        expression,
-        summary,
-    };
     let fewer = |name, metric: &str, what: &str| {
         let summary = format!("only {{{{ $value }}}} of {masters} {what}");
-        warning(name, "5m", format!("count({metric} == 1) < {masters}"), summary)
+        warning(name, "5m", &format!("count({metric} == 1) < {masters}"), &summary)
     };
     vec![
         critical(
@@ -102,66 +96,59 @@ fn rules(masters: u16, agents: u16) -> Vec<Rule> {
         warning(
             "MesosGatewayDown",
             "1m",
-            "up{CLUSTER,service=\"gateway\"} == 0 and on () count(up{CLUSTER} == 1)".to_owned(),
-            "the gateway of {{ $labels.node }} does not answer".to_owned(),
+            "up{CLUSTER,service=\"gateway\"} == 0 and on () count(up{CLUSTER} == 1)",
+            "the gateway of {{ $labels.node }} does not answer",
         ),
         warning(
             "MesosGatewayWithoutLeader",
             "1m",
-            "haproxy_backend_active_servers{CLUSTER,proxy=~\"elected-master|leading-marathon\"} == 0".to_owned(),
-            "the gateway of {{ $labels.node }} finds no {{ $labels.proxy }}".to_owned(),
+            "haproxy_backend_active_servers{CLUSTER,proxy=~\"elected-master|leading-marathon\"} == 0",
+            "the gateway of {{ $labels.node }} finds no {{ $labels.proxy }}",
         ),
         warning(
             "MarathonInstancesMissing",
             "5m",
-            "max by (application) (marathon_missing_instances{CLUSTER})".to_owned(),
-            "{{ $labels.application }} lacks {{ $value }} healthy instances".to_owned(),
+            "max by (application) (marathon_missing_instances{CLUSTER})",
+            "{{ $labels.application }} lacks {{ $value }} healthy instances",
         ),
         warning(
             "MarathonApplicationsUnknown",
             "5m",
-            "absent(marathon_applications_listed{CLUSTER} == 1) and on () marathon_leading{CLUSTER} == 1".to_owned(),
-            "the leading Marathon does not list its applications".to_owned(),
+            "absent(marathon_applications_listed{CLUSTER} == 1) and on () marathon_leading{CLUSTER} == 1",
+            "the leading Marathon does not list its applications",
         ),
         warning(
             "MesosAgentsMissing",
             "5m",
-            format!("max(mesos_master_slaves_connected{{CLUSTER}}) < {agents}"),
-            format!("only {{{{ $value }}}} of {agents} agents are connected"),
+            &format!("max(mesos_master_slaves_connected{{CLUSTER}}) < {agents}"),
+            &format!("only {{{{ $value }}}} of {agents} agents are connected"),
         ),
         warning(
             "MesosAgentsLeftDrained",
             "30m",
-            "max(mesos_master_slaves_inactive{CLUSTER} - mesos_master_slaves_disconnected) > 0".to_owned(),
-            "{{ $value }} agents are connected and get no tasks, as after a draining".to_owned(),
+            "max(mesos_master_slaves_inactive{CLUSTER} - mesos_master_slaves_disconnected) > 0",
+            "{{ $value }} agents are connected and get no tasks, as after a draining",
         ),
         warning(
             "MesosDiskAlmostFull",
             "5m",
             "min by (node, mountpoint) (node_filesystem_avail_bytes{CLUSTER,fstype!~\"tmpfs|ramfs|squashfs|overlay|iso9660\"} \
-             / node_filesystem_size_bytes) < 0.1"
-                .to_owned(),
-            "{{ $labels.node }} has {{ $value | humanizePercentage }} of {{ $labels.mountpoint }} left".to_owned(),
+             / node_filesystem_size_bytes) < 0.1",
+            "{{ $labels.node }} has {{ $value | humanizePercentage }} of {{ $labels.mountpoint }} left",
         ),
     ]
 }
 
 fn ingress_rules(masters: u16) -> [Rule; 7] {
-    let warning = |name, expression: &str, summary: &str| Rule {
-        name,
-        severity: "warning",
-        lasts: "5m",
-        expression: expression.to_owned(),
-        summary: summary.to_owned(),
-    };
-    let of_master = |name, expression, summary| Rule { lasts: "1m", ..warning(name, expression, summary) };
+    let of_master = |name, expression, summary| warning(name, "1m", expression, summary);
+    let of_cluster = |name, expression: &str, summary: &str| warning(name, "5m", expression, summary);
     let responses = |codes| {
         format!(
             "sum by (application) (rate(mesostack_ingress_responses_total{{CLUSTER,code=~\"{codes}\"}}[5m]))"
         )
     };
     [
-        warning(
+        of_cluster(
             "IngressesMissing",
             &format!("(sum(mesostack_ingress_up{{CLUSTER}}) or vector(0)) < {masters}"),
             &format!("only {{{{ $value }}}} of {masters} masters serve the routes"),
@@ -181,17 +168,17 @@ fn ingress_rules(masters: u16) -> [Rule; 7] {
             "mesostack_ingress_accepting{CLUSTER} == 0",
             "the ingress of {{ $labels.node }} refuses connections, since another master serves better",
         ),
-        warning(
+        of_cluster(
             "IngressOutdated",
             "mesostack_ingress_seconds_without_marathon{CLUSTER} > 60",
             "the routes of {{ $labels.node }} do not follow Marathon",
         ),
-        warning(
+        of_cluster(
             "IngressRouteWithoutTasks",
             "max by (application) (mesostack_ingress_tasks{CLUSTER}) == 0",
             "{{ $labels.application }} has a route and no healthy task",
         ),
-        warning(
+        of_cluster(
             "IngressRequestsFail",
             &format!("{} / {} > 0.05", responses("5xx"), responses(".xx")),
             "{{ $value | humanizePercentage }} of the requests to {{ $labels.application }} fail",
