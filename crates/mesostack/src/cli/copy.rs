@@ -157,12 +157,8 @@ async fn copy_all(
             true => "no copy is complete: correct the cause, and run the command again",
             false => "the other copies are complete; running the command again repeats all copies",
         };
-        let first = failed.into_iter().next().map(|(_, error)| error);
-        let error = UserError::new(message, help);
-        return Err(match first {
-            Some(first) => error.caused_by(first).into(),
-            None => error.into(),
-        });
+        let (_, first) = failed.remove(0);
+        return Err(UserError::new(message, help).caused_by(first).into());
     }
     copied.sort_by(|one, other| (&one.node, &one.path).cmp(&(&other.node, &other.path)));
     run.print_result(&serde_json::json!({ "copied": copied }), || {
