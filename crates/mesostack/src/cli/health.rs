@@ -122,11 +122,8 @@ impl<'a> HealthReader<'a> {
         let mut status = cluster.inventory(observed).status(&self.nodes, deadline).await?;
         // The details get a second less, so that the status is printed before the deadline.
         let deadline = deadline - Duration::from_secs(1);
-        if self.conditions.as_ref().is_none_or(|known| known.read_at.elapsed() >= CONDITION_INTERVAL) {
-            self.conditions = None;
-        }
         let conditions = async {
-            match self.conditions.take() {
+            match self.conditions.take().filter(|known| known.read_at.elapsed() < CONDITION_INTERVAL) {
                 Some(known) => known,
                 None => {
                     let endpoints = cluster.inventory(observed).condition_endpoints(&status, self.deep);
