@@ -109,13 +109,11 @@ fn lines_by_kind<'a>(running: impl Iterator<Item = &'a Running>, now: Duration) 
         all.sort_by_key(|one| one.since);
         match all.as_slice() {
             // Without a graph, the kinds are unknown.
-            [_] => all.iter().map(|one| one.line(now)).collect(),
-            _ if kind.is_empty() => all.iter().map(|one| one.line(now)).collect(),
-            [first, ..] => {
+            [first, _, ..] if !kind.is_empty() => {
                 let (name, says, time) = first.line(now);
                 vec![(format!("{} × {}", all.len(), kind.replace('_', " ")), format!("{name} {says}"), time)]
             }
-            [] => Vec::new(),
+            _ => all.iter().map(|one| one.line(now)).collect(),
         }
     });
     groups.collect()
