@@ -10,7 +10,7 @@ use mesostack::{
 };
 use serde::Serialize;
 
-use crate::cli::table::first_few;
+use crate::cli::{init::is_private, table::first_few};
 
 /// Difference of the clocks that is worth a warning.
 const NOTABLE_DIFFERENCE: SignedDuration = SignedDuration::from_secs(30);
@@ -148,7 +148,7 @@ pub(super) fn own_address(address: Ipv4Addr, seen: Seen, allow: &[Ipv4Net]) -> C
     if allow.iter().any(|range| range.contains(&address)) {
         return Check::ok(NAME, format!("has the address of this machine, {address}"));
     }
-    if seen == Seen::Here && (address.is_private() || address.is_loopback() || is_shared(address)) {
+    if seen == Seen::Here && (is_private(address) || address.is_loopback()) {
         let message =
             format!("this machine has the private address {address}; the cluster may see another address");
         return Check::warning(
@@ -161,11 +161,6 @@ pub(super) fn own_address(address: Ipv4Addr, seen: Seen, allow: &[Ipv4Net]) -> C
         "this machine has the address {address}, which is not in `access.allow`: `apply` would lock you out"
     );
     Check::failed(NAME, message, format!("add \"{address}\" to `access.allow`"))
-}
-
-/// Returns true for addresses behind a provider's NAT: 100.64.0.0/10.
-fn is_shared(address: Ipv4Addr) -> bool {
-    matches!(address.octets(), [100, 64..=127, ..])
 }
 
 /// Judges what the file names and what the account may use, by topic.

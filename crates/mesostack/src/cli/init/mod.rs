@@ -18,6 +18,7 @@ use mesostack::{
 use serde::Serialize;
 
 use self::interview::Interview;
+pub(super) use self::own_address::is_private;
 use super::{
     arguments::Init,
     exit::Exit,

@@ -28,7 +28,7 @@ pub(super) async fn own_address(api: &Url, zone: &str) -> Option<Ipv4Addr> {
 }
 
 /// Returns whether an address is of RFC 1918 or RFC 6598, which routers replace.
-fn is_private(address: Ipv4Addr) -> bool {
+pub(in crate::cli) fn is_private(address: Ipv4Addr) -> bool {
     let [first, second, ..] = address.octets();
     address.is_private() || first == 100 && (64..128).contains(&second)
 }
