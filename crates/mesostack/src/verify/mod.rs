@@ -144,15 +144,13 @@ pub async fn verify(
     let (mut probes, mut checks) = plan(&request, &placement);
     if let Some(problem) = problems.iter().find(|problem| problem.is_marathon_stopped()) {
         probes.clear();
-        checks.extend(placement.places.iter().filter(|place| place.gets_all).map(|place| {
-            Check::of(
-                CheckName::Task,
-                &place.node,
-                CheckOutcome::Failed,
-                problem.to_string(),
-                Some(problem.next_step()),
-            )
-        }));
+        checks.extend(
+            placement
+                .places
+                .iter()
+                .filter(|place| place.gets_all)
+                .map(|place| Check::failed_task(&place.node, problem.to_string(), problem.next_step())),
+        );
     }
     probes.retain(|_| !stop.is_cancelled());
     let late = observe::Problems::new();
@@ -205,13 +203,7 @@ fn plan(request: &VerifyRequest<'_>, placement: &Placement) -> (Vec<Probe>, Vec<
     checks.extend(placement.inactive.iter().map(|node| {
         let others = if request.every_agent { "" } else { ", and no other agent of its group is" };
         let next_step = "`mesostack status` shows why".to_owned();
-        Check::of(
-            CheckName::Task,
-            node,
-            CheckOutcome::Failed,
-            format!("the agent is not active{others}"),
-            Some(next_step),
-        )
+        Check::failed_task(node, format!("the agent is not active{others}"), next_step)
     }));
     (probes, checks)
 }
@@ -225,6 +217,11 @@ impl Check {
         next_step: Option<String>,
     ) -> Self {
         Self { name, node: node.name(), group: node.group.clone(), outcome, message, next_step }
+    }
+
+    /// Returns the failed check of an agent on which no task can be started.
+    fn failed_task(node: &Node, message: String, next_step: String) -> Self {
+        Self::of(CheckName::Task, node, CheckOutcome::Failed, message, Some(next_step))
     }
 }
 
