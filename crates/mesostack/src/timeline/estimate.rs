@@ -170,13 +170,12 @@ pub struct RoughDuration(pub Duration);
 impl fmt::Display for RoughDuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let seconds = self.0.as_secs_f64();
-        let (one, unit) = match seconds {
-            ..10.0 => return write!(f, "{:.0} s", seconds.ceil().max(1.0)),
-            ..90.0 => (seconds, "s"),
-            ..5400.0 => return write!(f, "{:.0} min", seconds / 60.0),
-            _ => return write!(f, "{:.1} h", seconds / 3600.0),
-        };
-        write!(f, "{:.0} {unit}", (one / 5.0).round() * 5.0)
+        match seconds {
+            ..10.0 => write!(f, "{:.0} s", seconds.ceil().max(1.0)),
+            ..90.0 => write!(f, "{:.0} s", (seconds / 5.0).round() * 5.0),
+            ..5400.0 => write!(f, "{:.0} min", seconds / 60.0),
+            _ => write!(f, "{:.1} h", seconds / 3600.0),
+        }
     }
 }
 

@@ -205,11 +205,8 @@ fn draw_bar(out: &mut String, record: &RecordedRun, picture: &Layout, bar: &Bar,
 fn draw_path(out: &mut String, picture: &Layout, scale: &Scale) {
     let place = |step: usize| {
         let rows = picture.rows.iter().enumerate();
-        let found = rows.flat_map(|(at, row)| row.bars.iter().map(move |bar| (at, bar)));
-        found
-            .into_iter()
-            .find(|(_, bar)| bar.step == step)
-            .map(|(at, bar)| (TOP + ROW * at as f64 + 9.0, *bar))
+        let mut bars = rows.flat_map(|(at, row)| row.bars.iter().map(move |bar| (at, bar)));
+        bars.find(|(_, bar)| bar.step == step).map(|(at, bar)| (TOP + ROW * at as f64 + 9.0, *bar))
     };
     for pair in picture.path.windows(2) {
         let (Some((from_y, from)), Some((to_y, to))) = (place(pair[0].step), place(pair[1].step)) else {
