@@ -34,28 +34,14 @@ impl Build<'_> {
         self.stop(&machine).await?;
         let template = self.make_template(&site, &volume).await?;
         let label = manifest.label();
-        let (tried_on, destroyed, labelled) = tokio::join!(
-            self.test_template(&site, &template),
-            self.destroy_build_machine(&machine),
-            template::label(&self.run, &template, &label)
-        );
-        let tried_on = tried_on?;
-        labelled?;
-        let build_machine = destroyed?;
-        self.publish(&template, &label).await?;
-        Ok(Finished {
-            template,
-            label,
-            manifest: Some(manifest),
-            site,
-            test_machine: tried_on,
-            build_machine,
-        })
+        let test = self.test_template(&site, &template);
+        let (test_machine, build_machine) = self.test_and_publish(test, &machine, &template, &label).await?;
+        Ok(Finished { template, label, manifest: Some(manifest), site, test_machine, build_machine })
     }
 
     /// Starts the build machine and returns its id, its root disk's id and a connection to it.
     async fn start_build_machine(&self, site: &Site) -> Result<(Id, Id, Box<dyn Shell>)> {
-        let run = &self.run;
+        let (run, user) = (&self.run, &self.spec.image.user);
         let host_key = HostKeyPair::generate();
         let name = self.options.build.name();
         let work = "start build machine";
@@ -80,13 +66,7 @@ impl Build<'_> {
                 run.report_waiting(work, "the network's router and the machine");
                 let (started, volume) =
                     tokio::join!(machine::start(run, &machine), template::root_volume(run, &machine));
-                let target = machine::target(
-                    site,
-                    &started?,
-                    BUILD_PORT_OFFSET,
-                    &self.spec.image.user,
-                    &host_key.public,
-                )?;
+                let target = machine::target(site, &started?, BUILD_PORT_OFFSET, user, &host_key.public)?;
                 let detail = Some(format!("{}:{}", target.host, target.port));
                 Ok(((machine, volume?, target), detail))
             })
@@ -200,7 +180,7 @@ impl Build<'_> {
 
     /// Starts a machine from the new template and checks that everything is installed.
     async fn test_template(&self, site: &Site, template: &Id) -> Result<Id> {
-        let run = &self.run;
+        let (run, user) = (&self.run, &self.spec.image.user);
         let (host_key, name) = (HostKeyPair::generate(), self.options.build.test_machine_name());
         let work = "start a machine from the template";
         let (machine, target) = run
@@ -208,13 +188,7 @@ impl Build<'_> {
                 let machine = self.deploy_stopped(site, &name, template, &host_key).await?;
                 machine::forward_ssh(run, site, &machine, TEST_PORT_OFFSET, work).await?;
                 let started = machine::start(run, &machine).await?;
-                let target = machine::target(
-                    site,
-                    &started,
-                    TEST_PORT_OFFSET,
-                    &self.spec.image.user,
-                    &host_key.public,
-                )?;
+                let target = machine::target(site, &started, TEST_PORT_OFFSET, user, &host_key.public)?;
                 Ok(((machine, target), None))
             })
             .await?;

@@ -254,6 +254,27 @@ impl Build<'_> {
             .await
     }
 
+    /// Tests and labels the template while the build machine is destroyed, and then publishes the template.
+    /// Returns the test's machine and the outcome of destroying the build machine.
+    async fn test_and_publish(
+        &self,
+        test: impl Future<Output = Result<Id>>,
+        build_machine: &Id,
+        template: &Id,
+        label: &Label,
+    ) -> Result<(Id, Deletion)> {
+        let (tested, destroyed, labelled) = tokio::join!(
+            test,
+            self.destroy_build_machine(build_machine),
+            template::label(&self.run, template, label)
+        );
+        let test_machine = tested?;
+        labelled?;
+        let destroyed = destroyed?;
+        self.publish(template, label).await?;
+        Ok((test_machine, destroyed))
+    }
+
     async fn publish(&self, template: &Id, label: &Label) -> Result<()> {
         self.run
             .step("publish", async {

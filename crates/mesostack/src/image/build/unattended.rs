@@ -58,16 +58,9 @@ impl Build<'_> {
         let volume = template::root_volume(&self.run, &machine).await?;
         let template = self.make_template(&site, &volume).await?;
         let label = Label::from_head(self.head());
-        let (tried_on, destroyed, labelled) = tokio::join!(
-            self.run_machine(&site, true, &template, &check),
-            self.destroy_build_machine(&machine),
-            template::label(&self.run, &template, &label)
-        );
-        let tried_on = tried_on?;
-        labelled?;
-        let build_machine = destroyed?;
-        self.publish(&template, &label).await?;
-        Ok(Finished { template, label, manifest: None, site, test_machine: tried_on, build_machine })
+        let test = self.run_machine(&site, true, &template, &check);
+        let (test_machine, build_machine) = self.test_and_publish(test, &machine, &template, &label).await?;
+        Ok(Finished { template, label, manifest: None, site, test_machine, build_machine })
     }
 
     /// Creates and starts a machine, and waits until it has finished its work and powered itself off.
