@@ -251,7 +251,7 @@ fn check_counts(
         [(Role::Master, "cluster.masters", cluster.masters), (Role::Agent, "cluster.agents", cluster.agents)]
     {
         let count = all().filter(|node| node.role == role).count();
-        let what = path.trim_start_matches("cluster.").trim_end_matches('s');
+        let what = role.name();
         if count == 0 && role == Role::Master {
             let help = "name each master with `--node master-1=MACHINE`, where MACHINE is the name or id of its machine";
             obstacles.push(Obstacle::new(path, "no machine was recognised as a master").with_help(help));
@@ -310,7 +310,7 @@ fn differences(desired: &Desired, observed: &Observed, nodes: &[ProposedNode]) -
         let others =
             others.filter(|offering| !offering.matches(wanted)).map(|offering| offering.name.as_str());
         if let Some(names) = listed(others) {
-            add(path, format!("the {role}s have {names}; new ones get {wanted}", role = role_name(role)));
+            add(path, format!("the {role}s have {names}; new ones get {wanted}", role = role.name()));
         }
         let size = custom_size((desired, observed), role, machines(Some(role)));
         let root_disk = disks::root_disk((desired, observed), role, machines(Some(role)));
@@ -350,20 +350,13 @@ fn custom_size<'a>(
         desired.machines.iter().find(|wanted| wanted.node.role == role && wanted.node.group.is_none())?;
     observed.catalogue.offered_sizes.get(&wanted.offering).filter(|offered| offered.is_custom())?;
     let size = machines.find(|machine| machine.offering.matches(&wanted.offering))?.size;
-    let (role, processors, mib) = (role_name(role), size.processors, size.memory_mib);
+    let (role, processors, mib) = (role.name(), size.processors, size.memory_mib);
     (wanted.size.is_empty() || size.differing_from(wanted.size).is_some()).then(|| Difference {
         path: format!("cluster.{role}_processors"),
         message: format!(
             "`{role}_processors = {processors}` and `{role}_memory = \"{mib}MB\"` keep the custom size"
         ),
     })
-}
-
-fn role_name(role: Role) -> &'static str {
-    match role {
-        Role::Master => "master",
-        Role::Agent => "agent",
-    }
 }
 
 /// Joins distinct names; none if there is no name.

@@ -14,6 +14,17 @@ pub enum Role {
     Agent,
 }
 
+impl Role {
+    pub(crate) const ALL: [Self; 2] = [Self::Master, Self::Agent];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Master => "master",
+            Self::Agent => "agent",
+        }
+    }
+}
+
 /// A node of the cluster. Nodes are numbered from 1 within each role.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize)]
 pub struct Node {
@@ -53,10 +64,7 @@ pub struct NodeName {
 
 impl fmt::Display for NodeName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.role {
-            Role::Master => write!(f, "master-{}", self.number),
-            Role::Agent => write!(f, "agent-{}", self.number),
-        }
+        write!(f, "{}-{}", self.role.name(), self.number)
     }
 }
 

@@ -2,15 +2,14 @@
 
 use toml::{Table, Value};
 
-use super::{
-    addresses::target,
-    machines::{Role, host_label},
-    module::Evaluated,
-};
-use crate::import::{
-    evaluation::{Record, Setting},
-    explain::{as_disk_size, propose_text},
-    proposal::Proposal,
+use super::{addresses::target, machines::host_label, module::Evaluated};
+use crate::{
+    config::Role,
+    import::{
+        evaluation::{Record, Setting},
+        explain::{as_disk_size, propose_text},
+        proposal::Proposal,
+    },
 };
 
 /// The keys of a group. Those of `[cluster]` start with the role.

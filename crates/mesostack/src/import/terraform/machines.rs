@@ -9,31 +9,18 @@ use super::{
     kinds,
     module::{Evaluated, Resource},
 };
-use crate::import::{
-    evaluation::{Record, Setting},
-    explain::{explain_missing, propose_setting},
-    functions::MADE,
-    proposal::Proposal,
-    syntax::Place,
+use crate::{
+    config::Role,
+    import::{
+        evaluation::{Record, Setting},
+        explain::{explain_missing, propose_setting},
+        functions::MADE,
+        proposal::Proposal,
+        syntax::Place,
+    },
 };
 
-/// A role in the cluster, as keys of `mesostack.toml` name it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Role {
-    Master,
-    Agent,
-}
-
 impl Role {
-    pub(super) const ALL: [Self; 2] = [Self::Master, Self::Agent];
-
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::Master => "master",
-            Self::Agent => "agent",
-        }
-    }
-
     /// Returns the words for the role in names of machines and resources.
     fn words(self) -> &'static [&'static str] {
         match self {

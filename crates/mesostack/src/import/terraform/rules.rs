@@ -2,14 +2,17 @@
 
 use super::{
     addresses::target,
-    machines::{Machines, Role, remark_gaps},
+    machines::{Machines, remark_gaps},
     module::Evaluated,
 };
-use crate::import::{
-    evaluation::{Record, Setting},
-    explain::explain_missing,
-    proposal::Proposal,
-    syntax::Place,
+use crate::{
+    config::Role,
+    import::{
+        evaluation::{Record, Setting},
+        explain::explain_missing,
+        proposal::Proposal,
+        syntax::Place,
+    },
 };
 
 /// The ports of the user interfaces.
