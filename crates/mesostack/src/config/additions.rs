@@ -79,13 +79,9 @@ fn read_package(
 fn read_files(image: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<AddedFile> {
     const PATH: &str = "image.files";
     const EXPECTED: &str = "a list of { source = \"…\", path = \"/…\" }";
-    let Some(value) = image.value("files") else { return Vec::new() };
-    let DeValue::Array(entries) = value.get_ref() else {
-        image.found.add_problem(wrong_type(PATH, value.span(), EXPECTED, value.get_ref()));
-        return Vec::new();
-    };
+    let Some(list) = image.list("files", EXPECTED) else { return Vec::new() };
     let mut files: Vec<AddedFile> = Vec::new();
-    for entry in entries {
+    for entry in list.value {
         let DeValue::Table(table) = entry.get_ref() else {
             image.found.add_problem(wrong_type(PATH, entry.span(), EXPECTED, entry.get_ref()));
             continue;

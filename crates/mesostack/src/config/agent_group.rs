@@ -166,13 +166,9 @@ impl Spec {
 /// Reads all groups.
 pub(super) fn read(cluster: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<AgentGroup> {
     const EXPECTED: &str = "a list of groups: write [[cluster.group]] above each";
-    let Some(value) = cluster.value("group") else { return Vec::new() };
-    let DeValue::Array(entries) = value.get_ref() else {
-        cluster.found.add_problem(wrong_type(GROUPS, value.span(), EXPECTED, value.get_ref()));
-        return Vec::new();
-    };
+    let Some(list) = cluster.list("group", EXPECTED) else { return Vec::new() };
     let mut groups: Vec<AgentGroup> = Vec::new();
-    for entry in entries {
+    for entry in list.value {
         let Some(group) = read_group(entry, cluster.found, base_path, EXPECTED) else { continue };
         if groups.iter().any(|other| other.name == group.name) {
             let message = format!("two groups have the name `{}`", group.name);

@@ -180,17 +180,8 @@ fn read_texts(
 fn read_ports(keys: &mut Section<'_, '_>) -> BTreeSet<u16> {
     const PATH: &str = "ingress.ports";
     let mut ports = BTreeSet::new();
-    let Some(value) = keys.value("ports") else { return ports };
-    let DeValue::Array(entries) = value.get_ref() else {
-        keys.found.add_problem(wrong_type(
-            PATH,
-            value.span(),
-            "a list of ports, such as [8000]",
-            value.get_ref(),
-        ));
-        return ports;
-    };
-    for entry in entries {
+    let Some(list) = keys.list("ports", "a list of ports, such as [8000]") else { return ports };
+    for entry in list.value {
         let number = entry.get_ref().as_integer();
         let message = match number
             .and_then(|number| u16::from_str_radix(number.as_str(), number.radix()).ok())
@@ -213,7 +204,7 @@ fn read_ports(keys: &mut Section<'_, '_>) -> BTreeSet<u16> {
         keys.found.add_problem(Mistake::new(entry.span(), message));
     }
     if ports.len() > MAX_PORTS {
-        let problem = Mistake::new(value.span(), format!("`{PATH}` has more than {MAX_PORTS} ports"));
+        let problem = Mistake::new(list.span, format!("`{PATH}` has more than {MAX_PORTS} ports"));
         keys.found.add_problem(problem.help("applications with host names share the ports 80 and 443"));
     }
     ports
@@ -223,12 +214,8 @@ fn read_certificates(section: &mut Section<'_, '_>, base_path: &BasePath) -> Vec
     const PATH: &str = "ingress.certificates";
     const EXPECTED: &str = "a list of { certificate = \"…\", private_key = \"…\" }";
     let mut certificates = Vec::new();
-    let Some(value) = section.value("certificates") else { return certificates };
-    let DeValue::Array(entries) = value.get_ref() else {
-        section.found.add_problem(wrong_type(PATH, value.span(), EXPECTED, value.get_ref()));
-        return certificates;
-    };
-    for entry in entries {
+    let Some(list) = section.list("certificates", EXPECTED) else { return certificates };
+    for entry in list.value {
         let DeValue::Table(table) = entry.get_ref() else {
             section.found.add_problem(wrong_type(PATH, entry.span(), EXPECTED, entry.get_ref()));
             continue;

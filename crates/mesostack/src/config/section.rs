@@ -12,7 +12,7 @@ use std::{
 
 use toml::{
     Spanned,
-    de::{DeTable, DeValue},
+    de::{DeArray, DeTable, DeValue},
 };
 
 use super::{mistake::Mistake, similarity::most_similar, source::ValueSpans};
@@ -168,18 +168,22 @@ impl<'a, 'f> Section<'a, 'f> {
         self.optional_text(key).map_or_else(|| default.to_owned(), |text| text.value)
     }
 
+    /// Reads a list. `expected` describes the list in the problem about a value of another type.
+    pub(super) fn list(&mut self, key: &'static str, expected: &str) -> Option<Located<&'a DeArray<'a>>> {
+        let (path, value) = (self.path_of(key), self.value(key)?);
+        let DeValue::Array(entries) = value.get_ref() else {
+            self.found.add_problem(wrong_type(&path, value.span(), expected, value.get_ref()));
+            return None;
+        };
+        Some(Located { value: entries, span: value.span() })
+    }
+
     /// Reads a list of texts.
     pub(super) fn texts(&mut self, key: &'static str) -> Option<Located<Vec<Located<String>>>> {
         let path = self.path_of(key);
-        let value = self.value(key)?;
-        let DeValue::Array(entries) = value.get_ref() else {
-            let problem =
-                wrong_type(&path, value.span(), "a list of texts, such as [\"…\"]", value.get_ref());
-            self.found.add_problem(problem);
-            return None;
-        };
-        let texts = entries.iter().filter_map(|entry| text_of(self.found, &path, entry)).collect();
-        Some(Located { value: texts, span: value.span() })
+        let entries = self.list(key, "a list of texts, such as [\"…\"]")?;
+        let texts = entries.value.iter().filter_map(|entry| text_of(self.found, &path, entry)).collect();
+        Some(Located { value: texts, span: entries.span })
     }
 
     /// Reads one of a few words. The first one is the default.
