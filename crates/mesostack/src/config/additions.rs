@@ -101,11 +101,8 @@ fn read_files(image: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<AddedFil
 }
 
 fn read_file(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Option<AddedFile> {
-    for key in ["source", "path"] {
-        if !keys.contains(key) {
-            keys.found.add_problem(Mistake::new(keys.span(), format!("this entry needs `{key}`")));
-        }
-    }
+    keys.require("source", "entry");
+    keys.require("path", "entry");
     let (source, path) = (keys.optional_text("source"), keys.optional_text("path"));
     let mode = match keys.optional_text("mode") {
         None => Some(0o644),

@@ -201,11 +201,8 @@ fn read_group(
     };
     found.spans.insert(path.clone(), entry.span());
     let mut keys = Section::inline(&path, entry.span(), table, found);
-    for key in ["name", "agents"] {
-        if !keys.contains(key) {
-            keys.found.add_problem(Mistake::new(keys.span(), format!("this group needs `{key}`")));
-        }
-    }
+    keys.require("name", "group");
+    keys.require("agents", "group");
     let name = keys.optional_text("name").and_then(|name| match check_name(&name.value) {
         Ok(()) => Some(name.value),
         Err(reason) => {

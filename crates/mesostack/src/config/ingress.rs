@@ -221,9 +221,7 @@ fn read_certificates(section: &mut Section<'_, '_>, base_path: &BasePath) -> Vec
             continue;
         };
         let mut keys = Section::inline(PATH, entry.span(), table, section.found);
-        if !keys.contains("certificate") {
-            keys.found.add_problem(Mistake::new(entry.span(), "this entry needs `certificate`"));
-        }
+        keys.require("certificate", "entry");
         let mut path = |key| keys.optional_text(key).map(|text| base_path.resolve(&text.value));
         let (certificate, private_key) = (path("certificate"), path("private_key"));
         certificates.extend(certificate.map(|certificate| GivenCertificate::new(certificate, private_key)));

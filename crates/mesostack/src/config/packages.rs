@@ -313,9 +313,7 @@ fn read_apt(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Option<PackageS
 }
 
 fn required(keys: &mut Section<'_, '_>, key: &'static str) -> Option<Located<String>> {
-    if keys.value(key).is_none() {
-        keys.found.add_problem(Mistake::new(keys.span(), format!("this entry needs `{key}`")));
-    }
+    keys.require(key, "entry");
     keys.optional_text(key)
 }
 

@@ -123,6 +123,13 @@ impl<'a, 'f> Section<'a, 'f> {
         self.table.is_some_and(|table| table.contains_key(key))
     }
 
+    /// Reports a problem if this table lacks the key. `kind` names the table: "entry" or "group".
+    pub(super) fn require(&mut self, key: &str, kind: &str) {
+        if !self.contains(key) {
+            self.found.add_problem(Mistake::new(self.span(), format!("this {kind} needs `{key}`")));
+        }
+    }
+
     /// Lists all written keys with their values, in the order of the file.
     pub(super) fn entries(&self) -> Vec<(Located<String>, &'a Spanned<DeValue<'a>>)> {
         let entries = self.table.into_iter().flatten();
