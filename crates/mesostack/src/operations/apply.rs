@@ -163,8 +163,7 @@ async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Resul
     let deadline = Instant::now() + CALLER_ADDRESS_TIMEOUT;
     let asking = async { Ok(operation.command.caller_address(&planned.observed, deadline).await) };
     let address = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
-    let allowed = &planned.desired.spec.access.allow;
-    Ok(address.filter(|address| !allowed.iter().any(|range| range.contains(address))).map(|address| {
+    Ok(address.filter(|address| !planned.desired.spec.access.lets_in(*address)).map(|address| {
         format!(
             "after this, the cluster cannot be reached from here: access.allow does not include {address}, the address of this \
              run"
