@@ -34,7 +34,7 @@ const SSH: u16 = 22;
 
 pub(super) async fn adopt(run: &Run, arguments: Adopt) -> miette::Result<Exit> {
     let state = arguments.state.as_deref().map(TerraformState::read).transpose()?;
-    let terminal = Terminal::open(run, arguments.confirmation, arguments.lease_options).await?;
+    let terminal = Terminal::open(run, arguments.options).await?;
     let operation = terminal.operation("adopt");
     if run.is_dry_run {
         return propose_nodes(run, &operation, &arguments, state.as_ref()).await.map(|_| Exit::Done);

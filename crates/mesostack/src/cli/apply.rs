@@ -12,7 +12,7 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::{
-    arguments::{Apply, Confirmation, Destroy, LeaseOptions, Replace},
+    arguments::{Apply, Destroy, OperationOptions, Replace},
     cloud::check_zone,
     exit::Exit,
     plan::print_plan,
@@ -44,9 +44,9 @@ pub(super) enum Scope {
 
 pub(super) async fn apply(run: &Run, arguments: Apply) -> miette::Result<Exit> {
     let saved = arguments.plan.as_deref().map(saved_plan::read).transpose()?;
-    let confirmation =
-        Confirmation { yes: arguments.confirmation.yes || saved.is_some(), ..arguments.confirmation };
-    let mut terminal = open(run, confirmation, arguments.lease_options).await?;
+    let mut options = arguments.options;
+    options.confirmation.yes |= saved.is_some();
+    let mut terminal = open(run, options).await?;
     terminal.cluster.add_removals(&arguments.removals)?;
     if arguments.secure {
         return protection::change(&terminal, Change::ToFile).await;
@@ -62,7 +62,7 @@ pub(super) async fn apply(run: &Run, arguments: Apply) -> miette::Result<Exit> {
 }
 
 pub(super) async fn replace(run: &Run, arguments: Replace) -> miette::Result<Exit> {
-    let mut terminal = open(run, arguments.confirmation, arguments.lease_options).await?;
+    let mut terminal = open(run, arguments.options).await?;
     terminal.cluster.desired.changes.replace = [terminal.cluster.parse_node_name(&arguments.node)?].into();
     terminal.cluster.desired.moves = arguments.moves.into();
     let request = apply::ApplyRequest { destroy_volumes: arguments.destroy_volumes, ..Default::default() };
@@ -70,7 +70,7 @@ pub(super) async fn replace(run: &Run, arguments: Replace) -> miette::Result<Exi
 }
 
 pub(super) async fn destroy(run: &Run, arguments: Destroy) -> miette::Result<Exit> {
-    let mut terminal = open(run, arguments.confirmation, arguments.lease_options).await?;
+    let mut terminal = open(run, arguments.options).await?;
     terminal.cluster.desired.changes.delete_data_disks = arguments.delete_data_disks;
     let request = apply::ApplyRequest {
         destroys: true,
@@ -82,12 +82,8 @@ pub(super) async fn destroy(run: &Run, arguments: Destroy) -> miette::Result<Exi
 
 /// Opens the cluster, and checks that the cloud answers and has the zone. The lease is the first change, and a cloud that does
 /// not answer is waited for then.
-async fn open(
-    run: &Run,
-    confirmation: Confirmation,
-    lease_options: LeaseOptions,
-) -> miette::Result<Terminal<'_>> {
-    let terminal = Terminal::open(run, confirmation, lease_options).await?;
+async fn open(run: &Run, options: OperationOptions) -> miette::Result<Terminal<'_>> {
+    let terminal = Terminal::open(run, options).await?;
     terminal.read(check_zone(&terminal.cluster.client, &terminal.cluster.document)).await?;
     Ok(terminal)
 }

@@ -227,20 +227,21 @@ impl Command {
     /// Returns whether the command only shows what it would change.
     pub(crate) fn is_dry_run(&self) -> bool {
         match self {
-            Self::Upgrade(Upgrade { plan, confirmation, .. })
-            | Self::Heal(Heal { plan, confirmation, .. }) => *plan || confirmation.dry_run,
-            Self::Apply(Apply { confirmation, .. })
-            | Self::Replace(Replace { confirmation, .. })
-            | Self::Destroy(Destroy { confirmation, .. })
-            | Self::Adopt(Adopt { confirmation, .. })
-            | Self::Rotate(Rotate { confirmation, .. })
+            Self::Upgrade(Upgrade { plan, options, .. }) | Self::Heal(Heal { plan, options, .. }) => {
+                *plan || options.confirmation.dry_run
+            }
+            Self::Apply(Apply { options, .. })
+            | Self::Replace(Replace { options, .. })
+            | Self::Destroy(Destroy { options, .. })
+            | Self::Adopt(Adopt { options, .. })
+            | Self::Rotate(Rotate { options, .. })
             | Self::Credentials(Credentials {
-                logins: Some(Logins::Add { confirmation, .. } | Logins::Remove { confirmation, .. }),
+                logins: Some(Logins::Add { options, .. } | Logins::Remove { options, .. }),
                 ..
             })
-            | Self::Restore(Restore { confirmation, .. })
-            | Self::Recover(Recover { confirmation, .. })
-            | Self::Image(Image::Delete { confirmation, .. } | Image::Gc { confirmation, .. })
+            | Self::Restore(Restore { options, .. })
+            | Self::Recover(Recover { options, .. }) => options.confirmation.dry_run,
+            Self::Image(Image::Delete { confirmation, .. } | Image::Gc { confirmation, .. })
             | Self::Keypair(Keypair::Delete { confirmation, .. }) => confirmation.dry_run,
             Self::Apps { command } => command
                 .as_ref()
@@ -319,6 +320,16 @@ pub(crate) struct Confirmation {
     pub(crate) dry_run: bool,
 }
 
+/// Options of the commands that change a cluster while they hold its lease.
+#[derive(Args, Clone, Copy, Debug, Default)]
+pub(crate) struct OperationOptions {
+    #[command(flatten)]
+    pub(crate) lease_options: LeaseOptions,
+
+    #[command(flatten)]
+    pub(crate) confirmation: Confirmation,
+}
+
 fn duration(text: &str) -> Result<Duration, String> {
     let span: jiff::SignedDuration = text
         .parse()
@@ -345,13 +356,13 @@ mod tests {
         let cli = Cli::try_parse_from(["mesostack", "apply"]).unwrap();
         let Command::Apply(apply) = cli.command else { panic!("{:?}", cli.command) };
         assert_eq!(
-            (apply.lease_options.lease, apply.lease_options.wait),
+            (apply.options.lease_options.lease, apply.options.lease_options.wait),
             (LeaseOptions::default().lease, None)
         );
         for (argument, wait) in [("--wait", None), ("--wait=5m", Some(Duration::from_secs(300)))] {
             let cli = Cli::try_parse_from(["mesostack", "destroy", argument]).unwrap();
             let Command::Destroy(destroy) = cli.command else { panic!("{:?}", cli.command) };
-            assert_eq!(destroy.lease_options.wait, Some(wait));
+            assert_eq!(destroy.options.lease_options.wait, Some(wait));
         }
         assert!(Cli::try_parse_from(["mesostack", "apply", "--lease", "5s"]).is_err());
     }

@@ -53,8 +53,8 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
                 false => table(["NAME", "KIND"], &rows),
             })?;
         }
-        Some(Logins::Add { name, kind, files, lease_options, confirmation }) => {
-            let terminal = Terminal::open(run, confirmation, lease_options).await?;
+        Some(Logins::Add { name, kind, files, options }) => {
+            let terminal = Terminal::open(run, options).await?;
             let change = LoginChange::Add(name.clone(), kind.into());
             let Some(changed) = change_logins(&terminal.operation("credentials"), &change).await? else {
                 return Ok(run.unconfirmed());
@@ -74,8 +74,8 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
             run.print_result(&result, || text)?;
             print_hint(run, &output, protection, &files);
         }
-        Some(Logins::Remove { name, lease_options, confirmation }) => {
-            let terminal = Terminal::open(run, confirmation, lease_options).await?;
+        Some(Logins::Remove { name, options }) => {
+            let terminal = Terminal::open(run, options).await?;
             match change_logins(&terminal.operation("credentials"), &LoginChange::Remove(name.clone()))
                 .await?
             {

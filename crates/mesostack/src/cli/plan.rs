@@ -8,7 +8,7 @@ use mesostack::{
 };
 
 use super::{
-    arguments::{Confirmation, GraphFormat, LeaseOptions, Part, Plan, RemovalOptions},
+    arguments::{GraphFormat, OperationOptions, Part, Plan, RemovalOptions},
     exit::Exit,
     run::Run,
     saved_plan,
@@ -26,7 +26,7 @@ pub(super) async fn plan(run: &Run, arguments: Plan) -> miette::Result<Exit> {
         ..apply::ApplyRequest::default()
     };
     let planning = async {
-        let mut terminal = Terminal::open(run, Confirmation::default(), LeaseOptions::default()).await?;
+        let mut terminal = Terminal::open(run, OperationOptions::default()).await?;
         terminal.cluster.add_removals(&arguments.removals)?;
         let operation = terminal.operation("plan");
         let lease = lease::current(&operation.client, operation.desired.cluster());

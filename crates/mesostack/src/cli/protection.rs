@@ -9,7 +9,7 @@ use serde_json::json;
 use super::{arguments::Rotate, exit::Exit, run::Run, terminal::Terminal};
 
 pub(super) async fn rotate(run: &Run, arguments: Rotate) -> miette::Result<Exit> {
-    let terminal = Terminal::open(run, arguments.confirmation, arguments.lease_options).await?;
+    let terminal = Terminal::open(run, arguments.options).await?;
     change(&terminal, Change::NewPasswords { all: arguments.all }).await
 }
 

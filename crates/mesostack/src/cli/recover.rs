@@ -15,7 +15,7 @@ use super::{
 };
 
 pub(super) async fn recover(run: &Run, arguments: Recover) -> miette::Result<Exit> {
-    let terminal = Terminal::open(run, arguments.confirmation, arguments.lease_options).await?;
+    let terminal = Terminal::open(run, arguments.options).await?;
     if arguments.tags {
         let outcome = recover::recover_tags(&terminal.operation("recover")).await?;
         return print_outcome(&terminal, outcome, Scope::Steps).await;

@@ -17,7 +17,7 @@ pub(super) async fn restore(run: &Run, arguments: Restore) -> miette::Result<Exi
         let message = "the backup has no list of applications: Marathon did not answer when it was taken";
         return Err(UserError::new(message, "without --apps-only, Marathon's own state is restored").into());
     }
-    let terminal = Terminal::open(run, arguments.confirmation, arguments.lease_options).await?;
+    let terminal = Terminal::open(run, arguments.options).await?;
     let terminal = Terminal { time_budget, ..terminal };
     let operation = terminal.operation("restore");
     if arguments.apps_only {

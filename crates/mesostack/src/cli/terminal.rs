@@ -13,7 +13,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{
-    arguments::{Confirmation, LeaseOptions},
+    arguments::OperationOptions,
     cluster::Cluster,
     journal::{start_journal, step_durations},
     lease::acquire,
@@ -26,22 +26,17 @@ use super::{
 pub(super) struct Terminal<'a> {
     pub(super) run: &'a Run,
     pub(super) cluster: Cluster,
-    pub(super) confirmation: Confirmation,
-    pub(super) lease_options: LeaseOptions,
+    pub(super) options: OperationOptions,
     pub(super) time_budget: TimeBudget,
 }
 
 impl<'a> Terminal<'a> {
     /// Starts the time of the run, and opens its cluster.
-    pub(super) async fn open(
-        run: &'a Run,
-        confirmation: Confirmation,
-        lease_options: LeaseOptions,
-    ) -> miette::Result<Self> {
+    pub(super) async fn open(run: &'a Run, options: OperationOptions) -> miette::Result<Self> {
         let time_budget = run.time_budget();
         let cluster =
             run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), Cluster::open(run)).await?;
-        Ok(Self { run, cluster, confirmation, lease_options, time_budget })
+        Ok(Self { run, cluster, options, time_budget })
     }
 
     /// Awaits a reading of the cloud. Ctrl-C and the deadline drop it.
@@ -73,7 +68,14 @@ impl Command for Terminal<'_> {
 
     async fn acquire_lease(&self, operation: &Operation<'_>) -> miette::Result<Lease> {
         let deadline = self.time_budget.run_deadline();
-        acquire(self.run, &operation.client, operation.desired.cluster(), self.lease_options, deadline).await
+        acquire(
+            self.run,
+            &operation.client,
+            operation.desired.cluster(),
+            self.options.lease_options,
+            deadline,
+        )
+        .await
     }
 
     fn start_journal(&self, operation: &Operation<'_>) -> Journal {
@@ -100,11 +102,11 @@ impl Command for Terminal<'_> {
     }
 
     async fn confirm(&self, question: &str) -> miette::Result<bool> {
-        self.confirmation.confirm(self.run, question).await
+        self.options.confirmation.confirm(self.run, question).await
     }
 
     fn waits_for_answers(&self) -> bool {
-        !self.confirmation.yes
+        !self.options.confirmation.yes
     }
 
     fn estimate(&self, plan: &Plan) -> Option<Estimate> {

@@ -23,7 +23,7 @@ pub(super) async fn upgrade(run: &Run, arguments: arguments::Upgrade) -> miette:
         max_unavailable: arguments.max_unavailable,
         soak: arguments.soak,
     };
-    let mut terminal = Terminal::open(run, arguments.confirmation, arguments.lease_options).await?;
+    let mut terminal = Terminal::open(run, arguments.options).await?;
     let previous = async || Ok(previous_image(&terminal.cluster.client, terminal.cluster.spec()).await?);
     let image = match arguments.image {
         None if arguments.back => Some(terminal.read(previous()).await?.to_string()),

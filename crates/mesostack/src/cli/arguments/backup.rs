@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::{Confirmation, LeaseOptions};
+use super::OperationOptions;
 
 /// `mesostack backup`
 #[derive(Args, Debug)]
@@ -33,9 +33,7 @@ pub(crate) struct Restore {
     #[arg(long, conflicts_with = "apps_only")]
     pub(crate) destroy_volumes: bool,
     #[command(flatten)]
-    pub(crate) lease_options: LeaseOptions,
-    #[command(flatten)]
-    pub(crate) confirmation: Confirmation,
+    pub(crate) options: OperationOptions,
 }
 
 /// `mesostack recover`
@@ -48,9 +46,7 @@ pub(crate) struct Recover {
     #[arg(long, conflicts_with = "without_data")]
     pub(crate) tags: bool,
     #[command(flatten)]
-    pub(crate) lease_options: LeaseOptions,
-    #[command(flatten)]
-    pub(crate) confirmation: Confirmation,
+    pub(crate) options: OperationOptions,
 }
 
 #[cfg(test)]

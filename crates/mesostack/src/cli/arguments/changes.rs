@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 
-use super::{Confirmation, LeaseOptions, Moves, names};
+use super::{Moves, OperationOptions, names};
 
 impl RemovalOptions {
     /// Returns the options for a command line, each with a space before it.
@@ -94,9 +94,7 @@ pub(crate) struct Apply {
     #[arg(long, conflicts_with_all = ["plan", "only", "remove", "prune", "destroy_volumes", "delete_data_disks", "surge", "allow_outage"])]
     pub(crate) secure: bool,
     #[command(flatten)]
-    pub(crate) lease_options: LeaseOptions,
-    #[command(flatten)]
-    pub(crate) confirmation: Confirmation,
+    pub(crate) options: OperationOptions,
 }
 
 /// A part of `apply`.
@@ -133,7 +131,5 @@ pub(crate) struct Destroy {
     #[arg(long)]
     pub(crate) delete_data_disks: bool,
     #[command(flatten)]
-    pub(crate) lease_options: LeaseOptions,
-    #[command(flatten)]
-    pub(crate) confirmation: Confirmation,
+    pub(crate) options: OperationOptions,
 }

@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::{Confirmation, LeaseOptions};
+use super::OperationOptions;
 
 /// `mesostack heal`
 #[derive(Args, Debug)]
@@ -17,7 +17,5 @@ pub(crate) struct Heal {
     #[arg(long, conflicts_with_all = ["plan", "dry_run", "watch"])]
     pub(crate) unit: bool,
     #[command(flatten)]
-    pub(crate) lease_options: LeaseOptions,
-    #[command(flatten)]
-    pub(crate) confirmation: Confirmation,
+    pub(crate) options: OperationOptions,
 }

@@ -9,7 +9,7 @@ use mesostack::{
     upgrade::MaxUnavailable,
 };
 
-use super::{Confirmation, LeaseOptions, Moves, duration, names};
+use super::{Moves, OperationOptions, duration, names};
 
 /// `mesostack replace`
 #[derive(Args, Debug)]
@@ -23,9 +23,7 @@ pub(crate) struct Replace {
     #[command(flatten)]
     pub(crate) moves: Moves,
     #[command(flatten)]
-    pub(crate) lease_options: LeaseOptions,
-    #[command(flatten)]
-    pub(crate) confirmation: Confirmation,
+    pub(crate) options: OperationOptions,
 }
 
 /// `mesostack upgrade`
@@ -58,9 +56,7 @@ pub(crate) struct Upgrade {
     #[command(flatten)]
     pub(crate) moves: Moves,
     #[command(flatten)]
-    pub(crate) lease_options: LeaseOptions,
-    #[command(flatten)]
-    pub(crate) confirmation: Confirmation,
+    pub(crate) options: OperationOptions,
 }
 
 /// `mesostack adopt`
@@ -83,9 +79,7 @@ pub(crate) struct Adopt {
     #[arg(long, value_name = "NODE=KEY")]
     pub(crate) host_key: Vec<GivenHostKey>,
     #[command(flatten)]
-    pub(crate) lease_options: LeaseOptions,
-    #[command(flatten)]
-    pub(crate) confirmation: Confirmation,
+    pub(crate) options: OperationOptions,
 }
 
 /// Nodes of an upgrade.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand, ValueEnum};
 use mesostack::protection::{LoginKind, LoginName};
 
-use super::{Confirmation, LeaseOptions};
+use super::OperationOptions;
 
 /// `mesostack credentials`
 #[derive(Args, Debug)]
@@ -35,18 +35,14 @@ pub(crate) enum Logins {
         #[command(flatten)]
         files: LoginFiles,
         #[command(flatten)]
-        lease_options: LeaseOptions,
-        #[command(flatten)]
-        confirmation: Confirmation,
+        options: OperationOptions,
     },
     /// Remove a named login, and end its connections
     Remove {
         /// Name of the login
         name: LoginName,
         #[command(flatten)]
-        lease_options: LeaseOptions,
-        #[command(flatten)]
-        confirmation: Confirmation,
+        options: OperationOptions,
     },
     /// List the named logins, without passwords
     List,
@@ -94,7 +90,5 @@ pub(crate) struct Rotate {
     #[arg(long)]
     pub(crate) all: bool,
     #[command(flatten)]
-    pub(crate) lease_options: LeaseOptions,
-    #[command(flatten)]
-    pub(crate) confirmation: Confirmation,
+    pub(crate) options: OperationOptions,
 }

@@ -25,7 +25,7 @@ use serde::Serialize;
 use self::demo_files::{DemoConfig, DemoFolder};
 use super::{
     apply,
-    arguments::{self, Apply, Confirmation, Demo, DemoPackages, LeaseOptions, Part, RemovalOptions},
+    arguments::{self, Apply, Demo, DemoPackages, OperationOptions, Part, RemovalOptions},
     cloud::connect,
     exit::Exit,
     image, output,
@@ -88,10 +88,9 @@ pub(super) async fn demo(run: &Run, arguments: Demo) -> miette::Result<Exit> {
         return Ok(Exit::Done);
     }
     let only = packages.is_none().then_some(Part::Infrastructure);
-    let (removals, lease_options, confirmation) =
-        (RemovalOptions::default(), LeaseOptions::default(), Confirmation { yes: true, dry_run: false });
-    let applying =
-        apply::apply(&run, Apply { removals, plan: None, only, secure: false, lease_options, confirmation });
+    let (removals, mut options) = (RemovalOptions::default(), OperationOptions::default());
+    options.confirmation.yes = true;
+    let applying = apply::apply(&run, Apply { removals, plan: None, only, secure: false, options });
     timed(&mut times, "apply", applying.boxed_local()).await?;
     let (mut exit, mut web_url, mut web_problem) = (Exit::Done, None, None);
     if packages.is_some() {

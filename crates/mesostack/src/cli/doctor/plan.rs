@@ -13,11 +13,7 @@ use super::{
     help_of,
 };
 use crate::cli::{
-    arguments::{Confirmation, LeaseOptions},
-    cloud::in_own_project,
-    cluster::Cluster,
-    config::messages,
-    run::Run,
+    arguments::OperationOptions, cloud::in_own_project, cluster::Cluster, config::messages, run::Run,
     terminal::Terminal,
 };
 
@@ -41,8 +37,7 @@ async fn obstacles(run: &Run, cluster: &Cluster) -> miette::Result<Vec<Obstacle>
     let terminal = Terminal {
         run,
         cluster: Cluster { client, ..cluster.clone() },
-        confirmation: Confirmation::default(),
-        lease_options: LeaseOptions::default(),
+        options: OperationOptions::default(),
         time_budget: run.time_budget(),
     };
     let operation = terminal.operation("plan");

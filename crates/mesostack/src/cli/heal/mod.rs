@@ -14,12 +14,12 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
     if arguments.unit {
         return unit::print_unit(run);
     }
-    let terminal = Terminal::open(run, arguments.confirmation, arguments.lease_options).await?;
+    let terminal = Terminal::open(run, arguments.options).await?;
     let operation = terminal.operation("heal");
     let mut healer = terminal.cluster.explain_missing_key(run, Healer::new(operation.clone())).await?;
     if arguments.watch {
         let question = "Watch the cluster, and repair it without further questions?";
-        if !arguments.confirmation.confirm(run, question).await? {
+        if !arguments.options.confirmation.confirm(run, question).await? {
             return Ok(Exit::Failed);
         }
         healer.watch(&|| Ok(Document::read(&run.options.file)?)).await?;
