@@ -103,7 +103,7 @@ pub(crate) fn main() -> ExitCode {
     match start(cli) {
         Ok(exit) => exit.into(),
         Err(error) => {
-            report::print_last_error(&error, json, continuation);
+            report::print_error(&error, json, continuation);
             let exit = if error.downcast_ref::<Interrupted>().is_some() {
                 Exit::Interrupted
             } else if error.downcast_ref::<LeaseError>().is_some_and(LeaseError::is_held) {

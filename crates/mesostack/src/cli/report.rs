@@ -21,13 +21,8 @@ const MAX_WIDTH: usize = 100;
 /// Smallest width that leaves room for words beside the indentation.
 const MIN_WIDTH: usize = 30;
 
-/// Prints an error to standard error.
-pub(crate) fn print_error(error: &Report, json: bool) {
-    print_last_error(error, json, None);
-}
-
 /// Prints the error that ends a command. `continuation` replaces the advice to repeat the same command.
-pub(super) fn print_last_error(error: &Report, json: bool, continuation: Option<&'static str>) {
+pub(super) fn print_error(error: &Report, json: bool, continuation: Option<&'static str>) {
     let mut text = String::new();
     let distinct = DistinctCauses { continuation, ..DistinctCauses::of(error.as_ref()) };
     let shown = if json {

@@ -15,7 +15,7 @@ pub(super) fn print_usage_error(error: &clap::Error) {
     // clap would suggest to pass the word on, as `-- -auto-approve`.
     let hint = hints::hint(std::env::args_os(), error);
     if has_json_option(std::env::args_os()) {
-        print_error(&hint.map_or_else(|| in_parts(error), Report::msg), true);
+        print_error(&hint.map_or_else(|| in_parts(error), Report::msg), true, None);
         return;
     }
     match hint {
