@@ -87,13 +87,9 @@ impl Export {
         let masters = output.masters.iter().map(|endpoint| node(endpoint, true));
         let nodes = masters.chain(output.agents.iter().map(|endpoint| node(endpoint, false))).collect();
         let mut resources = Vec::new();
-        resources.extend(
-            observed
-                .acl_lists
-                .iter()
-                .take(1)
-                .map(|list| ("cloudstack_network_acl", desired.cluster().to_owned(), list.clone())),
-        );
+        if let Some(list) = observed.acl_lists.first() {
+            resources.push(("cloudstack_network_acl", desired.cluster().to_owned(), list.clone()));
+        }
         if let Some(network) = observed.own_network() {
             resources.push((
                 "cloudstack_network",
