@@ -68,14 +68,8 @@ impl Command for Terminal<'_> {
 
     async fn acquire_lease(&self, operation: &Operation<'_>) -> miette::Result<Lease> {
         let deadline = self.time_budget.run_deadline();
-        acquire(
-            self.run,
-            &operation.client,
-            operation.desired.cluster(),
-            self.options.lease_options,
-            deadline,
-        )
-        .await
+        let cluster = operation.desired.cluster();
+        acquire(self.run, &operation.client, cluster, self.options.lease_options, deadline).await
     }
 
     fn start_journal(&self, operation: &Operation<'_>) -> Journal {
