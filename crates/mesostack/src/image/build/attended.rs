@@ -34,7 +34,7 @@ impl Build<'_> {
         self.stop(&machine).await?;
         let template = self.make_template(&site, &volume).await?;
         let label = manifest.label();
-        let test = self.test_template(&site, &template);
+        let test = Box::pin(self.test_template(&site, &template));
         let (test_machine, build_machine) = self.test_and_publish(test, &machine, &template, &label).await?;
         Ok(Finished { template, label, manifest: Some(manifest), site, test_machine, build_machine })
     }

@@ -58,7 +58,7 @@ impl Build<'_> {
         let volume = template::root_volume(&self.run, &machine).await?;
         let template = self.make_template(&site, &volume).await?;
         let label = Label::from_head(self.head());
-        let test = self.run_machine(&site, true, &template, &check);
+        let test = Box::pin(self.run_machine(&site, true, &template, &check));
         let (test_machine, build_machine) = self.test_and_publish(test, &machine, &template, &label).await?;
         Ok(Finished { template, label, manifest: None, site, test_machine, build_machine })
     }
