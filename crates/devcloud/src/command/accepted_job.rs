@@ -1,12 +1,13 @@
 //! Jobs that commands start, and their context while they run.
 
 use futures::future::BoxFuture;
-use serde_json::Value;
+use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::{Arguments, Call, Caller, View};
 use crate::error::ApiError;
 use crate::fault_rules::check_must_not_fail;
+use crate::model::Model;
 use crate::queues::OperationQueue;
 use crate::zone_core::{Core, DEFAULT_HOST};
 
@@ -104,6 +105,16 @@ impl JobContext {
             let (root_admin, account) = (self.caller.root_admin, self.caller.account);
             context(View { model, settings: &settings, root_admin, account })
         })
+    }
+
+    /// Renders a resource under the key `object`, as the result of a job. Returns `None` if the resource is gone.
+    pub(crate) fn render<T>(
+        &self,
+        object: &str,
+        find: impl FnOnce(&Model) -> Option<&T>,
+        view: fn(View<'_>, &T) -> Value,
+    ) -> Option<Value> {
+        self.with_view(|context| find(context.model).map(|found| json!({ object: view(context, found) })))
     }
 }
 

@@ -225,10 +225,8 @@ pub(super) fn check_conflicts(call: &Call<'_>, rule: &FirewallRule) -> Result<()
 
 impl JobContext {
     fn firewall_rule_answer(&self, id: Uuid) -> Result<Value, ApiError> {
-        self.with_view(|context| {
-            context.model.firewall_rules.get(id).map(|rule| json!({ "firewallrule": view(context, rule) }))
-        })
-        .ok_or_else(|| ApiError::internal("Failed to create firewall rule"))
+        self.render("firewallrule", |model| model.firewall_rules.get(id), view)
+            .ok_or_else(|| ApiError::internal("Failed to create firewall rule"))
     }
 }
 

@@ -116,11 +116,8 @@ impl Rule for IpForwardingRule {
 
 async fn apply(job: JobContext, id: Uuid, network: Uuid) -> Result<Value, ApiError> {
     let active = rule_lifecycle::apply::<IpForwardingRule>(&job, id, network).await?;
-    job.with_view(|context| {
-        let rule = context.model.ip_forwarding_rules.get(id).filter(|_| active);
-        rule.map(|rule| json!({ "ipforwardingrule": view(context, rule) }))
-    })
-    .ok_or_else(|| ApiError::internal("The IP forwarding rule is gone"))
+    job.render("ipforwardingrule", |model| model.ip_forwarding_rules.get(id).filter(|_| active), view)
+        .ok_or_else(|| ApiError::internal("The IP forwarding rule is gone"))
 }
 
 fn list(call: &Call<'_>) -> Result<Listing, ApiError> {

@@ -167,11 +167,8 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
 
 impl super::JobContext {
     fn stickiness_answer(&self, rule: Uuid) -> Result<Value, ApiError> {
-        self.with_view(|context| {
-            let rule = context.model.load_balancer_rules.get(rule);
-            rule.map(|rule| json!({ "stickinesspolicies": stickiness_view(context, rule) }))
-        })
-        .ok_or_else(not_found)
+        self.render("stickinesspolicies", |model| model.load_balancer_rules.get(rule), stickiness_view)
+            .ok_or_else(not_found)
     }
 }
 

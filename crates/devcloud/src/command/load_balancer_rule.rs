@@ -198,14 +198,8 @@ impl Rule for LoadBalancerRule {
 
 impl JobContext {
     fn load_balancer_answer(&self, id: Uuid) -> Result<Value, ApiError> {
-        self.with_view(|context| {
-            context
-                .model
-                .load_balancer_rules
-                .get(id)
-                .map(|rule| json!({ "loadbalancer": view(context, rule) }))
-        })
-        .ok_or_else(|| ApiError::internal("The load balancer rule is gone"))
+        self.render("loadbalancer", |model| model.load_balancer_rules.get(id), view)
+            .ok_or_else(|| ApiError::internal("The load balancer rule is gone"))
     }
 }
 

@@ -230,10 +230,7 @@ fn delete(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
 
 impl JobContext {
     fn acl_list_answer(&self, id: Uuid) -> Result<Value, ApiError> {
-        self.with_view(|context| {
-            context.model.acl_lists.get(id).map(|list| json!({ "networkacllist": view(context, list) }))
-        })
-        .ok_or_else(not_found)
+        self.render("networkacllist", |model| model.acl_lists.get(id), view).ok_or_else(not_found)
     }
 }
 

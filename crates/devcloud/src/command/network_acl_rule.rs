@@ -331,10 +331,7 @@ impl JobContext {
     }
 
     fn acl_rule_answer(&self, id: Uuid) -> Result<Value, ApiError> {
-        self.with_view(|context| {
-            context.model.acl_rules.get(id).map(|rule| json!({ "networkacl": view(context, rule) }))
-        })
-        .ok_or_else(|| not_found(id))
+        self.render("networkacl", |model| model.acl_rules.get(id), view).ok_or_else(|| not_found(id))
     }
 }
 

@@ -1,6 +1,6 @@
 //! `updateNetwork`: changes the texts, the network domain and the offering of a network.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use uuid::Uuid;
 
 use super::network_view::{NETWORK, view};
@@ -71,10 +71,8 @@ fn update(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
 impl JobContext {
     /// Renders a network as the result of a job.
     fn network_answer(&self, id: Uuid) -> Result<Value, ApiError> {
-        self.with_view(|context| {
-            context.model.networks.get(id).map(|network| json!({ "network": view(context, network) }))
-        })
-        .ok_or_else(|| ApiError::internal("The network is gone"))
+        self.render("network", |model| model.networks.get(id), view)
+            .ok_or_else(|| ApiError::internal("The network is gone"))
     }
 }
 

@@ -229,11 +229,8 @@ impl Rule for PortForwardingRule {
 
 impl JobContext {
     fn port_forwarding_answer(&self, id: Uuid) -> Result<Value, ApiError> {
-        self.with_view(|context| {
-            let rule = context.model.port_forwarding_rules.get(id);
-            rule.map(|rule| json!({ "portforwardingrule": view(context, rule) }))
-        })
-        .ok_or_else(|| ApiError::internal("Failed to apply port forwarding rule"))
+        self.render("portforwardingrule", |model| model.port_forwarding_rules.get(id), view)
+            .ok_or_else(|| ApiError::internal("Failed to apply port forwarding rule"))
     }
 }
 

@@ -126,10 +126,7 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
 
 impl JobContext {
     fn snapshot_answer(&self, id: Uuid) -> Result<Value, ApiError> {
-        self.with_view(|context| {
-            context.model.snapshots.get(id).map(|snapshot| json!({ "snapshot": view(context, snapshot) }))
-        })
-        .ok_or_else(not_found)
+        self.render("snapshot", |model| model.snapshots.get(id), view).ok_or_else(not_found)
     }
 }
 

@@ -342,10 +342,8 @@ impl JobContext {
 
     /// Renders a template or an ISO as the result of a job.
     pub(super) fn template_answer(&self, id: Uuid, object: &'static str) -> Result<Value, ApiError> {
-        self.with_view(|context| {
-            context.model.templates.get(id).map(|template| json!({ object: view(context, template) }))
-        })
-        .ok_or_else(|| ApiError::internal("The template is gone"))
+        self.render(object, |model| model.templates.get(id), view)
+            .ok_or_else(|| ApiError::internal("The template is gone"))
     }
 }
 

@@ -303,8 +303,7 @@ pub(super) fn describe(vpc: &Vpc) -> String {
 
 impl JobContext {
     fn vpc_answer(&self, id: Uuid) -> Result<Value, ApiError> {
-        self.with_view(|context| context.model.vpcs.get(id).map(|vpc| json!({ "vpc": view(context, vpc) })))
-            .ok_or_else(not_found)
+        self.render("vpc", |model| model.vpcs.get(id), view).ok_or_else(not_found)
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::net::Ipv4Addr;
 
-use serde_json::json;
 use uuid::Uuid;
 
 use super::public_ip_address::{network_of, no_free_address, view};
@@ -51,14 +50,7 @@ pub(super) fn associate(
             })
             .await?;
         error.map_or(Ok(()), Err)?;
-        job.with_view(|context| {
-            context
-                .model
-                .public_ip_addresses
-                .get(id)
-                .map(|address| json!({ "ipaddress": view(context, address) }))
-        })
-        .ok_or_else(failed)
+        job.render("ipaddress", |model| model.public_ip_addresses.get(id), view).ok_or_else(failed)
     }))
 }
 

@@ -246,11 +246,7 @@ pub(super) const COMMANDS: &[Command] = &[
 impl JobContext {
     /// Renders a machine as the result of a job.
     pub(in crate::command) fn machine_answer(&self, id: Uuid) -> Result<Value, ApiError> {
-        self.with_view(|context| {
-            context.model.virtual_machines.get(id).map(|machine| {
-                Value::Object([("virtualmachine".to_owned(), view(context, machine))].into_iter().collect())
-            })
-        })
-        .ok_or_else(|| ApiError::internal(format!("unable to find a virtual machine with id {id}")))
+        self.render("virtualmachine", |model| model.virtual_machines.get(id), view)
+            .ok_or_else(|| ApiError::internal(format!("unable to find a virtual machine with id {id}")))
     }
 }
