@@ -125,17 +125,7 @@ impl AcceptedJob {
         F: FnOnce(JobContext) -> W + Send + 'static,
         W: Future<Output = Result<Value, ApiError>> + Send + 'static,
     {
-        Self {
-            refused: None,
-            created: Some(id),
-            instance: Some((instance, Some(id))),
-            reported_instance: ReportedInstance::KindAndId,
-            queue,
-            second_queue: OperationQueue::Unqueued,
-            keeps_address_lock: false,
-            without_progress_events: false,
-            work: Box::new(move |job| Box::pin(work(job))),
-        }
+        Self { created: Some(id), ..Self::new(Some((instance, Some(id))), queue, work) }
     }
 
     /// Creates a job for a resource without an instance type in CloudStack. The job reports the type `None` and no id.
