@@ -3,7 +3,7 @@
 use super::firewall_rule::{
     RULE, create_rule, delete_rule, list_direction, matcher, network_owner, parse_ranges, update,
 };
-use super::{AcceptedJob, Call, Command, Entity, JobKind, Listing, Parameter};
+use super::{AcceptedJob, Call, Command, Entity, JobKind, Parameter};
 use crate::error::ApiError;
 use crate::model::{Direction, FirewallRule, RuleState};
 
@@ -36,7 +36,7 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::id("ipaddressid", Entity::PublicIpAddress),
             Parameter::boolean("fordisplay"),
         ],
-        list,
+        |call| list_direction(call, Direction::Egress),
     )
     .with_response(&RULE),
     Command::job(
@@ -52,7 +52,7 @@ pub(super) const COMMANDS: &[Command] = &[
         "Deletes an egress firewall rule",
         JobKind::new("user.firewall.DeleteEgressFirewallRuleCmd"),
         &[Parameter::id("id", Entity::FirewallRule).required()],
-        delete,
+        |call| delete_rule(call, Direction::Egress),
     ),
 ];
 
@@ -96,12 +96,4 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         opened_for: None,
     };
     create_rule(call, rule)
-}
-
-fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
-    list_direction(call, Direction::Egress)
-}
-
-fn delete(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
-    delete_rule(call, Direction::Egress)
 }

@@ -43,7 +43,7 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::id("networkid", Entity::Network),
             Parameter::boolean("fordisplay"),
         ],
-        list,
+        |call| list_direction(call, Direction::Ingress),
     )
     .with_response(&RULE),
     Command::job(
@@ -59,7 +59,7 @@ pub(super) const COMMANDS: &[Command] = &[
         "Deletes a firewall rule",
         JobKind::new("user.firewall.DeleteFirewallRuleCmd"),
         &[Parameter::id("id", Entity::FirewallRule).required()],
-        delete,
+        |call| delete_rule(call, Direction::Ingress),
     ),
 ];
 
@@ -230,10 +230,6 @@ impl JobContext {
     }
 }
 
-fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
-    list_direction(call, Direction::Ingress)
-}
-
 pub(super) fn list_direction(call: &Call<'_>, direction: Direction) -> Result<Listing, ApiError> {
     let scope = call.scope()?;
     let arguments = call.arguments;
@@ -259,10 +255,6 @@ pub(super) fn update(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         OperationQueue::Unqueued,
         move |job| async move { job.firewall_rule_answer(id) },
     ))
-}
-
-fn delete(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
-    delete_rule(call, Direction::Ingress)
 }
 
 pub(super) fn delete_rule(call: &mut Call<'_>, direction: Direction) -> Result<AcceptedJob, ApiError> {
