@@ -118,9 +118,7 @@ impl Call<'_> {
                     self.model.domain_name(domain)
                 ))
             })?;
-            if !self.may_use(account.id) {
-                return Err(ApiError::not_owner());
-            }
+            self.check_may_use(account.id)?;
             return Ok(Scope::Account(account.id));
         }
         if let Some(domain) = arguments.id("domainid") {
@@ -219,9 +217,7 @@ impl Call<'_> {
             let domain = self.model.domain_name(domain);
             ApiError::invalid(format!("Unable to find account {name} in domain {domain}"))
         })?;
-        if !self.may_use(account.id) {
-            return Err(ApiError::not_owner());
-        }
+        self.check_may_use(account.id)?;
         Ok(account.id)
     }
 
