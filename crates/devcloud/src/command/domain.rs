@@ -237,8 +237,7 @@ fn delete(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
 /// Removes a domain and its subdomains if they contain no accounts. Otherwise returns these accounts, those of projects
 /// before the accounts that lead the projects.
 fn remove_if_empty(model: &mut Model, id: Uuid, with_all: bool) -> Result<Vec<Uuid>, ApiError> {
-    let inside = model.domains.iter().filter(|inner| model.domain_contains(Some(id), Some(inner.id)));
-    let inside: Vec<Uuid> = inside.map(|inner| inner.id).collect();
+    let inside = model.domains.ids_where(|inner| model.domain_contains(Some(id), Some(inner.id)));
     let accounts = model.accounts.iter().filter(|account| model.domain_contains(Some(id), account.domain));
     let mut accounts: Vec<_> = accounts.map(|account| (account.project.is_none(), account.id)).collect();
     if !with_all && (inside.len() > 1 || !accounts.is_empty()) {

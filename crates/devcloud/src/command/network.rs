@@ -202,13 +202,7 @@ pub(super) fn default_domain(call: &Call<'_>, account: Uuid) -> Result<NetworkDo
 
 /// Returns the network for a machine without `networkids`: the account's only network, or a new one.
 pub(super) fn default_network(call: &mut Call<'_>, account: Uuid) -> Result<Uuid, ApiError> {
-    let mine: Vec<Uuid> = call
-        .model
-        .networks
-        .iter()
-        .filter(|network| network.account == account)
-        .map(|network| network.id)
-        .collect();
+    let mine = call.model.networks.ids_where(|network| network.account == account);
     match mine.as_slice() {
         [only] => Ok(*only),
         [] => {

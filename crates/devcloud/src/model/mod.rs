@@ -327,12 +327,9 @@ impl Model {
         let opened = |rule: &FirewallRule| rule.opened_for.is_some_and(|rule| forwards.contains(&rule));
         let opened = self.firewall_rules.remove_all(opened);
         self.untag(forwards.into_iter().chain(opened));
-        let balanced: Vec<Uuid> = self
+        let balanced = self
             .load_balancer_rules
-            .iter()
-            .filter(|rule| rule.members.iter().any(|member| member.virtual_machine == machine))
-            .map(|rule| rule.id)
-            .collect();
+            .ids_where(|rule| rule.members.iter().any(|member| member.virtual_machine == machine));
         for rule in balanced {
             if let Some(rule) = self.load_balancer_rules.edit(rule) {
                 rule.members.retain(|member| member.virtual_machine != machine);
@@ -356,15 +353,15 @@ impl Model {
                 *guest = after;
             }
         };
-        let forwards = self.port_forwarding_rules.iter();
-        let forwards = forwards.filter(|rule| (rule.network, rule.virtual_machine) == (network, machine));
-        for id in forwards.map(|rule| rule.id).collect::<Vec<_>>() {
+        let forwards = self
+            .port_forwarding_rules
+            .ids_where(|rule| (rule.network, rule.virtual_machine) == (network, machine));
+        for id in forwards {
             if let Some(rule) = self.port_forwarding_rules.edit(id) {
                 readdress(rule.virtual_machine, &mut rule.guest);
             }
         }
-        let balancers = self.load_balancer_rules.iter().filter(|rule| rule.network == network);
-        for id in balancers.map(|rule| rule.id).collect::<Vec<_>>() {
+        for id in self.load_balancer_rules.ids_where(|rule| rule.network == network) {
             for member in self.load_balancer_rules.edit(id).into_iter().flat_map(|rule| &mut rule.members) {
                 readdress(member.virtual_machine, &mut member.guest);
             }

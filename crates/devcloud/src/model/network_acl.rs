@@ -102,7 +102,7 @@ impl Model {
 
     /// Returns the ids of the tiers that have an ACL list.
     pub(crate) fn tiers_with(&self, list: Uuid) -> Vec<Uuid> {
-        self.networks.iter().filter(|network| network.acl == Some(list)).map(|network| network.id).collect()
+        self.networks.ids_where(|network| network.acl == Some(list))
     }
 
     /// Removes an ACL list with its rules.

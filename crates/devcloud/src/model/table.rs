@@ -155,9 +155,14 @@ impl<T: Entity> Table<T> {
         Some(Arc::unwrap_or_clone(row))
     }
 
+    /// Returns the ids of all entities that match, in the order of creation.
+    pub(crate) fn ids_where(&self, matches: impl Fn(&T) -> bool) -> Vec<Uuid> {
+        self.iter().filter(|row| matches(row)).map(Entity::id).collect()
+    }
+
     /// Removes all entities that match, and returns their ids in the order of creation.
     pub(crate) fn remove_all(&mut self, goes: impl Fn(&T) -> bool) -> Vec<Uuid> {
-        let ids: Vec<Uuid> = self.iter().filter(|row| goes(row)).map(Entity::id).collect();
+        let ids = self.ids_where(goes);
         for id in &ids {
             self.remove(*id);
         }

@@ -99,8 +99,7 @@ impl Model {
         for address in self.addresses_of_vpc(vpc).map(|address| address.id).collect::<Vec<_>>() {
             self.release(address);
         }
-        let lists = self.acl_lists.iter().filter(|list| list.vpc == Some(vpc));
-        for list in lists.map(|list| list.id).collect::<Vec<_>>() {
+        for list in self.acl_lists.ids_where(|list| list.vpc == Some(vpc)) {
             self.remove_acl_list(list);
         }
         if self.vpcs.remove(vpc).is_some() {

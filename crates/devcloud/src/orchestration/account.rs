@@ -23,10 +23,8 @@ impl Model {
 
     /// Removes the account and its remaining resources if it has no machines and networks left.
     fn remove_account_if_empty(&mut self, account: Uuid) -> Remaining {
-        let machines = self.virtual_machines.iter().filter(|machine| machine.account == account);
-        let machines: Vec<Uuid> = machines.map(|machine| machine.id).collect();
-        let networks = self.networks.iter().filter(|network| network.account == account);
-        let networks: Vec<Uuid> = networks.map(|network| network.id).collect();
+        let machines = self.virtual_machines.ids_where(|machine| machine.account == account);
+        let networks = self.networks.ids_where(|network| network.account == account);
         // If a template were removed while its volume is captured, the volume would lose its data.
         let templates = self.templates.iter().filter(|template| template.account == Some(account));
         let volumes = templates.filter_map(|template| self.volumes.get(template.capture.as_ref()?.0));
@@ -73,12 +71,10 @@ impl Model {
         for template in self.templates.remove_all(|template| template.account == Some(account)) {
             self.tags.remove(template);
         }
-        let vpcs = self.vpcs.iter().filter(|vpc| vpc.account == account);
-        for vpc in vpcs.map(|vpc| vpc.id).collect::<Vec<_>>() {
+        for vpc in self.vpcs.ids_where(|vpc| vpc.account == account) {
             self.remove_vpc(vpc);
         }
-        let addresses = self.public_ip_addresses.iter().filter(|address| address.account == Some(account));
-        for address in addresses.map(|address| address.id).collect::<Vec<_>>() {
+        for address in self.public_ip_addresses.ids_where(|address| address.account == Some(account)) {
             self.release(address);
         }
         let in_projects = self.projects_with(account).map(|project| project.id).collect::<Vec<_>>();
@@ -109,9 +105,7 @@ impl Core {
     /// Stops every machine of an account. Waits for operations that are running on it, such as a start.
     pub(crate) async fn stop_machines_of(&self, account: Uuid) -> Result<(), ApiError> {
         let running: Vec<Uuid> = self.read(|model| {
-            let running =
-                |machine: &&crate::model::VirtualMachine| machine.account == account && machine.state.is_up();
-            model.virtual_machines.iter().filter(running).map(|machine| machine.id).collect()
+            model.virtual_machines.ids_where(|machine| machine.account == account && machine.state.is_up())
         });
         for machine in running {
             let _turn = self.queues().enqueue(OperationQueue::Machine(machine)).wait().await;
@@ -183,9 +177,7 @@ impl Core {
 
     /// Finishes the removals of accounts that a crash interrupted.
     pub(crate) async fn finish_account_removals(&self) {
-        let leaving: Vec<Uuid> = self.read(|model| {
-            model.accounts.iter().filter(|account| account.being_removed).map(|account| account.id).collect()
-        });
+        let leaving: Vec<Uuid> = self.read(|model| model.accounts.ids_where(|account| account.being_removed));
         for account in leaving {
             if let Err(error) = self.remove_account(account).await {
                 tracing::warn!(%account, %error, "the removal of an account could not be finished");

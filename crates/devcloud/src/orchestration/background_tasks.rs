@@ -51,11 +51,7 @@ impl Core {
     async fn notice_stopped_machines(&self) -> Result<(), ApiError> {
         let running = |core: &Self| -> Vec<Uuid> {
             core.read(|model| {
-                let machines = model.virtual_machines.iter();
-                machines
-                    .filter(|machine| machine.state == MachineState::Running)
-                    .map(|machine| machine.id)
-                    .collect()
+                model.virtual_machines.ids_where(|machine| machine.state == MachineState::Running)
             })
         };
         // Read before the driver is asked, so that a machine that starts in between is not marked by mistake.
@@ -178,9 +174,7 @@ impl Core {
         let kept =
             SignedDuration::try_from(self.settings().config.job_retention).unwrap_or(SignedDuration::MAX);
         let old: Vec<Uuid> = self.read(|model| {
-            let ended =
-                |job: &&crate::model::Job| job.completed.is_some_and(|end| now.duration_since(end) >= kept);
-            model.jobs.iter().filter(ended).map(|job| job.id).collect()
+            model.jobs.ids_where(|job| job.completed.is_some_and(|end| now.duration_since(end) >= kept))
         });
         if old.is_empty() {
             return Ok(());

@@ -285,8 +285,7 @@ impl Core {
                     model.mark_removed(volume, "volume");
                 }
                 let layers = root.map(|volume| volume.layers).unwrap_or_default();
-                let attached = model.volumes.iter().filter(|disk| disk.virtual_machine == Some(id));
-                for disk in attached.map(|disk| disk.id).collect::<Vec<_>>() {
+                for disk in model.volumes.ids_where(|disk| disk.virtual_machine == Some(id)) {
                     if let Some(disk) = model.volumes.edit(disk) {
                         disk.detach();
                     }

@@ -90,14 +90,8 @@ impl Core {
     /// Finishes captures of volumes. A capture may be done but not recorded, so that the records lack a layer
     /// of the volume. Repeating it is harmless.
     async fn finish_captures(&self) {
-        let unfinished: Vec<Uuid> = self.read(|model| {
-            model
-                .templates
-                .iter()
-                .filter(|template| template.capture.is_some())
-                .map(|template| template.id)
-                .collect()
-        });
+        let unfinished: Vec<Uuid> =
+            self.read(|model| model.templates.ids_where(|template| template.capture.is_some()));
         for template in unfinished {
             if let Err(error) = self.finish_capture(template).await {
                 tracing::warn!(%template, %error, "an unfinished template is removed");
@@ -116,9 +110,7 @@ impl Core {
     }
 
     async fn finish_reverts(&self) {
-        let stale: Vec<Uuid> = self.read(|model| {
-            model.volumes.iter().filter(|volume| volume.stale).map(|volume| volume.id).collect()
-        });
+        let stale: Vec<Uuid> = self.read(|model| model.volumes.ids_where(|volume| volume.stale));
         for volume in stale {
             if let Err(error) = self.discard_reverted_writes(volume).await {
                 tracing::warn!(%volume, %error, "a reverted volume could not be reset; its machine cannot start until \
@@ -129,11 +121,7 @@ impl Core {
 
     async fn finish_expunging(&self) {
         let unfinished: Vec<Uuid> = self.read(|model| {
-            let machines = model.virtual_machines.iter();
-            machines
-                .filter(|machine| machine.state == MachineState::Expunging)
-                .map(|machine| machine.id)
-                .collect()
+            model.virtual_machines.ids_where(|machine| machine.state == MachineState::Expunging)
         });
         for machine in unfinished {
             if let Err(error) = self.expunge_machine(machine).await {
@@ -153,9 +141,7 @@ pub(crate) enum RecoveryError {
 }
 
 fn fail_interrupted_jobs(model: &mut Model, now: jiff::Timestamp) {
-    let pending: Vec<Uuid> =
-        model.jobs.iter().filter(|job| job.status == JobStatus::Pending).map(|job| job.id).collect();
-    for job in pending {
+    for job in model.jobs.ids_where(|job| job.status == JobStatus::Pending) {
         if let Some(job) = model.jobs.edit(job) {
             job.status = JobStatus::Failed { code: 530, text: INTERRUPTED.to_owned() };
             job.completed = Some(now);
@@ -186,12 +172,10 @@ fn settle_unfinished_rules(model: &mut Model) {
     for rule in removed.into_iter().flatten() {
         model.tags.remove(rule);
     }
-    let tiers = model.networks.iter().filter(|network| network.vpc.is_some());
-    for tier in tiers.map(|tier| tier.id).collect::<Vec<_>>() {
+    for tier in model.networks.ids_where(|network| network.vpc.is_some()) {
         model.detach_unused_addresses(tier);
     }
-    let taken = model.public_ip_addresses.iter().filter(|address| address.state == AddressState::Allocating);
-    for id in taken.map(|address| address.id).collect::<Vec<_>>() {
+    for id in model.public_ip_addresses.ids_where(|address| address.state == AddressState::Allocating) {
         if let Some(address) = model.public_ip_addresses.edit(id) {
             address.state = AddressState::Allocated;
         }

@@ -65,8 +65,7 @@ impl Core {
     pub(crate) async fn remove_unfinished_snapshots(&self) -> Result<(), ApiError> {
         let layers = self
             .change(|model, _| {
-                let unfinished = model.snapshots.iter().filter(|snapshot| !snapshot.ready);
-                let ids: Vec<Uuid> = unfinished.map(|snapshot| snapshot.id).collect();
+                let ids = model.snapshots.ids_where(|snapshot| !snapshot.ready);
                 let mut layers = Vec::new();
                 for id in ids {
                     layers.extend(model.snapshots.remove(id).and_then(|mut snapshot| snapshot.layers.pop()));

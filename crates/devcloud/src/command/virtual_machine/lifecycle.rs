@@ -92,8 +92,7 @@ pub(super) fn destroy(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
                     }
                 }
                 // CloudStack detaches the other data disks at once, so that they can serve another machine.
-                let attached = model.volumes.iter().filter(|disk| disk.is_data_of(id));
-                for disk in attached.map(|disk| disk.id).collect::<Vec<_>>() {
+                for disk in model.volumes.ids_where(|disk| disk.is_data_of(id)) {
                     if let Some(disk) = model.volumes.edit(disk) {
                         disk.detach();
                     }
