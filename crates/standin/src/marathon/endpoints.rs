@@ -114,20 +114,12 @@ async fn create(
     Query(parameters): Parameters,
     headers: HeaderMap,
     body: Bytes,
-) -> Response {
-    let definition = match definition(&headers, &body) {
-        Ok(definition) => definition,
-        Err(refused) => return refused.into_response(),
-    };
+) -> Result<Response, Refusal> {
+    let definition = definition(&headers, &body)?;
     let change = change(&marathon, &parameters);
-    let created = {
-        let mut apps = marathon.apps();
-        apps.create(definition, &change).and_then(|id| apps.show(&id, Embed::default()))
-    };
-    match created {
-        Ok(shown) => deployed(&marathon, StatusCode::CREATED, &change, shown),
-        Err(refused) => refusal(&refused),
-    }
+    let mut apps = marathon.apps();
+    let id = apps.create(definition, &change)?;
+    Ok(deployed(&marathon, StatusCode::CREATED, &change, apps.show(&id, Embed::default())?))
 }
 
 async fn metrics(State(marathon): Shared) -> Json<Value> {
@@ -151,22 +143,17 @@ async fn list(State(marathon): Shared, Query(parameters): Query<Vec<(String, Str
 }
 
 /// Shows an application, or with `/tasks` or `/versions` after its id only that part.
-async fn show(State(marathon): Shared, Path(id): Path<String>) -> Response {
+async fn show(State(marathon): Shared, Path(id): Path<String>) -> Result<Response, Refusal> {
     let of_versions = id.strip_suffix("/versions").map(|id| (id, None));
     if let Some((id, version)) =
         of_versions.or_else(|| id.rsplit_once("/versions/").map(|(id, one)| (id, Some(one))))
     {
-        return marathon
-            .apps()
-            .versions(&absolute(id), version)
-            .map_or_else(|refused| refusal(&refused), |found| Json(found).into_response());
+        return Ok(Json(marathon.apps().versions(&absolute(id), version)?).into_response());
     }
     let of_tasks = id.strip_suffix("/tasks");
-    match marathon.apps().show(&absolute(of_tasks.unwrap_or(&id)), Embed::ALL) {
-        Ok(shown) if of_tasks.is_some() => Json(json!({ "tasks": shown["tasks"] })).into_response(),
-        Ok(shown) => Json(json!({ "app": shown })).into_response(),
-        Err(refused) => refusal(&refused),
-    }
+    let shown = marathon.apps().show(&absolute(of_tasks.unwrap_or(&id)), Embed::ALL)?;
+    let body = if of_tasks.is_some() { json!({ "tasks": shown["tasks"] }) } else { json!({ "app": shown }) };
+    Ok(Json(body).into_response())
 }
 
 async fn no_pods() -> Json<Value> {
@@ -182,8 +169,8 @@ async fn pod(Path(id): Path<String>) -> Response {
     }
 }
 
-async fn refuse_pod(_definition: Bytes) -> Response {
-    refusal(&Refused::unsupported("/", "pods"))
+async fn refuse_pod(_definition: Bytes) -> Refusal {
+    Refused::unsupported("/", "pods").into()
 }
 
 async fn update(
@@ -192,20 +179,12 @@ async fn update(
     Query(parameters): Parameters,
     headers: HeaderMap,
     body: Bytes,
-) -> Response {
-    let definition = match definition(&headers, &body) {
-        Ok(definition) => definition,
-        Err(refused) => return refused.into_response(),
-    };
+) -> Result<Response, Refusal> {
+    let definition = definition(&headers, &body)?;
     let change = change(&marathon, &parameters);
-    let updated = marathon.apps().update(&absolute(&id), definition, &change);
-    match updated {
-        Ok(is_new) => {
-            let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
-            deployed(&marathon, status, &change, receipt(&change))
-        }
-        Err(refused) => refusal(&refused),
-    }
+    let is_new = marathon.apps().update(&absolute(&id), definition, &change)?;
+    let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
+    Ok(deployed(&marathon, status, &change, receipt(&change)))
 }
 
 /// Changes an application that exists.
@@ -215,12 +194,9 @@ async fn patch(
     parameters: Parameters,
     headers: HeaderMap,
     body: Bytes,
-) -> Response {
-    let known = state.apps().show(&absolute(&id), Embed::default());
-    match known {
-        Ok(_) => update(state, id, parameters, headers, body).await,
-        Err(refused) => refusal(&refused),
-    }
+) -> Result<Response, Refusal> {
+    state.apps().show(&absolute(&id), Embed::default())?;
+    update(state, id, parameters, headers, body).await
 }
 
 /// Kills tasks. With `scale=true`, their applications get as many fewer instances.
@@ -229,22 +205,16 @@ async fn kill_tasks(
     Query(parameters): Parameters,
     headers: HeaderMap,
     body: Bytes,
-) -> Response {
-    let mut lists: HashMap<String, Vec<String>> = match definition(&headers, &body) {
-        Ok(lists) => lists,
-        Err(refused) => return refused.into_response(),
-    };
+) -> Result<Response, Refusal> {
+    let mut lists: HashMap<String, Vec<String>> = definition(&headers, &body)?;
     let (ids, change) = (lists.remove("ids").unwrap_or_default(), change(&marathon, &parameters));
     let scales = parameters.get("scale").is_some_and(|scale| scale == "true");
-    let killed = marathon.apps().kill(&ids, scales.then_some(&change));
-    match killed {
-        Ok(_) if scales => deployed(&marathon, StatusCode::OK, &change, receipt(&change)),
-        Ok(tasks) => {
-            marathon.resubscribe.notify_one();
-            Json(json!({ "tasks": tasks })).into_response()
-        }
-        Err(refused) => refusal(&refused),
+    let tasks = marathon.apps().kill(&ids, scales.then_some(&change))?;
+    if scales {
+        return Ok(deployed(&marathon, StatusCode::OK, &change, receipt(&change)));
     }
+    marathon.resubscribe.notify_one();
+    Ok(Json(json!({ "tasks": tasks })).into_response())
 }
 
 /// Changes all applications of a list, or none.
@@ -253,11 +223,8 @@ async fn update_several(
     Query(parameters): Parameters,
     headers: HeaderMap,
     body: Bytes,
-) -> Response {
-    let definitions: Vec<Map<String, Value>> = match definition(&headers, &body) {
-        Ok(definitions) => definitions,
-        Err(refused) => return refused.into_response(),
-    };
+) -> Result<Response, Refusal> {
+    let definitions: Vec<Map<String, Value>> = definition(&headers, &body)?;
     change_all(&marathon, &parameters, |apps, change| {
         definitions.into_iter().try_for_each(|definition| {
             let id = absolute(definition.get("id").and_then(Value::as_str).unwrap_or_default());
@@ -266,7 +233,11 @@ async fn update_several(
     })
 }
 
-async fn delete(State(marathon): Shared, Path(id): Path<String>, Query(parameters): Parameters) -> Response {
+async fn delete(
+    State(marathon): Shared,
+    Path(id): Path<String>,
+    Query(parameters): Parameters,
+) -> Result<Response, Refusal> {
     change_all(&marathon, &parameters, |apps, change| apps.delete(&absolute(&id), change))
 }
 
@@ -274,9 +245,9 @@ async fn restart(
     State(marathon): Shared,
     Path(path): Path<String>,
     Query(parameters): Parameters,
-) -> Response {
+) -> Result<Response, Refusal> {
     let Some(id) = path.strip_suffix("/restart") else {
-        return StatusCode::METHOD_NOT_ALLOWED.into_response();
+        return Ok(StatusCode::METHOD_NOT_ALLOWED.into_response());
     };
     change_all(&marathon, &parameters, |apps, change| apps.restart(&absolute(id), change))
 }
@@ -287,11 +258,8 @@ async fn replace_group(
     Query(parameters): Parameters,
     headers: HeaderMap,
     body: Bytes,
-) -> Response {
-    let group = match definition::<Value>(&headers, &body) {
-        Ok(group) => group,
-        Err(refused) => return refused.into_response(),
-    };
+) -> Result<Response, Refusal> {
+    let group = definition::<Value>(&headers, &body)?;
     let id = absolute(group["id"].as_str().filter(|own| own.starts_with('/')).unwrap_or(&id));
     let replace = |apps: &mut Apps, change: &Change| {
         groups::replace(apps, &id, &group, &Change { partial: false, ..change.clone() })
@@ -301,13 +269,16 @@ async fn replace_group(
     }
     let before = marathon.apps().clone();
     let mut after = before.clone();
-    match replace(&mut after, &Change { force: true, ..change(&marathon, &parameters) }) {
-        Ok(()) => Json(groups::steps(&before.below(&id), &after.below(&id))).into_response(),
-        Err(refused) => refusal(&refused),
-    }
+    replace(&mut after, &Change { force: true, ..change(&marathon, &parameters) })?;
+    Ok(Json(groups::steps(&before.below(&id), &after.below(&id))).into_response())
 }
 
-async fn replace_root(state: Shared, parameters: Parameters, headers: HeaderMap, body: Bytes) -> Response {
+async fn replace_root(
+    state: Shared,
+    parameters: Parameters,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Response, Refusal> {
     replace_group(state, Path(String::new()), parameters, headers, body).await
 }
 
@@ -315,7 +286,7 @@ async fn delete_group(
     State(marathon): Shared,
     Path(id): Path<String>,
     Query(parameters): Parameters,
-) -> Response {
+) -> Result<Response, Refusal> {
     let empty = json!({ "apps": [], "groups": [] });
     change_all(&marathon, &parameters, |apps, change| groups::replace(apps, &absolute(&id), &empty, change))
 }
@@ -325,15 +296,13 @@ fn change_all(
     marathon: &Marathon,
     parameters: &HashMap<String, String>,
     make: impl FnOnce(&mut Apps, &Change) -> Result<(), Refused>,
-) -> Response {
+) -> Result<Response, Refusal> {
     let change = change(marathon, parameters);
     let mut apps = marathon.apps();
     let mut changed = apps.clone();
-    if let Err(refused) = make(&mut changed, &change) {
-        return refusal(&refused);
-    }
+    make(&mut changed, &change)?;
     *apps = changed;
-    deployed(marathon, StatusCode::OK, &change, receipt(&change))
+    Ok(deployed(marathon, StatusCode::OK, &change, receipt(&change)))
 }
 
 async fn deployments(State(marathon): Shared) -> Json<Value> {
@@ -390,21 +359,23 @@ fn deployed(marathon: &Marathon, status: StatusCode, change: &Change, body: Valu
     (status, [("Marathon-Deployment-Id", change.deployment.clone())], Json(body)).into_response()
 }
 
-fn refusal(refused: &Refused) -> Response {
-    let status = StatusCode::from_u16(refused.status()).unwrap_or(StatusCode::BAD_REQUEST);
-    let message = refused.to_string();
-    let body = match refused {
-        Refused::Locked(locks) => {
-            let deployments: Vec<Value> = locks.iter().map(|id| json!({ "id": id })).collect();
-            json!({ "message": message, "deployments": deployments })
-        }
-        Refused::Invalid { path, error, .. } => {
-            json!({ "message": message, "details": [{ "path": path, "errors": [error] }] })
-        }
-        Refused::Unsupported { path, .. } => {
-            json!({ "message": message, "details": [{ "path": path, "errors": [message] }] })
-        }
-        _ => json!({ "message": message }),
-    };
-    (status, Json(body)).into_response()
+impl From<Refused> for Refusal {
+    fn from(refused: Refused) -> Self {
+        let status = StatusCode::from_u16(refused.status()).unwrap_or(StatusCode::BAD_REQUEST);
+        let message = refused.to_string();
+        let body = match &refused {
+            Refused::Locked(locks) => {
+                let deployments: Vec<Value> = locks.iter().map(|id| json!({ "id": id })).collect();
+                json!({ "message": message, "deployments": deployments })
+            }
+            Refused::Invalid { path, error, .. } => {
+                json!({ "message": message, "details": [{ "path": path, "errors": [error] }] })
+            }
+            Refused::Unsupported { path, .. } => {
+                json!({ "message": message, "details": [{ "path": path, "errors": [message] }] })
+            }
+            _ => json!({ "message": message }),
+        };
+        (status, Json(body))
+    }
 }
