@@ -11,41 +11,16 @@ use crate::{
     cluster::{
         desired::Desired,
         plan::Plan,
-        state::{FirewallRule, Observed, OpenPortRange, PortForwardingRule, VirtualMachine, open_ports},
-        steps::{Action, ClosePorts, OpenPorts, SSH},
+        state::{FirewallRule, Observed, OpenPortRange, open_ports},
+        steps::{Action, ClosePorts, OpenPorts},
     },
-    config::{NodeName, Role},
-    node,
+    config::Role,
 };
 
 /// Returns the number of the last master that the cluster has or had, if it is not in the file any more.
 fn last(desired: &Desired, observed: &Observed) -> Option<u16> {
     let last = observed.roster(desired.cluster(), Role::Master).last()?.name.number;
     (last > desired.spec.cluster.masters).then_some(last)
-}
-
-/// Returns true if the rule leads to the SSH port of a former master. `machine` is the rule's machine; none if the
-/// cloud does not show it any more.
-pub(super) fn leads_to_one(
-    desired: &Desired,
-    observed: &Observed,
-    forward: &PortForwardingRule,
-    machine: Option<&VirtualMachine>,
-) -> bool {
-    let (first, last) = forward.public_ports;
-    let number =
-        first.checked_sub(desired.spec.access.first_master_port).and_then(|index| index.checked_add(1));
-    let Some(number) = number.filter(|number| {
-        *number > desired.spec.cluster.masters && first == last && forward.private_port == SSH
-    }) else {
-        return false;
-    };
-    let name = node::host_name_of(&desired.spec, NodeName { role: Role::Master, number });
-    forward.protocol == "tcp"
-        && match machine {
-            Some(machine) => machine.reference.name == name,
-            None => observed.record().host_key(&name).is_some(),
-        }
 }
 
 /// Returns the firewall rules that start among the masters' ports, open some of former masters, and no port that

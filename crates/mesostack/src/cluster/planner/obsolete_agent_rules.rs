@@ -51,10 +51,11 @@ impl<'a> ObsoleteAgentRules<'a> {
         let machines = observed.machines_by_id();
         for forward in all.filter(|forward| forward.address == *address) {
             let machine = machines.get(&forward.machine).copied();
-            if former_masters::leads_to_one(desired, observed, forward, machine) {
+            let target = |role| ssh_target(desired, observed, role, forward, machine);
+            if target(Role::Master).is_some_and(|(number, _)| number > desired.spec.cluster.masters) {
                 leftovers.removed_with_machine.push(&forward.id);
             }
-            let Some(name) = agent_of(desired, observed, forward, machine) else { continue };
+            let Some((_, name)) = target(Role::Agent) else { continue };
             match (desired.machine(&name).is_some(), machine.is_some()) {
                 (true, true) if !behind => {}
                 (false, false) => leftovers.port_forwarding_rules.push((forward, name)),
@@ -116,26 +117,28 @@ impl<'a> ObsoleteAgentRules<'a> {
     }
 }
 
-/// Returns the agent's name if the rule leads, or led, to its SSH port. `machine` is the rule's machine; none
-/// if the cloud does not show it.
-fn agent_of(
+/// Returns the number and the host name of the node with this role to whose SSH port the rule leads, or led.
+/// `machine` is the rule's machine; none if the cloud does not show it.
+fn ssh_target(
     desired: &Desired,
     observed: &Observed,
+    role: Role,
     forward: &PortForwardingRule,
     machine: Option<&VirtualMachine>,
-) -> Option<String> {
-    let first = desired.spec.access.first_agent_port;
+) -> Option<(u16, String)> {
+    let access = &desired.spec.access;
+    let first = if role == Role::Master { access.first_master_port } else { access.first_agent_port };
     let ours = forward.protocol == "tcp"
         && forward.public_ports.0 == forward.public_ports.1
         && forward.private_port == SSH;
     let number = forward.public_ports.0.checked_sub(first).filter(|_| ours)?.checked_add(1)?;
-    let name = node::host_name_of(&desired.spec, NodeName { role: Role::Agent, number });
+    let name = node::host_name_of(&desired.spec, NodeName { role, number });
     let led_there = match machine {
         Some(machine) => machine.reference.name == name,
         // CloudStack does not show a machine that is being removed, but its host key tag still exists.
         None => observed.record().host_key(&name).is_some(),
     };
-    led_there.then_some(name)
+    led_there.then_some((number, name))
 }
 
 /// Returns the range of ports of all existing, former and wanted agents.
