@@ -67,9 +67,6 @@ pub(super) fn close_ports(
     (leftovers, gone): (&ObsoleteAgentRules<'_>, &[usize]),
     plan: &mut Plan,
 ) -> rules::FirewallSteps {
-    if leftovers.master_ports.is_empty() {
-        return rules::FirewallSteps::default();
-    }
     // A step of this plan may already close it, because of its sources.
     let is_closed = |rule: &FirewallRule| {
         let mut steps = plan.steps.iter();
@@ -78,6 +75,9 @@ pub(super) fn close_ports(
         )
     };
     let left = leftovers.master_ports.iter().filter(|rule| !is_closed(rule)).collect::<Vec<_>>();
+    if left.is_empty() {
+        return rules::FirewallSteps::default();
+    }
     let ids = left.iter().map(|rule| &rule.id).collect::<BTreeSet<_>>();
     let before = (0..plan.steps.len()).collect::<Vec<_>>();
     let closed = left.iter().map(|rule| {
@@ -88,10 +88,7 @@ pub(super) fn close_ports(
     let closed = closed.collect::<Vec<_>>();
     let kept = observed.firewall_rules.iter().filter(|rule| !ids.contains(&rule.id));
     let kept = kept.filter_map(|rule| rule.open_ports.clone()).collect::<Vec<_>>();
-    let missing = match closed.is_empty() {
-        true => Vec::new(),
-        false => open_ports::missing(&[wanted_range(desired)], &kept),
-    };
+    let missing = open_ports::missing(&[wanted_range(desired)], &kept);
     let opened =
         missing.into_iter().map(|opening| plan.add(OpenPorts { opening, is_acl: false }, closed.clone(), []));
     let opened = opened.collect();
