@@ -1,19 +1,18 @@
 //! Replacement of many agents by an upgrade: each leaves as soon as another one is back.
 
-use super::machines::{can_launch, made_from};
+use super::machines::{can_launch, creation};
 use crate::{
     cluster::{
         RequestedChanges,
         desired::{Desired, Needs, WantedMachine},
         plan::Plan,
         record::{PendingRemoval, Tag},
-        state::{MachineState, Observed, ResourceRef, VirtualMachine},
+        state::{MachineState, Observed, VirtualMachine},
         steps::{
-            CreatePortForwardingRule, Deploy, Discard, Drain, Launch, Leave, RenewHostKey, Return, SSH,
-            SetUp, Start,
+            Action, CreatePortForwardingRule, Discard, Drain, Leave, RenewHostKey, Return, SSH, SetUp, Start,
         },
     },
-    config::{CustomSize, Node, NodeName},
+    config::{Node, NodeName},
 };
 
 /// Plans new machines for agents of a cluster that matches the file. At most `at_a_time` of them are away at the same time, and
@@ -41,9 +40,9 @@ pub fn plan_agent_replacements(
     let mut plan = Plan { steps: Vec::new(), replacements: if is_risky { 1 } else { at_a_time }, ..checked };
     for wanted in replaced {
         let machine = observed.machine(&wanted.host_name);
-        if let (Some(machine), Some(made_from)) = (machine, made_from(wanted, observed)) {
+        if let (Some(machine), Some(create)) = (machine, creation(wanted, observed, false)) {
             let tag = observed.removal_tag(machine, PendingRemoval::Replacement);
-            add_replacement(wanted, (machine, tag), made_from, &mut plan);
+            add_replacement(wanted, (machine, tag), create, &mut plan);
         }
     }
     super::data_disks::insert_steps(&desired, observed, &mut plan);
@@ -55,7 +54,7 @@ pub fn plan_agent_replacements(
 fn add_replacement(
     wanted: &WantedMachine,
     (machine, tag): (&VirtualMachine, Tag),
-    (offering, size, template): (ResourceRef, CustomSize, ResourceRef),
+    create: Action,
     plan: &mut Plan,
 ) {
     let (host_name, node) = (wanted.host_name.clone(), wanted.node.clone());
@@ -70,20 +69,11 @@ fn add_replacement(
     let why = "to be replaced".to_owned();
     last = plan.add(Discard { host_name: host_name.clone(), machine: id, why }, [last], []);
     last = plan.add(RenewHostKey { host_name: host_name.clone() }, [last], []);
+    last = plan.add(create, [last], []);
     let mut reachable = Vec::new();
     if can_launch(wanted) {
-        let launch = Launch { host_name: host_name.clone(), node: node.clone(), offering, size, template };
-        reachable.push(plan.add(launch, [last], []));
+        reachable.push(last);
     } else {
-        let deploy = Deploy {
-            host_name: host_name.clone(),
-            node: node.clone(),
-            offering,
-            size,
-            template,
-            apart: false,
-        };
-        last = plan.add(deploy, [last], []);
         if let Some(public_port) = node.ssh_port {
             let forward =
                 CreatePortForwardingRule { host_name: host_name.clone(), public_port, private_port: SSH };

@@ -12,10 +12,12 @@ use crate::{
         desired::{Desired, WantedMachine, adopted},
         plan::Plan,
         record::{Entry, SetUpMark, Tag},
-        state::{MachineState, Observed, Obstacle, ResourceRef, VirtualMachine, identity},
-        steps::{AwaitHealth, Deploy, InitializeRegistry, Launch, MarkSetUp, RollOut, SetUp, Stage, Start},
+        state::{MachineState, Observed, Obstacle, VirtualMachine, identity},
+        steps::{
+            Action, AwaitHealth, Deploy, InitializeRegistry, Launch, MarkSetUp, RollOut, SetUp, Stage, Start,
+        },
     },
-    config::{Bootstrap, CustomSize, Role},
+    config::{Bootstrap, Role},
     node::{self, Ensemble},
 };
 
@@ -143,14 +145,12 @@ pub(super) fn deploy(
 ) -> BTreeMap<String, usize> {
     let mut deployed = BTreeMap::new();
     for wanted in machines.to_create.iter().filter(|wanted| !can_launch(wanted)) {
-        let Some((offering, size, template)) = made_from(wanted, observed) else { continue };
+        let apart = desired.is_in_affinity_group(&wanted.node);
+        let Some(action) = creation(wanted, observed, apart) else { continue };
         let after = steps_before_creation(desired, wanted, before, discarded);
-        let (host_name, node) = (wanted.host_name.clone(), wanted.node.clone());
-        let apart = desired.is_in_affinity_group(&node);
-        let action = Deploy { host_name: host_name.clone(), node, offering, size, template, apart };
         let step = plan.add(action, after, []);
         plan.set_reason(step, reasons::for_creating(wanted, observed, machines));
-        deployed.insert(host_name, step);
+        deployed.insert(wanted.host_name.clone(), step);
     }
     deployed
 }
@@ -179,26 +179,28 @@ pub(super) fn start(
         started.insert(host_name, step);
     }
     for wanted in launched {
-        let Some((offering, size, template)) = made_from(wanted, observed) else { continue };
+        let Some(action) = creation(wanted, observed, false) else { continue };
         let mut after = steps_before_creation(desired, wanted, before, discarded);
         after.extend(written);
-        let (host_name, node) = (wanted.host_name.clone(), wanted.node.clone());
-        let action = Launch { host_name: host_name.clone(), node, offering, size, template };
         let step = plan.add(action, after, []);
         plan.set_reason(step, reasons::for_creating(wanted, observed, machines));
-        started.insert(host_name, step);
+        started.insert(wanted.host_name.clone(), step);
     }
     started
 }
 
-/// Returns the service offering, the custom size and the template for a new machine.
-pub(super) fn made_from(
-    wanted: &WantedMachine,
-    observed: &Observed,
-) -> Option<(ResourceRef, CustomSize, ResourceRef)> {
+/// Returns the step that creates a machine. The step also starts the machine if [`can_launch`] allows that. With
+/// `apart`, the machine joins the masters' affinity group.
+pub(super) fn creation(wanted: &WantedMachine, observed: &Observed, apart: bool) -> Option<Action> {
     let catalogue = &observed.catalogue;
     let size = wanted.requested_size(catalogue).ok()?;
-    Some((catalogue.offerings.get(&wanted.offering)?.clone(), size, catalogue.template.clone()?))
+    let offering = catalogue.offerings.get(&wanted.offering)?.clone();
+    let template = catalogue.template.clone()?;
+    let (host_name, node) = (wanted.host_name.clone(), wanted.node.clone());
+    Some(match can_launch(wanted) {
+        true => Action::Launch(Launch { host_name, node, offering, size, template }),
+        false => Action::Deploy(Deploy { host_name, node, offering, size, template, apart }),
+    })
 }
 
 /// Returns the steps that must finish before a machine is created, with the one that removes its predecessor.
