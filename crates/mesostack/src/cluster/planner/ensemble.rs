@@ -187,19 +187,14 @@ impl EnsembleState {
         self.was_healthy && number <= self.masters
     }
 
-    /// Returns true if a majority of the masters was set up and is gone.
-    fn has_lost_majority(&self) -> bool {
-        self.report_lost_majority(&mut Vec::new())
-    }
-
-    /// Reports a majority of masters that was set up and is gone. New masters could elect each other, and the
-    /// remaining ones would then adopt their empty data.
-    pub(super) fn report_lost_majority(&self, obstacles: &mut Vec<Obstacle>) -> bool {
+    /// Returns an obstacle if a majority of the masters was set up and is gone. New masters could elect each other,
+    /// and the remaining ones would then adopt their empty data.
+    pub(super) fn lost_majority(&self) -> Option<Obstacle> {
         // These masters were never seen healthy, but may have been. No other master may have their vote.
         let initializers = self.registry_initializers.values().filter(|there| **there).count();
         let is_initializing = !self.was_healthy && !self.registry_initializers.is_empty();
         let (gone, holders) = match is_initializing {
-            true if initializers >= usize::from(majority(self.masters)) => return false,
+            true if initializers >= usize::from(majority(self.masters)) => return None,
             true => {
                 let (left, gone): (Vec<_>, Vec<_>) =
                     self.registry_initializers.iter().partition(|(_, there)| **there);
@@ -211,7 +206,7 @@ impl EnsembleState {
         };
         // A single master is replaced: no other master has data that could be overwritten.
         if self.masters < 2 || gone.is_empty() || self.has_majority_with_data() {
-            return false;
+            return None;
         }
         let names = |numbers: &BTreeSet<u16>| {
             numbers.iter().map(|number| format!("master-{number}")).collect::<Vec<_>>().join(", ")
@@ -227,8 +222,7 @@ impl EnsembleState {
             self.masters,
             names(&gone),
         );
-        obstacles.push(Obstacle::new("cluster", message).with_help(node::LOST_MASTERS_HELP));
-        true
+        Some(Obstacle::new("cluster", message).with_help(node::LOST_MASTERS_HELP))
     }
 }
 
@@ -264,7 +258,8 @@ pub(super) fn check(
     (blocked, ensemble_state): (&BlockedNodes<'_>, &EnsembleState),
     obstacles: &mut Vec<Obstacle>,
 ) {
-    if ensemble_state.report_lost_majority(obstacles) {
+    if let Some(obstacle) = ensemble_state.lost_majority() {
+        obstacles.push(obstacle);
         return;
     }
     let (from, to) = (ensemble_state.masters, desired.spec.cluster.masters);

@@ -17,7 +17,7 @@ use crate::{
 
 /// Returns true if most masters are lost with their data, so that `apply` refuses to go on.
 pub fn has_lost_masters(desired: &Desired, observed: &Observed) -> bool {
-    EnsembleState::of(desired, observed).report_lost_majority(&mut Vec::new())
+    EnsembleState::of(desired, observed).lost_majority().is_some()
 }
 
 /// Refuses other changes while the data of the lost masters is not back.

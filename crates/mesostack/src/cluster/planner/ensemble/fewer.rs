@@ -59,7 +59,7 @@ pub(in crate::cluster::planner) fn check_fewer(
     if !ensemble_state.shrinks(to) && (machines.leaving_masters.is_empty() || !reconfiguring) {
         return;
     }
-    if ensemble_state.has_lost_majority() {
+    if ensemble_state.lost_majority().is_some() {
         return;
     }
     if desired.changes.replace.iter().any(|node| node.role == Role::Master) {
