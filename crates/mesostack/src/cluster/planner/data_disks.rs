@@ -238,25 +238,18 @@ fn insert_deletion(
 /// Returns the step that creates an agent's disk or finishes its creation. Returns `None` if the disk is complete.
 fn creation(desired: &Desired, wanted: &WantedMachine, observed: &Observed) -> Option<CreateDataDisk> {
     let (disks, host_name) = (&observed.data_disks, wanted.host_name.clone());
-    if let Some(disk) = disks.by_agent.get(&host_name) {
-        let size_gib = disk.size_gib;
-        return (!disk.is_tagged).then_some(CreateDataDisk {
-            host_name,
-            size_gib,
-            offering: None,
-            is_custom: false,
-        });
-    }
-    let size_gib = desired.data_disk_gib(&wanted.node)?;
-    // Without an offering the step fails, and no machine is created without its disk.
-    let choice = disks.offerings.get(&size_gib).and_then(|choice| choice.as_ref().ok());
+    let (size_gib, choice) = match disks.by_agent.get(&host_name) {
+        Some(disk) if disk.is_tagged => return None,
+        Some(disk) => (disk.size_gib, None),
+        None => {
+            let gib = desired.data_disk_gib(&wanted.node)?;
+            // Without an offering the step fails, and no machine is created without its disk.
+            (gib, disks.offerings.get(&gib).and_then(|choice| choice.as_ref().ok()))
+        }
+    };
     let offering = choice.map(|choice| choice.reference.clone());
-    Some(CreateDataDisk {
-        host_name,
-        size_gib,
-        offering,
-        is_custom: choice.is_some_and(|choice| choice.is_custom),
-    })
+    let is_custom = choice.is_some_and(|choice| choice.is_custom);
+    Some(CreateDataDisk { host_name, size_gib, offering, is_custom })
 }
 
 /// Returns true if the agent's machine mounts a disk that is attached to no machine.
