@@ -141,10 +141,7 @@ pub(super) fn for_rolling_out(
 ) -> String {
     let masters = desired.spec.cluster.masters;
     if ensemble_state.grows(masters) {
-        return match ensemble_state.masters {
-            1 => format!("the number of masters grows from 1 to {masters}"),
-            from => format!("the number of masters grows from {from} to {masters}"),
-        };
+        return format!("the number of masters grows from {} to {masters}", ensemble_state.masters);
     }
     let reasons = those.iter().map(|wanted| for_configuring(desired, wanted, observed, to_configure));
     let reasons = reasons.collect::<Vec<_>>();
