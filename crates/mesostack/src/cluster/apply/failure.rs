@@ -14,7 +14,8 @@ use crate::{
 };
 
 /// A failed step.
-#[derive(Debug, Diagnostic, Serialize)]
+#[derive(Debug, thiserror::Error, Diagnostic, Serialize)]
+#[error("{step}: {error}")]
 pub struct Failure {
     /// The step.
     pub step: String,
@@ -62,14 +63,6 @@ impl Failure {
         }
     }
 }
-
-impl fmt::Display for Failure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.step, self.error)
-    }
-}
-
-impl std::error::Error for Failure {}
 
 fn as_text<S: Serializer>(error: &StepError, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(error)
