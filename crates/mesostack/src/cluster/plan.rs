@@ -200,16 +200,9 @@ impl Plan {
 
     /// Counts the resources that are added, changed and removed.
     pub fn totals(&self) -> Totals {
-        self.lines().into_iter().fold(Totals::default(), |mut totals, (sign, _)| {
-            match sign {
-                Sign::Add => totals.add += 1,
-                Sign::Change => totals.change += 1,
-                Sign::Remove => totals.remove += 1,
-                // Only drift is unmanaged.
-                Sign::Unmanaged => {}
-            }
-            totals
-        })
+        let lines = self.lines();
+        let count = |wanted: Sign| lines.iter().filter(|(sign, _)| *sign == wanted).count();
+        Totals { add: count(Sign::Add), change: count(Sign::Change), remove: count(Sign::Remove) }
     }
 
     /// Counts the steps of a phase.
