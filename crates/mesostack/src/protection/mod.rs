@@ -239,34 +239,23 @@ impl FromStr for Protection {
 
     fn from_str(text: &str) -> Result<Self, InvalidProtection> {
         let parts = text.split('.').collect::<Vec<_>>();
-        let (revision, sets, generation, other) = match parts.as_slice() {
-            [revision, accepted, used, required, generation] => {
-                (revision, [accepted, used, required], generation, None)
-            }
-            [revision, accepted, used, required, generation, other] => {
-                (revision, [accepted, used, required], generation, Some(other))
-            }
-            _ => return Err(InvalidProtection),
+        let [revision, accepted, used, required, generation, ref others @ ..] = parts[..] else {
+            return Err(InvalidProtection);
         };
+        if others.len() > 1 {
+            return Err(InvalidProtection);
+        }
         let number = |text: &str| text.parse::<u32>().map_err(|_| InvalidProtection);
-        let [accepted, used, required] = sets;
-        let (accepted, frameworks) = match accepted.strip_suffix(FRAMEWORKS) {
-            Some(accepted) => (accepted, true),
-            None => (*accepted, false),
-        };
-        let [accepted, used, required] =
-            [accepted, used, required].map(|letters| measures(letters).ok_or(InvalidProtection));
+        let read = |letters: &str| measures(letters).ok_or(InvalidProtection);
         Ok(Self {
             revision: number(revision)?,
-            accepted: accepted?,
-            used: used?,
-            required: required?,
+            accepted: read(accepted.strip_suffix(FRAMEWORKS).unwrap_or(accepted))?,
+            used: read(used)?,
+            required: read(required)?,
             generation: number(generation)?,
-            other_generation: other.map(|other| number(other)).transpose()?,
-            masters_generation: 1,
-            key_generation: 1,
-            frameworks,
-            logins: LoginChanges::default(),
+            other_generation: others.first().copied().map(number).transpose()?,
+            frameworks: accepted.ends_with(FRAMEWORKS),
+            ..Self::none()
         })
     }
 }
