@@ -14,6 +14,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 
 use super::error::{At, HostError, Result};
+use super::files::ignore_absent;
 use crate::zone_name::ZoneName;
 
 /// Directory of all zones within each hierarchy.
@@ -355,10 +356,7 @@ fn remove_tree(path: &Path) -> std::io::Result<()> {
     for below in directories(path) {
         remove_tree(&below)?;
     }
-    match fs::remove_dir(path) {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
-        outcome => outcome,
-    }
+    ignore_absent(fs::remove_dir(path))
 }
 
 #[cfg(test)]

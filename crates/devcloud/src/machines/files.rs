@@ -72,7 +72,8 @@ fn remove_file_or_tree(path: &Path) -> std::io::Result<()> {
     if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) }
 }
 
-fn ignore_absent(outcome: std::io::Result<()>) -> std::io::Result<()> {
+/// Treats a missing file or directory as success.
+pub(super) fn ignore_absent(outcome: std::io::Result<()>) -> std::io::Result<()> {
     match outcome {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
         outcome => outcome,

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 use super::error::{At, HostError, Result};
+use super::files::ignore_absent;
 use super::program::ip;
 
 /// Directory in which `ip netns` keeps namespaces.
@@ -85,8 +86,5 @@ pub(crate) fn inside<T: Send>(name: &str, act: impl FnOnce() -> T + Send) -> Res
 /// lacks.
 pub(crate) fn write_sysctl(name: &str, setting: &str, value: &str) -> Result<()> {
     let path = Path::new("/proc/sys").join(setting);
-    match inside(name, || fs::write(&path, value))? {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
-        outcome => outcome.at("write", &path),
-    }
+    ignore_absent(inside(name, || fs::write(&path, value))?).at("write", &path)
 }
