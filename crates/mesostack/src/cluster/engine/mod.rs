@@ -134,12 +134,20 @@ impl Engine {
         self.emit(Event::Waiting { work, node, waits_for });
     }
 
-    pub(super) fn short_job_deadline(&self) -> Instant {
-        Instant::now() + self.limits.short_job
+    fn job_deadline(&self, length: JobLength) -> Instant {
+        match length {
+            JobLength::Short => Instant::now() + self.limits.short_job,
+            JobLength::Long => Instant::now() + self.limits.long_job,
+        }
     }
 
-    pub(super) fn long_job_deadline(&self) -> Instant {
-        Instant::now() + self.limits.long_job
+    /// Runs a job within the time limit for its length.
+    pub(super) async fn run_job<C: AsyncCommand>(
+        &self,
+        command: &C,
+        length: JobLength,
+    ) -> Result<C::Outcome, cloudstack::Error> {
+        self.client.run(command, length, self.job_deadline(length)).await
     }
 
     /// Runs a job in the network's queue.
@@ -158,7 +166,7 @@ impl Engine {
         let is_stalled = self.network_queue_stalled.load(Ordering::Relaxed);
         let deadline = match is_stalled {
             true => Instant::now() + self.limits.short_job.min(STALLED_QUEUE_TIMEOUT),
-            false => self.short_job_deadline(),
+            false => self.job_deadline(JobLength::Short),
         };
         // All later rules wait for this call, so it does not queue behind the calls of machines.
         let started = self.client.high_priority().start(command).await?;
@@ -190,10 +198,7 @@ impl Engine {
         known: Option<&Id>,
         before_polls: impl Future<Output = ()>,
     ) -> Result<VirtualMachine, cloudstack::Error> {
-        let deadline = match length {
-            JobLength::Short => self.short_job_deadline(),
-            JobLength::Long => self.long_job_deadline(),
-        };
+        let deadline = self.job_deadline(length);
         let started = self.client.start(command).await?;
         before_polls.await;
         self.vm_status_batch.wait::<C>(&self.client, &started, (length, deadline), is_done, known).await

@@ -219,18 +219,14 @@ impl TagCall {
         let differing = from.clone().into_iter().filter(|(key, value)| other.get(key) != Some(value));
         for tags in differing.collect::<Vec<_>>().chunks(TAGS_PER_CALL) {
             let (ids, list) = (vec![id.clone()], tags.iter().cloned().collect::<TagList>());
-            let deadline = engine.short_job_deadline();
             match self {
                 Self::Delete => {
                     // The call names the values too: if it arrives late or twice, it does not remove what was written since.
-                    engine
-                        .client
-                        .run(&DeleteTags::new(ids, kind).tags(list), JobLength::Short, deadline)
-                        .await?;
+                    engine.run_job(&DeleteTags::new(ids, kind).tags(list), JobLength::Short).await?;
                     present.retain(|key, _| tags.iter().all(|(removed, _)| removed != key));
                 }
                 Self::Create => {
-                    engine.client.run(&CreateTags::new(ids, kind, list), JobLength::Short, deadline).await?;
+                    engine.run_job(&CreateTags::new(ids, kind, list), JobLength::Short).await?;
                     present.extend(tags.iter().cloned());
                 }
             }

@@ -59,8 +59,7 @@ impl StepKind for CreateAffinityGroup {
                 found => Ok(found.map(|group| group.id)),
             }
         };
-        let create =
-            async || Ok(client.run(&command, JobLength::Short, run.engine.short_job_deadline()).await?.id);
+        let create = async || Ok(run.engine.run_job(&command, JobLength::Short).await?.id);
         let group = run.engine.create_once(work, find, create).await?;
         run.known().affinity_group = Some(group);
         Ok(None)
@@ -110,9 +109,7 @@ impl StepKind for DeleteAffinityGroup {
             absent_as_found(groups.map(|groups| groups.is_empty()))
         };
         let command = resource::DeleteAffinityGroup::new(&self.group);
-        let delete = async || {
-            accept_not_found(client.run(&command, JobLength::Short, run.engine.short_job_deadline()).await)
-        };
+        let delete = async || accept_not_found(run.engine.run_job(&command, JobLength::Short).await);
         run.engine.create_once(work, find, delete).await?;
         run.known().affinity_group = None;
         Ok(None)

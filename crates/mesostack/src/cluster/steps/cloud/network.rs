@@ -149,7 +149,7 @@ impl StepKind for DeleteNetwork {
         // appeared late are destroyed here; the others only need time.
         let check = async || {
             let command = resource::DeleteNetwork::new(&self.network);
-            let error = match client.run(&command, JobLength::Long, run.engine.long_job_deadline()).await {
+            let error = match run.engine.run_job(&command, JobLength::Long).await {
                 Ok(_) => return Ok(Check::Done(None)),
                 Err(error) if error.is_not_found() => return Ok(Check::Done(None)),
                 Err(error) => error,

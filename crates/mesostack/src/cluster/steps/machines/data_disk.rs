@@ -67,8 +67,7 @@ impl CreateDataDisk {
             let found = DataDisks::among(run.desired.cluster(), &volumes).by_agent.remove(&self.host_name);
             Ok(found.map(|disk| disk.reference.id))
         };
-        let create =
-            async || Ok(engine.client.run(&command, JobLength::Short, engine.short_job_deadline()).await?.id);
+        let create = async || Ok(engine.run_job(&command, JobLength::Short).await?.id);
         engine.create_once_if(work, async || Ok(()), (OnDuplicate::Created, find), create).await
     }
 }
@@ -157,11 +156,8 @@ impl RunContext<'_> {
     ) -> Result<(), StepError> {
         let command = data_disks::tag_command(&disk, host_name);
         let find = async || Ok(self.fetch_data_disk(&disk).await?.filter(|disk| disk.is_tagged).map(drop));
-        let engine = &self.engine;
-        let tag = async || {
-            engine.client.run(&command, JobLength::Short, engine.short_job_deadline()).await.map(drop)
-        };
-        engine.create_once(work, find, tag).await?;
+        let tag = async || self.engine.run_job(&command, JobLength::Short).await.map(drop);
+        self.engine.create_once(work, find, tag).await?;
         self.known().data_disks.insert(host_name.to_owned(), disk);
         Ok(())
     }
@@ -193,8 +189,7 @@ impl RunContext<'_> {
             _ => self.detach_from_earlier_machine(work, host_name, &disk).await?,
         }
         let command = AttachVolume::new(&disk, &machine);
-        let attach =
-            async || engine.client.run(&command, JobLength::Long, engine.long_job_deadline()).await.map(drop);
+        let attach = async || engine.run_job(&command, JobLength::Long).await.map(drop);
         self.change_attachment(work, &disk, |now| now.is_attached_to(&machine), attach).await
     }
 
@@ -212,8 +207,7 @@ impl RunContext<'_> {
             return Ok(());
         }
         let (engine, command) = (&self.engine, DetachVolume::new(disk));
-        let detach =
-            async || engine.client.run(&command, JobLength::Long, engine.long_job_deadline()).await.map(drop);
+        let detach = async || engine.run_job(&command, JobLength::Long).await.map(drop);
         self.change_attachment(work, disk, is_detached, detach).await
     }
 

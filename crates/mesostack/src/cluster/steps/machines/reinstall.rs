@@ -90,7 +90,7 @@ impl RunContext<'_> {
     ) -> Result<Option<String>, StepError> {
         let (engine, mut command) = (&self.engine, RestoreVirtualMachine::new(id).template_id(template));
         command.root_disk_size = size.map(DiskSize::gib);
-        let restore = async || engine.client.run(&command, JobLength::Long, engine.long_job_deadline()).await;
+        let restore = async || engine.run_job(&command, JobLength::Long).await;
         // No list shows whether a restore from the same template has happened, so it is repeated after a lost reply.
         match engine.create_once(work, async || Ok(None), restore).await {
             Ok(_) => Ok(None),

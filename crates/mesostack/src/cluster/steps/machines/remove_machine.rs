@@ -183,16 +183,15 @@ impl RunContext<'_> {
             Ok(absent_as_found(machines.map(|machines| machines.iter().all(is_destroyed)))?.map(|()| true))
         };
         let command = DestroyVirtualMachine::new(id).expunge(expunge);
-        let delete =
-            async || match client.run(&command, JobLength::Long, self.engine.long_job_deadline()).await {
-                // The result of a machine that is expunged has no machine in it, and cannot be decoded.
-                Err(cloudstack::Error::Decode { .. }) if expunge => Ok(true),
-                Err(error) if expunge && !error.is_not_found() && error.is_expunge_refused() => {
-                    self.known().cannot_expunge = true;
-                    Ok(false)
-                }
-                other => accept_not_found(other).map(|()| true),
-            };
+        let delete = async || match self.engine.run_job(&command, JobLength::Long).await {
+            // The result of a machine that is expunged has no machine in it, and cannot be decoded.
+            Err(cloudstack::Error::Decode { .. }) if expunge => Ok(true),
+            Err(error) if expunge && !error.is_not_found() && error.is_expunge_refused() => {
+                self.known().cannot_expunge = true;
+                Ok(false)
+            }
+            other => accept_not_found(other).map(|()| true),
+        };
         self.engine.create_once_if(work, check, (OnDuplicate::Refused, find), delete).await
     }
 }

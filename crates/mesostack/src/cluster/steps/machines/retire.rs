@@ -39,7 +39,7 @@ impl RunContext<'_> {
         check: &impl AsyncFn() -> Result<(), StepError>,
     ) -> Result<(), StepError> {
         let (engine, command) = (&self.engine, StopVirtualMachine::new(id));
-        let stop = async || engine.client.run(&command, JobLength::Long, engine.long_job_deadline()).await;
+        let stop = async || engine.run_job(&command, JobLength::Long).await;
         engine.create_once_if(work, check, (OnDuplicate::Refused, async || Ok(None)), stop).await.map(drop)
     }
 
@@ -99,12 +99,10 @@ impl RunContext<'_> {
 
     /// Gives an interface an address that no node needs. Returns false if the cloud refuses each candidate.
     async fn move_to_spare_address(&self, work: &Work, nic: &Id) -> Result<bool, StepError> {
-        let engine = &self.engine;
         for address in self.desired.spare_addresses(nic.as_str()) {
             let command = UpdateVmNicIp::new(nic).ip_address(address);
-            let change =
-                async || engine.client.run(&command, JobLength::Short, engine.short_job_deadline()).await;
-            match engine.create_once(work, async || Ok(None), change).await {
+            let change = async || self.engine.run_job(&command, JobLength::Short).await;
+            match self.engine.create_once(work, async || Ok(None), change).await {
                 // Another machine has the address.
                 Err(StepError::Cloud(error)) if error.code() == Some(431) => {}
                 other => return other.map(|_| true),
