@@ -246,10 +246,7 @@ impl Acquisition<'_> {
             self.reported = Some(held);
         }
         let pause = POLL_INTERVAL.mul_f64(self.random.random_range(0.5..1.0)).min(left);
-        tokio::select! {
-            () = sleep(pause) => Ok(()),
-            () = self.stop.cancelled() => Err(LeaseError::Stopped),
-        }
+        self.stop.run_until_cancelled(sleep(pause)).await.ok_or(LeaseError::Stopped)
     }
 
     /// Reads the server's time from the job that creates an empty group. The group is deleted again.
@@ -282,9 +279,6 @@ impl Acquisition<'_> {
             _ => return Err(LeaseError::Cloud(error)),
         };
         *attempt += 1;
-        tokio::select! {
-            () = sleep(pause) => Ok(()),
-            () = self.stop.cancelled() => Err(LeaseError::Stopped),
-        }
+        self.stop.run_until_cancelled(sleep(pause)).await.ok_or(LeaseError::Stopped)
     }
 }
