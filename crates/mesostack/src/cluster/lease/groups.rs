@@ -11,7 +11,10 @@ use tokio::time::{Instant, sleep};
 
 use super::{LeaseError, descriptions::GroupNames, snapshot::LeaseSnapshot};
 use crate::cluster::{
-    engine::retry_policy::{self, Verdict},
+    engine::{
+        accept_not_found,
+        retry_policy::{self, Verdict},
+    },
     state::identity,
 };
 
@@ -43,12 +46,8 @@ impl LeaseGroups {
         let mut attempt = 1;
         loop {
             let removal = DeleteAffinityGroup::new(id);
-            let error =
-                match self.client.run(&removal, JobLength::Short, Instant::now() + REMOVAL_TIMEOUT).await {
-                    Ok(_) => return Ok(()),
-                    Err(error) if error.is_not_found() => return Ok(()),
-                    Err(error) => error,
-                };
+            let removed = self.client.run(&removal, JobLength::Short, Instant::now() + REMOVAL_TIMEOUT).await;
+            let Err(error) = accept_not_found(removed) else { return Ok(()) };
             match retry_policy::verdict(&error, attempt) {
                 Verdict::CheckThenRetry(pause) | Verdict::Retry(pause) => sleep(pause).await,
                 Verdict::Adopt | Verdict::FailStep | Verdict::StopRun => return Err(error),

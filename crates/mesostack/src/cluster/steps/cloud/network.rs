@@ -19,7 +19,7 @@ use crate::cluster::{
 use crate::{
     cluster::{
         engine::{
-            OnDuplicate, StepError,
+            OnDuplicate, StepError, accept_not_found,
             retry_policy::{self, Verdict},
         },
         record,
@@ -149,11 +149,8 @@ impl StepKind for DeleteNetwork {
         // appeared late are destroyed here; the others only need time.
         let check = async || {
             let command = resource::DeleteNetwork::new(&self.network);
-            let error = match run.engine.run_job(&command, JobLength::Long).await {
-                Ok(_) => return Ok(Check::Done(None)),
-                Err(error) if error.is_not_found() => return Ok(Check::Done(None)),
-                Err(error) => error,
-            };
+            let deleted = run.engine.run_job(&command, JobLength::Long).await;
+            let Err(error) = accept_not_found(deleted) else { return Ok(Check::Done(None)) };
             if retry_policy::verdict(&error, 1) == Verdict::StopRun {
                 return Err(error.into());
             }
