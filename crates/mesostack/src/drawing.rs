@@ -24,7 +24,7 @@ pub(crate) fn open_svg(title: &str, height: f64, style: &str) -> String {
 }
 
 /// Shortens a text to at most `most` characters.
-pub(crate) fn shortened(text: &str, most: usize) -> String {
+pub fn shortened(text: &str, most: usize) -> String {
     if text.chars().count() <= most {
         return text.to_owned();
     }

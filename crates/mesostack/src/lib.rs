@@ -29,6 +29,7 @@ pub mod verify;
 
 pub use self::{
     counted::counted,
+    drawing::shortened,
     operations::{heal, upgrade},
     parent_folder::parent_folder,
 };

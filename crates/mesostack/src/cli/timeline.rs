@@ -7,6 +7,7 @@ use mesostack::{
     config::{Cloud, Credentials},
     counted,
     events::Outcome,
+    shortened,
     timeline::{Journals, PathReason, RecordedRun, Summary, html, svg},
 };
 use serde_json::json;
@@ -183,7 +184,7 @@ fn text(row: &Row, width: usize) -> String {
             readable(kind.longest),
             kind.longest_work
         );
-        let _ = writeln!(text, "{}", cut(&line, width));
+        let _ = writeln!(text, "{}", shortened(&line, width));
     }
     for (work, error) in &summary.failed {
         let _ = writeln!(text, "\n✗ {work}: {error}");
@@ -200,11 +201,11 @@ fn path(text: &mut String, summary: &Summary, width: usize) {
     let bars = width.saturating_sub(names + 46).clamp(8, MAX_BAR_WIDTH);
     for one in &summary.path {
         let mark = if one.reason == PathReason::ConcurrencyGroup { "↳" } else { " " };
-        let name = cut(&one.work, names);
+        let name = shortened(&one.work, names);
         let spent = one.spent_on.as_ref().map(|on| format!("  {on}")).unwrap_or_default();
         let bar = bar(one.from, one.took, summary.took, bars);
         let line = format!("{mark} {name:names$}  {bar}  {:>9}{spent}", readable(one.took));
-        let _ = writeln!(text, "{}", cut(&line, width).trim_end());
+        let _ = writeln!(text, "{}", shortened(&line, width).trim_end());
     }
 }
 
@@ -214,13 +215,6 @@ fn bar(from: Duration, took: Duration, whole: Duration, width: usize) -> String 
     let begin = ((from.as_secs_f64() * scale) as usize).min(width - 1);
     let long = ((took.as_secs_f64() * scale).round() as usize).clamp(1, width - begin);
     format!("{}{}{}", "·".repeat(begin), "█".repeat(long), "·".repeat(width - begin - long))
-}
-
-fn cut(text: &str, most: usize) -> String {
-    if text.chars().count() <= most {
-        return text.to_owned();
-    }
-    text.chars().take(most.saturating_sub(1)).chain(['…']).collect()
 }
 
 #[cfg(test)]
