@@ -150,6 +150,12 @@ impl Engine {
         self.client.run(command, length, self.job_deadline(length)).await
     }
 
+    /// Lets the next step of a rule run while this step waits for something that needs no lock of the address.
+    pub(super) fn release_rule_slot(&self) -> impl Drop {
+        self.slots_added.notify_one();
+        self.rule_concurrency.release_slot()
+    }
+
     /// Runs a job in the network's queue.
     ///
     /// Behind a job that timed out no other one ends, until that one has ended. So the next jobs get a short timeout, until one
@@ -173,8 +179,7 @@ impl Engine {
         let is_allocated = self.is_network_allocated.load(Ordering::Relaxed);
         let _released = (is_allocated && !is_stalled && C::NAME != CreateFirewallRule::NAME).then(|| {
             drop(lock);
-            self.slots_added.notify_one();
-            self.rule_concurrency.release_slot()
+            self.release_rule_slot()
         });
         let result = self.client.wait::<C>(&started, JobLength::Short, deadline).await;
         let stalled = match &result {

@@ -102,6 +102,7 @@ impl StepKind for CreateLoadBalancerRule {
         let rule = run.engine.create_once(work, find, create).await?;
         run.known().load_balancer_rules.insert(*public_port, rule.clone());
         if *public_port == MESOS_PORT {
+            let _released = run.engine.release_rule_slot();
             run.record.move_copy(&run.engine, rule).await;
             run.update_tags(work, &[], &[]).await?;
         }
