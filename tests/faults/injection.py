@@ -105,6 +105,9 @@ class Injection:
             finally:
                 node, roles = ("the network", []) if kind == ROUTER else (self.node, roles)
                 record(Fault(number, kind, node, roles, self.detail, self.start, self.end, time.time(), self.problems))
+            # These requests count for this fault, so the next fault must not make them fail.
+            recorded_at = time.time()
+            wait_for("the requests of the fault have ended", SETTLE_SECONDS, lambda: self.clients.known_until() >= recorded_at)
 
     @contextmanager
     def prepared(self) -> Iterator[None]:
