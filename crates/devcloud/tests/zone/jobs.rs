@@ -52,12 +52,13 @@ async fn jobs_of_a_root_admin_have_the_admin_class() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn machines_start_concurrently() {
+async fn machines_of_an_implemented_network_start_concurrently() {
     let (start, raise) = (Duration::from_secs(10).into(), Duration::from_secs(5).into());
     let latencies = Latencies { start, raise, ..Latencies::NONE };
     let world = kit::world_with(ZoneConfig::simulated_time(), latencies, Capacity::default()).await;
     let user = world.user();
     let network = user.network("n").await;
+    user.deploy(&network, "first", &[]).await;
     let mut machines = Vec::new();
     for number in 0..10 {
         machines.push(user.deploy(&network, &format!("m{number}"), &[("startvm", "false")]).await);
@@ -68,7 +69,7 @@ async fn machines_start_concurrently() {
         async move { user.run("startVirtualMachine", &[("id", id)]).await }
     }))
     .await;
-    assert!(began.elapsed() < Duration::from_secs(16), "{:?}", began.elapsed());
+    assert!(began.elapsed() < Duration::from_secs(11), "{:?}", began.elapsed());
 }
 
 #[tokio::test(start_paused = true)]
