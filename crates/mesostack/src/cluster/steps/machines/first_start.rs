@@ -4,7 +4,10 @@
 //! `Implemented`. Any other start that finds the network locked sleeps for 5 s, and often again, since the sleeping jobs wake
 //! at the same time and lock each other out. A start in an implemented network takes no lock.
 
-use std::time::Duration;
+use std::{
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
+    time::Duration,
+};
 
 use cloudstack::{AsyncCommand, Id, JobLength, resource::*};
 use tokio::time::Instant;
@@ -27,15 +30,22 @@ impl RunContext<'_> {
     /// Runs a job that starts a machine, and returns the job's result. `known` is the machine's id, where it exists already.
     ///
     /// # Errors
-    /// The run was stopped before the call was sent.
+    /// The run was stopped while the step waited for the first start.
     pub(super) async fn run_start_job<C: AsyncCommand<Outcome = VirtualMachine>>(
         &self,
         work: &Work,
         command: &C,
         known: Option<&Id>,
     ) -> Result<Result<VirtualMachine, cloudstack::Error>, StepError> {
-        let first = Some(self.needs_first_start.lock().await).filter(|is_needed| **is_needed);
-        self.wait(work, None).check_not_stopped()?;
+        let unlocked = self.needs_first_start.try_lock().ok();
+        let is_needed = match unlocked {
+            Some(is_needed) => is_needed,
+            None => {
+                let is_needed = self.needs_first_start.lock().await;
+                self.wait(work, None).check_not_stopped().map(|()| is_needed)?
+            }
+        };
+        let first = Some(is_needed).filter(|is_needed| **is_needed);
         // If the call is refused, the next machine is the first one.
         let before_polls = async {
             if let Some(mut is_needed) = first {
@@ -52,13 +62,17 @@ impl RunContext<'_> {
     /// first machine's job, which cannot succeed before.
     async fn poll_until_implemented(&self, work: &Work) -> Result<(), StepError> {
         let (command, began) = (ListNetworks::new().id(self.network_id()?), Instant::now());
+        // A poll that fails says nothing about the router.
+        let has_begun = AtomicBool::new(false);
         let check = async || {
             let network = self.engine.client.poll_list(&command).await.unwrap_or_default().pop();
-            let limit = match network.map(|network| NetworkState::of(network.state.as_str())) {
+            match network.map(|network| NetworkState::of(network.state.as_str())) {
                 Some(NetworkState::Implemented) => return Ok(Check::Done(())),
-                Some(NetworkState::Changing) => self.engine.limits.network,
-                Some(NetworkState::Allocated) | None => ROUTER_BEGINS_WITHIN,
-            };
+                Some(state) => has_begun.store(state == NetworkState::Changing, Relaxed),
+                None => {}
+            }
+            let limit =
+                if has_begun.load(Relaxed) { self.engine.limits.network } else { ROUTER_BEGINS_WITHIN };
             let deadline = Deadline::At(began + limit.min(self.engine.limits.long_job), Ok(()));
             let pause = POLL_INTERVAL.max(began.elapsed() / 60);
             Ok(Check::Again(pause, "the network's router to start".to_owned(), deadline))
