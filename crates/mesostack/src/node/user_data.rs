@@ -106,7 +106,8 @@ fn with_configuration(mut config: Map<String, Value>, configuration: &Configurat
     let packed = encoder.write_all(script.as_bytes()).and_then(|()| encoder.finish()).ok()?;
     let path = format!("{}/set-up.gz.z85", ports::CONFIG_DIRECTORY);
     write_files(&mut config, &[File { mode: 0o600, ..File::public(&path, z85(packed), &[]) }]);
-    let command = format!("bash <(basenc --z85 --decode {path} | gzip --decompress)");
+    let command =
+        format!("set -o pipefail; script=$(basenc --z85 -d {path} | gzip -d) && bash <(echo \"$script\")");
     config.insert("runcmd".to_owned(), json!([["bash", "-c", command]]));
     Some(Value::Object(config).to_string())
 }
