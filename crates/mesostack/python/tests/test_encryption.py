@@ -32,7 +32,8 @@ class Lists(unittest.TestCase):
             self.assertEqual(store.refresh(), PEERS)
             store.add(PeerList.parse("6\n"))
             Path(folder, "8").write_text("8\nagent-1")
-            self.assertEqual(store.refresh(), PEERS)
+            with self.assertLogs(level="WARNING"):
+                self.assertEqual(store.refresh(), PEERS)
             store.remove_older()
             self.assertEqual(sorted(path.name for path in Path(folder).iterdir()), ["7", "8"])
 

@@ -143,7 +143,7 @@ class LaterWatch(WithExchanges):
 
 class Encryption(unittest.TestCase):
     def test_a_list_may_have_unknown_fields_and_no_later_version(self) -> None:
-        later = PeerList.parse("7 version=1 made=today\n" + LINES.replace("\n", " port=1\n"))
+        later = PeerList.parse("7 version=1 made=today\n" + LINES.replace("\n", " ipv6=::1 keep-alive=\n"))
         self.assertEqual((later.serial, later.peers), (7, PEERS.peers))
         self.assertRaisesRegex(ValueError, "later release", PeerList.parse, f"7 version=2\n{LINES}")
 

@@ -5,15 +5,15 @@ Each line can end with fields `NAME=VALUE`, which are ignored, apart from `versi
 has version 1. docs/formats.md has the rules for changing the format.
 """
 
+import logging
 import re
-from contextlib import suppress
 from dataclasses import dataclass
 from ipaddress import IPv4Address
 from pathlib import Path
 
 from .. import files
 
-_FIELDS = r"(?: [a-z_]+=\S*)*"
+_FIELDS = r"(?: [a-z][a-z0-9_-]*=\S*)*"
 _FIRST_LINE = re.compile(rf"(\d+){_FIELDS}", re.ASCII)
 _LINE = re.compile(rf"((?:master|agent)-\d+) ([\d.]+)((?: \d+:[A-Za-z0-9+/]{{43}}=)+){_FIELDS}", re.ASCII)
 
@@ -68,10 +68,12 @@ class Store:
         """Reads the files that are new, and returns the newest list. A damaged file is ignored."""
         seen = set()
         for path in self.folder.glob("[0-9]*"):
-            with suppress(OSError, ValueError):
+            try:
                 seen.add(version := (path.name, path.stat().st_mtime_ns))
                 if version not in self._seen and (found := PeerList.parse(path.read_text())).serial >= self.newest.serial:
                     self.newest = found
+            except (OSError, ValueError) as error:
+                logging.warning("%s is ignored: %s", path, error)
         self._seen = seen
         return self.newest
 
