@@ -21,10 +21,10 @@ const DOCKER_CONFIG: &str = "/etc/mesostack/docker";
 /// Description of the tasks' user for systemd-sysusers.
 const USER_FILE: &str = "/etc/sysusers.d/mesostack-tasks.conf";
 
-/// The units are part of an image with Docker, and start with the agent.
 const IMAGES_UNIT: &str = "mesostack-images.service";
 const IMAGES_TIMER: &str = "mesostack-images.timer";
 
+/// The units are part of an image with Docker, and start with the agent.
 pub(super) const SERVICE: Service = Service {
     name: "images",
     about: Some("Removes unused Docker images from a full disk"),

@@ -100,7 +100,7 @@ class Haproxy:
         answers: list[str | None] = []
         while len(answers) < 3 or any(worker in (None, old) for worker in answers[-3:]):
             if time.monotonic() > deadline:
-                raise TimeoutError("HAProxy keeps its old routes; see `journalctl -u mesostack-ingress`")
+                raise TimeoutError("HAProxy keeps its old routes; `mesostack logs NODE --service ingress` shows why")
             time.sleep(0.02)
             answers.append(self._answering_worker()[0])
         self._worker = answers[-1]

@@ -158,6 +158,19 @@ fn a_set_up_removes_the_modules_of_earlier_releases() {
 }
 
 #[test]
+fn the_watch_checks_the_units_in_which_the_encryption_runs_wireguard_go() {
+    let check = r#"
+import fnmatch, json, sys
+from mesostack_node.encryption.wanted import device
+patterns = [check["unit"] for check in json.loads(sys.argv[1])["checks"]]
+assert all(any(fnmatch.fnmatch(f"{device(number)}.service", one) for one in patterns) for number in (1, 2))
+"#;
+    let settings = node_files(true, "").into_iter().find(|file| file.path.ends_with("watch/settings.json"));
+    let arguments = ["-B", "-c", check, &settings.unwrap().contents];
+    output(Command::new("python3").args(arguments).current_dir(format!("{PACKAGE}/..")));
+}
+
+#[test]
 fn no_name_of_a_unit_is_spelled_twice() {
     let sources = files_below(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")).into_iter();
     let sources = sources.filter(|path| !path.iter().any(|part| part == "tests" || part == "tests.rs"));
