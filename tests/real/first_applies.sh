@@ -21,8 +21,10 @@ part_user_data() {
     write_file 3 1 "${in_containers[@]}" '[security]' {tls,password,authentication,firewall}' = false'
     sed -i 's/^\[access\]$/&\nbootstrap = "user-data"/' mesostack.toml
     need "image build" build_image "$program"
+    # A set-up over SSH could come before that of cloud-init.
+    need "the machines" mesostack apply --yes --only infrastructure
+    for node in master-1 agent-1; do check "cloud-init has set up $node" within 120 was_set_up_at_boot "$node"; done
     need "apply" mesostack apply --yes
-    for node in master-1 agent-1; do check "cloud-init has set up $node" was_set_up_at_boot "$node"; done
     check "an application answers" mesostack verify
     need "destroy" mesostack destroy --yes
 }
