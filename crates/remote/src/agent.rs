@@ -13,12 +13,12 @@ use crate::{Error, Target, session::PinnedHostKey};
 /// Time limit for the list of keys. It needs no confirmation by the user.
 const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Returns true if the agent has the private key.
-pub(crate) async fn has(key: &PublicKey) -> bool {
+/// Lists the keys that the agent can sign with. There are none without an agent.
+pub(crate) async fn keys() -> Vec<crate::PublicKey> {
     let listed =
         timeout(LIST_TIMEOUT, async { AgentClient::connect_env().await?.request_identities().await });
-    let Ok(Ok(identities)) = listed.await else { return false };
-    identities.iter().any(|identity| identity.public_key().key_data() == key.key_data())
+    let Ok(Ok(identities)) = listed.await else { return Vec::new() };
+    identities.iter().map(|one| crate::PublicKey::from_public_key(one.public_key().into_owned())).collect()
 }
 
 /// Logs in with a signature of the agent.

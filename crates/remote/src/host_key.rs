@@ -2,12 +2,15 @@
 
 use std::{fmt, str::FromStr};
 
-use russh::keys::{Algorithm, HashAlg, PrivateKey, PublicKey, ssh_key::LineEnding};
+use russh::keys::{self, Algorithm, HashAlg, PrivateKey, ssh_key::LineEnding};
 use secrecy::SecretString;
 
 /// Public host key of a machine. Connections are pinned to it. Comparisons ignore its comment.
 #[derive(Clone)]
-pub struct HostKey(PublicKey);
+pub struct HostKey(pub(crate) keys::PublicKey);
+
+/// Public key of a person, which has the same format as a host key.
+pub type PublicKey = HostKey;
 
 impl HostKey {
     /// Returns the SHA-256 fingerprint in the format of ssh-keygen.
@@ -15,8 +18,8 @@ impl HostKey {
         self.0.fingerprint(HashAlg::Sha256).to_string()
     }
 
-    pub(crate) fn from_public_key(key: PublicKey) -> Self {
-        Self(PublicKey::new(key.key_data().clone(), ""))
+    pub(crate) fn from_public_key(key: keys::PublicKey) -> Self {
+        Self(keys::PublicKey::new(key.key_data().clone(), ""))
     }
 
     /// Returns true if the key can make signatures of this kind. An RSA key can use several hashes.
@@ -41,7 +44,7 @@ impl FromStr for HostKey {
 
     /// Parses a line of a `.pub` file: `ssh-ed25519 AAAA…`, with or without a comment.
     fn from_str(line: &str) -> Result<Self, Self::Err> {
-        let key = PublicKey::from_openssh(line.trim())
+        let key = keys::PublicKey::from_openssh(line.trim())
             .map_err(|reason| InvalidHostKey { reason: reason.to_string() })?;
         Ok(Self::from_public_key(key))
     }

@@ -63,10 +63,16 @@ impl Identity {
     }
 
     /// Finds the key of a file in the SSH agent that `SSH_AUTH_SOCK` names. The file can be protected by a passphrase: only its
-    /// public key is read, from the file or from the one with `.pub` beside it.
+    /// public key is read, from the file or from the one with `.pub` beside it. The file can also be a public key.
     pub async fn in_agent(path: &Path) -> Option<Self> {
-        let public = read_public_key(path)?;
-        agent::has(&public).await.then(|| Self { signer: Signer::Agent(Arc::new(public)) })
+        Self::first_in_agent(&[crate::PublicKey::from_public_key(read_public_key(path)?)]).await
+    }
+
+    /// Finds the first of these keys that the SSH agent has.
+    pub async fn first_in_agent(keys: &[crate::PublicKey]) -> Option<Self> {
+        let listed = agent::keys().await;
+        let found = keys.iter().find(|key| listed.contains(key))?;
+        Some(Self { signer: Signer::Agent(Arc::new(found.0.clone())) })
     }
 
     /// Returns the public key of a private key's file as a line for `authorized_keys`. Needs no passphrase.
@@ -194,7 +200,11 @@ fn read_text(path: &Path) -> io::Result<SecretString> {
 
 /// Returns the public key of a private key's file, which can be encrypted.
 fn read_public_key(path: &Path) -> Option<PublicKey> {
-    let own = PrivateKey::from_openssh(tidy(read_text(path).ok()?.expose_secret()).as_bytes());
+    let text = read_text(path).ok()?;
+    if let Ok(public) = PublicKey::from_openssh(text.expose_secret().trim()) {
+        return Some(public);
+    }
+    let own = PrivateKey::from_openssh(tidy(text.expose_secret()).as_bytes());
     let beside = || {
         let mut name = OsString::from(path);
         name.push(".pub");

@@ -54,7 +54,7 @@ mod terminal;
 pub use command::{Command, ExitStatus, Output, OutputStream};
 pub use deliver::RemoteFile;
 pub use error::Error;
-pub use host_key::{HostKey, HostKeyPair, InvalidHostKey};
+pub use host_key::{HostKey, HostKeyPair, InvalidHostKey, PublicKey};
 pub use identity::Identity;
 pub use key_error::KeyError;
 pub use known_hosts::{known_host_keys, shown_host_key, shown_host_key_through};
