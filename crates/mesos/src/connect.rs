@@ -24,6 +24,11 @@ pub trait Connect: Send + Sync {
         None
     }
 
+    /// Returns the name of the person who sends the requests, for the header `From`.
+    fn sender(&self) -> Option<&str> {
+        None
+    }
+
     /// Looks for newer credentials after a daemon has refused these (status 401). Returns true if there are some: the request
     /// is then sent once more.
     async fn renew_credentials(&self, _refused: Option<&BasicCredentials>) -> bool {

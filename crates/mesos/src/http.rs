@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Bytes;
-use hyper::header::{ACCEPT, AUTHORIZATION, CONNECTION, CONTENT_TYPE, HOST};
+use hyper::header::{ACCEPT, AUTHORIZATION, CONNECTION, CONTENT_TYPE, FROM, HOST};
 use hyper::http::request::Builder;
 use hyper::{HeaderMap, Request, StatusCode};
 use hyper_util::rt::TokioIo;
@@ -123,7 +123,11 @@ impl Daemon {
         body: Bytes,
         question: &str,
     ) -> Result<Answer, Error> {
-        let request = request
+        let request = self
+            .connect
+            .sender()
+            .into_iter()
+            .fold(request, |request, name| request.header(FROM, name))
             .header(HOST, self.peer.address.to_string())
             .header(ACCEPT, "application/json, text/plain;q=0.5, */*;q=0.1")
             .header(CONNECTION, "close")
@@ -223,7 +227,8 @@ impl Answer {
             (StatusCode::UNAUTHORIZED, Some(user)) => {
                 format!("it refused the user \"{user}\" or the password; check both")
             }
-            (StatusCode::FORBIDDEN, Some(user)) => {
+            // Marathon and the gateway before it explain their refusals.
+            (StatusCode::FORBIDDEN, Some(user)) if self.peer.service != Service::Marathon => {
                 format!("the user \"{user}\" may not do this; use another user, or allow it in the ACLs")
             }
             _ => excerpt(&self.body),

@@ -86,6 +86,18 @@ impl Marathon {
         }
     }
 
+    /// Reads JSON that a proxy in front of Marathon serves at its own `path`.
+    ///
+    /// # Errors
+    /// See [`Marathon::info`].
+    pub async fn page<T: serde::de::DeserializeOwned>(
+        &self,
+        path: &str,
+        deadline: Instant,
+    ) -> Result<T, Error> {
+        self.daemon.get(path, deadline).await?.json()
+    }
+
     /// Returns version, leader and framework id from the leader.
     ///
     /// # Errors

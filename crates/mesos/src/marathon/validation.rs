@@ -18,10 +18,10 @@ const REPLACE_APPS: &str = "/v2/apps?partialUpdate=false&force=true";
 /// Returns an application that every release refuses, because it has neither a command nor an image.
 ///
 /// The empty container delays the refusal until the applications before it have passed all checks. The two times make the
-/// refusal differ from that of any real application.
-fn invalid_app() -> Value {
+/// refusal differ from that of any real application. The id is in `group`, since a login can be limited to that group.
+fn invalid_app(group: &str) -> Value {
     json!({
-        "id": "/mesostack-validation", "instances": 0, "container": { "type": "MESOS" },
+        "id": format!("{group}/mesostack-validation"), "instances": 0, "container": { "type": "MESOS" },
         "unreachableStrategy": { "inactiveAfterSeconds": 7654321, "expungeAfterSeconds": 1234567 },
     })
 }
@@ -40,12 +40,13 @@ impl Marathon {
         definitions: &[Value],
         deadline: Instant,
     ) -> Result<Option<(usize, String)>, Error> {
-        let mut of_invalid_app = None;
+        let first = definitions.first().and_then(|first| first["id"].as_str()?.rsplit_once('/'));
+        let (invalid, mut of_invalid_app) = (&invalid_app(first.unwrap_or_default().0), None);
         if kind == DefinitionKind::App && !definitions.is_empty() {
-            of_invalid_app = self.refusal_of_apps(&[], deadline).await?;
+            of_invalid_app = self.refusal_of_apps(&[], invalid, deadline).await?;
             // Without that refusal, the next request could be a deployment.
             if of_invalid_app.is_none()
-                || self.refusal_of_apps(definitions, deadline).await? == of_invalid_app
+                || self.refusal_of_apps(definitions, invalid, deadline).await? == of_invalid_app
             {
                 return Ok(None);
             }
@@ -53,7 +54,7 @@ impl Marathon {
         for (at, definition) in definitions.iter().enumerate() {
             let reason = match kind {
                 DefinitionKind::App => {
-                    let reason = self.refusal_of_apps(&definitions[at..=at], deadline).await?;
+                    let reason = self.refusal_of_apps(&definitions[at..=at], invalid, deadline).await?;
                     let reason = reason.filter(|reason| Some(reason) != of_invalid_app.as_ref());
                     // The paths of JSON errors begin with the position in the list.
                     reason.map(|reason| reason.replace(" (0)/", " /"))
@@ -76,8 +77,13 @@ impl Marathon {
         Ok(None)
     }
 
-    async fn refusal_of_apps(&self, apps: &[Value], deadline: Instant) -> Result<Option<String>, Error> {
-        let list = apps.iter().cloned().chain([invalid_app()]).collect();
+    async fn refusal_of_apps(
+        &self,
+        apps: &[Value],
+        invalid: &Value,
+        deadline: Instant,
+    ) -> Result<Option<String>, Error> {
+        let list = apps.iter().chain([invalid]).cloned().collect();
         refusal(self.daemon.put(REPLACE_APPS, &list, deadline).await?)
     }
 }
