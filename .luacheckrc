@@ -6,4 +6,5 @@ max_line_length = 140
 -- The Rust module beside each file defines these in front of it.
 files["**/haproxy/await_marathon.lua"] = { read_globals = { "longest_wait" } }
 files["**/haproxy/metrics.lua"] = { read_globals = { "ports" } }
+files["**/haproxy/registered_agents.lua"] = { read_globals = { "get", "password", "ports" }, globals = { "services" } }
 files["**/haproxy/too_large.lua"] = { read_globals = { "text" } }

@@ -319,7 +319,9 @@ fn differences(desired: &Desired, observed: &Observed, nodes: &[ProposedNode]) -
             add(&path, message);
         }
     }
-    let pairs = machines(None).filter(|machine| machine.uses_key_pair(&spec.access.key_pair) == Some(false));
+    let used = spec.access.used_key_pair();
+    let pairs =
+        machines(None).filter(|machine| used.and_then(|name| machine.uses_key_pair(name)) == Some(false));
     if let Some(names) = listed(pairs.flat_map(|machine| machine.key_pairs.iter().map(String::as_str))) {
         let wanted = &spec.access.key_pair;
         let message = format!(

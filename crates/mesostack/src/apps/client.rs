@@ -1,14 +1,20 @@
 //! The connection to Marathon and Mesos, which moves to another master when its own fails.
 
-use std::{sync::Arc, time::Duration};
+use std::{io::ErrorKind, sync::Arc, time::Duration};
 
 use mesos::{Connect, FrameworkSummary, RunSpec};
 use miette::Result;
+use remote::Identity;
+use serde::Deserialize;
 use tokio::time::Instant;
 
+use super::GatewayLogin;
 use crate::{
-    config::most_similar,
-    node::{ApplicationProblem, Gateway, NodeEndpoint, SshNodes, one_line, read_problems},
+    config::{MARATHON_PORT, MESOS_PORT, most_similar},
+    node::{
+        ApplicationProblem, ApplicationRoutes, Gateway, NodeEndpoint, ROUTES_PATH, SshNodes, one_line,
+        read_problems,
+    },
     operations::{ErrorContext, UserError},
 };
 
@@ -42,6 +48,48 @@ impl Client {
     /// Creates a client whose requests take an existing way to a gateway.
     pub fn with_connection(nodes: SshNodes, masters: Vec<NodeEndpoint>, connect: Arc<dyn Connect>) -> Self {
         Self { nodes, masters, gateway: Gateway::new(connect) }
+    }
+
+    /// Connects to the cluster's public address with a login. Such a client has no [masters](Self::masters) to reach over SSH.
+    ///
+    /// # Errors
+    /// No gateway answers, its certificate is not trusted, or it refuses the login.
+    pub async fn log_in(login: &GatewayLogin) -> Result<Self> {
+        let connect = login.connections().context("the login's certificate cannot be used")?;
+        let (host, user) = (&login.host, &login.credentials.user);
+        let gateway = Gateway::at(connect, host, (MESOS_PORT, MARATHON_PORT));
+        if let Err(error) = gateway.marathon.info(soon()).await {
+            let new_file = format!(
+                "an operator writes the present login with `mesostack credentials --login {user} --login-file FILE`. `mesostack renew` \
+                 makes all earlier files useless"
+            );
+            let help = match &error {
+                mesos::Error::Status { status: 401, .. } => new_file,
+                mesos::Error::Connect { source, .. } if source.kind() == ErrorKind::InvalidData => new_file,
+                mesos::Error::Status { .. } => {
+                    "an operator's `mesostack status` shows the cluster's health".to_owned()
+                }
+                _ => "check the address, and ask an operator whether `access.allow` lets this computer in"
+                    .to_owned(),
+            };
+            return Err(UserError::new(format!("could not use Marathon at {host} as {user}"), help)
+                .caused_by(error)
+                .into());
+        }
+        Ok(Self { nodes: SshNodes::new(user, Identity::generate()), masters: Vec::new(), gateway })
+    }
+
+    /// Asks the gateway for the ingress' routes and names. Returns `None` for a cluster without an ingress.
+    pub async fn routes(&self) -> Option<Result<Vec<ApplicationRoutes>, mesos::Error>> {
+        #[derive(Deserialize)]
+        struct Report {
+            applications: Vec<ApplicationRoutes>,
+        }
+        match self.gateway.marathon.page::<Report>(ROUTES_PATH, soon()).await {
+            // The gateways of earlier releases pass the request on, and Marathon answers 500 for an unknown path.
+            Err(mesos::Error::Status { status: 404 | 500, .. }) => None,
+            answer => Some(answer.map(|report| report.applications)),
+        }
     }
 
     /// Returns the SSH client, which has sessions with the masters.

@@ -9,6 +9,7 @@ mod definition;
 mod deployment;
 mod difference;
 mod exec;
+mod gateway_login;
 mod logs;
 mod planned;
 mod requests;
@@ -24,6 +25,7 @@ pub use self::{
     deployment::{DeploymentState, Observations},
     difference::Difference,
     exec::exec_command,
+    gateway_login::GatewayLogin,
     logs::{FollowedReaders, Line, LogReader, Stream},
     planned::{Action, Change, PlannedCalls},
     tasks::Task,

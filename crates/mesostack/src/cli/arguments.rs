@@ -17,6 +17,7 @@ mod zone;
 use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Parser, Subcommand};
+use mesostack::config::LocalFiles;
 
 pub(crate) use self::{
     apps::{Apps, ChangeOptions, TaskLogs},
@@ -29,7 +30,7 @@ pub(crate) use self::{
     machines::{Adopt, Replace, Upgrade, UpgradedNodes},
     moves::Moves,
     nodes::{CopyFiles, ExportFormat, Logs, Open, Ssh, Status},
-    protection::{Credentials, LoginFiles, Logins, Rotate},
+    protection::{Changes, Credentials, LoginFiles, Logins, Renew, Rotate},
     verify::Verify,
     zone::{
         DEMO_ZONE, Demo, DemoPackages, Direction, Zone, ZoneClock, ZoneCut, ZoneFaults, ZoneMachine,
@@ -130,6 +131,15 @@ pub(crate) enum Command {
     /// All services learn to accept the new passwords before any service sends them. If the command is interrupted, run it
     /// again to continue.
     Rotate(Rotate),
+    /// Replace all passwords, the named logins and the certificate authority, after somebody has left
+    ///
+    /// Applications keep answering. The command lists the clients that need new files, and the secrets that it cannot replace.
+    /// If it is interrupted, run it again.
+    Renew(Renew),
+    /// Show who has changed what in Marathon and Mesos; exits with 3 if a master's log is missing
+    ///
+    /// Reads the logs of the gateways on all masters. A master that gets a new machine loses its log.
+    Changes(Changes),
     /// Check that a running cluster is protected as the file says; exits with 3 if it is not
     ///
     /// Sends harmless requests without a password, from here and from a master, and looks at files and processes of each node.
@@ -173,6 +183,9 @@ pub(crate) enum Command {
     /// Without a subcommand, it lists them with their healthy instances and addresses. With [ingress] in the file, it also shows
     /// their names and routes, and the labels that have no effect.
     Apps {
+        /// Use the login in this file instead of mesostack.toml, API keys and SSH; `mesostack credentials` writes the file
+        #[arg(long, global = true, value_name = "FILE")]
+        login_file: Option<PathBuf>,
         #[command(subcommand)]
         command: Option<Apps>,
     },
@@ -224,6 +237,30 @@ pub(crate) enum Command {
 }
 
 impl Command {
+    /// Returns the files that the command uses, of those that mesostack.toml names.
+    pub(crate) fn local_files(&self) -> LocalFiles {
+        match self {
+            Self::Init(_) | Self::Validate(_) | Self::Doctor | Self::Demo(_) => LocalFiles::All,
+            Self::Image(Image::Build { .. }) => LocalFiles::OfImage,
+            Self::Plan(_)
+            | Self::Apply(_)
+            | Self::Replace(_)
+            | Self::Upgrade(_)
+            | Self::Heal(_)
+            | Self::Adopt(_)
+            | Self::Rotate(_)
+            | Self::Renew(_)
+            | Self::Restore(_)
+            | Self::Recover(_)
+            | Self::Credentials(Credentials {
+                logins: Some(Logins::Add { .. } | Logins::Remove { .. }),
+                ..
+            }) => LocalFiles::OfNodes,
+            Self::Status(_) => LocalFiles::ExistingCertificates,
+            _ => LocalFiles::None,
+        }
+    }
+
     /// Returns whether the command only shows what it would change.
     pub(crate) fn is_dry_run(&self) -> bool {
         match self {
@@ -235,6 +272,7 @@ impl Command {
             | Self::Destroy(Destroy { options, .. })
             | Self::Adopt(Adopt { options, .. })
             | Self::Rotate(Rotate { options, .. })
+            | Self::Renew(Renew { options })
             | Self::Credentials(Credentials {
                 logins: Some(Logins::Add { options, .. } | Logins::Remove { options, .. }),
                 ..
@@ -243,7 +281,7 @@ impl Command {
             | Self::Recover(Recover { options, .. }) => options.confirmation.dry_run,
             Self::Image(Image::Delete { confirmation, .. } | Image::Gc { confirmation, .. })
             | Self::Keypair(Keypair::Delete { confirmation, .. }) => confirmation.dry_run,
-            Self::Apps { command } => command
+            Self::Apps { command, .. } => command
                 .as_ref()
                 .and_then(Apps::change_options)
                 .is_some_and(|options| options.confirmation.dry_run),
@@ -265,11 +303,12 @@ impl Command {
             | Self::Demo(_)
             | Self::Restore(_)
             | Self::Recover(_)
+            | Self::Renew(_)
             | Self::Rotate(_) => true,
             Self::Credentials(given) => {
                 matches!(given.logins, Some(Logins::Add { .. } | Logins::Remove { .. }))
             }
-            Self::Apps { command } => command.as_ref().and_then(Apps::change_options).is_some(),
+            Self::Apps { command, .. } => command.as_ref().and_then(Apps::change_options).is_some(),
             Self::Backup(backup) => !backup.check,
             Self::Heal(heal) => !heal.unit,
             Self::Image(image) => {
@@ -285,6 +324,7 @@ impl Command {
             | Self::Doctor
             | Self::Plan(_)
             | Self::Audit
+            | Self::Changes(_)
             | Self::Output
             | Self::Export { .. }
             | Self::List

@@ -18,7 +18,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use super::{cluster::Cluster, exit::Exit, run::Run};
+use super::{cluster::Cluster, exit::Exit, report::UserError, run::Run};
 
 /// Time limit for all nodes together.
 const TIMEOUT: Duration = Duration::from_secs(300);
@@ -58,7 +58,12 @@ pub(super) async fn audit(run: &Run) -> miette::Result<Exit> {
 
 async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
     let (cluster, observed) = Cluster::open_existing(run).await?;
-    let protection = observed.protection();
+    let (protection, operators) = (observed.protection(), &cluster.spec().access.operators);
+    if let Some(operator) = operators.iter().find(|operator| operator.key().is_none()) {
+        let message =
+            format!("the audit needs the public key of the operator {}, which cannot be read", operator.name);
+        return Err(UserError::new(message, "`mesostack validate --offline` shows the reason").into());
+    }
     let wanted = cluster.spec().security.measures;
     let mut endpoints = cluster.select_endpoints(&observed, &NodeSelection::Masters)?;
     let masters = endpoints.iter().map(|endpoint| endpoint.node.clone()).collect::<Vec<_>>();
@@ -69,7 +74,16 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         .buffered(CONCURRENT_NODES)
         .collect::<Vec<_>>()
         .await;
-    let (mut problems, mut not_checked) = (Vec::new(), Vec::new());
+    if let Some(refused) = run.logins.refusal_of_cluster() {
+        return Err(refused.into());
+    }
+    let outdated = cluster.inventory(&observed).outdated_operators().into_iter();
+    let outdated = outdated.map(|problem| Weakness {
+        message: problem.to_string(),
+        cure: problem.next_step(),
+        place: problem.node.unwrap_or_default(),
+    });
+    let (mut problems, mut not_checked) = (outdated.collect::<Vec<_>>(), Vec::new());
     if let Some(address) = observed.public_address().filter(|_| wanted.tls) {
         problems.extend(outside(address.address, protection).await);
     }
@@ -80,7 +94,9 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
             continue;
         };
         let lacking = node::judge(node.role, &facts, protection, wanted).into_iter();
-        let lacking = lacking.chain(peers.as_ref().and_then(|peers| facts.judge_peers(peers)));
+        let lacking = lacking
+            .chain(peers.as_ref().and_then(|peers| facts.judge_peers(peers)))
+            .chain(facts.judge_keys(operators));
         problems.extend(lacking.map(|problem| Weakness {
             place: node.name(),
             message: problem.message,

@@ -1,13 +1,17 @@
 //! The cluster of a command: its file, the operator's key, the API client and the desired state.
 
-use std::{net::Ipv4Addr, sync::OnceLock, time::Duration};
+use std::{
+    net::Ipv4Addr,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use futures::{FutureExt, future::select_ok};
 pub(super) use mesostack::operations::allowed_networks_hint;
 use mesostack::{
     cluster::{Desired, MachineState, Observed, Obstacle, OperatorKey, RequestedChanges},
     config::{Access, Document, InvalidNodeName, Node, NodeName, Spec},
-    node::{self, FailingService, NodeEndpoint, SshNodes, Status},
+    node::{self, FailingService, LoginResults, NodeEndpoint, SshNodes, Status},
     operations::{self, Inventory},
     transfer::NodeSelection,
 };
@@ -27,6 +31,7 @@ pub(crate) struct Cluster {
     /// Private key of the operator, if it exists already.
     pub(super) identity: OnceLock<Identity>,
     pub(crate) desired: Desired,
+    pub(super) logins: Arc<LoginResults>,
 }
 
 impl Cluster {
@@ -34,10 +39,11 @@ impl Cluster {
     pub(crate) async fn open(run: &Run) -> miette::Result<Self> {
         let document = run.read_file()?;
         let spec = &document.spec;
-        let identity = private_key::load(run, &spec.access.private_key).await?;
+        let identity = private_key::load(run, &spec.access).await?;
         let client = connect(run, &document).await?;
         let desired = Desired::of(spec, identity.as_ref().map(OperatorKey::of));
-        Ok(Self { client, identity: identity.map(OnceLock::from).unwrap_or_default(), desired, document })
+        let identity = identity.map(OnceLock::from).unwrap_or_default();
+        Ok(Self { client, identity, desired, document, logins: run.logins.clone() })
     }
 
     /// Opens a cluster that exists, and reads its resources.
@@ -120,12 +126,14 @@ impl Cluster {
     pub(super) fn nodes_with(&self, access: &Access) -> miette::Result<SshNodes> {
         let path = &access.private_key;
         let identity = self.identity.get().cloned().ok_or_else(|| {
-            UserError::new(
-                format!("there is no private key at {}", path.display()),
-                "nodes accept only the key that the cluster was created with; set access.private_key to its path",
-            )
+            let help = match access.operators.is_empty() {
+                true => "nodes accept only the key that the cluster was created with; set access.private_key to its path",
+                false => "no key in ssh-agent or ~/.ssh matches a readable key of access.operators; name your key in the variable MESOSTACK_SSH_KEY",
+            };
+            UserError::new(format!("there is no private key at {}", path.display()), help)
         })?;
-        Ok(SshNodes::new(&access.user, identity))
+        let name = access.operator_with(&identity.public_openssh()).map(|operator| operator.name.clone());
+        Ok(SshNodes::new(&access.user, identity).of_operator(name, self.logins.clone()))
     }
 
     /// Returns the nodes of the cluster.

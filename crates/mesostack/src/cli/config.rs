@@ -110,7 +110,11 @@ fn with_connection(settings: Vec<Row>, connection: &ConnectionSettings) -> Vec<R
 fn variables() -> Vec<Row> {
     let names = environment::ALL.iter().map(|variable| variable.name);
     let others = names.filter(|name| !environment::CONNECTION.contains(name));
-    others.filter_map(|name| Some(Row::new(name, environment::value(name)?, "environment"))).collect()
+    let rows = others.filter_map(|name| Some(Row::new(name, environment::value(name)?, "environment")));
+    let hide = |row: Row| {
+        if row.name == environment::PASSWORD.name { Row { value: None, secret: true, ..row } } else { row }
+    };
+    rows.map(hide).collect()
 }
 
 /// Returns an error with its causes, or with its problems, in one line.

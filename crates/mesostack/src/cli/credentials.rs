@@ -2,7 +2,9 @@
 
 use std::{path::Path, time::Duration};
 
+use mesos::BasicCredentials;
 use mesostack::{
+    apps::GatewayLogin,
     cluster::{self, Output},
     node::{GATEWAY_USER, Nodes as _},
     operations::logins::{LoginChange, change_logins},
@@ -35,7 +37,7 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
                 }
                 None => (GATEWAY_USER.to_owned(), own_password(&secrets, protection)?),
             };
-            let (answer, text) = hand_out(&output, &secrets, login, &arguments.files)?;
+            let (answer, text) = hand_out(run, &output, &secrets, login, &arguments.files)?;
             run.print_answer(&answer, || text)?;
             print_hint(run, &output, protection, &arguments.files);
         }
@@ -44,18 +46,34 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
             if secrets.logins.changes() != protection.logins {
                 run.print_note("a change of the logins was interrupted, and the earlier ones still apply: run that command again");
             }
-            let rows = secrets.logins.iter().map(|(name, login)| [name.to_string(), login.kind.to_string()]);
-            let rows = rows.collect::<Vec<_>>();
-            let answer =
-                rows.iter().map(|[name, kind]| json!({ "name": name, "kind": kind })).collect::<Value>();
+            let logins = secrets
+                .logins
+                .iter()
+                .map(|(name, login)| (name, login.kind, secrets.logins.groups().get(name)));
+            let (mut answer, mut rows) = (Vec::new(), Vec::new());
+            for (name, kind, group) in logins {
+                answer.push(json!({ "name": name, "kind": kind, "group": group }));
+                rows.push([
+                    name.to_string(),
+                    kind.to_string(),
+                    group.map_or("-".to_owned(), ToString::to_string),
+                ]);
+            }
             run.print_answer(&answer, || match rows.is_empty() {
                 true => "there are no named logins; `mesostack credentials add` makes one".to_owned(),
-                false => table(["NAME", "KIND"], &rows),
+                false => table(["NAME", "KIND", "GROUP"], &rows),
             })?;
         }
-        Some(Logins::Add { name, kind, files, options }) => {
+        Some(Logins::Add { name, kind, group, files, options }) => {
+            let change = match (LoginKind::from(kind), group) {
+                (kind, None) => LoginChange::Add(name.clone(), kind),
+                (LoginKind::Deploy, Some(group)) => LoginChange::AddForGroup(name.clone(), group),
+                (kind, Some(_)) => {
+                    let message = format!("a login of the kind {kind} cannot be limited to a group");
+                    return Err(UserError::new(message, "add --kind deploy, or leave out --group").into());
+                }
+            };
             let terminal = Terminal::open(run, options).await?;
-            let change = LoginChange::Add(name.clone(), kind.into());
             let Some(changed) = change_logins(&terminal.operation("credentials"), &change).await? else {
                 return Ok(run.unconfirmed());
             };
@@ -65,7 +83,7 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
             let (output, protection, secrets) = read(run).await?;
             let login = secrets.logins.get(&name).ok_or_else(|| no_such_login(&name))?;
             let (mut result, mut text) =
-                hand_out(&output, &secrets, (name.to_string(), &login.password), &files)?;
+                hand_out(run, &output, &secrets, (name.to_string(), &login.password), &files)?;
             result["changed"] = json!(changed);
             if login.kind == LoginKind::Framework {
                 result["frameworks_url"] = output.frameworks_url().into();
@@ -106,6 +124,7 @@ fn own_password(secrets: &Secrets, protection: Protection) -> Result<&SecretStri
 
 /// Writes a name and a password to the files. Returns them as JSON and as text.
 fn hand_out(
+    run: &Run,
     output: &Output,
     secrets: &Secrets,
     (user, password): (String, &SecretString),
@@ -123,13 +142,31 @@ fn hand_out(
             .context(format!("could not write {}", path.display()))?;
     }
     let (mesos, marathon) = (&output.mesos_url, &output.marathon_url);
+    if let Some(path) = &files.login_file {
+        // Clients check the user's own certificate with their computers' authorities.
+        let is_given =
+            run.document.get().is_some_and(|document| document.spec.security.certificate.is_some());
+        let credentials = BasicCredentials { user: user.clone(), password: password.into() };
+        let login = GatewayLogin::new(
+            files.address.as_ref().unwrap_or(marathon),
+            credentials,
+            (!is_given).then_some(certificate),
+        )?;
+        write_whole(path, login.to_text().expose_secret(), 0o600)
+            .context(format!("could not write {}", path.display()))?;
+    }
+    let shown =
+        files.login_file.as_ref().map_or(password.to_owned(), |path| format!("in {}", path.display()));
     Ok((
         json!({ "mesos_url": mesos, "marathon_url": marathon, "user": user, "password": password, "certificate": certificate }),
-        format!("Mesos      {mesos}\nMarathon   {marathon}\nuser       {user}\npassword   {password}"),
+        format!("Mesos      {mesos}\nMarathon   {marathon}\nuser       {user}\npassword   {shown}"),
     ))
 }
 
 fn print_hint(run: &Run, output: &Output, protection: Protection, files: &LoginFiles) {
+    if let Some(path) = &files.login_file {
+        return run.print_note(&format!("try: mesostack apps --login-file {}", path.display()));
+    }
     run.print_note(&match (&files.certificate, &files.curl) {
         (Some(path), _) => format!("{} has the certificate of the cluster's authority", path.display()),
         (None, Some(path)) => format!("try: curl --config {} {}", path.display(), output.marathon_url),

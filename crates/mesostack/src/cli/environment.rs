@@ -15,6 +15,30 @@ pub(crate) const FILE: Variable = Variable {
     purpose: "The file that describes the image and the cluster; --file overrides it",
 };
 
+/// Path of the operator's own key.
+pub(crate) const SSH_KEY: Variable = Variable {
+    name: "MESOSTACK_SSH_KEY",
+    purpose: "Your private SSH key for the nodes, or the .pub file of a key in ssh-agent; it overrides access.private_key",
+};
+
+/// The login with which `apps` uses the gateways: a file, or its four parts.
+pub(crate) const LOGIN_FILE: Variable = Variable {
+    name: "MESOSTACK_LOGIN_FILE",
+    purpose: "A file with a login for `mesostack apps`; --login-file overrides it",
+};
+pub(crate) const ADDRESS: Variable = Variable {
+    name: "MESOSTACK_ADDRESS",
+    purpose: "The cluster's public address, for `mesostack apps` without a login file",
+};
+pub(crate) const USER: Variable =
+    Variable { name: "MESOSTACK_USER", purpose: "The name of the login at that address" };
+pub(crate) const PASSWORD: Variable =
+    Variable { name: "MESOSTACK_PASSWORD", purpose: "The password of that login" };
+pub(crate) const CERTIFICATE: Variable = Variable {
+    name: "MESOSTACK_CERTIFICATE",
+    purpose: "The certificate of the cluster's authority, or a file with it [default: the authorities of this computer]",
+};
+
 /// Filter for the log.
 pub(crate) const LOG: Variable = Variable {
     name: "MESOSTACK_LOG",
@@ -70,6 +94,12 @@ pub(crate) fn allows_colours() -> bool {
 /// All variables, in the order of the help. Libraries and other crates of the workspace read some of them.
 pub(crate) const ALL: &[Variable] = &[
     FILE,
+    SSH_KEY,
+    LOGIN_FILE,
+    ADDRESS,
+    USER,
+    PASSWORD,
+    CERTIFICATE,
     LOG,
     API_URL,
     API_KEY,

@@ -11,7 +11,7 @@ use mesostack::{config::Document, export::shell_quote, parent_folder};
 use miette::MietteDiagnostic;
 use tempfile::NamedTempFile;
 
-use super::{environment, run::Run};
+use super::{environment, private_key, run::Run};
 
 /// Folder of `mesostack demo`, unless another one is named.
 pub(super) const DEMO_FOLDER: &str = ".mesostack/demo";
@@ -58,8 +58,9 @@ impl Run {
 
     /// Reads the file and shows its warnings unless the command is everyday work.
     pub(crate) fn read_file(&self) -> miette::Result<Document> {
-        let document =
-            Document::read(&self.options.file).map_err(|error| self.with_demo_advice(error.into()))?;
+        let read = Document::read_with(&self.options.file, self.local_files);
+        let mut document = read.map_err(|error| self.with_demo_advice(error.into()))?;
+        private_key::choose_file(&mut document.spec.access);
         for warning in document.warnings.iter().filter(|_| !self.is_everyday) {
             self.warn(warning.to_string());
         }

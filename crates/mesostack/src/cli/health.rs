@@ -7,8 +7,8 @@ pub(super) use mesostack::operations::{HEALTH_INTERVAL as INTERVAL, HEALTH_TIMEO
 use mesostack::{
     cluster::Observed,
     node::{
-        self, ApplicationProblem, Cause, Condition, FailingService, NodeEndpoint, Problem, SshNodes, Status,
-        Usage, condition_problems, image_problem,
+        self, ApplicationProblem, Cause, Condition, FailingService, NodeEndpoint, Problem, RefusedLogin,
+        SshNodes, Status, Usage, condition_problems, image_problem,
     },
     operations::KnownCloud,
     transfer::NodeSelection,
@@ -149,12 +149,17 @@ impl<'a> HealthReader<'a> {
         let unexpected =
             unexpected.map(|name| Problem { node: None, cause: Cause::UnexpectedAgent(name.clone()) });
         let warnings = condition_problems(&conditions.all).into_iter().chain(conditions.stopped.clone());
-        let warnings = warnings.chain(cluster.inventory(observed).outdated_logins());
+        let inventory = cluster.inventory(observed);
+        let refusing = cluster.logins.refusals().iter().map(RefusedLogin::problem).collect::<Vec<_>>();
+        let mut silent = conditions.silent.clone();
+        silent.retain(|name| refusing.iter().all(|problem| problem.node.as_ref() != Some(name)));
+        let warnings =
+            warnings.chain(inventory.outdated_logins()).chain(inventory.outdated_operators()).chain(refusing);
         let warnings = warnings.chain(image_problem(name, observed)).chain(unexpected).collect();
         let mut notes = observed.masters_on_one_host(name);
         notes.extend(ingress);
-        if !conditions.silent.is_empty() {
-            let names = conditions.silent.join(", ");
+        if !silent.is_empty() {
+            let names = silent.join(", ");
             notes.push(format!("no answer over SSH, so disk and clock are unknown: {names}"));
         }
         if let Some(error) = self.cloud.error() {

@@ -4,15 +4,22 @@
 use std::error::Error;
 
 use cloudstack::credentials;
-use mesostack::config::{Credentials, Document, Mistake};
+use mesostack::{
+    cluster::Unfinished,
+    config::{Credentials, Document, Mistake},
+};
 
 use super::{
     connection_errors::explain,
     run::{Connected, Run},
 };
 
-/// Adds the line of the file to an error about API keys or the address of the API. Returns other errors unchanged.
+/// Adds the line of the file to an error about API keys or the address of the API, and replaces an error that follows from a refused
+/// login on the nodes. Returns other errors unchanged, and so the list of a run's failed steps.
 pub(super) fn locate_key_error(complaint: miette::Report, run: &Run) -> miette::Report {
+    if let Some(refused) = run.logins.refusal_of_cluster().filter(|_| !complaint.is::<Unfinished>()) {
+        return refused.into();
+    }
     let Some(document) = run.document.get() else { return complaint };
     let problem = problem(&complaint, document).or_else(|| {
         // After an answer, the address is right, and the error has another cause.

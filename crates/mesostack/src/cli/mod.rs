@@ -10,6 +10,7 @@ mod apps;
 mod arguments;
 mod audit;
 mod backup;
+mod changes;
 mod cloud;
 mod cluster;
 mod completion;
@@ -143,8 +144,9 @@ fn start(cli: Cli) -> miette::Result<Exit> {
             cli.command,
             Command::Apps { .. } | Command::Ssh(_) | Command::Copy(_) | Command::Logs(_) | Command::Open(_)
         );
-        let is_dry_run = cli.command.is_dry_run();
-        let run = Run { is_dry_run, is_everyday, ..Run::new(cli.global, stop.clone(), progress) };
+        let (is_dry_run, local_files) = (cli.command.is_dry_run(), cli.command.local_files());
+        let run =
+            Run { is_dry_run, is_everyday, local_files, ..Run::new(cli.global, stop.clone(), progress) };
         let ended = perform(&run, cli.command).boxed_local().await;
         run.progress.finish();
         if run.is_dry_run && ended.is_ok() {
@@ -176,6 +178,8 @@ async fn perform(run: &Run, command: Command) -> miette::Result<Exit> {
         Command::Upgrade(arguments) => upgrade::upgrade(run, arguments).await,
         Command::Credentials(arguments) => credentials::credentials(run, arguments).await,
         Command::Rotate(arguments) => protection::rotate(run, arguments).await,
+        Command::Renew(arguments) => protection::renew(run, arguments).await,
+        Command::Changes(arguments) => changes::changes(run, arguments).await,
         Command::Audit => audit::audit(run).await,
         Command::Backup(arguments) => backup::backup(run, arguments).await,
         Command::Recover(arguments) => recover::recover(run, arguments).await,
@@ -187,7 +191,7 @@ async fn perform(run: &Run, command: Command) -> miette::Result<Exit> {
         Command::Logs(arguments) => logs::logs(run, arguments).await,
         Command::Timeline(arguments) => timeline::timeline(run, &arguments),
         Command::Status(arguments) => status::status(run, arguments).await,
-        Command::Apps { command } => apps::apps(run, command).await,
+        Command::Apps { login_file, command } => apps::apps(run, login_file.as_deref(), command).await,
         Command::Verify(arguments) => verify::verify(run, arguments).await,
         Command::Ssh(arguments) => ssh::ssh(run, arguments).await,
         Command::Copy(arguments) => copy::copy(run, arguments).await,

@@ -1,23 +1,64 @@
-//! The operator's private key, which can have a passphrase.
+//! The private key of the operator who runs the command. It can have a passphrase, or be in the SSH agent.
 
 use std::path::Path;
 
-use mesostack::{cluster::find_key, export::shell_quote};
+use mesostack::{
+    cluster::find_key,
+    config::{Access, expand_path},
+    export::shell_quote,
+};
 use remote::{Identity, KeyError, OpenSshObstacle, ask_passphrase};
 
-use super::{report::ErrorContext, run::Run};
+use super::{environment, report::ErrorContext, run::Run};
 
 /// Number of times that a passphrase is asked for.
 const ATTEMPTS: usize = 3;
 
-/// Loads the private key at `path`; none if the file does not exist. A key with a passphrase is used through the SSH agent, or
+/// Returns true if `access.operators` lists the key of this file.
+fn is_listed(access: &Access, file: &Path) -> bool {
+    let key = Identity::public_key_of(file).or_else(|| Some(Identity::load(file).ok()?.public_openssh()));
+    key.is_some_and(|key| access.operator_with(&key).is_some())
+}
+
+/// Sets `access.private_key` to the file that the variable names. Without the variable, it chooses the first file with a listed key:
+/// the file's own, or one of OpenSSH's default keys.
+pub(super) fn choose_file(access: &mut Access) {
+    let defaults = ["~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"].map(expand_path);
+    let mut files =
+        [access.private_key.clone()].into_iter().chain(defaults).filter(|_| !access.operators.is_empty());
+    let named = environment::value(environment::SSH_KEY.name)
+        .and_then(|path| std::path::absolute(expand_path(path)).ok());
+    if let Some(chosen) = named.or_else(|| files.find(|file| is_listed(access, file))) {
+        access.private_key = chosen;
+    }
+}
+
+/// Finds a listed key in the SSH agent, if [`choose_file`] has found no file.
+pub(super) async fn listed_in_agent(access: &Access) -> Option<Identity> {
+    let keys = access.operators.iter().filter_map(|one| one.key().cloned()).collect::<Vec<_>>();
+    let is_named = environment::value(environment::SSH_KEY.name).is_some();
+    if keys.is_empty() || is_named || is_listed(access, &access.private_key) {
+        return None;
+    }
+    Identity::first_in_agent(&keys).await
+}
+
+/// Loads the operator's key; none if its file does not exist. A key with a passphrase is used through the SSH agent, or
 /// its passphrase is asked for on the terminal.
-pub(super) async fn load(run: &Run, path: &Path) -> miette::Result<Option<Identity>> {
+pub(super) async fn load(run: &Run, access: &Access) -> miette::Result<Option<Identity>> {
+    if let Some(identity) = listed_in_agent(access).await {
+        return Ok(Some(identity));
+    }
+    let path = access.private_key.as_path();
     let mut result = find_key(path);
+    if matches!(
+        result,
+        Err(KeyError::Encrypted { .. } | KeyError::Public { .. } | KeyError::SecurityKey { .. })
+    ) && let Some(identity) = Identity::in_agent(path).await
+    {
+        return Ok(Some(identity));
+    }
     if matches!(result, Err(KeyError::Encrypted { .. })) {
-        if let Some(identity) = Identity::in_agent(path).await {
-            return Ok(Some(identity));
-        }
         for _ in 0..ATTEMPTS {
             run.progress.finish();
             let question = format!("Passphrase of {}:", path.display());

@@ -1,16 +1,37 @@
-//! `mesostack apply --secure` and `mesostack rotate`: change the protection of a running cluster.
+//! `mesostack apply --secure`, `rotate` and `renew`: change the protection of a running cluster.
 
 use mesostack::{
-    operations::protect::{Change, Protected, protect},
+    operations::{
+        protect::{Change, Protected, protect},
+        renew,
+    },
     protection::Goal,
 };
 use serde_json::json;
 
-use super::{arguments::Rotate, exit::Exit, run::Run, terminal::Terminal};
+use super::{
+    arguments::{Renew, Rotate},
+    exit::Exit,
+    run::Run,
+    terminal::Terminal,
+};
 
 pub(super) async fn rotate(run: &Run, arguments: Rotate) -> miette::Result<Exit> {
     let terminal = Terminal::open(run, arguments.options).await?;
     change(&terminal, Change::NewPasswords { all: arguments.all }).await
+}
+
+pub(super) async fn renew(run: &Run, arguments: Renew) -> miette::Result<Exit> {
+    let terminal = Terminal::open(run, arguments.options).await?;
+    let Some(renewal) = renew::renew(&terminal.operation("renew")).await? else {
+        return Ok(run.unconfirmed());
+    };
+    let mut result = json!(renewal);
+    (result["cluster"], result["changed"]) = (terminal.cluster.desired.cluster().into(), true.into());
+    run.print_result(&result, || {
+        format!("The passwords, the named logins and the certificate authority are new.\n{}", renewal.text())
+    })?;
+    Ok(Exit::Done)
 }
 
 pub(super) async fn change(terminal: &Terminal<'_>, change: Change) -> miette::Result<Exit> {
@@ -38,7 +59,9 @@ fn done_text(change: Change, goal: Goal) -> String {
             goal.measures.names().join(", ")
         ),
         Change::NewPasswords { .. } => {
-            "the passwords and certificates are new; `mesostack credentials` prints the password".to_owned()
+            "the passwords and certificates are new; `mesostack credentials` prints the password. Named logins and the certificate \
+             authority are as before: `mesostack renew` replaces them too"
+                .to_owned()
         }
     }
 }

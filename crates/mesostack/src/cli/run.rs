@@ -9,8 +9,9 @@ use std::{
 
 pub(crate) use mesostack::operations::TimeBudget;
 use mesostack::{
-    config::Document,
+    config::{Document, LocalFiles},
     events::{Event, SCHEMA},
+    node::LoginResults,
     operations::cancellable,
 };
 use miette::IntoDiagnostic;
@@ -30,6 +31,10 @@ pub(crate) struct Run {
     pub(crate) is_dry_run: bool,
     /// True for the everyday work with applications and nodes, which does not repeat the warnings about the file.
     pub(crate) is_everyday: bool,
+    /// The files that the command uses. It reads no others.
+    pub(crate) local_files: LocalFiles,
+    /// The results of all logins on nodes.
+    pub(crate) logins: Arc<LoginResults>,
     /// Cancelled by the first Ctrl-C.
     pub(crate) stop: CancellationToken,
     pub(crate) progress: Progress,
@@ -55,6 +60,8 @@ impl Run {
             options,
             is_dry_run: false,
             is_everyday: false,
+            local_files: LocalFiles::All,
+            logins: Arc::default(),
             stop,
             progress,
             document: Arc::default(),

@@ -36,7 +36,11 @@ impl<'a> Terminal<'a> {
         let time_budget = run.time_budget();
         let cluster =
             run.run_cancellable(time_budget.step_deadline(OBSERVE_TIMEOUT), Cluster::open(run)).await?;
-        Ok(Self { run, cluster, options, time_budget })
+        let mut terminal = Self { run, cluster, options, time_budget };
+        let mut operation = terminal.operation("certificates");
+        operation.fetch_missing_certificates().await?;
+        terminal.cluster.desired = operation.desired;
+        Ok(terminal)
     }
 
     /// Awaits a reading of the cloud. Ctrl-C and the deadline drop it.

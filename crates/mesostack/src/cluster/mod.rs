@@ -56,7 +56,8 @@ pub(crate) use self::planner::{
     spread_after_replacement, upgrade_target_remark,
 };
 pub(crate) use self::record::{
-    Record, Soak, add_deleted_tags, builds, data_disks, host_name_of, left_by, tags_of, templates,
+    OperatorList, Record, Soak, add_deleted_tags, builds, data_disks, host_name_of, left_by, tags_of,
+    templates,
 };
 pub(crate) use self::state::identity::node_of;
 pub(crate) use self::state::names::{find_newest, find_suitable, resource_ref};

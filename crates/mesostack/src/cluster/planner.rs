@@ -36,6 +36,7 @@ mod marathon;
 mod moves;
 mod network;
 mod obsolete_agent_rules;
+mod operators;
 mod reasons;
 mod record_repair;
 mod recovery;
@@ -70,7 +71,7 @@ pub use self::{
 use super::{
     desired::Desired,
     plan::Plan,
-    record::{Entry, LONGEST_KEY_PAIR_NAME, SetUpMark, Tag, TagKind},
+    record::{Entry, SetUpMark, Tag, TagKind},
     state::{Observed, Obstacle},
     steps::{DeleteNetwork, RecordsWritten, RegisterKeyPair, WriteTags},
 };
@@ -92,7 +93,6 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     let mut obstacles = std::mem::take(&mut plan.obstacles);
     network::check(desired, observed, &mut obstacles);
     recovery::check(desired, observed, &mut obstacles);
-    check_key_pair(desired, observed, &mut obstacles);
     affinity_group::check(desired, observed, &mut obstacles);
     given_address::check(desired, observed, &mut obstacles);
     agents::check(desired, observed, &mut obstacles);
@@ -103,9 +103,10 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     absent_masters::check(desired, observed, &mut obstacles);
     ensemble::check_fewer(desired, observed, (&machines, &ensemble_state), &mut obstacles);
     ensemble::remove_others_at_once(desired, &mut machines, &ensemble_state);
-    check_key_pair_name(desired, observed, &machines, &mut obstacles);
+    key_pairs::check(desired, observed, &machines, &mut obstacles);
+    obstacles.extend(operators::check(desired, observed, &machines));
+    obstacles.extend(missing_certificate(desired));
     network::check_taken(desired, observed, &machines, &mut obstacles);
-    key_pairs::check_other_name(desired, observed, &machines, &mut obstacles);
     check_catalogue(observed, &machines, &mut obstacles);
     root_disks::check(&machines.to_create, &observed.catalogue, &mut obstacles);
     let needs = limits::Needs::of(observed, &machines.to_create).with_data_disks(
@@ -144,6 +145,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
         if desired.changes.only.is_none() {
             record_repair::add_step(desired, observed, &mut plan);
         }
+        operators::add_step(desired, observed, &machines, &mut plan);
         plan.remarks.extend(rules::closed_for_a_moment(observed, &plan));
         delete_protection::refuse(observed, &mut plan);
     }
@@ -255,7 +257,7 @@ fn tag_and_key_steps(
 ) -> (Vec<usize>, Option<usize>) {
     let mut ready = before.network.clone();
     let key_pair = &desired.spec.access.key_pair;
-    let register = observed.key_pair.is_none() && !machines.to_create.is_empty();
+    let register = key_pairs::registers(desired, observed, machines);
     let masters = match ensemble_state.masters {
         0 => desired.spec.cluster.masters,
         written => written,
@@ -294,6 +296,13 @@ fn tag_and_key_steps(
         .chain(record.keys(TagKind::Masters).filter(|key| *key != masters.0))
         .chain(ensemble_state.obsolete_initializer_tags(observed))
         .chain(earlier.map(|state| TagKind::Protection.key_for(state)))
+        .chain(
+            observed
+                .changes_of_others
+                .reinstalled
+                .iter()
+                .map(|name| TagKind::AdmittedOperators.key_for(name)),
+        )
         .chain(agent_groups::obsolete_tags(&machines.to_create))
         .filter(|key| record.has_key(key) && !set.contains_key(key))
         .collect::<BTreeSet<_>>();
@@ -350,48 +359,14 @@ fn empty_plan(desired: &Desired, observed: &Observed) -> Plan {
     }
 }
 
-fn check_key_pair(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
-    let access = &desired.spec.access;
-    let (Some(registered), name) = (&observed.key_pair, &access.key_pair) else { return };
-    let file = access.private_key.display();
-    match &desired.key {
-        None => obstacles.push(
-            Obstacle::new(
-                "access.private_key",
-                format!("key pair {name} exists in the cloud, but its private key {file} is missing"),
-            )
-            .with_help("copy the private key to that path, or choose another access.key_pair"),
-        ),
-        Some(key) if key.fingerprint != *registered => obstacles.push(
-            Obstacle::new(
-                "access.key_pair",
-                format!(
-                    "key pair {name} in the cloud ({registered}) does not match {file} ({})",
-                    key.fingerprint
-                ),
-            )
-            .with_help("set access.private_key to the matching key, or choose another access.key_pair"),
-        ),
-        Some(_) => {}
-    }
-}
-
-/// Refuses a key pair whose name does not fit into its tag.
-fn check_key_pair_name(
-    desired: &Desired,
-    observed: &Observed,
-    machines: &machines::MachineChanges<'_>,
-    obstacles: &mut Vec<Obstacle>,
-) {
-    let length = desired.spec.access.key_pair.chars().count();
-    let longest = LONGEST_KEY_PAIR_NAME;
-    if observed.key_pair.is_none() && !machines.to_create.is_empty() && length > longest {
-        let message =
-            format!("the key pair's name has {length} characters, and only {longest} fit into its tag");
-        let help = "choose a shorter name, or register the key pair yourself with `mesostack keypair \
-                    register`";
-        obstacles.push(Obstacle::new("access.key_pair", message).with_help(help));
-    }
+/// Refuses a plan for masters if a certificate is missing here, and no master has handed out its copy.
+fn missing_certificate(desired: &Desired) -> Option<Obstacle> {
+    let (path, file) = desired.spec.missing_certificate()?;
+    let message = format!("{} does not exist, and no copy of the masters can take its place", file.display());
+    let help = "copy the file to this computer. A copy counts if a master runs, if all masters agree, and if it is clear which \
+                copy is meant: after a change of the list, that needs the file with the certificate, though not its key";
+    let has_master = desired.masters().any(|master| desired.changes.include(&master.node));
+    has_master.then(|| Obstacle::new(path, message).with_help(help))
 }
 
 /// Reports problems of offerings and templates only if something is created from them.

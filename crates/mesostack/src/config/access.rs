@@ -8,16 +8,19 @@ use super::{
     base_path::BasePath,
     mistake::Mistake,
     name_rules::check_login,
+    operators::{self, Operator},
     section::{Findings, Located, Section},
 };
 
 /// Access to the nodes, for operators and for mesostack.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Access {
-    /// Name of the SSH key pair in the cloud.
+    /// Name of the SSH key pair in the cloud. A cluster with `operators` needs none.
     pub key_pair: String,
     /// File of the private key on this machine.
     pub private_key: PathBuf,
+    /// The people who may log in, by name. Without any, the nodes admit the key of `key_pair`.
+    pub operators: Vec<Operator>,
     /// Login name on the nodes.
     pub user: String,
     /// Networks that can reach SSH and the user interfaces. Never empty.
@@ -58,6 +61,7 @@ impl Access {
         let access = Self {
             key_pair: keys.text("key_pair", "mesostack"),
             private_key: read_private_key(&mut keys, base_path),
+            operators: operators::read(&mut keys, base_path),
             user: read_login(&mut keys, login),
             allow: read_allow(&mut keys),
             bootstrap: keys
@@ -71,6 +75,16 @@ impl Access {
         };
         keys.reject_unknown_keys();
         access
+    }
+
+    /// Returns the name of the key pair that new machines get. Returns `None` if they get the keys of `operators`.
+    pub(crate) fn used_key_pair(&self) -> Option<&str> {
+        self.operators.is_empty().then_some(&self.key_pair)
+    }
+
+    /// Returns the operator with this public key, which has no comment.
+    pub fn operator_with(&self, key: &str) -> Option<&Operator> {
+        self.operators.iter().find(|one| one.key().is_some_and(|own| own.to_string() == key))
     }
 
     /// Returns true if an address can reach the cluster.

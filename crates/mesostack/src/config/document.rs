@@ -5,11 +5,12 @@ use std::{mem::take, path::Path};
 use toml::de::DeTable;
 
 use super::{
-    Access, Cloud, Cluster, Daemons, Deadlines, Image, Ingress, Logs, Network, Parallel, ProgramFlags,
-    RegistryLogins, Security, Spec, Tasks,
+    Access, Cloud, Cluster, Daemons, Deadlines, GivenCertificate, Image, Ingress, Logs, Network, Parallel,
+    ProgramFlags, RegistryLogins, Security, Spec, Tasks,
     base_path::BasePath,
     file_checks, flag_checks, ingress, isolation_checks,
     mistake::{Error, MAX_SHOWN, Mistake, Warning},
+    operators,
     packages::reject_dead_repository,
     program_flags,
     section::{Findings, Section},
@@ -28,12 +29,35 @@ pub struct Document {
     pub source: Source,
 }
 
+/// The local files that a command uses, beside mesostack.toml and the operator's own keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum LocalFiles {
+    /// No further file. The specification is not complete then, and gives no right plan.
+    None,
+    /// The certificates that exist here, and only for their warnings.
+    ExistingCertificates,
+    /// The packages of the image.
+    OfImage,
+    /// The files whose contents nodes get. Certificates may be missing, since the masters have copies.
+    OfNodes,
+    All,
+}
+
 impl Document {
-    /// Reads a file, and checks the files that it names.
+    /// Reads a file, and checks all files that it names.
     ///
     /// # Errors
     /// [`Error::Unreadable`] if the file cannot be read. [`Error::Invalid`] with all problems of its contents.
     pub fn read(path: &Path) -> Result<Self, Error> {
+        Self::read_with(path, LocalFiles::All)
+    }
+
+    /// Reads a file, and checks some of the files that it names.
+    ///
+    /// # Errors
+    /// Those of [`Document::read`].
+    pub fn read_with(path: &Path, files: LocalFiles) -> Result<Self, Error> {
         let unreadable = |source| Error::Unreadable { path: path.to_owned(), source };
         let text = text_file::read_text(path).map_err(unreadable)?;
         let folder = path.parent().map(Path::to_owned).unwrap_or_default();
@@ -41,40 +65,65 @@ impl Document {
             std::path::absolute(if folder.as_os_str().is_empty() { Path::new(".") } else { &folder })
                 .map_err(unreadable)?;
         let mut document = Self::parse(&text, &path.display().to_string(), &folder)?;
-        let mut problems = file_checks::check_files(&document.spec, &document.source);
-        let unusable = document.spec.program_flags.load_files().into_iter();
-        let unusable = unusable.chain(document.spec.cluster.load_files());
-        problems.extend(unusable.map(|(path, reason)| document.source.problem(&path, reason)));
-        let conflicts = program_flags::login_conflicts(&document.spec).into_iter();
-        problems.extend(conflicts.map(|(path, reason, help)| {
-            document.source.problem(&path, format!("`{path}` {reason}")).help(help)
-        }));
-        let has_tls = document.spec.security.measures.tls;
-        if let Some(certificate) = &mut document.spec.security.certificate {
-            let warning = |message| document.source.warning("security.certificate", message);
-            match certificate.load() {
-                Ok(warnings) => document.warnings.extend(warnings.into_iter().map(warning)),
-                Err((_, reason)) if !has_tls && certificate.is_read() => {
-                    document.warnings.push(warning(reason))
-                }
-                Err((key, reason)) => problems.push(document.source.problem(key, reason)),
-            }
-        }
-        let logins = document.spec.tasks.as_mut().and_then(|tasks| tasks.registry_logins.as_mut());
-        let warning = |message| document.source.warning("tasks.registry_logins", message);
-        match logins.map(RegistryLogins::load).transpose() {
-            Ok(warnings) => document.warnings.extend(warnings.into_iter().flatten().map(warning)),
-            Err(reason) => problems.push(document.source.problem("tasks.registry_logins", reason)),
-        }
-        let certificates = document.spec.ingress.iter_mut().flat_map(|ingress| &mut ingress.certificates);
-        for certificate in certificates {
-            let warning = |message| document.source.warning("ingress.certificates", message);
-            match certificate.load() {
-                Ok(warnings) => document.warnings.extend(warnings.into_iter().map(warning)),
-                Err((_, reason)) => problems.push(document.source.problem("ingress.certificates", reason)),
-            }
+        let with_packages = matches!(files, LocalFiles::OfImage | LocalFiles::All);
+        let mut problems = file_checks::check_files(&document.spec, &document.source, with_packages);
+        // Other commands use the operators' keys only to find the key in use.
+        let of_operators = operators::load(&mut document.spec.access.operators);
+        if matches!(files, LocalFiles::OfNodes | LocalFiles::All) {
+            problems.extend(
+                of_operators.into_iter().map(|(path, reason)| document.source.problem(&path, reason)),
+            );
+            problems.extend(document.load_files_of_programs());
+            problems.extend(document.load_certificates(files == LocalFiles::OfNodes));
+        } else if files == LocalFiles::ExistingCertificates {
+            document.load_certificates(true);
         }
         if problems.is_empty() { Ok(document) } else { Err(document.source.report(problems)) }
+    }
+
+    /// Reads the files of flags and the logins for registries, and returns their problems.
+    fn load_files_of_programs(&mut self) -> Vec<Mistake> {
+        let Self { spec, warnings, source } = self;
+        let unusable = spec.program_flags.load_files().into_iter().chain(spec.cluster.load_files());
+        let mut problems = unusable.map(|(path, reason)| source.problem(&path, reason)).collect::<Vec<_>>();
+        let conflicts = program_flags::login_conflicts(spec).into_iter();
+        problems.extend(
+            conflicts
+                .map(|(path, reason, help)| source.problem(&path, format!("`{path}` {reason}")).help(help)),
+        );
+        let logins = spec.tasks.as_mut().and_then(|tasks| tasks.registry_logins.as_mut());
+        let warning = |message| source.warning("tasks.registry_logins", message);
+        match logins.map(RegistryLogins::load).transpose() {
+            Ok(found) => warnings.extend(found.into_iter().flatten().map(warning)),
+            Err(reason) => problems.push(source.problem("tasks.registry_logins", reason)),
+        }
+        problems
+    }
+
+    /// Reads the user's certificates, and returns their problems. With `may_lack_certificates`, a file that does not exist is only noted.
+    fn load_certificates(&mut self, may_lack_certificates: bool) -> Vec<Mistake> {
+        let (Self { spec, warnings, source }, mut problems) = (self, Vec::new());
+        let lacks = |given: &mut GivenCertificate| may_lack_certificates && given.note_missing_file();
+        if let Some(certificate) = &mut spec.security.certificate
+            && !lacks(certificate)
+        {
+            let warning = |message| source.warning("security.certificate", message);
+            match certificate.load() {
+                Ok(found) => warnings.extend(found.into_iter().map(warning)),
+                Err((_, reason)) if !spec.security.measures.tls && certificate.is_read() => {
+                    warnings.push(warning(reason))
+                }
+                Err((key, reason)) => problems.push(source.problem(key, reason)),
+            }
+        }
+        for certificate in spec.ingress.iter_mut().flat_map(|ingress| &mut ingress.certificates) {
+            let warning = |message| source.warning("ingress.certificates", message);
+            match if lacks(certificate) { Ok(Vec::new()) } else { certificate.load() } {
+                Ok(found) => warnings.extend(found.into_iter().map(warning)),
+                Err((_, reason)) => problems.push(source.problem("ingress.certificates", reason)),
+            }
+        }
+        problems
     }
 
     /// Parses the text of a file. Reports call the file `name`; relative paths start at `folder`.

@@ -12,9 +12,12 @@ use remote::{Identity, KeyError};
 use super::{Credentials, PackageSource, Packages, Spec, mistake::Mistake, source::Source};
 
 /// Finds named files that cannot be used. A missing private key is no problem: `apply` makes one.
-pub(super) fn check_files(spec: &Spec, source: &Source) -> Vec<Mistake> {
+pub(super) fn check_files(spec: &Spec, source: &Source, with_packages: bool) -> Vec<Mistake> {
     let mut problems = Vec::new();
-    if let Some((message, help)) = check_private_key(&spec.access.private_key) {
+    // A listed operator can use another key.
+    if spec.access.operators.is_empty()
+        && let Some((message, help)) = check_private_key(&spec.access.private_key)
+    {
         let problem = source.problem("access.private_key", message);
         problems.push(Mistake { help, ..problem });
     }
@@ -26,7 +29,7 @@ pub(super) fn check_files(spec: &Spec, source: &Source) -> Vec<Mistake> {
         }
         Packages::StandIn => &[],
     };
-    let packages = debs.iter().filter_map(|deb| match deb {
+    let packages = debs.iter().filter(|_| with_packages).filter_map(|deb| match deb {
         PackageSource::File(file) => {
             Some((format!("image.packages.debs.{}", file.display()), file.as_path()))
         }

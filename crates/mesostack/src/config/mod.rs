@@ -30,6 +30,7 @@ mod mistake;
 mod name_rules;
 mod network;
 mod node;
+mod operators;
 mod packages;
 mod parallel;
 mod ports;
@@ -52,7 +53,7 @@ pub use self::{
     additions::{AddedFile, AddedPackage, Additions},
     agent_group::AgentGroup,
     base_path::expand_path,
-    certificate::GivenCertificate,
+    certificate::{CertificateCopies, GivenCertificate},
     cloud::{Cloud, Credentials},
     cluster::{AntiAffinity, Cluster},
     container_image::ContainerImage,
@@ -60,13 +61,14 @@ pub use self::{
     daemons::{Daemons, Variables},
     deadlines::Deadlines,
     disk_size::{DiskSize, InvalidDiskSize},
-    document::{Document, login_of},
+    document::{Document, LocalFiles, login_of},
     image::{BuildAccess, Image},
     ingress::Ingress,
     logs::{Logs, SyslogServer},
     mistake::{Error, Invalid, Mistake, Warning},
     network::Network,
     node::{InvalidNodeName, Node, NodeName, Role},
+    operators::Operator,
     packages::{Archive, CLUSTERD_KEY_FINGERPRINT, PackageSource, Packages},
     parallel::Parallel,
     ports::{MARATHON_PORT, MESOS_PORT},

@@ -310,7 +310,11 @@ fn join(path: &str, key: &str) -> String {
     if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") }
 }
 
-fn text_of(found: &mut Findings, path: &str, value: &Spanned<DeValue<'_>>) -> Option<Located<String>> {
+pub(super) fn text_of(
+    found: &mut Findings,
+    path: &str,
+    value: &Spanned<DeValue<'_>>,
+) -> Option<Located<String>> {
     let Some(text) = value.get_ref().as_str() else {
         found.add_problem(wrong_type(path, value.span(), "a text in quotes", value.get_ref()));
         return None;

@@ -27,6 +27,8 @@ pub use crate::node::quote as shell_quote;
 pub struct Export {
     output: Output,
     private_key: PathBuf,
+    /// True if the key can be one that only the SSH agent has.
+    uses_ssh_agent: bool,
     nodes: Vec<ExportedNode>,
     /// Numbers of masters and agents in the file.
     wanted: (u16, u16),
@@ -111,6 +113,7 @@ impl Export {
         Some(Self {
             output,
             private_key: desired.spec.access.private_key.clone(),
+            uses_ssh_agent: !desired.spec.access.operators.is_empty(),
             nodes,
             wanted,
             has_ingress: desired.spec.ingress.is_some(),
@@ -199,6 +202,7 @@ pub(crate) mod tests {
                 marathon_url: String::new(),
             },
             private_key: PathBuf::from(private_key),
+            uses_ssh_agent: false,
             wanted: (1, 1),
             has_ingress: false,
             resources: vec![("cloudstack_instance", "mesos-master-1".to_owned(), Id::from("id-1"))],

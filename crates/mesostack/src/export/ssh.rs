@@ -36,7 +36,7 @@ pub(super) fn config(export: &Export) -> String {
         };
         options.push(("User", endpoint.user.clone()));
         options.push(("IdentityFile", key.clone()));
-        options.push(("IdentitiesOnly", "yes".to_owned()));
+        options.extend((!export.uses_ssh_agent).then(|| ("IdentitiesOnly", "yes".to_owned())));
         options.extend(host_key_options(node));
         for (name, value) in options {
             let _ = writeln!(text, "  {name} {value}");

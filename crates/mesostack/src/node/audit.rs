@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use super::{
-    PeerList, Script, authentication, encryption, firewall,
+    PeerList, Script, authentication, encryption, firewall, one_line,
     ports::{
         AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, OPERATOR_FILE,
         SECRETS_FILE,
@@ -11,7 +11,7 @@ use super::{
     secret_part::ZOOKEEPER_URL_FILE,
 };
 use crate::{
-    config::{Measures, Node, Role},
+    config::{Measures, Node, Operator, Role},
     protection::Protection,
 };
 
@@ -49,6 +49,21 @@ impl AuditFacts {
             .get("peers")
             .is_some_and(|digest| *digest != wanted.digest())
             .then_some(AuditProblem { message, cure })
+    }
+
+    /// Names the keys in any account's `authorized_keys` that belong to none of these operators. Names none without operators.
+    pub fn judge_keys(&self, operators: &[Operator]) -> Vec<AuditProblem> {
+        let listed = operators.iter().filter_map(|one| Some(one.key()?.fingerprint())).collect::<Vec<_>>();
+        let cure =
+            "remove the key from that file and run `mesostack renew`, or add the key to `access.operators`";
+        let unlisted = self.0.iter().filter(|_| !operators.is_empty()).filter_map(|(name, comment)| {
+            let (key, file) = name.strip_prefix("key=")?.split_once('=')?;
+            let message = one_line(&format!(
+                "{file} has the key {key}, which `access.operators` does not list: {comment}"
+            ));
+            (!listed.iter().any(|one| one == key)).then_some(AuditProblem { message, cure })
+        });
+        unlisted.collect()
     }
 
     fn get(&self, name: &str) -> &str {
@@ -260,6 +275,23 @@ mod tests {
         let facts = AuditFacts::parse(&format!("peers {}", empty.digest()));
         assert_eq!([&empty, &other].map(|list| facts.judge_peers(list).is_some()), [false, true]);
         assert_eq!(messages("encryption ok", wanted) + &messages("", Measures::ALL), "");
+    }
+
+    #[test]
+    fn keys_of_others_are_named_only_if_the_file_lists_operators() {
+        let key = remote::Identity::generate();
+        let text = format!(
+            "cloud.zone = 'z'\naccess.allow = ['192.0.2.1']\naccess.operators.ada = '{}'",
+            key.public_openssh()
+        );
+        let (spec, _) = crate::config::Spec::parse(&text, "mesostack.toml", "/".as_ref()).unwrap();
+        let facts = AuditFacts::parse(&format!(
+            "key={}=/a ada (ED25519)\nkey=SHA256:b=/b eve (RSA)\n",
+            key.fingerprint()
+        ));
+        let found = facts.judge_keys(&spec.access.operators).into_iter().map(|problem| problem.message);
+        assert!(found.eq(["/b has the key SHA256:b, which `access.operators` does not list: eve (RSA)"]));
+        assert_eq!(facts.judge_keys(&[]), []);
     }
 
     #[test]

@@ -79,9 +79,14 @@ pub(crate) struct Gateway {
 
 impl Gateway {
     pub(crate) fn new(connect: Arc<dyn Connect>) -> Self {
+        Self::at(connect, "127.0.0.1", (GATEWAY_MESOS_PORT, GATEWAY_MARATHON_PORT))
+    }
+
+    /// Creates the clients for a gateway with this address, and these ports for Mesos and Marathon.
+    pub(crate) fn at(connect: Arc<dyn Connect>, host: &str, (mesos, marathon): (u16, u16)) -> Self {
         Self {
-            marathon: marathon_behind_gateway(Arc::clone(&connect)),
-            master: Master::new(Arc::clone(&connect), Address::new("127.0.0.1", GATEWAY_MESOS_PORT)),
+            marathon: Marathon::new(Arc::clone(&connect), Address::new(host, marathon)),
+            master: Master::new(Arc::clone(&connect), Address::new(host, mesos)),
             connect,
         }
     }

@@ -39,12 +39,13 @@ impl OperatorPasswords {
 pub(super) struct ThroughSession {
     session: Session,
     password: Arc<OperatorPassword>,
+    operator: Option<String>,
 }
 
 impl ThroughSession {
     /// Returns the connections for daemons that do not take the operator's password.
     pub(super) fn without_password(session: Session) -> Arc<Self> {
-        Arc::new(Self { session, password: Arc::default() })
+        Arc::new(Self { session, password: Arc::default(), operator: None })
     }
 }
 
@@ -66,7 +67,7 @@ impl SshNodes {
         let target = session.target();
         let password = self.passwords.of(&target.host, target.port);
         password.read_once(read(&session)).await;
-        Arc::new(ThroughSession { session, password })
+        Arc::new(ThroughSession { session, password, operator: self.operator.clone() })
     }
 }
 
@@ -96,6 +97,10 @@ impl Connect for ThroughSession {
 
     fn credentials(&self) -> Option<BasicCredentials> {
         self.password.current()
+    }
+
+    fn sender(&self) -> Option<&str> {
+        self.operator.as_deref()
     }
 
     async fn renew_credentials(&self, refused: Option<&BasicCredentials>) -> bool {

@@ -6,6 +6,8 @@
 //! with 503, for Marathon after a wait. Masters advertise their guest addresses, so a redirect gets the public address.
 
 mod agents;
+mod change_log;
+pub(super) mod group_filter;
 mod guard;
 mod ingress;
 mod logins;
@@ -17,6 +19,7 @@ use std::net::Ipv4Addr;
 
 use secrecy::ExposeSecret;
 
+pub use self::change_log::LoggedChange;
 use self::guard::PortGuard;
 pub(super) use self::logins::user_lists;
 use super::{
@@ -62,6 +65,8 @@ const HEALTH_CHECKS: &str = "
     http-check connect linger
 ";
 
+/// Path of the ingress' routes and names, at Marathon's port of a protected cluster.
+pub(crate) const ROUTES_PATH: &str = "/mesostack/routes";
 /// Owner of files that only root and HAProxy can read.
 const OWNER: &str = "root:haproxy";
 /// Certificate of the gateway, with its key.
@@ -81,6 +86,11 @@ pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
     ];
     let configuration = configuration
         .into_iter()
+        .chain(
+            facts
+                .protection
+                .map(|_| ingress::routes_backend(spec, masters) + &guard.with_logins(group_filter::backend)),
+        )
         .chain(spec.ingress.as_ref().map(|_| ingress::frontend()))
         .chain(guard.listeners([("mesos", GATEWAY_MESOS_PORT), ("marathon", GATEWAY_MARATHON_PORT)]));
     let configuration = configuration.collect::<Vec<_>>().join("\n");
@@ -95,6 +105,7 @@ pub(super) fn files(spec: &Spec, masters: &[Node], facts: &Facts) -> Vec<File> {
     });
     let ingress_metrics = spec.ingress.as_ref().map(|_| ingress::metrics()).unwrap_or_default();
     let lua = marathon::too_large() + &marathon::await_leader() + &metrics::service() + &ingress_metrics;
+    let lua = lua + guard.with_secrets(include_str!("haproxy/registered_agents.lua"));
     // Comments and indentation are left out, since user-data has a size limit.
     let code =
         lua.split_inclusive('\n').map(str::trim_start).filter(|line| !line.starts_with("--")).collect();

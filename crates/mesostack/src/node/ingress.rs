@@ -33,6 +33,8 @@ pub(super) const LEADERS_PORT: u16 = 18405;
 pub(super) const STATUS_PORT: u16 = 18406;
 
 const DIRECTORY: &str = "/etc/mesostack/ingress";
+/// Folder with the certificates that HAProxy has accepted.
+pub(super) const CERTIFICATES_FOLDER: &str = "/etc/mesostack/ingress/certificates";
 /// Name of the services' user, and of their folders in /var/lib and /run.
 const USER: &str = "mesostack-ingress";
 
@@ -127,7 +129,7 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         masters_ports: &Ingress::MASTERS_PORTS,
         own_ports: &[22, 53, AGENT_PORT, NODE_METRICS_PORT],
         agent_port: AGENT_PORT,
-        certificates: (!certificates.is_empty()).then(|| format!("{DIRECTORY}/certificates")),
+        certificates: (!certificates.is_empty()).then(|| CERTIFICATES_FOLDER.to_owned()),
         leaders_port: LEADERS_PORT,
         status_port: STATUS_PORT,
         dns_port: DNS_PORT,

@@ -10,9 +10,10 @@ use tokio::time::Instant;
 
 use super::{
     ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health, LostAgent,
-    NodeEndpoint, PeerList, RoleConflict, SetUp, Status, StoredRoles, Unit, WorkloadChange, Workloads,
+    NodeEndpoint, PeerList, RefusedLogin, RoleConflict, SetUp, Status, StoredRoles, Unit, WorkloadChange,
+    Workloads,
 };
-use crate::config::Node;
+use crate::config::{CertificateCopies, Node};
 
 /// Error of connecting to, configuring or checking a node.
 #[derive(Debug, thiserror::Error)]
@@ -210,6 +211,27 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
     /// Fails if the node is not reached by the deadline, or the file cannot be written.
     async fn set_substitutes(&self, _: &NodeEndpoint, _lines: &str, _: Instant) -> Result<(), Error> {
         Err(Error::NotImplemented("set_substitutes"))
+    }
+
+    /// Makes these lines of `authorized_keys` the only keys of the node's login, and ends the connections of other keys.
+    ///
+    /// # Errors
+    /// Fails if the node is not reached by the deadline, or the file cannot be written.
+    async fn admit_operators(&self, _: &NodeEndpoint, _lines: &[String], _: Instant) -> Result<(), Error> {
+        Err(Error::NotImplemented("admit_operators"))
+    }
+
+    /// Returns the reason why no master lets mesostack in, if a login was refused.
+    fn refused_login(&self) -> Option<RefusedLogin> {
+        None
+    }
+
+    /// Returns a master's copies of the user's certificates.
+    ///
+    /// # Errors
+    /// Fails if the node is not reached by the deadline.
+    async fn given_certificates(&self, _: &NodeEndpoint, _: Instant) -> Result<CertificateCopies, Error> {
+        Err(Error::NotImplemented("given_certificates"))
     }
 
     /// Returns the node's public keys for WireGuard, one for each generation. The node makes the keys that it lacks.

@@ -16,21 +16,22 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{
     ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, Error, FrameworkVolumes, Health, LostAgent,
-    Members, NodeEndpoint, Nodes, PeerList, ReportWait, Script, SetUp, SshNodes, Status, StoredRoles, Unit,
-    WorkloadChange, Workloads,
+    Members, NodeEndpoint, Nodes, PeerList, RefusedLogin, ReportWait, Script, SetUp, SshNodes, Status,
+    StoredRoles, Unit, WorkloadChange, Workloads,
     clients::MARATHON_TIMEOUT,
     connect::read_file_command,
     firewall,
+    haproxy::CERTIFICATE_PATH,
     health::{self, ANSWER_TIMEOUT},
     hosts,
-    ingress::requests::DRAIN_TIMEOUT,
+    ingress::{CERTIFICATES_FOLDER, requests::DRAIN_TIMEOUT},
     new_id, one_line,
     ports::{CONFIG_DIRECTORY, SECRETS_FILE},
     script,
     service::for_stopped_units,
     volumes,
 };
-use crate::config::Node;
+use crate::config::{CertificateCopies, Node};
 
 /// Largest number of simultaneous requests that move tasks.
 const MAX_CONCURRENT_REQUESTS: usize = 8;
@@ -193,6 +194,42 @@ impl Nodes for SshNodes {
         self.run_as_root(at, "writing /etc/hosts", script, deadline).await?;
         self.release(at).await;
         Ok(())
+    }
+
+    async fn admit_operators(
+        &self,
+        at: &NodeEndpoint,
+        lines: &[String],
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        let script = Script::default()
+            .variables(&[("LOGIN", &self.user), ("LIST", "/etc/ssh/mesostack-operators")])
+            .array("KEYS", lines)
+            .text(include_str!("scripts/admit-operators.sh"));
+        self.run_as_root(at, "writing the operators' keys", script.into_text(), deadline).await?;
+        self.release(at).await;
+        Ok(())
+    }
+
+    fn refused_login(&self) -> Option<RefusedLogin> {
+        self.logins.refusal_of_cluster()
+    }
+
+    async fn given_certificates(
+        &self,
+        at: &NodeEndpoint,
+        deadline: Instant,
+    ) -> Result<CertificateCopies, Error> {
+        let script = Script::default()
+            .variables(&[("GATEWAY_FILE", CERTIFICATE_PATH), ("INGRESS_FOLDER", CERTIFICATES_FOLDER)])
+            .text(include_str!("scripts/read-certificates.sh"));
+        let (session, command) =
+            (self.reach(at, deadline).await?, Command::new(script.into_text()).as_root());
+        let output = session.run_checked("reading the certificates", &command, deadline, |_, _| ()).await;
+        let text = SecretString::from(output.map_err(at.error())?.stdout_text());
+        let mut files = text.expose_secret().split_terminator('\0');
+        let gateway = files.next().filter(|text| !text.is_empty()).map(SecretString::from);
+        Ok(CertificateCopies { gateway, ingress: files.map(SecretString::from).collect() })
     }
 
     async fn public_keys(

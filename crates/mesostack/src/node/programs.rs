@@ -27,6 +27,8 @@ const SOURCES: &[(&str, &str)] = modules![
     "follower/daemons", "follower/drain", "follower/follow", "follower/haproxy_config", "follower/labels",
     "follower/marathon", "follower/memory", "follower/report", "follower/restrictions", "follower/settings",
     "follower/status_server", "follower/table", "follower/workloads", "follower/zone",
+    "group_filter/__init__", "group_filter/__main__", "group_filter/groups", "group_filter/marathon", "group_filter/mesos",
+    "group_filter/server", "group_filter/settings",
     "watch/__init__", "watch/__main__", "watch/decision", "watch/exchange", "watch/hangs", "watch/master", "watch/messages",
     "watch/settings",
 ];

@@ -18,7 +18,7 @@ use futures::{FutureExt, future};
 use remote::{HostKey, Identity, Session, Target, Wait, wait_until_reachable, wait_until_reachable_through};
 use tokio::{sync::Mutex, time::Instant};
 
-use super::{Error, connect::OperatorPasswords, drain::DrainState};
+use super::{Error, LoginResults, connect::OperatorPasswords, drain::DrainState};
 use crate::config::{Node, Role};
 
 /// SSH port of every node.
@@ -52,8 +52,11 @@ impl NodeEndpoint {
 /// SSH access to nodes. Connections are kept and shared.
 #[derive(Debug)]
 pub struct SshNodes {
-    user: String,
+    pub(super) user: String,
     identity: Identity,
+    /// Name of the operator who has the key. The gateway logs it.
+    pub(super) operator: Option<String>,
+    pub(super) logins: Arc<LoginResults>,
     /// SSH port of every node.
     pub(super) ssh_port: u16,
     /// Waiting time for a node's preferred master before the other masters are tried too.
@@ -103,12 +106,20 @@ impl SshNodes {
         Self {
             user: user.into(),
             identity,
+            operator: None,
+            logins: Arc::default(),
             ssh_port: SSH_PORT,
             preferred_master_timeout: PREFERRED_MASTER_TIMEOUT,
             slots,
             passwords,
             drain_state,
         }
+    }
+
+    /// Names the operator who has the key, and notes the results of logins where the caller can read them.
+    #[must_use]
+    pub fn of_operator(self, name: Option<String>, logins: Arc<LoginResults>) -> Self {
+        Self { operator: name, logins, ..self }
     }
 
     /// Returns the node's existing session, or a new one as soon as the node answers.
@@ -154,7 +165,9 @@ impl SshNodes {
         if let Some(until) = slot.paused_until() {
             tokio::time::sleep_until(until.min(deadline)).await;
         }
-        let session = reach.await.inspect_err(|error| {
+        let reached = reach.await;
+        self.logins.note(&at.node, target, reached.as_ref().err());
+        let session = reached.inspect_err(|error| {
             if error.is_key_refused() {
                 slot.pause_after_refusal();
             }

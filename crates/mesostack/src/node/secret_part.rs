@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     config::{Node, Role},
-    protection::{LoginKind, Passwords, Protection, Secrets},
+    protection::{LoginGroup, LoginKind, Passwords, Protection, Secrets},
 };
 
 /// File with the address of the masters' data in ZooKeeper, and the password for it.
@@ -83,6 +83,8 @@ pub enum SecretPart {
     Marathon { servers: String, authenticates: bool, passwords: MastersPasswords },
     /// Passwords that the gateway accepts, and those that it uses.
     Gateway { generations: Vec<u32>, generation: u32 },
+    /// Group of each login that the group filter serves, after this number of changes to the logins.
+    LoginGroups { changes: u32 },
     /// Certificate of the gateway.
     Certificate { addresses: Vec<Ipv4Addr>, generation: u32 },
     /// Certificate of the ingress.
@@ -235,6 +237,16 @@ impl SecretPart {
                     &(gateway(&known(generations), *generation) + &haproxy::user_lists(&secrets.logins)),
                 );
                 return Ok(());
+            }
+            Self::LoginGroups { .. } => {
+                let mut groups = secrets.logins.groups().clone();
+                groups.extend(
+                    secrets
+                        .logins
+                        .of_kind(LoginKind::ReadOnly)
+                        .map(|(name, _)| (name.clone(), LoginGroup::default())),
+                );
+                format!("{}\n", json!(groups))
             }
             Self::Certificate { addresses, .. } => {
                 secrets.issue_certificate(addresses, today)?.expose_secret().to_owned()

@@ -14,7 +14,10 @@ use std::{fmt::Display, net::Ipv4Addr};
 pub(crate) use self::daemons::{Fault, MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES};
 pub use self::stopped::stopped_services;
 pub(super) use self::{daemons::Daemon, hangs::HangCheck, stopped::for_stopped_units};
-use super::{Ensemble, Facts, File, Script, containers, encryption, firewall, ingress, tasks, watch};
+use super::{
+    Ensemble, Facts, File, Script, containers, encryption, firewall, haproxy::group_filter, ingress, tasks,
+    watch,
+};
 use crate::config::{Node, Role, Spec};
 
 /// The services whose files precede the files of flags and of secrets. A node's digest depends on the order of its files.
@@ -29,8 +32,14 @@ pub(super) const BASIC: &[Service] = &[
 ];
 
 /// The services that are not part of the image. Their files are the last ones of a node.
-pub(super) const ADDED: &[Service] =
-    &[firewall::SERVICE, logs::SERVICE, ingress::SERVICE, watch::SERVICE, encryption::SERVICE];
+pub(super) const ADDED: &[Service] = &[
+    firewall::SERVICE,
+    logs::SERVICE,
+    ingress::SERVICE,
+    watch::SERVICE,
+    encryption::SERVICE,
+    group_filter::SERVICE,
+];
 
 /// Description of a service of nodes.
 #[derive(Debug)]

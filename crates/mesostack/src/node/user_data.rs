@@ -11,7 +11,7 @@ use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Map, Value, json};
 
 use super::{Configuration, DataDiskMount, Facts, File, Script, ports, quote, render, script};
-use crate::config::{Bootstrap, FlagValue, Node, Spec};
+use crate::config::{Bootstrap, FlagValue, Node, Operator, Spec};
 
 /// Largest text for CloudStack's default limit of 32 KiB in base64. A larger configuration goes over SSH.
 const MAX_LENGTH: usize = 24_300;
@@ -36,15 +36,15 @@ pub(crate) fn login(user: &str, sudo_rule: &str) -> (&'static str, Value) {
 /// boot. With `bootstrap = "user-data"` and known `facts`, it also contains the node's files and the script
 /// that applies them.
 pub fn user_data(spec: &Spec, node: &Node, facts: Option<&Facts>, host_key: &HostKeyPair) -> SecretString {
-    user_data_with_disk(spec, node, facts, host_key, None)
+    user_data_with_disk(spec, node, facts, (host_key, &Vec::from_iter(&spec.access.operators)), None)
 }
 
-/// Creates the user-data like [`user_data`], with the files that mount an agent's data disk.
+/// Creates the user-data like [`user_data`], with the keys of these operators and the files that mount an agent's data disk.
 pub(crate) fn user_data_with_disk(
     spec: &Spec,
     node: &Node,
     facts: Option<&Facts>,
-    host_key: &HostKeyPair,
+    (host_key, operators): (&HostKeyPair, &[&Operator]),
     disk: Option<DataDiskMount<'_>>,
 ) -> SecretString {
     let mut config = Map::new();
@@ -61,6 +61,12 @@ pub(crate) fn user_data_with_disk(
     config.insert("ssh_pwauth".to_owned(), json!(false));
     let (key, value) = login(&spec.access.user, SUDO_RULE);
     config.insert(key.to_owned(), value);
+    if !operators.is_empty() {
+        let lines = operators.iter().filter_map(|one| one.line());
+        config.insert("ssh_authorized_keys".to_owned(), lines.collect());
+        // A reinstalled machine still has the key pair that it was created with.
+        config.insert("allow_public_ssh_keys".to_owned(), json!(false));
+    }
     // The machine can have another name in the cloud. mesostack writes /etc/hosts.
     config.insert("hostname".to_owned(), json!(ports::host_name(spec, node)));
     config.insert("preserve_hostname".to_owned(), json!(false));

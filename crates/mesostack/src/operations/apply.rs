@@ -9,7 +9,7 @@ use tokio::time::Instant;
 #[doc(hidden)]
 pub use self::{ApplyOutcome as Outcome, ApplyRequest as Request};
 use super::{
-    ErrorContext, OBSERVE_TIMEOUT, Operation, Planned,
+    ErrorContext, OBSERVE_TIMEOUT, Operation, Planned, UserError,
     change::{Confirmed, Proposal},
     check_obstacles,
 };
@@ -67,12 +67,17 @@ pub async fn preview(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Re
     } else {
         let mut planned = operation.plan(&operation.desired, None).await?;
         spread_after_replacement(&planned.desired, &planned.observed, &mut planned.plan);
+        planned.may_change_operators = planned.desired.changes.replace.is_empty();
         planned
     };
     if let Some(saved) = request.saved {
         operation.inspect(&mut planned, request.destroy_volumes).await?;
         check_obstacles(&planned.plan.obstacles, &operation.source)?;
         saved.check_current(&saved_plan(operation, &planned)?)?;
+        if planned.removes_key_in_use() {
+            let help = "let an operator who stays apply the plan, or run `mesostack apply` without a saved plan, which asks first";
+            return Err(UserError::new("after this plan, the nodes would refuse your SSH key", help).into());
+        }
     }
     if request.only_infrastructure {
         planned.plan = planned.plan.infrastructure_only();
@@ -148,7 +153,10 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
         check_obstacles(&now.plan.obstacles, &operation.source)?;
         planned.plan.volume_loss.check_covers(now.plan.volume_loss)?;
     }
-    if planned.plan.needs_key() && planned.desired.key.is_none() {
+    if planned.plan.needs_key()
+        && planned.desired.key.is_none()
+        && planned.desired.spec.access.operators.is_empty()
+    {
         planned.desired.key = Some(operation.command.create_key().await?);
     }
     let applied = confirmed.apply_with_extra_agents(planned.clone()).await?;
@@ -157,6 +165,11 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
 
 /// Returns a warning if the plan blocks the access of this run to the cluster. The masters are asked only if the plan closes ports.
 async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Result<Option<String>> {
+    if planned.removes_key_in_use() {
+        return Ok(Some(
+            "after this, the nodes refuse your SSH key: access.operators does not list it".to_owned(),
+        ));
+    }
     if !planned.plan.closes_ports() {
         return Ok(None);
     }

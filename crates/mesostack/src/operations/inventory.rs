@@ -7,9 +7,9 @@ use tokio::time::Instant;
 
 use super::{ErrorContext, Services, UserError, check_machines_are_real};
 use crate::{
-    cluster::{Desired, MachineState, Observed, VirtualMachine, has_lost_masters},
+    cluster::{Desired, MachineState, Observed, VirtualMachine, has_lost_masters, node_of},
     config::{Node, Role},
-    node::{self, Absence, Cause, Members, NodeEndpoint, Problem, Status},
+    node::{self, Absence, Cause, Members, NodeEndpoint, Problem, RefusedLogin, Status},
 };
 
 /// Largest number of agents whose conditions are always read.
@@ -84,6 +84,13 @@ impl<'a> Inventory<'a> {
         self.existing_endpoints(self.desired.spec.masters())
     }
 
+    /// Returns the endpoints of the masters that run and were set up.
+    pub(super) fn masters_in_service(self) -> Vec<NodeEndpoint> {
+        let mut masters = self.masters().unwrap_or_default();
+        masters.retain(|at| self.observed.is_in_service(&node::host_name(&self.desired.spec, &at.node)));
+        masters
+    }
+
     /// Returns the nodes whose machines do not run.
     pub fn absent_nodes(self) -> BTreeMap<String, Absence> {
         let all = [self.desired.spec.masters(), self.desired.agents(self.observed)].concat();
@@ -108,10 +115,21 @@ impl<'a> Inventory<'a> {
         masters.map(|master| Problem::of(&master.name(), Cause::LoginsOutdated)).collect()
     }
 
+    /// Lists the nodes that have missed a change of the operators. They do not make the cluster unhealthy.
+    pub fn outdated_operators(self) -> Vec<Problem> {
+        let operators = self.observed.record().operators();
+        let machines = self.observed.machines.iter().filter(|machine| machine.state.is_usable());
+        let names = machines.map(|machine| &machine.reference.name);
+        let outdated =
+            names.filter(|name| !operators.is_empty() && !self.observed.admits_only(name, &operators));
+        let nodes = outdated.filter_map(|name| node_of(self.desired.cluster(), name));
+        nodes.map(|node| Problem::of(&node.to_string(), Cause::OperatorsOutdated)).collect()
+    }
+
     /// Reads the health of the cluster from the masters.
     ///
     /// # Errors
-    /// The endpoint of a master is not known.
+    /// The endpoint of a master is not known, or no master lets mesostack in.
     pub async fn status(self, nodes: &dyn Services, deadline: Instant) -> Result<Status> {
         self.status_without(&[], nodes, deadline).await
     }
@@ -143,6 +161,13 @@ impl<'a> Inventory<'a> {
         let absent = self.absent_nodes();
         let members = Members { masters: &masters, agents: &agents, absent: &absent, gateways };
         let status = nodes.status_of(members, deadline).await;
+        // An earlier reading can have left the refusal of a node that was not asked this time.
+        let is_asked =
+            |name: String| masters.iter().any(|at| at.node.name() == name) && !absent.contains_key(&name);
+        let runs = |refused: &RefusedLogin| refused.problem().node.is_some_and(is_asked);
+        if let Some(refused) = nodes.refused_login().filter(runs) {
+            return Err(refused.into());
+        }
         let mut status = missing.iter().map(Node::name).fold(status, Status::with_missing_master);
         let all = masters.iter().map(|master| &master.node).chain(&agents);
         let new = all.filter(|node| observed.lacks_set_up(node.role, &node::host_name(spec, node)));

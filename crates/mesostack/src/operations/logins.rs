@@ -19,37 +19,54 @@ use crate::{
     cluster::{Desired, Observed, RequestedChanges},
     config::{NodeName, Role},
     node::{self, NodeEndpoint},
-    protection::{LoginKind, LoginName, Protection, Secrets},
+    protection::{LoginGroup, LoginKind, LoginName, Protection, Secrets},
 };
 
 /// A change to the logins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LoginChange {
     Add(LoginName, LoginKind),
+    /// Adds a login for deployments that is limited to a group.
+    AddForGroup(LoginName, LoginGroup),
     Remove(LoginName),
 }
 
 impl LoginChange {
+    /// Returns the name, and the kind and the group of a login that is added.
+    fn parts(&self) -> (&LoginName, Option<(LoginKind, LoginGroup)>) {
+        match self {
+            Self::Add(name, kind) => (name, Some((*kind, LoginGroup::default()))),
+            Self::AddForGroup(name, group) => (name, Some((LoginKind::Deploy, group.clone()))),
+            Self::Remove(name) => (name, None),
+        }
+    }
+
     /// Returns the secrets with this change. They have it already after an interrupted run.
     fn apply_to(&self, mut secrets: Secrets) -> Result<Secrets, UserError> {
-        match self {
-            Self::Add(name, kind) => {
-                if let Some(other) = secrets.logins.get(name).filter(|login| login.kind != *kind) {
-                    let message = format!("the login {name} exists, and is of the kind {}", other.kind);
+        match self.parts() {
+            (name, Some((kind, group))) => {
+                let other_kind = secrets.logins.get(name).filter(|login| login.kind != kind);
+                let other_group = secrets.logins.groups().get(name).filter(|other| **other != group);
+                let other_kind = other_kind.map(|other| format!("is of the kind {}", other.kind));
+                if let Some(other) = other_kind.or(other_group.map(|other| format!("has the group {other}")))
+                {
                     let help = format!("`mesostack credentials remove {name}` removes it");
-                    return Err(UserError::new(message, help));
+                    return Err(UserError::new(format!("the login {name} exists, and {other}"), help));
                 }
-                secrets.logins.add(name, *kind);
+                secrets.logins.add_for_group(name, kind, &group);
             }
-            Self::Remove(name) => secrets.logins.remove(name),
+            (name, None) => secrets.logins.remove(name),
         }
         Ok(secrets)
     }
 
     fn describe(&self) -> String {
-        match self {
-            Self::Add(name, kind) => format!("The login {name} is added, of the kind {kind}."),
-            Self::Remove(name) => format!("The login {name} is removed."),
+        match self.parts() {
+            (name, Some((LoginKind::Deploy, group))) => {
+                format!("The login {name} is added, for deployments in the group {group}.")
+            }
+            (name, Some((kind, _))) => format!("The login {name} is added, of the kind {kind}."),
+            (name, None) => format!("The login {name} is removed."),
         }
     }
 }
@@ -65,12 +82,12 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
     let changing = operation.run(async |operation| {
         let observed = operation.observe(&operation.desired).await?;
         let desired = match change {
-            LoginChange::Add(..) => operation.desired.clone(),
+            LoginChange::Add(..) | LoginChange::AddForGroup(..) => operation.desired.clone(),
             LoginChange::Remove(_) => without_absent_masters(operation, &observed).await?,
         };
         let mut planned = plan(operation, &desired, observed).await?;
         let current = protection_of(&planned);
-        if !current.required.password && matches!(change, LoginChange::Add(..)) {
+        if !current.required.password && !matches!(change, LoginChange::Remove(_)) {
             let help = "remove `password = false` from [security], and run `mesostack apply --secure`";
             return Err(UserError::new("Mesos and Marathon in this cluster ask for no login", help).into());
         }
@@ -120,7 +137,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
             return Ok(Proposal::Done(false));
         }
         Ok(Proposal::ask(format!("{effects}\nContinue?"), planned, async move |confirmed, planned| {
-            carry_out(confirmed, planned, change).await?;
+            carry_out(confirmed, planned, |_, secrets| Ok(change.apply_to(secrets)?)).await?;
             if !absent.is_empty() {
                 confirmed.operation.command.note(&format!(
                     "the change has not reached {absent}. A master that has missed it gets no public requests for Mesos and Marathon, \
@@ -136,7 +153,12 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
     changing.await
 }
 
-async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned, change: &LoginChange) -> Result<()> {
+/// Carries out the plan, and then gives the masters the secrets that `change` makes of the present ones.
+pub(super) async fn carry_out(
+    confirmed: &Confirmed<'_>,
+    mut planned: Planned,
+    change: impl FnOnce(&Planned, Secrets) -> Result<Secrets>,
+) -> Result<()> {
     let (operation, mut repairs) = (confirmed.operation, Repairs::default());
     while repairs.needs(&planned.plan)? {
         let desired = planned.desired.clone();
@@ -144,7 +166,7 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned, change: &Log
         planned = plan(operation, &desired, operation.observe(&desired).await?).await?;
     }
     // The repairs can have added passwords.
-    let secrets = change.apply_to(read_secrets(operation, &planned).await?)?;
+    let secrets = change(&planned, read_secrets(operation, &planned).await?)?;
     let current = protection_of(&planned);
     let next = Protection { revision: current.revision + 1, logins: secrets.logins.changes(), ..current };
     if next.logins != current.logins {
@@ -199,14 +221,14 @@ fn masters(
 }
 
 /// Asks the masters, and returns the secrets with the newest logins.
-async fn read_secrets(operation: &Operation<'_>, planned: &Planned) -> Result<Secrets> {
+pub(super) async fn read_secrets(operation: &Operation<'_>, planned: &Planned) -> Result<Secrets> {
     let (masters, nodes) = (masters(operation, planned)?, operation.nodes()?);
     let deadline = operation.time_budget.step_deadline(OBSERVE_TIMEOUT);
     let reading = async {
         let texts = try_join_all(masters.iter().map(|master| nodes.read_secrets(master, deadline))).await;
         let texts = texts.context(
-            "adding a login needs all masters, and removing a login needs a majority of them; `mesostack heal` repairs \
-             the masters",
+            "adding or renewing a login needs all masters, and removing a login needs a majority of them; `mesostack status` \
+             shows what a master lacks",
         )?;
         let all = texts.iter().flatten().map(Secrets::parse).collect::<Result<Vec<_>, _>>();
         let all = all.context("the secrets of a master cannot be used")?;

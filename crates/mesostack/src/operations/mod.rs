@@ -4,6 +4,7 @@
 //! It reaches the user and the nodes only through a [`Command`], so tests run the same code as the program.
 
 pub mod apply;
+mod certificates;
 mod change;
 mod error;
 pub mod heal;
@@ -14,6 +15,7 @@ pub mod logins;
 mod node_requests;
 pub mod protect;
 pub mod recover;
+pub mod renew;
 mod repairs;
 pub mod restore;
 mod time;

@@ -54,7 +54,7 @@ impl Change {
     }
 
     /// Returns the goal for a cluster in its first round. An interrupted change of passwords continues.
-    fn goal(self, current: Protection, spec: &Spec) -> Goal {
+    pub(super) fn goal(self, current: Protection, spec: &Spec) -> Goal {
         let goal = Goal {
             measures: current.used,
             generation: current.newest_generation(),
@@ -106,36 +106,44 @@ pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option
         let Some(question) = question(&planned.plan, current, goal) else {
             return Ok(Proposal::Done(Protected::Unchanged));
         };
-        Ok(Proposal::ask(question, planned, async move |confirmed, mut planned| {
-            let mut repairs = Repairs::default();
-            loop {
-                let current = protection_of(&planned);
-                if let Some(next) =
-                    tunnels::abandoned(&planned, current).filter(|_| !goal.measures.encryption)
-                {
-                    change_state(confirmed, planned, next).await?;
-                } else if repairs.needs(&planned.plan)? {
-                    if current.may_have_mixed_clients() && !current.used.authentication {
-                        // An earlier release stopped in this state: servers that were not configured yet refused Mesos and Marathon.
-                        change_data_access(confirmed, &planned.observed, DataAccess::Everyone).await?.ok();
-                    }
-                    confirmed.apply(planned).await?;
-                } else if let Some((transition, next)) = current.next(goal) {
-                    tunnels::check(confirmed.operation, &planned, current, next).await?;
-                    confirmed.operation.command.note(describe(transition));
-                    change_state(confirmed, planned, next).await?;
-                } else {
-                    return Ok(Protected::Changed(goal));
-                }
-                planned = plan(confirmed.operation, change).await?;
-            }
+        Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
+            reach_goal(confirmed, planned, change, goal).await.map(|()| Protected::Changed(goal))
         }))
     });
     protecting.await
 }
 
+/// Carries out the plan, and then brings the cluster from state to state.
+pub(super) async fn reach_goal(
+    confirmed: &Confirmed<'_>,
+    mut planned: Planned,
+    change: Change,
+    goal: Goal,
+) -> Result<()> {
+    let mut repairs = Repairs::default();
+    loop {
+        let current = protection_of(&planned);
+        if let Some(next) = tunnels::abandoned(&planned, current).filter(|_| !goal.measures.encryption) {
+            change_state(confirmed, planned, next).await?;
+        } else if repairs.needs(&planned.plan)? {
+            if current.may_have_mixed_clients() && !current.used.authentication {
+                // An earlier release stopped in this state: servers that were not configured yet refused Mesos and Marathon.
+                change_data_access(confirmed, &planned.observed, DataAccess::Everyone).await?.ok();
+            }
+            confirmed.apply(planned).await?;
+        } else if let Some((transition, next)) = current.next(goal) {
+            tunnels::check(confirmed.operation, &planned, current, next).await?;
+            confirmed.operation.command.note(describe(transition));
+            change_state(confirmed, planned, next).await?;
+        } else {
+            return Ok(());
+        }
+        planned = plan(confirmed.operation, change).await?;
+    }
+}
+
 /// Returns the plan that `apply` would make, if the cluster can have this change.
-async fn plan(operation: &Operation<'_>, change: Change) -> Result<Planned> {
+pub(super) async fn plan(operation: &Operation<'_>, change: Change) -> Result<Planned> {
     checked(operation, operation.plan(&operation.desired, None).await?, change).await
 }
 

@@ -54,6 +54,56 @@ impl fmt::Display for LoginName {
     }
 }
 
+/// The group of applications that a login for deployments is limited to, such as `/shop`. The group `/` has all applications.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(try_from = "String")]
+pub struct LoginGroup(String);
+
+/// A text that is no id of a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "a group is written like /shop or /team/shop. Its names have a-z, 0-9, `.` and `-`, and are not tasks, versions or restart"
+)]
+pub struct InvalidLoginGroup;
+
+impl Default for LoginGroup {
+    fn default() -> Self {
+        Self("/".to_owned())
+    }
+}
+
+impl FromStr for LoginGroup {
+    type Err = InvalidLoginGroup;
+
+    /// Takes an id with or without its outer slashes. An empty text is refused, since an unset variable must not allow everything.
+    fn from_str(text: &str) -> Result<Self, InvalidLoginGroup> {
+        let names = text.strip_prefix('/').unwrap_or(text);
+        let names = names.strip_suffix('/').unwrap_or(names);
+        let is_name = |name: &str| {
+            name.starts_with(|letter: char| letter.is_ascii_alphanumeric())
+                && name.chars().all(|letter| matches!(letter, 'a'..='z' | '0'..='9' | '.' | '-'))
+                && !["tasks", "versions", "restart"].contains(&name)
+        };
+        (text == "/" || text.len() <= 255 && names.split('/').all(is_name))
+            .then(|| Self(format!("/{names}")))
+            .ok_or(InvalidLoginGroup)
+    }
+}
+
+impl TryFrom<String> for LoginGroup {
+    type Error = InvalidLoginGroup;
+
+    fn try_from(text: String) -> Result<Self, InvalidLoginGroup> {
+        text.parse()
+    }
+}
+
+impl fmt::Display for LoginGroup {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
 /// The rights of a login.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -64,10 +114,18 @@ pub enum LoginKind {
     ReadOnly,
     /// Requests to the scheduler API. The name is the framework's principal.
     Framework,
+    /// Requests for the applications and pods of a group, and for their output.
+    Deploy,
 }
 
 impl LoginKind {
+    /// The kinds that have no group.
     pub const ALL: [Self; 3] = [Self::Full, Self::ReadOnly, Self::Framework];
+
+    /// Lists every kind.
+    pub(crate) fn each() -> impl Iterator<Item = Self> {
+        Self::ALL.into_iter().chain([Self::Deploy])
+    }
 }
 
 impl fmt::Display for LoginKind {
@@ -76,6 +134,7 @@ impl fmt::Display for LoginKind {
             Self::Full => "full",
             Self::ReadOnly => "read-only",
             Self::Framework => "framework",
+            Self::Deploy => "deploy",
         })
     }
 }
@@ -101,6 +160,9 @@ pub struct LoginChanges {
 pub struct Logins {
     changes: LoginChanges,
     by_name: BTreeMap<LoginName, Login>,
+    /// The group of each login for deployments.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    groups: BTreeMap<LoginName, LoginGroup>,
 }
 
 impl Logins {
@@ -121,15 +183,34 @@ impl Logins {
         self.iter().filter(move |(_, login)| login.kind == kind).map(|(name, login)| (name, &login.password))
     }
 
+    /// Returns the group of each login for deployments.
+    pub fn groups(&self) -> &BTreeMap<LoginName, LoginGroup> {
+        &self.groups
+    }
+
     /// Adds a login with a new password. Does nothing if the name has a login.
     pub fn add(&mut self, name: &LoginName, kind: LoginKind) {
+        self.add_for_group(name, kind, &LoginGroup::default());
+    }
+
+    /// Adds a login like [`Self::add`]. The group limits only a login for deployments.
+    pub fn add_for_group(&mut self, name: &LoginName, kind: LoginKind, group: &LoginGroup) {
         if self.get(name).is_none() {
             self.by_name.insert(name.clone(), Login { kind, password: password() });
+            self.groups.extend((kind == LoginKind::Deploy).then(|| (name.clone(), group.clone())));
             self.count_change(kind);
         }
     }
 
+    /// Gives each login a new password. This counts as a change even without logins, so that these secrets are the newest ones.
+    pub(super) fn renew(&mut self) {
+        self.by_name.values_mut().for_each(|login| login.password = password());
+        let has_frameworks = self.of_kind(LoginKind::Framework).next().is_some();
+        self.count_change(if has_frameworks { LoginKind::Framework } else { LoginKind::Full });
+    }
+
     pub fn remove(&mut self, name: &LoginName) {
+        self.groups.remove(name);
         if let Some(removed) = self.by_name.remove(name) {
             self.count_change(removed.kind);
         }
@@ -149,6 +230,29 @@ impl Logins {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_group_is_a_plain_id_and_only_a_slash_means_all_applications() {
+        for (text, id) in [("/", "/"), ("shop", "/shop"), ("/team-1/shop.v2/", "/team-1/shop.v2")] {
+            assert_eq!(text.parse::<LoginGroup>().unwrap().to_string(), id);
+        }
+        for text in [
+            "",
+            "//",
+            " ",
+            "/Shop",
+            "/a//b",
+            "/a/..",
+            "/a/.",
+            "/a_b",
+            "/a/*",
+            "/a/tasks",
+            "/a\n",
+            "C:/Git/shop",
+        ] {
+            assert_eq!(text.parse::<LoginGroup>(), Err(InvalidLoginGroup), "{text}");
+        }
+    }
 
     #[test]
     fn a_name_is_one_word_and_none_of_the_clusters_own() {

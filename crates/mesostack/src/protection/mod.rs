@@ -13,7 +13,9 @@ use std::{fmt, str::FromStr};
 use serde::Serialize;
 
 pub use self::{
-    logins::{InvalidLoginName, Login, LoginChanges, LoginKind, LoginName, Logins},
+    logins::{
+        InvalidLoginGroup, InvalidLoginName, Login, LoginChanges, LoginGroup, LoginKind, LoginName, Logins,
+    },
     secrets::{Passwords, Secrets, UnreadableSecrets},
 };
 use crate::config::Measures;

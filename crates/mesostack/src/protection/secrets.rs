@@ -15,6 +15,8 @@ mod format_1;
 const VERSION: u32 = 2;
 /// Version of a file with named logins. Earlier releases refuse it: they would write the file again without them.
 const VERSION_WITH_LOGINS: u32 = 3;
+/// Version of a file with a login for deployments, whose kind earlier releases do not know.
+const VERSION_WITH_GROUPS: u32 = 4;
 /// Length of a password. ZooKeeper's and Mesos' formats allow letters and digits everywhere.
 const PASSWORD_LENGTH: usize = 32;
 
@@ -106,6 +108,12 @@ impl Secrets {
         Self { generations, ..self }
     }
 
+    /// Replaces the authority, and the passwords of the named logins.
+    pub(crate) fn renewed(mut self, cluster: &str, today: Date) -> Result<Self, rcgen::Error> {
+        self.logins.renew();
+        Ok(Self { authority: Authority::new(cluster, today)?, ..self })
+    }
+
     /// Returns a generation of passwords. Returns `None` if it was not made or is forgotten.
     pub fn passwords(&self, generation: u32) -> Option<&Passwords> {
         self.generations.get(&generation)
@@ -148,7 +156,11 @@ impl Secrets {
             #[serde(flatten)]
             secrets: &'a Secrets,
         }
-        let version = if self.logins.is_unused() { VERSION } else { VERSION_WITH_LOGINS };
+        let version = match &self.logins {
+            logins if logins.is_unused() => VERSION,
+            logins if logins.groups().is_empty() => VERSION_WITH_LOGINS,
+            _ => VERSION_WITH_GROUPS,
+        };
         serde_json::to_string_pretty(&File { version, secrets: self })
             .map_or_else(|_| String::new(), |text| text + "\n")
             .into()
@@ -169,7 +181,7 @@ impl Secrets {
         let Head { version } = serde_json::from_str(text).map_err(damaged)?;
         match version {
             0 | 1 => serde_json::from_str::<format_1::Secrets>(text).map(Self::from).map_err(damaged),
-            VERSION | VERSION_WITH_LOGINS => serde_json::from_str(text).map_err(damaged),
+            VERSION..=VERSION_WITH_GROUPS => serde_json::from_str(text).map_err(damaged),
             later => Err(UnreadableSecrets::Newer(later)),
         }
     }
@@ -272,6 +284,21 @@ mod tests {
         };
         assert_eq!(password(&Secrets::parse(&text).expect("secrets")), password(&secrets));
         assert!(!format!("{secrets:?}").contains(&password(&secrets)));
+    }
+
+    #[test]
+    fn only_a_file_with_a_login_for_deployments_has_the_format_4() {
+        let (mut secrets, name) = (secrets(), "ci".parse().expect("a name"));
+        secrets.logins.add_for_group(
+            &name,
+            crate::protection::LoginKind::Deploy,
+            &"/shop".parse().expect("a group"),
+        );
+        assert!(secrets.to_text().expose_secret().contains("\"version\": 4"));
+        let mut read = Secrets::parse(&secrets.to_text()).expect("secrets");
+        assert_eq!(read.logins.groups()[&name].to_string(), "/shop");
+        read.logins.remove(&name);
+        assert!(read.to_text().expose_secret().contains("\"version\": 3"));
     }
 
     #[test]

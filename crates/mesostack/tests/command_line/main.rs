@@ -12,6 +12,7 @@ mod help;
 mod init;
 mod interrupt;
 mod json;
+mod local_files;
 mod nodes;
 mod package;
 mod pages;

@@ -37,6 +37,8 @@ pub(crate) struct Shared {
     pub(crate) passed_on: AtomicUsize,
     /// Number of `DELETE` requests that any Marathon has read.
     pub(crate) deletions: AtomicUsize,
+    /// The elected master's list of agents.
+    pub(crate) agents: Mutex<String>,
     /// The `Authorization` header of the last request to each kind of daemon.
     pub(crate) authorization: Mutex<HashMap<DaemonKind, Option<String>>>,
 }
@@ -53,6 +55,7 @@ impl Default for Shared {
             resets: AtomicUsize::default(),
             passed_on: AtomicUsize::default(),
             deletions: AtomicUsize::default(),
+            agents: Mutex::default(),
             authorization: Mutex::default(),
         }
     }
@@ -194,6 +197,9 @@ fn master(request: &Request, index: usize, shared: &Shared) -> String {
     }
     if !leads || request.path == "/redirect" {
         return reply("307 Temporary Redirect", "Location: //172.16.0.21:5050\r\n", "");
+    }
+    if request.path == "/slaves" {
+        return ok("", &shared.agents.lock().expect("no panic"));
     }
     ok("", &format!("master {index}"))
 }

@@ -5,6 +5,7 @@
 
 mod applications;
 mod daemons;
+mod group_filter;
 mod ingress;
 mod metrics;
 mod protected;
@@ -47,7 +48,8 @@ struct Cluster {
     network: Ipv4Addr,
     shared: Arc<Shared>,
     _gateway: Gateway,
-    _directory: tempfile::TempDir,
+    /// The folder with the configuration, and with the file `log`.
+    directory: tempfile::TempDir,
 }
 
 /// Writes a master's configuration of the gateway, and returns its path.
@@ -111,12 +113,12 @@ impl Cluster {
             .arg("-f")
             .arg(configuration)
             .stdin(Stdio::null())
-            .stdout(Stdio::null())
+            .stdout(fs::File::create(directory.path().join("log")).unwrap())
             .stderr(Stdio::null())
             .spawn()
             .expect("HAProxy, of the package haproxy");
         let shared = Arc::new(Shared::default());
-        Self { network, shared, _gateway: Gateway(child), _directory: directory }
+        Self { network, shared, _gateway: Gateway(child), directory }
     }
 
     async fn ask(&self, port: u16, path: &str) -> std::io::Result<String> {

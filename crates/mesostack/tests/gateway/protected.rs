@@ -11,7 +11,7 @@ use jiff::civil::Date;
 use mesostack::{
     config::Measures,
     node::{Configuration, Facts, GATEWAY_USER, render},
-    protection::{Goal, LoginKind, Protection, Secrets},
+    protection::{Goal, LoginChanges, LoginKind, Protection, Secrets},
 };
 use rustls::{
     ClientConfig, ClientConnection, RootCertStore, StreamOwned,
@@ -21,11 +21,11 @@ use secrecy::ExposeSecret;
 
 use super::{
     Cluster, MARATHON, MESOS,
-    daemons::DaemonKind,
+    daemons::{DaemonKind, Shared, serve},
     rendered::{facts, spec_for_network},
 };
 
-fn today() -> Date {
+pub(crate) fn today() -> Date {
     jiff::Zoned::now().date()
 }
 
@@ -34,14 +34,14 @@ fn both_generations() -> Protection {
     Protection { other_generation: Some(2), ..Protection::none() }
 }
 
-fn configuration(network: Ipv4Addr, protection: Protection, secrets: &Secrets) -> Configuration {
+pub(crate) fn configuration(network: Ipv4Addr, protection: Protection, secrets: &Secrets) -> Configuration {
     let spec = spec_for_network(network, 1);
     let facts = Facts { public_address: network, protection: Some(protection), ..facts() };
     render(&spec, &spec.masters()[0], &facts).with_secrets(secrets, today()).unwrap()
 }
 
 /// Header with a name and a password.
-fn login(user: &str, password: &str) -> String {
+pub(crate) fn login(user: &str, password: &str) -> String {
     use base64::prelude::{BASE64_STANDARD, Engine as _};
     format!("Authorization: Basic {}\r\n", BASE64_STANDARD.encode(format!("{user}:{password}")))
 }
@@ -195,6 +195,35 @@ async fn a_tls_hello_may_arrive_in_any_number_of_segments() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_registered_agents_and_the_masters_get_the_passwords_of_the_gateway() {
+    let (network, other) = (Ipv4Addr::new(127, 90, 25, 0), Ipv4Addr::new(127, 90, 25, 200));
+    let protection = Protection::of_new_cluster(Measures { tls: false, ..Measures::ALL }).unwrap();
+    let secrets = Secrets::new("mesos", today()).unwrap().for_protection(protection);
+    let cluster = Cluster::start_with(network, 1, &configuration(network, protection, &secrets)).await;
+    let (spec, of_others) = (spec_for_network(network, 1), Arc::new(Shared::default()));
+    serve(DaemonKind::Agent, other, 7, &of_others).await;
+    serve(DaemonKind::Master, other, 7, &of_others).await;
+    let (master, agent) = (spec.masters()[0].address, spec.agents()[0].address);
+    *cluster.shared.agents.lock().unwrap() = format!(r#"{{"slaves":[{{"pid":"slave(1)@{agent}:5051"}}]}}"#);
+    cluster.shared.master.store(0, Relaxed);
+    let login = login(GATEWAY_USER, secrets.passwords(1).unwrap().gateway.expose_secret());
+    let head = |path: String| format!("GET {path} HTTP/1.1\r\n{login}");
+    cluster
+        .wait_for_answer_to((MESOS, &head(format!("/agent/{agent}/state"))), "agent 0 GET /state", "-")
+        .await;
+    for (path, wanted) in [
+        (format!("/metrics/{agent}/mesos-agent"), "200"),
+        (format!("/metrics/{master}/mesos-master"), "200"),
+        (format!("/agent/{other}/state"), "503"),
+        (format!("/metrics/{other}/mesos-agent"), "503"),
+        (format!("/metrics/{other}/mesos-master"), "503"),
+    ] {
+        assert_eq!(cluster.status(MESOS, &head(path.clone()), b"").await, wanted, "{path}");
+    }
+    assert!(of_others.authorization.lock().unwrap().is_empty());
+}
+
 #[test]
 fn haproxy_accepts_every_state_of_the_protection() {
     let secrets = Secrets::new("mesos", today()).unwrap().for_protection(both_generations());
@@ -212,7 +241,8 @@ fn haproxy_accepts_every_state_of_the_protection() {
             states.push(next);
         }
     }
-    for state in states {
+    let logins = LoginChanges { all: 1, frameworks: 1 };
+    for state in states.into_iter().flat_map(|state| [state, Protection { logins, ..state }]) {
         let network = Ipv4Addr::new(127, 90, 21, 0);
         let directory = tempfile::tempdir().unwrap();
         let path =

@@ -41,6 +41,7 @@ mod network_lock;
 mod networks;
 mod node_answers;
 mod nodes;
+mod operators;
 mod other_zone;
 mod outdated_nodes;
 mod passwords;

@@ -84,6 +84,8 @@ pub(crate) struct FakeNodes {
     pub(crate) tunnels: Mutex<Tunnels>,
     /// The lines for substitutes in each node's `/etc/hosts`.
     pub(crate) substitutes: Mutex<BTreeMap<String, String>>,
+    /// The lines of `authorized_keys` that each node has got over SSH.
+    pub(crate) operators: Mutex<BTreeMap<String, Vec<String>>>,
     /// The nodes whose services were restarted without another configuration, in their order.
     pub(crate) restarted: Mutex<Vec<(String, BTreeSet<Unit>)>>,
     /// The persistent volumes of the agents.
@@ -285,6 +287,17 @@ impl Nodes for FakeNodes {
     ) -> Result<(), node::Error> {
         self.wait_until_reachable(at, deadline).await?;
         self.substitutes.lock().expect("no panic").insert(at.node.name(), lines.to_owned());
+        Ok(())
+    }
+
+    async fn admit_operators(
+        &self,
+        at: &NodeEndpoint,
+        lines: &[String],
+        deadline: Instant,
+    ) -> Result<(), node::Error> {
+        self.wait_until_reachable(at, deadline).await?;
+        self.operators.lock().expect("no panic").insert(at.node.name(), lines.to_vec());
         Ok(())
     }
 

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from .. import files
 from . import zone
+from .report import FILE as REPORT_FILE
 from .settings import Settings
 
 # Seconds for which a drain lasts.
@@ -60,7 +61,7 @@ def run(settings: Settings, task_ids: list[str], seconds: float) -> bool:
     names_expire_at = None
     while time.monotonic() < deadline:
         with suppress(FileNotFoundError):
-            report = json.loads(settings.state("report.json").read_text())
+            report = json.loads(settings.state(REPORT_FILE).read_text())
             if name in report["drains"]:
                 names_expire_at = names_expire_at or time.monotonic() + zone.TTL
                 if time.monotonic() > names_expire_at and not _has_connection(report["drained_servers"]):

@@ -165,7 +165,7 @@ class Follower:
         finally:
             self._nsd.serve(zone.text(entries, self._leaders, settings))
         memory.save(settings, self._memory, addresses)
-        files.write(settings.state("report.json"), json.dumps(report.document(entries, self._drains.names())))
+        files.write(settings.state(report.FILE), json.dumps(report.document(entries, self._drains.names())))
 
     def _log(self, activity: str, error: Exception | None) -> None:
         """Writes a line when an activity begins to work or to fail."""

@@ -8,6 +8,7 @@ from .labels import NOBODY, bypass
 from .table import Entry
 from .workloads import Json
 
+FILE = "report.json"
 _ROUTE_FIELDS = ("locations", "redirects", "port", "is_http", "is_internal", "is_port_internal")
 # Columns of HAProxy's statistics, with the names and further labels of their metrics.
 _COLUMNS = {

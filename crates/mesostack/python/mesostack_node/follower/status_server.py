@@ -1,4 +1,4 @@
-"""A web server for the masters: `/metrics` for their gateways, `/memory` for their followers, and `/state` for the watch."""
+"""A web server for the masters: `/metrics` and `/report` for gateways, `/memory` for followers, and `/state` for the watch."""
 
 import socket
 import socketserver
@@ -6,12 +6,13 @@ import threading
 from collections.abc import Callable
 from http.server import BaseHTTPRequestHandler
 
-from . import memory
+from . import memory, report
 from .settings import Settings
 
 
 def start(settings: Settings, metrics: Callable[[], str], state: Callable[[], str]) -> None:
     pages = {"/metrics": metrics, "/state": state, "/memory": settings.state(memory.FILE).read_text}
+    pages["/report"] = settings.state(report.FILE).read_text
 
     class Handler(BaseHTTPRequestHandler):
         timeout = 10

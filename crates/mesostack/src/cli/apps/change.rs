@@ -52,11 +52,7 @@ pub(super) async fn carry_out(
     }
     let removals = changes.iter().filter(|change| change.is_removal() && !change.is_of_group()).count();
     if removals > 0 {
-        let question = format!(
-            "Remove {} of cluster {}?",
-            counted(removals, "definition"),
-            opened.cluster.desired.cluster()
-        );
+        let question = format!("Remove {} of cluster {}?", counted(removals, "definition"), opened.name);
         if !options.confirmation.confirm(run, &question).await? {
             return Ok(run.unconfirmed());
         }

@@ -57,28 +57,31 @@ pub(super) async fn list(run: &Run, opened: &Opened) -> miette::Result<Exit> {
 /// Asks Marathon for the instances, and the ingress of a master for names and routes. With `only`, Marathon is not asked.
 pub(super) async fn read(
     run: &Run,
-    Opened { cluster, client, .. }: &Opened,
+    Opened { client, public_address, has_ingress, of_operator, .. }: &Opened,
     only: Option<&RunSpec>,
 ) -> miette::Result<Vec<Application>> {
     let deadline = run.deadline(TIMEOUT);
     let read = async {
         let specs = if let Some(one) = only { vec![one.clone()] } else { client.list().await? };
         let (nodes, masters) = (client.nodes(), client.masters());
-        let mut routes = None;
-        for at in masters.iter().filter(|_| cluster.spec().ingress.is_some()) {
+        let mut routes = if *has_ingress && of_operator.is_none() {
+            client.routes().await.and_then(Result::ok)
+        } else {
+            None
+        };
+        for at in masters.iter().filter(|_| *has_ingress) {
             let report = nodes.ingress_report(at, deadline).await.ok();
             routes = report.and_then(|report| report.applications().map(<[_]>::to_vec));
             if routes.is_some() {
                 break;
             }
         }
-        if cluster.spec().ingress.is_some() && routes.is_none() {
+        if *has_ingress && routes.is_none() {
             run.print_note("no master's ingress has named its routes: `mesostack status` shows why");
         }
-        let address = masters.first().map_or(Ipv4Addr::UNSPECIFIED, |first| first.public_address);
         let of = |spec: RunSpec| {
             let routes = routes.iter().flatten().find(|routes| routes.id == spec.id);
-            Application::of(spec, routes, address)
+            Application::of(spec, routes, *public_address)
         };
         Ok(specs.into_iter().map(of).collect())
     };

@@ -2,14 +2,20 @@
 
 mod change;
 mod list;
+mod login;
 mod logs;
 mod show;
 
-use std::{io::IsTerminal, time::Duration};
+use std::{
+    io::IsTerminal,
+    net::{IpAddr, Ipv4Addr},
+    path::Path,
+    time::Duration,
+};
 
 use mesos::RunSpec;
 use mesostack::{
-    apps::{Client, PlannedCalls, Task, exec_command, read_definitions},
+    apps::{Client, GatewayLogin, PlannedCalls, Task, exec_command, read_definitions},
     cluster::Observed,
 };
 
@@ -20,17 +26,33 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A cluster whose Marathon answers.
 struct Opened {
-    cluster: Cluster,
-    observed: Observed,
     client: Client,
+    /// The cluster's name, or its address for a login.
+    name: String,
+    public_address: Ipv4Addr,
+    has_ingress: bool,
+    /// The cluster as an operator knows it. A login has only the gateways.
+    of_operator: Option<(Cluster, Observed)>,
 }
 
-pub(super) async fn apps(run: &Run, command: Option<Apps>) -> miette::Result<Exit> {
+pub(super) async fn apps(
+    run: &Run,
+    login_file: Option<&Path>,
+    command: Option<Apps>,
+) -> miette::Result<Exit> {
     let definitions = match &command {
         Some(Apps::Deploy { files, .. }) => read_definitions(files)?,
         _ => Vec::new(),
     };
-    let mut opened = run.within(TIMEOUT, open(run)).await?;
+    let mut opened = match login::given(login_file)? {
+        Some(_) if matches!(command, Some(Apps::Exec { .. })) && run.lacks_default_file() => {
+            return Err(needs_operator().into());
+        }
+        Some(login) if !matches!(command, Some(Apps::Exec { .. })) => {
+            run.within(TIMEOUT, log_in(&login)).await?
+        }
+        _ => run.within(TIMEOUT, open(run)).await?,
+    };
     let client = &opened.client;
     let find = async |id: &str| run.within(TIMEOUT, client.find(id)).await;
     let command = command.unwrap_or(Apps::List);
@@ -56,7 +78,7 @@ pub(super) async fn apps(run: &Run, command: Option<Apps>) -> miette::Result<Exi
             (options, false)
         }
     };
-    let plan = async |Opened { cluster, client, .. }: &Opened| -> miette::Result<PlannedCalls> {
+    let plan = async |Opened { client, has_ingress, .. }: &Opened| -> miette::Result<PlannedCalls> {
         let planned = match &command {
             Apps::Remove { ids, .. } => client.plan_removal(ids).await,
             Apps::Scale { id, instances, .. } => {
@@ -66,7 +88,7 @@ pub(super) async fn apps(run: &Run, command: Option<Apps>) -> miette::Result<Exi
             Apps::Rollback { id, to, .. } => {
                 client.plan_rollback(&client.find(id).await?, to.as_deref()).await
             }
-            _ => client.plan_deployment(definitions.clone(), cluster.spec().ingress.is_some()).await,
+            _ => client.plan_deployment(definitions.clone(), *has_ingress).await,
         }?;
         client.check(&planned, options.force).await.map(|()| planned)
     };
@@ -76,8 +98,25 @@ pub(super) async fn apps(run: &Run, command: Option<Apps>) -> miette::Result<Exi
 async fn open(run: &Run) -> miette::Result<Opened> {
     let (cluster, observed) = Cluster::open_existing(run).await?;
     let masters = cluster.inventory(&observed).masters()?;
+    let public_address = masters.first().map_or(Ipv4Addr::UNSPECIFIED, |first| first.public_address);
     let client = Client::connect(cluster.nodes()?, masters).await?;
-    Ok(Opened { cluster, observed, client })
+    let (name, has_ingress) = (cluster.desired.cluster().to_owned(), cluster.spec().ingress.is_some());
+    Ok(Opened { client, name, public_address, has_ingress, of_operator: Some((cluster, observed)) })
+}
+
+async fn log_in(login: &GatewayLogin) -> miette::Result<Opened> {
+    let client = Client::log_in(login).await?;
+    let mut addresses = tokio::net::lookup_host((login.host(), 0)).await.into_iter().flatten();
+    let found = addresses
+        .find_map(|address| if let IpAddr::V4(address) = address.ip() { Some(address) } else { None });
+    let (public_address, has_ingress) =
+        (found.unwrap_or(Ipv4Addr::UNSPECIFIED), client.routes().await.is_some());
+    Ok(Opened { client, name: login.host().to_owned(), public_address, has_ingress, of_operator: None })
+}
+
+fn needs_operator() -> UserError {
+    let help = "an operator can run the command in a folder with mesostack.toml";
+    UserError::new("`apps exec` needs SSH to the task's agent, which a login does not give", help)
 }
 
 /// Lists the tasks of an application or a pod, or those with this text in their names. Names the agents that do not answer.
@@ -102,11 +141,12 @@ fn no_task(of: &RunSpec, kind: &str, name: Option<&str>) -> UserError {
 
 async fn exec(
     run: &Run,
-    Opened { cluster, observed, client }: &Opened,
+    Opened { client, of_operator, .. }: &Opened,
     of: &RunSpec,
     name: Option<&str>,
     command: Vec<String>,
 ) -> miette::Result<Exit> {
+    let (cluster, observed) = of_operator.as_ref().ok_or_else(needs_operator)?;
     if command.is_empty() && run.options.json {
         return Err(UserError::new("a shell has no JSON", "add a command, or leave out --json").into());
     }

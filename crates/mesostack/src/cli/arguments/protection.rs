@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use mesostack::protection::{LoginKind, LoginName};
+use mesostack::protection::{LoginGroup, LoginKind, LoginName};
 
 use super::OperationOptions;
 
@@ -32,6 +32,9 @@ pub(crate) enum Logins {
         /// Rights of the login
         #[arg(long, default_value = "read-only")]
         kind: Kind,
+        /// Limit a login of the kind deploy to the applications and pods of this group, such as /shop [default: all groups]
+        #[arg(long, value_name = "ID")]
+        group: Option<LoginGroup>,
         #[command(flatten)]
         files: LoginFiles,
         #[command(flatten)]
@@ -54,6 +57,8 @@ pub(crate) enum Kind {
     Full,
     /// Read metrics and state, as Prometheus does
     ReadOnly,
+    /// Change applications and pods, and read their output
+    Deploy,
     /// Register a framework with this name as its principal
     Framework,
 }
@@ -63,6 +68,7 @@ impl From<Kind> for LoginKind {
         match kind {
             Kind::Full => Self::Full,
             Kind::ReadOnly => Self::ReadOnly,
+            Kind::Deploy => Self::Deploy,
             Kind::Framework => Self::Framework,
         }
     }
@@ -80,6 +86,30 @@ pub(crate) struct LoginFiles {
     /// Write a file for `curl --config`, with the password and the certificate
     #[arg(long, value_name = "FILE")]
     pub(crate) curl: Option<PathBuf>,
+    /// Write a file for `mesostack apps --login-file`, with the address, the certificate and the login. Only --json then prints the password
+    #[arg(long, value_name = "FILE")]
+    pub(crate) login_file: Option<PathBuf>,
+    /// The cluster's host name for that file, if security.certificate was issued for a name [default: the public address]
+    #[arg(long, value_name = "NAME", requires = "login_file")]
+    pub(crate) address: Option<String>,
+}
+
+/// `mesostack renew`
+#[derive(Args, Debug)]
+pub(crate) struct Renew {
+    #[command(flatten)]
+    pub(crate) options: OperationOptions,
+}
+
+/// `mesostack changes`
+#[derive(Args, Debug)]
+pub(crate) struct Changes {
+    /// Show this many last requests
+    #[arg(long, short = 'n', value_name = "NUMBER", default_value_t = 50)]
+    pub(crate) lines: usize,
+    /// Only the requests of this login or operator
+    #[arg(long, value_name = "NAME")]
+    pub(crate) by: Option<String>,
 }
 
 /// `mesostack rotate`

@@ -210,7 +210,7 @@ fn topic(problem: &Obstacle) -> &'static str {
         "cloud.zone" => "zone",
         path if path.ends_with("offering") => "offerings",
         "image.name" | "image.base" => "templates",
-        "access.key_pair" | "access.private_key" => "key pair",
+        "access.key_pair" | "access.private_key" | "access.operators" => "key pair",
         "access.allow" | "ingress.allow" | "access.first_master_port" | "access.first_agent_port" => {
             "network"
         }

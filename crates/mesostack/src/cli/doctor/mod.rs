@@ -68,7 +68,7 @@ async fn examine(run: &Run) -> Vec<Check> {
         Ok(client) => {
             let desired = Desired::of(&document.spec, key);
             let identity = identity.map(OnceLock::from).unwrap_or_default();
-            let cluster = Cluster { document, client, identity, desired };
+            let cluster = Cluster { document, client, identity, desired, logins: run.logins.clone() };
             let found = examine_cloud(run, &cluster).await;
             // Keys that were found can still be rejected.
             checks.retain(|earlier| found.iter().all(|later| later.name != earlier.name));
@@ -118,17 +118,32 @@ async fn private_key(document: &Document) -> (Option<OperatorKey>, Option<Identi
     const NAME: &str = "private key";
     let path = &document.spec.access.private_key;
     let shown = path.display();
+    if let Some(identity) = super::private_key::listed_in_agent(&document.spec.access).await {
+        let check = Check::ok(NAME, format!("{} is in the SSH agent", identity.fingerprint()));
+        return (Some(OperatorKey::of(&identity)), Some(identity), check);
+    }
     match find_key(path) {
+        Ok(None) if !document.spec.access.operators.is_empty() => {
+            let message = "neither ssh-agent nor ~/.ssh has a key of `access.operators`";
+            (None, None, Check::failed(NAME, message, "name your key in the variable MESOSTACK_SSH_KEY"))
+        }
         Ok(None) => (None, None, Check::ok(NAME, format!("{shown} does not exist yet; `apply` creates it"))),
         Ok(Some(identity)) => {
             let check = Check::ok(NAME, format!("{shown}, {}", identity.fingerprint()));
             (Some(OperatorKey::of(&identity)), Some(identity), check)
         }
-        Err(KeyError::Encrypted { .. }) => match Identity::in_agent(path).await {
+        Err(error @ (KeyError::Encrypted { .. } | KeyError::Public { .. })) => match Identity::in_agent(path)
+            .await
+        {
             Some(identity) => {
                 let check = Check::ok(NAME, format!("{shown} is in the SSH agent"));
                 (Some(OperatorKey::of(&identity)), Some(identity), check)
             }
+            None if matches!(error, KeyError::Public { .. }) => (
+                None,
+                None,
+                Check::failed(NAME, error.to_string(), "name the private key, or add that key to ssh-agent"),
+            ),
             None => {
                 let message = format!("{shown} has a passphrase, which each command asks for");
                 let check = Check::warning(NAME, message, format!("run `ssh-add {shown}`"));

@@ -22,7 +22,7 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
         if !arguments.options.confirmation.confirm(run, question).await? {
             return Ok(Exit::Failed);
         }
-        healer.watch(&|| Ok(Document::read(&run.options.file)?)).await?;
+        healer.watch(&|| Ok(Document::read_with(&run.options.file, run.local_files)?)).await?;
         return Ok(Exit::Done);
     }
     let overview = healer.overview().await?;

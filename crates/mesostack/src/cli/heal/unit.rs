@@ -46,7 +46,7 @@ pub(super) fn print_unit(run: &Run) -> miette::Result<Exit> {
     let user = account_name().ok_or_else(|| {
         UserError::new("this user has no account name", "run the command as the user of the service")
     })?;
-    let names = ["HOME", "XDG_STATE_HOME", "PATH"].into_iter();
+    let names = ["HOME", "XDG_STATE_HOME", "PATH", environment::SSH_KEY.name].into_iter();
     let names = names.filter(|name| *name != "PATH" || matches!(cloud.credentials, Credentials::Command(_)));
     let keys = file.with_file_name("mesostack-heal.env");
     let needs_keys = cloud.credentials == Credentials::DefaultChain && environment::has_api_key();

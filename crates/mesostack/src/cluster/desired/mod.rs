@@ -10,6 +10,7 @@ mod hosts;
 mod moves;
 mod needs;
 mod numbers;
+mod operators;
 mod reinstall;
 mod sizes;
 mod spare_addresses;

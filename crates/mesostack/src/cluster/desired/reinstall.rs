@@ -32,7 +32,7 @@ impl Desired {
             && machine.size.differing_from(size).is_none()
             && machine.address == Some(node.address)
             && !machine.in_other_networks
-            && machine.uses_key_pair(&self.spec.access.key_pair) != Some(false)
+            && self.spec.access.used_key_pair().and_then(|name| machine.uses_key_pair(name)) != Some(false)
             && (!self.is_in_affinity_group(node) || machine.affinity_groups.contains(&self.affinity_group))
     }
 

@@ -105,12 +105,12 @@ impl Plan {
 
 /// Returns the file's key pair if it was registered for the cluster and still contains the operator's key.
 fn key_pair_to_delete(desired: &Desired, observed: &Observed, plan: &mut Plan) -> Option<String> {
-    let name = &desired.spec.access.key_pair;
+    let name = desired.spec.access.used_key_pair()?;
     let registered = observed.key_pair.as_ref()?;
     let same = desired.key.as_ref().is_none_or(|key| key.fingerprint == *registered);
     if observed.record().key_pairs().all(|ours| ours.name != name) || !same {
         plan.add_unmanaged(format!("key pair {name}"), "not registered for this cluster; kept");
         return None;
     }
-    Some(name.clone())
+    Some(name.to_owned())
 }

@@ -66,7 +66,7 @@ pub(super) fn describe_machines(
         {
             outside.push(wanted.node.name());
         }
-        if machine.uses_key_pair(key_pair) == Some(false) {
+        if desired.spec.access.used_key_pair().and_then(|name| machine.uses_key_pair(name)) == Some(false) {
             made_with.entry(machine.key_pairs.join(", ")).or_default().push(wanted.node.name());
         }
     }

@@ -9,33 +9,79 @@ use super::machines::MachineChanges;
 use crate::cluster::{
     desired::Desired,
     plan::Plan,
+    record::LONGEST_KEY_PAIR_NAME,
     state::{MachineState, Observed, Obstacle, VirtualMachine, identity},
     steps::DeleteKeyPair,
 };
 
 /// Returns the cluster's earlier key pairs with the keys of their tags, by name.
 pub(super) fn earlier<'a>(desired: &Desired, observed: &'a Observed) -> BTreeMap<&'a str, String> {
-    let earlier =
-        observed.record().key_pairs().filter(|pair| !is_same_name(pair.name, &desired.spec.access.key_pair));
+    let is_used = |name| desired.spec.access.used_key_pair().is_some_and(|used| is_same_name(name, used));
+    let earlier = observed.record().key_pairs().filter(|pair| !is_used(pair.name));
     earlier.map(|pair| (pair.name, pair.key)).collect()
 }
 
-/// Refuses to register a key that has another name already: CloudStack refuses it too, but only after the network is made.
-pub(super) fn check_other_name(
+/// Returns true if the plan registers the operator's key under the name that the file has.
+pub(super) fn registers(desired: &Desired, observed: &Observed, machines: &MachineChanges<'_>) -> bool {
+    desired.spec.access.used_key_pair().is_some()
+        && observed.key_pair.is_none()
+        && !machines.to_create.is_empty()
+}
+
+/// Refuses a key pair that has another key than the operator's, or that cannot be registered.
+pub(super) fn check(
     desired: &Desired,
     observed: &Observed,
     machines: &MachineChanges<'_>,
     obstacles: &mut Vec<Obstacle>,
 ) {
-    let registers = observed.key_pair.is_none() && !machines.to_create.is_empty();
-    if let Some(name) = observed.key_registered_as.as_ref().filter(|_| registers) {
-        let file = desired.spec.access.private_key.display();
-        let message = format!("the key {file} is registered in the cloud already, as {name}");
-        let help = format!(
-            "write key_pair = {} into [access]: a key cannot have two names",
-            toml::Value::from(name.as_str())
+    const TEAM: &str = "To share a cluster, its operator lists everybody's key in access.operators";
+    let Some(name) = desired.spec.access.used_key_pair() else { return };
+    let file = desired.spec.access.private_key.display();
+    let mut refuse =
+        |path, message, help: String| obstacles.push(Obstacle::new(path, message).with_help(help));
+    match (&observed.key_pair, &desired.key) {
+        (Some(_), None) => refuse(
+            "access.private_key",
+            format!("key pair {name} exists in the cloud, but its private key {file} is missing"),
+            format!(
+                "copy the private key to that path; a new cluster can have another access.key_pair. {TEAM}"
+            ),
+        ),
+        (Some(registered), Some(key)) if key.fingerprint != *registered => refuse(
+            "access.key_pair",
+            format!(
+                "key pair {name} in the cloud ({registered}) does not match {file} ({})",
+                key.fingerprint
+            ),
+            format!(
+                "set access.private_key to the matching key; a new cluster can have another access.key_pair. {TEAM}"
+            ),
+        ),
+        _ => {}
+    }
+    if !registers(desired, observed, machines) {
+        return;
+    }
+    let (length, longest) = (name.chars().count(), LONGEST_KEY_PAIR_NAME);
+    if length > longest {
+        refuse(
+            "access.key_pair",
+            format!("the key pair's name has {length} characters, and only {longest} fit into its tag"),
+            "choose a shorter name, or register the key pair yourself with `mesostack keypair register`"
+                .to_owned(),
         );
-        obstacles.push(Obstacle::new("access.key_pair", message).with_help(help));
+    }
+    // CloudStack refuses a second name for a key too, but only after the network is made.
+    if let Some(other) = &observed.key_registered_as {
+        refuse(
+            "access.key_pair",
+            format!("the key {file} is registered in the cloud already, as {other}"),
+            format!(
+                "write key_pair = {} into [access]: a key cannot have two names",
+                toml::Value::from(other.as_str())
+            ),
+        );
     }
 }
 

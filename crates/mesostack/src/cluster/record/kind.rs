@@ -36,11 +36,13 @@ pub(crate) enum TagKind {
     EvenKey,
     OddKey,
     Peers,
+    Operator,
+    AdmittedOperators,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 26] = [
+const KEYS: [(TagKind, &str); 28] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -67,11 +69,13 @@ const KEYS: [(TagKind, &str); 26] = [
     (TagKind::EvenKey, "wg0."),
     (TagKind::OddKey, "wg1."),
     (TagKind::Peers, "peers"),
+    (TagKind::Operator, "operator."),
+    (TagKind::AdmittedOperators, "admits."),
 ];
 
 impl TagKind {
     /// The kinds that are about one node, and that are removed with the node.
-    pub(super) const OF_NODES: [Self; 9] = [
+    pub(super) const OF_NODES: [Self; 10] = [
         Self::HostKey,
         Self::Group,
         Self::DataDisk,
@@ -81,6 +85,7 @@ impl TagKind {
         Self::OutdatedLogins,
         Self::EvenKey,
         Self::OddKey,
+        Self::AdmittedOperators,
     ];
 
     /// The kinds that only a cluster with encryption has.

@@ -18,6 +18,7 @@ mod key_pairs;
 mod kind;
 mod moves;
 mod network;
+mod operators;
 mod peers;
 mod queue;
 mod recorder;
@@ -31,6 +32,7 @@ pub(crate) use self::{
     copy::add_deleted_tags,
     display_names::{host_name_of, left_by},
     network::{Record, Tags, tags_of},
+    operators::OperatorList,
     upgrades::Soak,
 };
 pub(super) use self::{

@@ -43,14 +43,16 @@ fn is_readable(cluster: &str, key: &str, value: &str) -> bool {
     match kind {
         Cluster | AdoptedCluster | GuestCluster | AdoptedAddress | KeyPair | FurtherKeyPair => true,
         OwnAddress => value.parse::<std::net::Ipv4Addr>().is_ok(),
-        ReconfiguringMasters | MarathonStopped | Recovering => true,
+        ReconfiguringMasters | MarathonStopped | Recovering | Operator => true,
         Masters => subject.parse::<u16>().is_ok(),
         Protection => read_protection(subject, value).is_some(),
         Target => subject.parse::<u32>().is_ok() && read_target(value).is_some(),
         Soak => super::Soak::read(value).is_some(),
         Move => MoveRecord::read(subject, value).is_some(),
         // A host key that cannot be read keeps only its node from being reached, and `replace` corrects that.
-        HostKey | Group | DataDisk | Hosts | Initializer | OutdatedLogins => node.is_some(),
+        HostKey | Group | DataDisk | Hosts | Initializer | OutdatedLogins | AdmittedOperators => {
+            node.is_some()
+        }
         SetUp => node.is_some_and(|node| SetUpMark(value.to_owned()).is_readable(node.role)),
         EvenKey | OddKey => node.is_some() && super::PublicKey::read(value).is_some(),
         Peers => super::Published::read(value).is_some(),

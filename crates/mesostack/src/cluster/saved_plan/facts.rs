@@ -14,8 +14,8 @@ use crate::{
         state::{MachineState, NetworkState, Observed, ResourceRef, VirtualMachine},
     },
     config::{
-        AgentAccess, AgentGroup, AntiAffinity, Bootstrap, BuildAccess, Ingress, Measures, Security, Spec,
-        Tasks,
+        AgentAccess, AgentGroup, AntiAffinity, Bootstrap, BuildAccess, Ingress, Measures, Operator, Security,
+        Spec, Tasks,
     },
     node::Service,
 };
@@ -63,7 +63,6 @@ pub(super) fn wanted_facts(desired: &Desired) -> Facts {
         ("cluster.agent_offering", cluster.agent_offering.clone()),
         ("cluster.first_master", cluster.first_master.to_string()),
         ("cluster.first_agent", cluster.first_agent.to_string()),
-        ("the operator's key", key.to_owned()),
         ("the file as a whole", digest(spec)),
     ];
     let groups = cluster.groups.iter().flat_map(|group| {
@@ -72,7 +71,15 @@ pub(super) fn wanted_facts(desired: &Desired) -> Facts {
         let offering = group.offering.is_some().then(|| (path.into_owned(), offering.to_owned()));
         [fact("agents", &group.agents.to_string())].into_iter().chain(offering)
     });
-    let facts = file.into_iter().chain(asked).map(|(what, value)| (what.to_owned(), value));
+    // Each operator can apply the plan that another operator has saved.
+    let keys = match access.operators.is_empty() {
+        true => ("the operator's key", key.to_owned()),
+        false => {
+            let with_key = |one: &Operator| Some(format!("{} {}", one.name, one.key()?.fingerprint()));
+            ("access.operators", access.operators.iter().filter_map(with_key).collect::<Vec<_>>().join(", "))
+        }
+    };
+    let facts = file.into_iter().chain([keys]).chain(asked).map(|(what, value)| (what.to_owned(), value));
     facts.chain(groups).chain(disk_settings(spec)).chain(cloud_settings(spec)).collect()
 }
 

@@ -79,6 +79,7 @@ mod masters {
 mod nodes {
     pub(super) mod health;
     pub(super) mod hosts;
+    pub(super) mod operators;
     pub(super) mod peers;
     mod secrets;
     pub(super) mod set_up;
@@ -287,6 +288,7 @@ steps! {
     nodes::health => AwaitHealth,
     nodes::health => MarkSetUp,
     nodes::hosts => WriteHosts,
+    nodes::operators => AdmitOperators,
     nodes::peers => PublishPeers,
     agents::replace_agent => Leave,
     agents::replace_agent => RenewHostKey,

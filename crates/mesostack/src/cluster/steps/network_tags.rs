@@ -11,7 +11,7 @@ use crate::cluster::test_model::TestCloud;
 use crate::{
     cluster::{
         engine::StepError,
-        record::{Entry, Tag, TagKind, with_fingerprint},
+        record::{Entry, OperatorList, Tag, TagKind, with_fingerprint},
     },
     config::Node,
     events::Work,
@@ -128,7 +128,7 @@ impl StepKind for RemoveMasterTags {
 }
 
 impl RunContext<'_> {
-    /// Writes the given tags and each machine's new host key and data disk, and removes the tags in `drop`.
+    /// Writes the given tags and each new machine's host key, data disk and operators, and removes the tags in `drop`.
     pub(super) async fn write_tags(
         &self,
         work: &Work,
@@ -148,7 +148,11 @@ impl RunContext<'_> {
             .filter_map(|name| Some(Entry::DataDisk(name, &self.next_data_disk(name)?).tag()));
         let old_disks = host_keys.iter().map(|name| TagKind::DataDisk.key_for(name));
         let drop = old_disks.chain(drop.iter().cloned()).collect::<Vec<_>>();
-        self.update_tags(work, &set.chain(keys).chain(disks).collect::<Vec<_>>(), &drop).await?;
+        let operators = OperatorList::of(self.desired.operators(self.observed));
+        let admitted =
+            host_keys.iter().filter(|_| !operators.is_empty()).map(|name| operators.node_tag(name));
+        self.update_tags(work, &set.chain(keys).chain(disks).chain(admitted).collect::<Vec<_>>(), &drop)
+            .await?;
         self.known().host_keys.extend(pairs);
         Ok(())
     }

@@ -149,6 +149,11 @@ fn one_of_each() -> Vec<Action> {
             host_names: names(&["mesos-master-1", "mesos-master-2"]),
             stages: vec![stage(2, &[&master]), stage(3, &[&master, &node("mesos-master-2")])],
         }),
+        Action::AdmitOperators(AdmitOperators {
+            added: names(&["bob"]),
+            removed: names(&["ada"]),
+            host_names: names(&["mesos-agent-1"]),
+        }),
         Action::AwaitHealth(AwaitHealth { host_names: names(&["mesos-agent-1"]) }),
         Action::MarkSetUp(MarkSetUp { host_names: names(&["mesos-agent-1"]) }),
         Action::RemoveNodeTags(RemoveNodeTags {

@@ -3,6 +3,7 @@
 //! HAProxy takes the first certificate and the first key of its file. A file that it loads stays as it is, so that the
 //! nodes' copies do not change. Others are put in order, if their parts fit.
 
+mod copies;
 mod parts;
 #[cfg(test)]
 mod tests;
@@ -16,6 +17,7 @@ use jiff::Timestamp;
 use pem::{EncodeConfig, LineEnding, Pem};
 use secrecy::{ExposeSecret, SecretString};
 
+pub use self::copies::CertificateCopies;
 use self::parts::{Certificate, PublicKey};
 use super::text_file;
 
@@ -34,6 +36,8 @@ pub struct GivenCertificate {
     private_key: Option<PathBuf>,
     /// Certificates and key in one text. Empty until [`load`](Self::load).
     contents: SecretString,
+    /// The file that does not exist on this computer, until a master's copy takes its place.
+    missing: Option<PathBuf>,
 }
 
 impl PartialEq for GivenCertificate {
@@ -54,7 +58,7 @@ impl fmt::Debug for GivenCertificate {
 
 impl GivenCertificate {
     pub(super) fn new(certificate: PathBuf, private_key: Option<PathBuf>) -> Self {
-        Self { certificate, private_key, contents: String::new().into() }
+        Self { certificate, private_key, contents: String::new().into(), missing: None }
     }
 
     /// Returns the certificates and the key as HAProxy reads them.

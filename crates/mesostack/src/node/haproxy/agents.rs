@@ -1,8 +1,8 @@
 //! Access to agents' pages and task files, at `/agent/ADDRESS/…` of the Mesos interface.
 //!
 //! Agents cannot be reached from outside, but the web interface needs them for task logs. The configuration
-//! names no agent, so that a new agent does not change it. Every address of the guest network is allowed,
-//! except those of masters and the router.
+//! names no agent, so that a new agent does not change it. A gateway that has the agents' password asks the leading
+//! master which addresses belong to agents. Other gateways allow the guest network, except the masters and the router.
 
 use super::guard::PortGuard;
 use crate::{
@@ -13,6 +13,10 @@ use crate::{
 /// Pages of an agent that the web interface reads. None of them changes anything.
 const PAGES: &str = "/slave(1)/state /slave(1)/containers /slave(1)/monitor/statistics /state /containers \
                      /monitor/statistics /metrics/snapshot /files/browse /files/read /files/download";
+
+/// Rules that refuse every address but those of registered agents. An agent is not registered for a moment after a change of leader.
+const ONLY_REGISTERED: &str = "    http-request lua.find_agent\n    http-request return status 503 content-type text/plain string \
+                               \"No registered agent has this address.\\n\" unless { var(txn.is_registered) -m found }\n";
 
 /// Rules of the frontend for these paths.
 pub(super) fn rules() -> String {
@@ -41,12 +45,13 @@ pub(super) fn backend(spec: &Spec, masters: &[Node], guard: &PortGuard) -> Strin
          \x20   acl page path,url_dec -m str {PAGES}\n\
          \x20   http-request return status 404 content-type text/plain string \"There is no such page of an agent \
          here.\\n\" unless agent !other read page\n\
-         {}\
+         {}{}\
          \x20   http-request set-dst var(txn.agent)\n\
          \x20   http-response set-header X-Content-Type-Options nosniff\n\
          \x20   http-response set-header Content-Security-Policy \"sandbox allow-downloads\"\n\
          \x20   http-error status 503 content-type text/plain string \"The agent does not answer.\\n\"\n\
          \x20   server agent 0.0.0.0:{AGENT_PORT}\n",
+        guard.with_secrets(ONLY_REGISTERED),
         guard.authorization(Some("AGENT_AUTHORIZATION")),
     )
 }

@@ -3,7 +3,11 @@
 //! Each public port takes both TLS and plain HTTP. While a cluster changes, both are served; afterwards a plain request is sent
 //! to the same address with `https`. Requests from masters need no TLS.
 
-use super::logins::{self, has_login};
+use super::{
+    change_log,
+    group_filter::{self, IS_JUDGED},
+    logins::{self, has_login},
+};
 use crate::{
     config::Node,
     node::ports::GATEWAY_MESOS_PORT,
@@ -63,13 +67,8 @@ impl PortGuard {
         }
     }
 
-    /// First lines of a frontend: where it listens, and whom it refuses.
+    /// First lines of a frontend: where it listens, whom it refuses, and what it logs.
     pub(super) fn bind(&self, name: &str, port: u16) -> String {
-        let Some(protection) =
-            self.protection.filter(|_| self.accepts_tls() || self.is(|one| one.required.password))
-        else {
-            return format!("    bind :{port}\n");
-        };
         let mut text = match self.accepts_tls() {
             true => format!(
                 "    bind abns@mesostack-{name}-plain accept-proxy\n\
@@ -78,27 +77,42 @@ impl PortGuard {
             ),
             false => format!("    bind :{port}\n"),
         };
+        let Some(protection) = self.protection else { return text };
+        let not_judged = self.with_logins(|| format!(" !{IS_JUDGED}"));
+        text += &self.with_logins(|| group_filter::bind(name));
         if protection.required.tls {
             text += &format!(
-                "    acl master src 127.0.0.0/8\n{}    http-request redirect scheme https code 307 unless {{ ssl_fc }} || master\n",
+                "    acl master src 127.0.0.0/8\n{}    http-request redirect scheme https code 307 if !{{ ssl_fc }} !master{not_judged}\n",
                 self.masters
             );
         }
         if protection.required.password {
             let lists = protection.generations().into_iter();
-            let named = LoginKind::ALL.into_iter().filter(|_| self.has_logins()).map(has_login);
+            let named = LoginKind::each().filter(|_| self.has_logins()).map(has_login);
             let known = lists
                 .map(|generation| format!("{{ http_auth(generation-{generation}) }}"))
                 .chain(named)
                 .collect::<Vec<_>>();
             text += &format!("    http-request auth realm mesostack unless {}\n", known.join(" || "));
-            if self.has_logins() {
-                // The number makes each change of the logins one of the configuration.
-                text += &format!("    # Logins after {} changes\n", protection.logins.all);
-                text += &logins::limits(port == GATEWAY_MESOS_PORT);
-            }
         }
-        text
+        text += &change_log::rules(protection.required.password, &not_judged);
+        // The number makes each change of the logins one of the configuration.
+        let changes = format!("    # Logins after {} changes\n", protection.logins.all);
+        text + &self.with_logins(|| changes + &logins::limits(port == GATEWAY_MESOS_PORT))
+    }
+
+    /// Returns the text if the gateway asks for named logins, and else nothing.
+    pub(super) fn with_logins(&self, text: impl FnOnce() -> String) -> String {
+        if self.has_logins() && self.is(|protection| protection.required.password) {
+            text()
+        } else {
+            String::new()
+        }
+    }
+
+    /// Returns the text if the gateway has passwords for the daemons, and else nothing.
+    pub(super) fn with_secrets<'a>(&self, text: &'a str) -> &'a str {
+        if self.protection.is_some() { text } else { "" }
     }
 
     /// Rule that replaces the user's password by the gateway's own. `variable` has it; without one, the password is removed.

@@ -1,6 +1,23 @@
 //! The gateway's part in the ingress.
 
-use crate::node::ingress::{LEADERS_PORT, STATUS_PORT};
+use crate::{
+    config::{Node, Spec},
+    node::ingress::{LEADERS_PORT, STATUS_PORT},
+};
+
+/// Backend with the followers' report of the routes and names, for clients without SSH. Any master's follower can answer.
+pub(super) fn routes_backend(spec: &Spec, masters: &[Node]) -> String {
+    if spec.ingress.is_none() {
+        return "backend routes\n    http-request return status 404 content-type text/plain string \"The cluster has no ingress.\\n\"\n"
+            .to_owned();
+    }
+    let server = |master: &Node| format!("    server {} {}:{STATUS_PORT}\n", master.name(), master.address);
+    format!(
+        "backend routes\n    option redispatch 1\n    http-request set-path /report\n    http-request del-header Authorization\n\
+         \x20   http-response set-status 503 if {{ status 404 }}\n{}",
+        masters.iter().map(server).collect::<String>()
+    )
+}
 
 /// Frontend with HAProxy's statistics, from which the follower learns the leaders. So it needs no password.
 pub(super) fn frontend() -> String {

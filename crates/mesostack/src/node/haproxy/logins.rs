@@ -5,7 +5,7 @@ use secrecy::ExposeSecret;
 use crate::protection::{LoginKind, Logins};
 
 /// Paths of the Mesos interface that only show something. Some other pages change the master even with GET, such as `/logging/toggle`.
-const MESOS_PAGES: &str = "^/(|version|(app|assets|static)/.*|metrics/.*|(master/)?(flags|frameworks|health|quota|redirect|roles|slaves|\
+const MESOS_PAGES: &str = "^/(|version|(app|assets|static)/.*|metrics/.*|agent/[0-9.]+/state|(master/)?(flags|frameworks|health|quota|redirect|roles|slaves|\
                            state|state-summary|tasks|weights|maintenance/(schedule|status)))$";
 /// Paths that a framework needs.
 const SCHEDULER_PATHS: &str = "/api/v1/scheduler /master/api/v1/scheduler /redirect /master/redirect";
@@ -24,10 +24,10 @@ pub(in crate::node) fn user_lists(logins: &Logins) -> String {
         });
         format!("userlist logins-{kind}\n{}\n", users.collect::<String>())
     };
-    LoginKind::ALL.map(list).concat()
+    LoginKind::each().map(list).collect()
 }
 
-/// Rules of a frontend that refuse what a login may not do.
+/// Rules of a frontend that refuse what a login may not do. The group filter judges the logins for deployments.
 pub(super) fn limits(is_mesos: bool) -> String {
     let refuse = |kind, text: &str, condition: &str| {
         format!(

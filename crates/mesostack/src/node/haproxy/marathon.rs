@@ -1,6 +1,6 @@
 //! Access to the leading Marathon.
 
-use super::{guard::PortGuard, leader_backend};
+use super::{ROUTES_PATH, group_filter, guard::PortGuard, leader_backend};
 use crate::{
     config::Node,
     node::ports::{GATEWAY_MARATHON_PORT, MARATHON_PORT},
@@ -25,8 +25,11 @@ pub(super) fn frontend(guard: &PortGuard) -> String {
          \x20   http-request use-service lua.too_large if {{ req.hdr(Content-Length) -m reg [0-9]{{8}} }}\n\
          \x20   http-request use-service lua.too_large if {{ req.body_len ge {LARGEST_UNMEASURED_BODY} }} \
          !{{ req.hdr(Content-Length) -m found }}\n\
+         {}{}\
          \x20   default_backend leading-marathon\n",
         guard.bind("marathon", GATEWAY_MARATHON_PORT),
+        guard.with_logins(group_filter::rule),
+        guard.with_secrets(&format!("    use_backend routes if {{ path {ROUTES_PATH} }}\n")),
     )
 }
 

@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use super::{agents, guard::PortGuard, leader_backend, metrics};
+use super::{agents, group_filter, guard::PortGuard, leader_backend, metrics};
 use crate::{
     config::{MESOS_PORT, Node},
     node::ports::{GATEWAY_MESOS_PORT, MASTER_PORT},
@@ -29,9 +29,10 @@ pub(super) fn frontend(guard: &PortGuard) -> String {
          \x20   http-request return status 403 content-type text/plain string \"Frameworks that use libprocess cannot \
          register from outside the cluster. Use /api/v1/scheduler, or run the framework inside.\\n\" if libprocess\n\
          \x20   http-request set-var(txn.path) path\n\
-         {}{}\
+         {}{}{}\
          \x20   default_backend elected-master\n",
         guard.bind("mesos", GATEWAY_MESOS_PORT),
+        guard.with_logins(group_filter::rule),
         agents::rules(),
         metrics::rules(),
     )

@@ -12,7 +12,7 @@ use super::*;
 use crate::{
     config::{Measures, Spec},
     node::{Facts, Service, render},
-    protection::Protection,
+    protection::{LoginChanges, Protection},
 };
 
 const PACKAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/python/mesostack_node");
@@ -34,6 +34,8 @@ fn node_files(is_master: bool, lines: &str) -> Vec<File> {
         format!("cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\n[ingress]\nallow = ['0.0.0.0/0']\n{lines}");
     let (spec, _) = Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap();
     let protection = Protection::of_new_cluster(Measures { encryption: true, ..Measures::ALL });
+    let protection =
+        protection.map(|state| Protection { logins: LoginChanges { all: 1, frameworks: 0 }, ..state });
     let facts = Facts { public_address: Ipv4Addr::new(198, 18, 0, 10), template: None, protection };
     render(&spec, &if is_master { spec.masters() } else { spec.agents() }[0], &facts).files
 }
@@ -89,9 +91,10 @@ written |= json.loads(pathlib.Path("settings.json").read_text())
 read = importlib.import_module("mesostack_node.typed_json").read(names["Settings"], written)
 assert dataclasses.asdict(read) == written, (read, written)
 "#;
-    for (is_master, wanted) in
-        [(true, &["follower", "watch", "elections", "encryption"][..]), (false, &["watch", "encryption"])]
-    {
+    for (is_master, wanted) in [
+        (true, &["follower", "watch", "elections", "encryption", "group_filter"][..]),
+        (false, &["watch", "encryption"]),
+    ] {
         let (root, files) = (tempfile::tempdir().unwrap(), node_files(is_master, "ports = [10000]"));
         write(root.path(), &files);
         let starters = files.iter().filter(|file| file.contents.starts_with("import mesostack_node."));

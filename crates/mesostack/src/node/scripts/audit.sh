@@ -1,11 +1,16 @@
 # shellcheck shell=bash
-# Prints the facts about a node's firewall and encryption, and about the passwords in ROOT_FILES. It follows audit-passwords.sh.
+# Prints the facts about a node's firewall, encryption and SSH keys, and about the passwords in ROOT_FILES. It follows audit-passwords.sh.
 if command -v nft >/dev/null; then
     echo "firewall $(nft list table inet mesostack 2>/dev/null | grep -c drop)"
 else
     echo "firewall missing"
 fi
 if [ -e "$ENCRYPTION" ]; then (cd "$ENCRYPTION" && python3 -B -m encryption audit) || echo "encryption its check has failed"; fi
+getent passwd | cut -d: -f6 | sort -u | while read -r home; do
+    for file in "$home"/.ssh/authorized_keys{,2}; do
+        [ ! -f "$file" ] || ssh-keygen -lf "$file" 2>/dev/null | while read -r _ key comment; do echo "key=$key=${file// /?} $comment"; done
+    done
+done
 echo "readable $(find "${ROOT_FILES[@]}" -maxdepth 0 -perm /o+rwx 2>/dev/null | tr '\n' ' ')"
 secrets=$(cat "${ROOT_FILES[@]}" 2>/dev/null | grep -oE '[A-Za-z0-9]{32}' | sort -u)
 if has_secret /proc/[0-9]*/cmdline; then echo "arguments exposed"; else echo "arguments clean"; fi

@@ -80,6 +80,12 @@ pub enum Cause {
     ServiceStopped(String),
     /// The master was down when a login was removed.
     LoginsOutdated,
+    /// The node has missed a change of `access.operators`.
+    OperatorsOutdated,
+    /// The node does not accept the SSH key in use.
+    KeyRefused,
+    /// The node has shown another SSH host key than the network's tags have.
+    HostKeyChanged,
     DiskNearlyFull {
         free_mb: u64,
         size_mb: u64,
@@ -149,6 +155,7 @@ impl Cause {
             GatewaySilent(_) | GatewayWithout(_) | LoginsOutdated => "gateway",
             IngressSilent | RoutesUnreachable(_) | Refusing { service: "applications", .. } => "ingress",
             LosesPackets(_) | Refusing { .. } => "gateway",
+            OperatorsOutdated | KeyRefused | HostKeyChanged => "access",
             ServiceStopped(_) => "service",
             DiskNearlyFull { .. } => "disk",
             ClockDiffers { .. } => "clock",
@@ -258,6 +265,13 @@ impl Problem {
                  `mesostack logs {node}`"
             ),
             Cause::LoginsOutdated => "`mesostack heal` or `mesostack apply` sets it up again".to_owned(),
+            Cause::OperatorsOutdated | Cause::KeyRefused => format!(
+                "`mesostack apply` gives the node the keys of `access.operators`. If the node admits no present operator, \
+                 `mesostack replace {node}` gives it a new machine"
+            ),
+            Cause::HostKeyChanged => format!(
+                "check the machine and its port forwarding rule in CloudStack; `mesostack replace {node}` gives the node a new machine"
+            ),
             Cause::ServiceStopped(unit) => format!("`mesostack ssh {node} -- sudo systemctl restart {unit}` starts it"),
             Cause::DiskNearlyFull { .. } => {
                 format!("`mesostack ssh {node} -- sudo du -xhd3 /var` shows what takes the space")
@@ -351,6 +365,16 @@ impl fmt::Display for Problem {
                     f,
                     "{node} has missed the removal of a login, and gets no public requests for Mesos and Marathon"
                 )
+            }
+            Cause::OperatorsOutdated => {
+                write!(
+                    f,
+                    "{node} has missed a change of the operators, so a removed operator may still log in there"
+                )
+            }
+            Cause::KeyRefused => write!(f, "{node} refuses your SSH key"),
+            Cause::HostKeyChanged => {
+                write!(f, "the SSH host key of {node} has changed, so mesostack has not logged in")
             }
             Cause::ServiceStopped(unit) => write!(f, "{unit} does not run on {node}"),
             Cause::DiskNearlyFull { free_mb, size_mb } => {

@@ -1,16 +1,21 @@
 //! The inspection and the checks of a plan, before it is applied.
 
-use std::{fmt, sync::Arc};
+use std::{fmt, sync::Arc, time::Duration};
 
+use futures::future::select_ok;
 use miette::Result;
+use tokio::time::Instant;
 
 use super::Planned;
 use crate::{
     cluster::{Observed, Obstacle, VolumesAtRisk, inspect, inspect_limits, obstacles_error},
     config::Source,
-    node::{Nodes, SimulatedNodes},
-    operations::{OBSERVE_TIMEOUT, Operation, UserError, check_machines_are_real},
+    node::{Nodes, RefusedLogin, SimulatedNodes},
+    operations::{Inventory, OBSERVE_TIMEOUT, Operation, UserError, check_machines_are_real},
 };
+
+/// Time limit for the login that tries the key in use.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The reason why an operation does not begin.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,9 +52,18 @@ impl Operation<'_> {
         let asking = async {
             inspect(plan, (desired, observed), nodes.as_deref(), &[]).await;
             plan.volume_loss.is_allowed = destroy_volumes;
+            if let Some(nodes) = nodes.as_deref().filter(|_| plan.has_steps_on_nodes()) {
+                try_key(nodes, Inventory { desired, observed }).await;
+            }
             Ok(())
         };
         self.cancellable(OBSERVE_TIMEOUT, asking).await?;
+        // Nobody could set up the new machines. A node with another host key can still be replaced.
+        if let Some(refused @ RefusedLogin::Key { .. }) = nodes.and_then(|nodes| nodes.refused_login())
+            && planned.plan.has_steps_on_nodes()
+        {
+            return Err(refused.into());
+        }
         self.inspect_limits(planned).await
     }
 
@@ -94,6 +108,14 @@ impl Operation<'_> {
             return Ok(Arc::new(SimulatedNodes));
         }
         Ok(self.nodes()?)
+    }
+}
+
+/// Logs in to a master of a cluster with operators, so that a refused key is known before the operators or the machines change.
+async fn try_key(nodes: &dyn Nodes, inventory: Inventory<'_>) {
+    let (masters, deadline) = (inventory.masters_in_service(), Instant::now() + LOGIN_TIMEOUT);
+    if !masters.is_empty() && !inventory.desired.spec.access.operators.is_empty() {
+        select_ok(masters.iter().map(|at| nodes.wait_until_reachable(at, deadline))).await.ok();
     }
 }
 

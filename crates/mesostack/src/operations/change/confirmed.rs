@@ -25,7 +25,7 @@ impl Confirmed<'_> {
     pub(in crate::operations) async fn apply(&self, planned: Planned) -> Result<Applied> {
         let operation = self.operation;
         operation.check_can_run(&planned)?;
-        let Planned { desired, observed, mut plan, estimate } = planned;
+        let Planned { desired, observed, mut plan, estimate, .. } = planned;
         self.consent.check(&observed, &plan)?;
         plan.volume_loss = self.consent.volume_loss.clone();
         let nodes = match operation.any_nodes(&observed) {

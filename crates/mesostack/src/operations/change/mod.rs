@@ -77,6 +77,7 @@ impl Operation<'_> {
                 }
             };
             operation.check_can_run(&planned)?;
+            planned.check_operators()?;
             planned.plan.volume_loss.check()?;
             let consent = match question {
                 Some(question) if operation.confirm(&question).await? => Consent::to(&planned.plan),

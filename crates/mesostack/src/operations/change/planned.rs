@@ -6,9 +6,9 @@ use miette::Result;
 use serde::Serialize;
 
 use crate::{
-    cluster::{Desired, Observed, Plan, ResourceRef, plan_keeping_marathon},
+    cluster::{Action, Desired, Observed, Plan, ResourceRef, plan_keeping_marathon},
     config::Role,
-    operations::{OBSERVE_TIMEOUT, Operation},
+    operations::{OBSERVE_TIMEOUT, Operation, UserError},
     timeline::Estimate,
 };
 
@@ -24,6 +24,9 @@ pub struct Planned {
     pub plan: Plan,
     /// The expected duration, if the user is told one.
     pub estimate: Option<Estimate>,
+    /// True for the plan of `apply`. Other commands change no operators, since their file may be outdated.
+    #[serde(skip)]
+    pub(in crate::operations) may_change_operators: bool,
 }
 
 impl Planned {
@@ -33,7 +36,7 @@ impl Planned {
         let mut obstacles = observed.record_obstacles();
         obstacles.retain(|obstacle| !plan.obstacles.contains(obstacle));
         plan.obstacles.extend(obstacles);
-        Self { desired: desired.clone(), observed, plan, estimate: None }
+        Self { desired: desired.clone(), observed, plan, estimate: None, may_change_operators: false }
     }
 
     /// Plans the steps from `observed` to `desired`. New machines get `image`, or else the image that `desired` names.
@@ -47,6 +50,30 @@ impl Planned {
         use_image(&mut observed, image);
         let plan = plan_keeping_marathon(desired, &mut observed);
         Self::new(desired, observed, plan)
+    }
+
+    /// Checks that only `apply` adds or removes an operator.
+    pub(super) fn check_operators(&self) -> Result<(), UserError> {
+        let change =
+            self.plan.steps.iter().filter(|_| !self.may_change_operators).find_map(|step| {
+                match &step.action {
+                    Action::AdmitOperators(change)
+                        if !change.added.is_empty() || !change.removed.is_empty() =>
+                    {
+                        step.line()
+                    }
+                    _ => None,
+                }
+            });
+        let Some((_, line)) = change else { return Ok(()) };
+        let help = "get the team's present mesostack.toml, or run `mesostack apply` first: no other command changes the operators";
+        Err(UserError::new(format!("the file differs from the cluster in its {line}"), help))
+    }
+
+    /// Returns true if the nodes refuse the key in use after this plan.
+    pub(in crate::operations) fn removes_key_in_use(&self) -> bool {
+        self.plan.steps.iter().any(|step| matches!(step.action, Action::AdmitOperators(_)))
+            && self.desired.lacks_key_in_use(&self.observed)
     }
 }
 

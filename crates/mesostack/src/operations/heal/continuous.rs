@@ -55,6 +55,7 @@ impl Healer<'_> {
                 let Document { spec, source, .. } = read_file()?;
                 self.operation.desired = Desired::of(&spec, self.operation.desired.key.clone());
                 self.operation.source = source;
+                self.operation.fetch_missing_certificates().await?;
                 return self.repair(repair).await.map_err(|failed| failed.error);
             }
             Next::Wait(reason) => HealEvent::Waiting { reason },

@@ -109,7 +109,7 @@ impl RunContext<'_> {
         let client = &self.engine.client;
         let network = self.network_id()?;
         // The planner has compared the key pair that the file names with the operator's key.
-        if name != self.desired.spec.access.key_pair {
+        if Some(name) != self.desired.spec.access.used_key_pair() {
             let pairs = client.list(&ListSshKeyPairs::new().name(name)).await?;
             match (pairs.into_iter().next(), self.registered_fingerprint(name)) {
                 (None, _) => return Ok(None),

@@ -351,10 +351,10 @@ impl RunContext<'_> {
             .template_id(template)
             .display_name(host_name)
             .ip_address(node.address)
-            .key_pair(&spec.access.key_pair)
             .user_data(user_data)
             .details(step.size.details())
             .network_ids([&network]);
+        command.key_pair = spec.access.used_key_pair().map(str::to_owned);
         command.root_disk_size = spec.cluster.root_disk_of(node).1.map(|size| size.gib());
         if !step.apart {
             return Ok(command);

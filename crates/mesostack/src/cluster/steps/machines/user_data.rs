@@ -37,7 +37,7 @@ impl RunContext<'_> {
             &self.desired.spec,
             node,
             facts.as_ref(),
-            host_key,
+            (host_key, &self.desired.operators(self.observed)),
             disk,
         )))
     }

@@ -1,0 +1,7 @@
+"""The group filter: the part of a master's gateway that keeps a login for deployments inside its group of applications.
+
+HAProxy checks the password, and passes each request of such a login to this program. HAProxy cannot judge these requests
+itself, because Marathon takes ids from bodies of up to a megabyte, and lists the definitions of all groups.
+
+`groups`, `marathon` and `mesos` decide. `server` sends an allowed request back to HAProxy, at a socket for judged requests.
+"""

@@ -1,0 +1,43 @@
+"""The requests to Mesos that a login may send: those that find the output of its tasks."""
+
+import re
+from typing import Any
+
+from .groups import Group, ReadMarathon, RefusedError, ReplyFilter, Request
+
+# The end of the path of a task's output. The tasks of a pod have folders in the sandbox of their executor.
+_OUTPUT = r"frameworks/([\w-]+)/executors/([\w.-]+)/runs/[\w-]+/(?:tasks/[\w.-]+/)?std(?:out|err)"
+# The flags that `mesostack apps deploy` compares with a definition. Other flags can have passwords, such as `docker_config`.
+_FLAGS = ("containerizers", "frameworks_home", "image_providers", "isolation", "network_cni_config_dir")
+
+
+def judge(group: Group, request: Request, read: ReadMarathon) -> ReplyFilter | None:
+    """Raises `RefusedError` unless the request stays inside the group. Returns the filter that its reply needs."""
+    found = re.fullmatch(r"/slaves|/agent/[0-9]+(?:\.[0-9]+){3}/(state|files/read)", request.path)
+    parameters = dict(request.query)
+    allowed = {"path", "offset", "length"} if found and found[1] == "files/read" else set()
+    if not found or request.method != "GET" or len(parameters) < len(request.query) or not parameters.keys() <= allowed:
+        raise RefusedError("A login for deployments may ask Mesos only for the agents, and for the output of its tasks.")
+    if not found[1]:
+        return None
+    marathon = read("/v2/info")["frameworkId"]
+    if found[1] == "state":
+        return lambda state: _own_part(group, marathon, state)
+    path = parameters.get("path", "")
+    output = re.fullmatch(rf"/.*/{_OUTPUT}", path, re.ASCII)
+    is_plain = path.count("/executors/") == 1 and not {"", ".", ".."} & set(path.split("/")[1:])
+    group.require(output is not None and is_plain and output[1] == marathon and group.has_executor(output[2]))
+    return None
+
+
+def _own_part(group: Group, marathon: str, state: Any) -> Any:
+    """Reduces an agent's state to some flags, and to the executors of the group."""
+
+    def own(framework: Any) -> Any:
+        kinds = ("executors", "completed_executors")
+        return {"id": marathon} | {key: [one for one in framework.get(key, []) if group.has_executor(one["id"])] for key in kinds}
+
+    lists = {
+        key: [own(one) for one in state.get(key, []) if one["id"] == marathon] for key in ("frameworks", "completed_frameworks")
+    }
+    return {"flags": {name: value for name, value in state.get("flags", {}).items() if name in _FLAGS}, **lists}

@@ -1,0 +1,121 @@
+"""The server. It builds each request anew from the parts that were judged, so that no daemon can read it in another way."""
+
+import http.client
+import json
+import select
+import socket
+import socketserver
+from contextlib import closing
+from dataclasses import dataclass
+from http.server import BaseHTTPRequestHandler
+from pathlib import Path
+from typing import Any
+from urllib.parse import parse_qsl, urlencode
+
+from .. import typed_json
+from . import marathon, mesos
+from .groups import Group, RefusedError, Request, resolve
+from .settings import Settings
+
+# HAProxy lets a request wait up to 30 s for Marathon's next leader.
+_TIMEOUT = 60
+_MAX_BODY = 1_000_000
+_REPLY_HEADERS = ("Content-Type", "Location", "Marathon-Deployment-Id", "Retry-After")
+
+
+@dataclass(frozen=True)
+class _Reply:
+    status: int
+    headers: dict[str, str]
+    body: bytes
+
+
+def _message(status: int, text: str) -> _Reply:
+    return _Reply(status, {"Content-Type": "text/plain"}, f"{text}\n".encode())
+
+
+def _address(name: str) -> bytes:
+    """Returns the address of an abstract socket. HAProxy fills the name with zeros."""
+    return name.replace("abns@", "\0").encode().ljust(108, b"\0")
+
+
+def serve(settings: Settings) -> None:
+    class Handler(_Handler):
+        own_settings = settings
+
+    class Server(socketserver.ThreadingMixIn, socketserver.UnixStreamServer):
+        daemon_threads = True
+        request_queue_size = 64
+
+    Server(_address(settings.socket), Handler).serve_forever()
+
+
+class _Handler(BaseHTTPRequestHandler):
+    own_settings: Settings
+    protocol_version = "HTTP/1.1"
+    timeout = _TIMEOUT
+
+    def do_GET(self) -> None:
+        try:
+            reply = self._answer()
+        except RefusedError as refusal:
+            reply = _message(403, str(refusal))
+        except (OSError, http.client.HTTPException, LookupError, *typed_json.ERRORS) as error:
+            reply = _message(503, f"The gateway has no usable answer of Marathon or Mesos ({type(error).__name__}). Ask again.")
+        self.send_response(reply.status)
+        for name, value in {**reply.headers, "Content-Length": str(len(reply.body)), "Connection": "close"}.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(reply.body)
+
+    do_POST = do_PUT = do_PATCH = do_DELETE = do_GET
+
+    def log_message(self, format: str, *args: object) -> None:
+        """Writes no line for a request, since HAProxy logs the changes."""
+        pass
+
+    def _answer(self) -> _Reply:
+        settings, request = self.own_settings, self._request()
+        # HAProxy sets both headers.
+        login, frontend = self.headers["X-Mesostack-Login"], self.headers["X-Mesostack-Frontend"]
+        group = Group(resolve(json.loads(Path(settings.groups_file).read_text()).get(login)))
+        if frontend == "marathon":
+            keep = marathon.judge(group, request, settings.routes_path, self._read_marathon)
+        else:
+            keep = mesos.judge(group, request, self._read_marathon)
+        reply = self._send(frontend, request)
+        if keep is None or reply.status != http.client.OK:
+            return reply
+        return _Reply(reply.status, reply.headers, json.dumps(keep(json.loads(reply.body.decode(errors="replace")))).encode())
+
+    def _request(self) -> Request:
+        length = int(self.headers["Content-Length"] or 0)
+        if "Transfer-Encoding" in self.headers or length > _MAX_BODY:
+            raise RefusedError(f"The gateway can only judge a body with a Content-Length of up to {_MAX_BODY} bytes.")
+        text, (path, _, query) = self.rfile.read(length), self.path.partition("?")
+        try:
+            body = json.loads(text) if text.strip() else None
+            json.dumps(body, allow_nan=False)
+        except typed_json.ERRORS:
+            raise RefusedError("The gateway cannot judge the body, which is not JSON.") from None
+        return Request(self.command, path, parse_qsl(query, keep_blank_values=True), body)
+
+    def _read_marathon(self, path: str) -> Any:
+        return json.loads(self._send("marathon", Request("GET", path)).body)
+
+    def _send(self, frontend: str, request: Request) -> _Reply:
+        headers = {name: self.headers[name] or "" for name in ("Authorization", "Host")}
+        headers |= dict.fromkeys(("Accept", "Content-Type"), "application/json")
+        body = None if request.body is None else json.dumps(request.body, separators=(",", ":"))
+        with closing(http.client.HTTPConnection("gateway")) as connection:
+            connection.sock = socket.socket(socket.AF_UNIX)
+            connection.sock.settimeout(_TIMEOUT)
+            connection.sock.connect(_address(self.own_settings.judged[frontend]))
+            connection.request(request.method, f"{request.path}?{urlencode(request.query)}".removesuffix("?"), body, headers)
+            # A request whose client has gone must not wait for the next leader, since it could overwrite a later request.
+            if connection.sock not in select.select([connection.sock, self.connection], [], [], _TIMEOUT)[0]:
+                raise TimeoutError
+            reply = connection.getresponse()
+            return _Reply(
+                reply.status, {name: reply.headers[name] for name in _REPLY_HEADERS if name in reply.headers}, reply.read()
+            )

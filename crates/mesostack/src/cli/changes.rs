@@ -1,0 +1,62 @@
+//! `mesostack changes`: who has changed what in Marathon and Mesos, from the logs of the gateways.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use mesostack::node::LoggedChange;
+
+use super::{arguments::Changes, cluster::Cluster, exit::Exit, report::UserError, run::Run, table::table};
+
+/// Time limit for the cloud, and then for the masters.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+pub(super) async fn changes(run: &Run, arguments: Changes) -> miette::Result<Exit> {
+    let (cluster, observed) = run.within(TIMEOUT, Cluster::open_existing(run)).await?;
+    if observed.protection().is_none() {
+        let message = "the gateways of a cluster without protection log no changes";
+        return Err(UserError::new(message, "`mesostack apply --secure` protects the cluster").into());
+    }
+    let (masters, nodes, deadline) =
+        (cluster.inventory(&observed).masters()?, cluster.nodes()?, run.deadline(TIMEOUT));
+    let answers =
+        run.until_interrupted(join_all(masters.iter().map(|at| nodes.logged_changes(at, deadline)))).await?;
+    let (mut all, mut errors) = (Vec::new(), Vec::new());
+    for answer in answers {
+        match answer {
+            Ok(changes) => all.extend(changes),
+            Err(error) => errors.push(error),
+        }
+    }
+    if errors.len() == masters.len() {
+        return Err(cluster.unreachable("no master has sent its log", errors.remove(0)).into());
+    }
+    all.retain(|one| arguments.by.as_deref().is_none_or(|name| who(one) == name));
+    all.sort_by_key(|one| one.time);
+    all.drain(..all.len().saturating_sub(arguments.lines));
+    run.print_answer(&all, || match all.is_empty() {
+        true => "the gateways have logged no such change".to_owned(),
+        false => table(["TIME", "WHO", "RESULT", "REQUEST"], &all.iter().map(row).collect::<Vec<_>>()),
+    })?;
+    errors
+        .iter()
+        .for_each(|error| run.print_note(&format!("the changes through one master are missing: {error}")));
+    Ok(if errors.is_empty() { Exit::Done } else { Exit::Unhealthy })
+}
+
+fn who(change: &LoggedChange) -> &str {
+    change.operator.as_deref().or(change.login.as_deref()).unwrap_or("-")
+}
+
+fn row(change: &LoggedChange) -> [String; 4] {
+    let LoggedChange { time, service, method, path, created, status, .. } = change;
+    let result = match status {
+        Some(200..300) => "done".to_owned(),
+        Some(403) => "refused".to_owned(),
+        Some(status) => format!("status {status}"),
+        None => "unknown".to_owned(),
+    };
+    let created = created.iter().map(|id| format!(", creates {id}")).collect::<String>();
+    let who =
+        change.operator.as_ref().map_or_else(|| who(change).to_owned(), |name| format!("{name} (operator)"));
+    [format!("{time:.0}"), who, result, format!("{service}: {method} {path}{created}")]
+}

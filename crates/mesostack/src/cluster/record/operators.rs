@@ -1,0 +1,70 @@
+//! The tags that say who may log in to the nodes.
+//!
+//! Each operator has a tag with a digest of the key, since a whole key may not fit. Each node has a tag with a digest of all
+//! operators that the node admits. A node whose tag differs from the operators' tags has missed a change.
+
+use std::collections::BTreeMap;
+
+use sha2::{Digest, Sha256};
+
+use super::{Record, Tag, TagKind};
+use crate::{cluster::state::Observed, config::Operator};
+
+/// The names of operators, by the digests of their keys.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct OperatorList(BTreeMap<String, String>);
+
+fn digest(text: &str) -> String {
+    hex::encode(&Sha256::digest(text)[..8])
+}
+
+impl OperatorList {
+    pub(crate) fn of<'a>(operators: impl IntoIterator<Item = &'a Operator>) -> Self {
+        let entry = |one: &Operator| Some((digest(&one.key()?.to_string()), one.name.clone()));
+        Self(operators.into_iter().filter_map(entry).collect())
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns true if an operator has this public key, which has no comment.
+    pub(crate) fn has_key(&self, key: &str) -> bool {
+        self.0.contains_key(&digest(key))
+    }
+
+    /// Lists the sorted names that the other list lacks, or has with another key.
+    pub(crate) fn names_without(&self, other: &Self) -> Vec<String> {
+        let own = self.0.iter().filter(|(key, name)| other.0.get(*key) != Some(name));
+        let mut names = own.map(|(_, name)| name.clone()).collect::<Vec<_>>();
+        names.sort();
+        names
+    }
+
+    /// Returns the tag of each operator.
+    pub(crate) fn tags(&self) -> Vec<Tag> {
+        self.0.iter().map(|(key, name)| (TagKind::Operator.key_for(key), name.clone())).collect()
+    }
+
+    /// Returns the tag of a node that admits these operators.
+    pub(crate) fn node_tag(&self, host_name: &str) -> Tag {
+        let text = self.0.iter().map(|(key, name)| format!("{key} {name}\n")).collect::<String>();
+        (TagKind::AdmittedOperators.key_for(host_name), digest(&text))
+    }
+}
+
+impl Record<'_> {
+    pub(crate) fn operators(self) -> OperatorList {
+        OperatorList(
+            self.all(TagKind::Operator).map(|(key, name)| (key.to_owned(), name.to_owned())).collect(),
+        )
+    }
+}
+
+impl Observed {
+    /// Returns true if a node's machine admits exactly these operators. A reinstalled machine has those of its first boot again.
+    pub(crate) fn admits_only(&self, host_name: &str, operators: &OperatorList) -> bool {
+        self.record().has_tag(&operators.node_tag(host_name))
+            && !self.changes_of_others.reinstalled.contains(host_name)
+    }
+}

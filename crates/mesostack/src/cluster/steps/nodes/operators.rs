@@ -1,0 +1,87 @@
+//! The operators' keys on the nodes.
+
+use std::time::Duration;
+
+use futures::{StreamExt, stream};
+use serde::Serialize;
+use tokio::time::Instant;
+
+use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use crate::{
+    cluster::{
+        desired::WantedMachine,
+        engine::StepError,
+        record::{OperatorList, TagKind},
+    },
+    config::Operator,
+    counted,
+    events::Work,
+};
+
+/// Time limit for one node.
+const NODE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Records the operators, and makes their keys the only keys of the nodes' login. No service restarts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct AdmitOperators {
+    /// Names of the operators. An operator who gets another key is in both lists.
+    pub added: Vec<String>,
+    pub removed: Vec<String>,
+    /// The existing machines that have other keys.
+    pub host_names: Vec<String>,
+}
+
+impl StepKind for AdmitOperators {
+    const KIND: &'static str = "admit_operators";
+    const PHASE: Phase = Phase::Nodes;
+    const NEEDS_KEY: bool = true;
+
+    fn name(&self) -> String {
+        "admit the operators".to_owned()
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        let listed =
+            |verb, names: &[String]| (!names.is_empty()).then(|| format!("{verb} {}", names.join(", ")));
+        let nodes = (!self.host_names.is_empty())
+            .then(|| format!("no other key stays on {}", counted(self.host_names.len(), "node")));
+        let parts =
+            [listed("add", &self.added), listed("remove", &self.removed), nodes].into_iter().flatten();
+        Some((Sign::Change, format!("operators: {}", parts.collect::<Vec<_>>().join("; "))))
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        let operators = run.desired.operators(run.observed);
+        let (list, lines) =
+            (OperatorList::of(operators.clone()), operators.into_iter().filter_map(Operator::line));
+        let lines = lines.collect::<Vec<_>>();
+        // The operators are recorded first, so that `status` names each node that an interrupted run has not reached.
+        let tags = list.tags();
+        run.update_tags(work, &tags, &[]).await?;
+        run.update_tags(work, &tags, &run.record.keys(TagKind::Operator)).await?;
+        // Agents are first, since the way to an agent can lead through a master that is about to refuse the key in use.
+        let wanted = self.host_names.iter().filter_map(|name| run.desired.machine(name));
+        let (masters, agents): (Vec<_>, Vec<_>) = wanted.partition(|wanted| wanted.is_master());
+        let (mut reached, mut failure) = (Vec::new(), None);
+        for nodes in [agents, masters] {
+            let writes = nodes.iter().map(|wanted| run.admit(wanted, &lines)).collect::<Vec<_>>();
+            let results =
+                stream::iter(writes).buffered(run.engine.limits.nodes.max(1)).collect::<Vec<_>>().await;
+            for (wanted, result) in nodes.into_iter().zip(results) {
+                match result {
+                    Ok(()) => reached.push(list.node_tag(&wanted.host_name)),
+                    Err(error) => failure = Some(error),
+                }
+            }
+        }
+        run.update_tags(work, &reached, &[]).await?;
+        failure.map_or(Ok(None), Err)
+    }
+}
+
+impl RunContext<'_> {
+    async fn admit(&self, wanted: &WantedMachine, lines: &[String]) -> Result<(), StepError> {
+        let at = self.endpoint(&wanted.node)?;
+        Ok(self.nodes()?.admit_operators(&at, lines, Instant::now() + NODE_TIMEOUT).await?)
+    }
+}

@@ -1,0 +1,198 @@
+//! The key `access.operators`: the people who may log in to the nodes, each with a public SSH key.
+
+use std::path::PathBuf;
+
+use remote::PublicKey;
+use toml::de::DeValue;
+
+use super::{
+    base_path::BasePath,
+    mistake::Mistake,
+    section::{Section, text_of, wrong_type},
+    text_file::read_for_nodes,
+};
+
+const PATH: &str = "access.operators";
+const EXAMPLE: &str = "{ ada = \"ssh-ed25519 AAAA…\", bob = \"keys/bob.pub\" }";
+/// Largest length of a name. The gateway logs no longer name.
+const MAX_NAME_LENGTH: usize = 40;
+/// Largest number of bytes of all names and keys. They have to fit into the user-data of a machine.
+const MAX_SIZE: usize = 16_000;
+
+/// A person who may log in to the nodes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Operator {
+    pub name: String,
+    file: Option<PathBuf>,
+    key: Option<PublicKey>,
+}
+
+impl Operator {
+    /// Returns the public key. Returns `None` if its file was not read.
+    pub fn key(&self) -> Option<&PublicKey> {
+        self.key.as_ref()
+    }
+
+    /// Returns the operator's line of `authorized_keys`, with the name as its comment.
+    pub(crate) fn line(&self) -> Option<String> {
+        Some(format!("{} {}", self.key.as_ref()?, self.name))
+    }
+}
+
+/// Reads the operators, sorted by name. There are none if the file lacks the key.
+pub(super) fn read(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<Operator> {
+    let Some(value) = keys.value("operators") else { return Vec::new() };
+    let DeValue::Table(table) = value.get_ref() else {
+        keys.found.add_problem(wrong_type(
+            PATH,
+            value.span(),
+            &format!("a table such as {EXAMPLE}"),
+            value.get_ref(),
+        ));
+        return Vec::new();
+    };
+    if table.is_empty() {
+        let problem =
+            Mistake::new(value.span(), format!("`{PATH}` is empty: nobody could log in to the nodes"));
+        keys.found.add_problem(problem.help(format!("list at least one operator: operators = {EXAMPLE}")));
+    }
+    let mut operators = Vec::new();
+    for (key, value) in table {
+        let (name, found) = (key.get_ref().to_string(), &mut *keys.found);
+        let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "._@-".contains(letter);
+        if !(1..=MAX_NAME_LENGTH).contains(&name.len()) || !name.chars().all(is_allowed) {
+            let message = format!(
+                "an operator's name has up to {MAX_NAME_LENGTH} of A-Z, a-z, 0-9, `.`, `_`, `@` and `-`"
+            );
+            found.add_problem(Mistake::new(key.span(), message));
+        }
+        let path = format!("{PATH}.{name}");
+        found.spans.insert(path.clone(), value.span());
+        let Some(text) = text_of(found, &path, value) else { continue };
+        let is_key = text.value.contains("AAAA") && text.value.trim().contains(char::is_whitespace);
+        match is_key.then(|| parse(&text.value)).transpose() {
+            Ok(key) => operators.push(Operator {
+                name,
+                file: (!is_key).then(|| base_path.resolve(&text.value)),
+                key,
+            }),
+            Err(reason) => found.add_problem(Mistake::new(text.span, format!("`{path}` {reason}"))),
+        }
+    }
+    operators.sort_by(|one, other| one.name.cmp(&other.name));
+    operators
+}
+
+/// Reads the files with keys, and checks all keys together. Returns each problem with its path in mesostack.toml.
+pub(super) fn load(operators: &mut [Operator]) -> Vec<(String, String)> {
+    let mut problems = Vec::new();
+    for Operator { name, file, key } in operators.iter_mut() {
+        let Some(file) = file else { continue };
+        let text = read_for_nodes(file, 64 * 1024);
+        match text.and_then(|text| parse(&text).map_err(|reason| format!("{} {reason}", file.display()))) {
+            Ok(read) => *key = Some(read),
+            Err(reason) => problems.push((format!("{PATH}.{name}"), reason)),
+        }
+    }
+    if operators.iter().filter_map(Operator::line).map(|line| line.len()).sum::<usize>() > MAX_SIZE {
+        let reason = format!(
+            "the operators' keys have more than {MAX_SIZE} bytes; list fewer operators, or use Ed25519 keys"
+        );
+        return vec![(PATH.to_owned(), reason)];
+    }
+    for (at, one) in operators.iter().enumerate().filter(|(_, one)| one.key.is_some()) {
+        if let Some(other) = operators[..at].iter().find(|other| other.key == one.key) {
+            let reason = format!(
+                "{} and {} have the same key, so neither could be removed alone",
+                other.name, one.name
+            );
+            problems.push((format!("{PATH}.{}", one.name), reason));
+        }
+    }
+    problems
+}
+
+/// Parses the contents of a `.pub` file. An error continues a sentence about the text.
+fn parse(text: &str) -> Result<PublicKey, &'static str> {
+    let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+    match lines.collect::<Vec<_>>()[..] {
+        _ if text.contains("PRIVATE KEY") || text.contains("PuTTY-User-Key-File") => {
+            Err("is a private key; name the file that ends with .pub, and share no private key")
+        }
+        _ if text.contains("BEGIN SSH2 PUBLIC KEY") => Err("is not in OpenSSH's format; `ssh-keygen -i -f FILE` converts the key"),
+        _ if text.contains("PUBLIC KEY-----") => Err("is in PEM format; `ssh-keygen -i -m PKCS8 -f FILE` converts the key"),
+        [line] if line.starts_with("ssh-dss") => Err("is a DSA key, which nodes refuse; `ssh-keygen -t ed25519` makes another key"),
+        [line] => line.split_whitespace().take(2).collect::<Vec<_>>().join(" ").parse().map_err(|_| {
+            "is no public key such as `ssh-ed25519 AAAA…`; copy the whole line of the .pub file, without options before it"
+        }),
+        [] => Err("is empty"),
+        _ => Err("has several lines; give each key its own name in `access.operators`"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use remote::Identity;
+
+    use crate::config::{Document, LocalFiles};
+
+    /// Reads a file with these operators, beside the file `a.pub`. Returns their lines, or the first problem.
+    fn lines(operators: &str, public_file: &[u8], files: LocalFiles) -> Result<Vec<String>, String> {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("mesostack.toml");
+        let text = format!(
+            "cloud.zone = 'z'\n[access]\nallow = ['192.0.2.1']\nprivate_key = 'none'\noperators = {operators}"
+        );
+        fs::write(&path, text).unwrap();
+        fs::write(folder.path().join("a.pub"), public_file).unwrap();
+        let read = Document::read_with(&path, files).map_err(|error| error.problems()[0].message.clone())?;
+        Ok(read.spec.access.operators.iter().filter_map(super::Operator::line).collect())
+    }
+
+    #[test]
+    fn a_key_is_the_same_in_the_file_and_in_any_saved_form_of_its_own_file() {
+        let [ada, bob] = [(); 2].map(|()| Identity::generate().public_openssh());
+        let utf_16 =
+            format!("\u{feff}{bob}\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+        let texts = [
+            format!("{bob} bob@my laptop\n"),
+            format!("\u{feff}# new\r\n{}\r\n\r\n", bob.replace(' ', "\t")),
+        ];
+        for saved in texts.map(String::into_bytes).into_iter().chain([utf_16]) {
+            let read = lines(&format!("{{ bob = 'a.pub', ada = ' {ada} x' }}"), &saved, LocalFiles::All);
+            assert_eq!(read.unwrap(), [format!("{ada} ada"), format!("{bob} bob")]);
+        }
+    }
+
+    #[test]
+    fn each_mistake_is_named() {
+        let key = Identity::generate().public_openssh();
+        let many = (0..200).map(|at| format!("operator-{at} = '{}'", Identity::generate().public_openssh()));
+        let many = format!("{{ {} }}", many.collect::<Vec<_>>().join(", "));
+        for (operators, public_file, wanted) in [
+            ("{}", "", "nobody could log in"),
+            ("['a.pub']", "", "must be a table"),
+            ("{ a = 7 }", "", "must be a text"),
+            ("{ 'a b' = 'a.pub' }", "", "an operator's name"),
+            ("{ a = 'b.pub' }", "", "cannot read"),
+            ("{ a = 'a.pub' }", "", "is empty"),
+            ("{ a = 'a.pub' }", "-----BEGIN OPENSSH PRIVATE KEY-----\nb3Bl", "is a private key"),
+            ("{ a = 'a.pub' }", "---- BEGIN SSH2 PUBLIC KEY ----\nAAAA", "ssh-keygen -i -f"),
+            ("{ a = 'a.pub' }", &format!("{key}\n{key}"), "several lines"),
+            ("{ a = 'a.pub' }", &format!("command=\"true\" {key}"), "without options"),
+            (&format!("{{ a = '{}' }}", &key[..40]), "", "is no public key"),
+            (&format!("{{ a = 'a.pub', b = '{key}' }}"), &key, "a and b have the same key"),
+            (&many, "", "more than 16000 bytes"),
+        ] {
+            let problem = lines(operators, public_file.as_bytes(), LocalFiles::All).unwrap_err();
+            assert!(problem.contains(wanted), "{wanted}: {problem}");
+        }
+    }
+
+    #[test]
+    fn a_command_that_only_reads_works_without_the_files_of_keys() {
+        assert_eq!(lines("{ a = 'missing.pub' }", b"", LocalFiles::None).unwrap(), [""; 0]);
+    }
+}
