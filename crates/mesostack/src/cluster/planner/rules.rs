@@ -182,16 +182,22 @@ pub(super) fn firewall_steps(
         true => closing.into_iter().partition::<Vec<_>, _>(|(rule, _)| conflicts(rule)),
         false => (closing, Vec::new()),
     };
+    // A later plan knows the ports of new nodes as the cluster's own only if the record names these nodes.
+    let is_new = |wanted: &WantedMachine| {
+        wanted.node.ssh_port.is_some() && observed.record().host_key(&wanted.host_name).is_none()
+    };
+    let recorded =
+        before.tags.filter(|_| !observed.machines.is_empty() && desired.machines.iter().any(is_new));
     let mut closed = Vec::new();
     for (rule, why) in first {
         let why = if observed.replaces_adopted_rules { CLOSED_FOR_A_MOMENT } else { why };
-        closed.push(plan.add(close((rule, why)), before.network.clone(), []));
+        closed.push(plan.add(close((rule, why)), before.network.clone(), recorded));
     }
     let after = before.address.iter().chain(&closed).chain(pruned.firewall.values());
     let after = after.copied().collect::<Vec<_>>();
     let opened = openings
         .iter()
-        .map(|opening| plan.add(OpenPorts { opening: opening.clone(), is_acl }, after.clone(), []))
+        .map(|opening| plan.add(OpenPorts { opening: opening.clone(), is_acl }, after.clone(), recorded))
         .collect::<Vec<_>>();
     let after = before.network.iter().chain(&opened).copied().collect::<Vec<_>>();
     closed.extend(last.into_iter().map(|rule| plan.add(close(rule), after.clone(), [])));

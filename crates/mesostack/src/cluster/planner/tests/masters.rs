@@ -31,6 +31,14 @@ fn masters_are_added_one_at_a_time_before_agents_are_reconfigured() {
 }
 
 #[test]
+fn ports_of_new_masters_are_opened_after_the_record_names_these_masters() {
+    let next = plan(&desired(5, 1), &complete_cluster(&desired(3, 1)));
+    let written = next.steps.iter().position(|step| matches!(step.action, Action::WriteTags(_))).expect("it");
+    let opened = next.steps.iter().find(|step| matches!(step.action, Action::OpenPorts(_))).expect("it");
+    assert!(opened.once_over.contains(&written), "{next}");
+}
+
+#[test]
 fn masters_are_added_only_while_all_serve() {
     let mut observed = complete_cluster(&desired(3, 1));
     observed.machines[1].state = MachineState::Stopped;
