@@ -11,8 +11,8 @@ fetch_frameworks() {
         tar -C fetched -cf - pyspark | gzip -1 >spark.tgz
 }
 
-# guide_block NUMBER: prints a block of commands of the guide.
-guide_block() { awk -v wanted="$1" '/^```/ { inside = /sh real/ && ++seen == wanted; next } inside' "$here/../../docs/guides/frameworks.md"; }
+# guide_block NUMBER [GUIDE]: prints a block of commands of a guide, by default of the guide to frameworks.
+guide_block() { awk -v wanted="$1" '/^```/ { inside = /sh real/ && ++seen == wanted; next } inside' "$here/../../docs/guides/${2:-frameworks}.md"; }
 # job_block: prints the guide's job, with the library that use_apache_library has copied.
 job_block() { guide_block 3 | sed "s|/usr/lib/libmesos.so|${libmesos:-&}|"; }
 run_block() { PATH=$(dirname "$program"):$PATH bash -eu -c "$1" </dev/null; }
