@@ -19,6 +19,13 @@ change() {
     done
 }
 
+# A delivery that was killed, or ended by a power failure, has left its files. They can have passwords.
+for staged in "${STAGED[@]}"; do
+    for left in "${staged%.*}".????????????????; do
+        if [[ -f $left && ${left##*.} != *[!0-9a-f]* ]]; then find "$left" -mmin +1 -delete || true; fi
+    done
+done
+
 folders=()
 for target in "${TARGETS[@]}"; do folders+=("${target%/*}/"); done
 umask 022

@@ -90,6 +90,24 @@ async fn a_delivery_that_fails_changes_nothing_and_leaves_nothing_behind() {
 }
 
 #[tokio::test]
+async fn a_delivery_removes_what_a_killed_delivery_of_its_files_has_left() {
+    assert!(is_root(), "only root can give files to others");
+    let (server, session) = logged_in().await;
+    let root = server.scratch();
+    let kept = [".key.0123456789abcdez", ".key.fedcba9876543210", ".other.0123456789abcdef"];
+    // The file without an age belongs to a delivery that is under way.
+    for (name, age) in kept.into_iter().zip([600, 0, 600]).chain([(".key.0123456789abcdef", 600)]) {
+        let changed = std::time::SystemTime::now() - Duration::from_secs(age);
+        fs::File::create(root.join(name)).unwrap().set_modified(changed).unwrap();
+    }
+    let files = [file(root.join("key").display().to_string(), 0o600, "root:root", b"new")];
+    session.deliver(&files, deadline()).await.unwrap();
+    let mut left: Vec<_> = fs::read_dir(&root).unwrap().map(|entry| entry.unwrap().file_name()).collect();
+    left.sort();
+    assert_eq!(left, [kept[0], kept[1], kept[2], "key"]);
+}
+
+#[tokio::test]
 async fn an_interrupted_delivery_leaves_nothing_behind() {
     assert!(is_root(), "only root can give files to others");
     let (server, session) = logged_in().await;
