@@ -198,7 +198,7 @@ removes_an_operator() {
     as bob log_in
     check "ada's status is refused" is_refused as ada mesostack status
     check "ada's ssh is refused" is_refused as ada mesostack ssh agent-1 -- true
-    check "ada's replace changes nothing" is_refused as ada mesostack replace agent-1 --yes
+    check "ada's replace changes nothing" ends_with 1 "your key is not among them" as ada mesostack replace agent-1 --yes
     check "the copied password is refused" is_refused_outside mesos '.generations[].gateway'
     check "the copied login is refused" is_refused_outside ci '.logins.by_name.ci.password'
     check "the masters refuse the copied password of mesostack" is_refused_inside '.generations[].operator' master-1 5050

@@ -63,9 +63,13 @@ impl Voters {
     /// Gives a master a configuration.
     pub(crate) fn configure(&mut self, at: &NodeEndpoint, configuration: &Configuration) {
         self.catch_up();
-        let lines = configuration.files.iter().flat_map(|file| file.contents.lines());
-        let masters = lines.clone().filter(|line| line.starts_with("server.")).count();
-        let quorum = lines.filter_map(|line| line.strip_prefix("MESOS_QUORUM=")?.parse().ok()).next();
+        let mut lines = configuration.files.iter().flat_map(|file| file.contents.lines());
+        let settings = configuration.files.iter().filter(|file| file.path.ends_with("/zoo.cfg"));
+        let masters = settings
+            .flat_map(|file| file.contents.lines())
+            .filter(|line| line.starts_with("server."))
+            .count();
+        let quorum = lines.find_map(|line| line.strip_prefix("MESOS_QUORUM=")?.parse().ok());
         let (name, key) = (at.node.name(), at.host_key.to_string());
         let runs = [Unit::MesosMaster, Unit::ZooKeeper].map(|unit| configuration.enable.contains(&unit));
         if !runs[0] {
