@@ -3,14 +3,14 @@
 //! The text is JSON, which is valid YAML, so that values need no other escapes. cloud-init 22.4 and later can
 //! read it.
 
-use std::io::Write as _;
+use std::{io::Write as _, num::NonZero};
 
 use flate2::{Compression, write::GzEncoder};
 use remote::HostKeyPair;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Map, Value, json};
 
-use super::{Configuration, DataDiskMount, Facts, File, Script, ports, quote, render, script};
+use super::{DataDiskMount, Facts, File, Script, ports, quote, render, script};
 use crate::config::{Bootstrap, FlagValue, Node, Operator, Spec};
 
 /// Largest text for CloudStack's default limit of 32 KiB in base64. A larger configuration goes over SSH.
@@ -86,9 +86,14 @@ pub(crate) fn user_data_with_disk(
         || spec.daemons.variables().iter().any(|(_, variables)| variables.iter().next().is_some())
         || has_flag_with_file(spec);
     let at_boot = facts.filter(|_| spec.access.bootstrap == Bootstrap::UserData && !has_secrets);
-    let whole = at_boot.and_then(|facts| with_configuration(config.clone(), &render(spec, node, facts)));
-    let text =
-        whole.filter(|text| text.len() <= MAX_LENGTH).unwrap_or_else(|| Value::Object(config).to_string());
+    let whole = at_boot.and_then(|facts| {
+        let configuration = render(spec, node, facts);
+        let script = install_script(&configuration.files) + &script::apply_script(&configuration);
+        let fitting =
+            |packed| Some(with_script(config.clone(), packed)).filter(|text| text.len() <= MAX_LENGTH);
+        gzip(&script).and_then(fitting).or_else(|| smallest_gzip(&script).and_then(fitting))
+    });
+    let text = whole.unwrap_or_else(|| Value::Object(config).to_string());
     format!("#cloud-config\n{text}\n").into()
 }
 
@@ -105,17 +110,26 @@ fn has_flag_with_file(spec: &Spec) -> bool {
     sections.any(|flags| flags.iter().any(|(_, value)| matches!(value, FlagValue::File(_))))
 }
 
-/// Adds one compressed script that writes the node's files and applies them. Files that are compressed one by one would not fit.
-fn with_configuration(mut config: Map<String, Value>, configuration: &Configuration) -> Option<String> {
-    let script = install_script(&configuration.files) + &script::apply_script(configuration);
+fn gzip(text: &str) -> Option<Vec<u8>> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
-    let packed = encoder.write_all(script.as_bytes()).and_then(|()| encoder.finish()).ok()?;
+    encoder.write_all(text.as_bytes()).and_then(|()| encoder.finish()).ok()
+}
+
+/// Compresses a text some percent better than [`gzip`], and much more slowly.
+fn smallest_gzip(text: &str) -> Option<Vec<u8>> {
+    let (options, mut packed) =
+        (zopfli::Options { iteration_count: NonZero::new(3)?, ..Default::default() }, Vec::new());
+    zopfli::compress(options, zopfli::Format::Gzip, text.as_bytes(), &mut packed).ok().map(|()| packed)
+}
+
+/// Adds one compressed script that writes the node's files and applies them. Files that are compressed one by one would not fit.
+fn with_script(mut config: Map<String, Value>, packed: Vec<u8>) -> String {
     let path = format!("{}/set-up.gz.z85", ports::CONFIG_DIRECTORY);
     write_files(&mut config, &[File { mode: 0o600, ..File::public(&path, z85(packed), &[]) }]);
     let command =
         format!("set -o pipefail; script=$(basenc --z85 -d {path} | gzip -d) && bash <(echo \"$script\")");
     config.insert("runcmd".to_owned(), json!([["bash", "-c", command]]));
-    Some(Value::Object(config).to_string())
+    Value::Object(config).to_string()
 }
 
 /// Encodes data in Z85, since a master's files would not fit in Base64. gzip ignores the zeros that fill the last four bytes.
