@@ -2,6 +2,7 @@
 //! [`Master::agent`](crate::Master::agent).
 
 mod sandboxes;
+mod usage;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use tokio::time::Instant;
 
 pub use self::sandboxes::AgentTask;
 use self::sandboxes::TaskReply;
+pub use self::usage::ExecutorUsage;
 use crate::http::{Answer, Daemon};
 use crate::{Address, BasicCredentials, Connect, Error, Metrics, Service};
 
@@ -108,17 +110,6 @@ impl Agent {
         Ok(String::from_utf8_lossy(&self.read_part(path, 0, Self::MAX_READ, deadline).await?).into_owned())
     }
 
-    /// Returns the number of periods in which CFS has throttled an executor's container.
-    /// Returns `None` if the agent does not count them, or the executor does not run.
-    ///
-    /// # Errors
-    /// The same as [`Master::metrics`](crate::Master::metrics).
-    pub async fn throttled_periods(&self, executor: &str, deadline: Instant) -> Result<Option<u64>, Error> {
-        let all: Vec<UsageReply> = self.get("/monitor/statistics", deadline).await?.json()?;
-        let usage = all.into_iter().find(|usage| usage.executor_id == executor);
-        Ok(usage.and_then(|usage| usage.statistics.cpus_nr_throttled))
-    }
-
     async fn get(&self, path: &str, deadline: Instant) -> Result<Answer, Error> {
         self.daemon.get(&format!("{}{path}", self.base_path), deadline).await
     }
@@ -163,17 +154,4 @@ impl ExecutorReply {
 
 fn file_query(path: &str) -> String {
     format!("/files/read?path={}", utf8_percent_encode(path, NON_ALPHANUMERIC))
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct UsageReply {
-    executor_id: String,
-    statistics: StatisticsReply,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct StatisticsReply {
-    cpus_nr_throttled: Option<u64>,
 }

@@ -37,7 +37,7 @@ mod released_names;
 pub mod zookeeper;
 
 pub use address::Address;
-pub use agent::{Agent, AgentTask, Executor};
+pub use agent::{Agent, AgentTask, Executor, ExecutorUsage};
 pub use amounts::Amounts;
 pub use connect::{Connect, Stream, TcpConnect};
 pub use credentials::BasicCredentials;

@@ -86,6 +86,25 @@ pub struct TaskFailure {
 }
 
 impl Marathon {
+    /// Returns the version of the oldest instance that runs, as [`Marathon::definition`] takes it.
+    ///
+    /// # Errors
+    /// See [`Marathon::definition`].
+    pub async fn oldest_running_version(
+        &self,
+        (kind, id): (DefinitionKind, &str),
+        deadline: Instant,
+    ) -> Result<Option<String>, Error> {
+        let path =
+            kind.path_of(id) + if kind == DefinitionKind::Pod { "::status" } else { "?embed=app.tasks" };
+        let reply: serde_json::Value = self.daemon.get(&path, deadline).await?.json()?;
+        let all = reply["app"]["tasks"].as_array().or(reply["instances"].as_array()).into_iter().flatten();
+        let running = all.filter(|one| one["state"] == "TASK_RUNNING" || one["status"] == "STABLE");
+        let versions = running
+            .filter_map(|one| one["version"].as_str().or(one["specReference"].as_str())?.rsplit('/').next());
+        Ok(versions.min_by_key(|version| version.parse::<Timestamp>().ok()).map(str::to_owned))
+    }
+
     /// Returns the states of all applications and pods, with two requests.
     ///
     /// # Errors
