@@ -108,7 +108,7 @@ node_programs() {
     has python3 || { record_skips python "no Python" <<<"the tests of the programs on nodes" && return; }
     if ! has haproxy nsd dnsmasq dig openssl; then
         record_skips ingress "no HAProxy, NSD, dnsmasq or dig; scripts/host-setup.sh test installs them" <<<"mesostack_node test_programs and test_clients"
-        only=(test_decisions test_encryption test_enter_task test_group_filter test_labels test_releases test_watch)
+        only=(test_decisions test_encryption test_enter_task test_group_filter test_labels test_releases test_rotation test_watch)
     fi
     git cat-file -e 94ed5e00 2>/dev/null || left_out "the programs on nodes beside those of 94ed5e00, which this clone lacks"
     recorded timeout 600 "${only_loopback[@]}" python3 crates/mesostack/python/tests/run.py "${only[@]}"

@@ -55,7 +55,7 @@ part_apps_commands() {
     check "show" ends_with 0 "a task failed" mesostack apps show shop
     check "a locked application is explained" ends_with 1 --force mesostack apps rollback shop
     check "rollback" ends_with 0 "3 of 3" mesostack apps rollback shop --force
-    check "status shows how full the agents are" ends_with 0 "of 4 GiB in use" mesostack status
+    check "status shows how full the agents are" ends_with 0 "of 4 GiB reserved" mesostack status
     check "a pod" ends_with 0 "1 of 1" mesostack apps deploy "$here/applications/pod.json"
     check "the same pod changes nothing" ends_with 0 "no changes" mesostack apps deploy "$here/applications/pod.json" --dry-run
     check "logs of a pod's container" ends_with 0 '"GET / HTTP/1.1" 200' mesostack apps logs pod --task server -n 3

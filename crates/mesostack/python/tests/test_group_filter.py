@@ -173,10 +173,15 @@ class Replies(unittest.TestCase):
         self.assertEqual(reduced["flags"], {"isolation": "a"})
         self.assertEqual(reduced["frameworks"], [{"id": "F1", "executors": own, "completed_executors": []}])
 
+    def test_an_agent_shows_only_the_usage_of_the_group(self) -> None:
+        usage = [{"framework_id": name, "executor_id": task} for name in ("F1", "F2") for task in (OWN_TASK, OTHER_TASK)]
+        self.assertEqual(shown("GET /agent/10.0.0.1/monitor/statistics", usage), usage[:1])
+
     def test_only_the_output_of_the_groups_tasks_is_read(self) -> None:
         for path, wanted in (
             (f"{SANDBOXES}/{OWN_TASK}/runs/r/stdout", True),
             (f"{SANDBOXES}/instance-shop_pod.{UUID}/runs/r/tasks/shop_pod.instance-{UUID}.a.1/stderr", True),
+            (f"{SANDBOXES}/{OWN_TASK}/runs/r/stdout.1", True),
             (f"{SANDBOXES}/{OWN_TASK}/runs/r/index.html", False),
             (f"{SANDBOXES}/{OWN_TASK}/runs/r/tasks/../stdout", False),
             (f"{SANDBOXES}/{OTHER_TASK}/runs/r/stdout", False),

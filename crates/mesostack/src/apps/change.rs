@@ -24,7 +24,7 @@ use crate::{
 /// Label that restarts a pod when it changes. Marathon has a request for a restart only for applications.
 const RESTART_LABEL: &str = "MESOSTACK_RESTARTED_AT";
 /// Largest number of versions that are read.
-const MAX_VERSIONS: usize = 50;
+pub(super) const MAX_VERSIONS: usize = 50;
 
 /// A definition that an application or a pod has had.
 #[derive(Clone, Debug, Serialize)]
@@ -70,7 +70,7 @@ impl Client {
         Ok(planned)
     }
 
-    async fn stored(&self) -> Result<StoredDefinitions> {
+    pub(super) async fn stored(&self) -> Result<StoredDefinitions> {
         self.gateway
             .marathon
             .stored_definitions(soon())
@@ -175,13 +175,7 @@ impl Client {
         definition
             .check()
             .map_err(|(problem, _)| UserError::new(problem, "choose another version with --to"))?;
-        let request = match partial_update(&versions[0].json, &definition.json) {
-            Some(json) if of.kind == DefinitionKind::App => {
-                MarathonCall::Patch(Definition { json, ..definition })
-            }
-            _ => MarathonCall::Put(definition),
-        };
-        Ok(PlannedCalls::of(&self.stored().await?, vec![request]))
+        Ok(PlannedCalls::of(&self.stored().await?, vec![return_to(Some(&versions[0].json), definition)]))
     }
 
     /// Plans the removal of applications, pods and groups.
@@ -250,6 +244,16 @@ impl Client {
             }
         }
         Ok(versions)
+    }
+}
+
+/// Returns the request that replaces the present definition, if there is one, by a definition that Marathon has stored earlier.
+pub(super) fn return_to(present: Option<&Value>, earlier: Definition) -> MarathonCall {
+    match present.and_then(|present| partial_update(present, &earlier.json)) {
+        Some(json) if earlier.kind == DefinitionKind::App => {
+            MarathonCall::Patch(Definition { json, ..earlier })
+        }
+        _ => MarathonCall::Put(earlier),
     }
 }
 

@@ -5,7 +5,11 @@ use std::collections::BTreeSet;
 use mesos::{Agent, Error};
 use serde::Serialize;
 
-use super::{Client, Task, client::soon};
+use super::{
+    Client, Task,
+    client::soon,
+    rotated_output::{OutputFile, OutputFiles, Position},
+};
 
 /// Largest number of bytes in which the last lines are looked for, and the longest line.
 const MAX_BYTES: usize = 4 << 20;
@@ -55,7 +59,8 @@ pub struct LogReader {
     last: Option<usize>,
     /// True to read the lines in which Mesos reports no problem too.
     with_mesos: bool,
-    offset: u64,
+    position: Position,
+    has_gap: bool,
     /// The start of a line that has no end yet.
     unfinished: Vec<u8>,
 }
@@ -63,7 +68,15 @@ pub struct LogReader {
 impl LogReader {
     /// Creates a reader that begins with the `last` lines, or at the start.
     pub fn new(task: Task, stream: Stream, last: Option<usize>, with_mesos: bool) -> Self {
-        Self { task, stream, last, with_mesos, offset: 0, unfinished: Vec::new() }
+        Self {
+            task,
+            stream,
+            last,
+            with_mesos,
+            position: Position::default(),
+            has_gap: false,
+            unfinished: Vec::new(),
+        }
     }
 
     /// Reads new lines, and says whether the file has more. With `is_last`, a last line without an end counts too.
@@ -71,39 +84,35 @@ impl LogReader {
     /// # Errors
     /// The agent does not answer. A file that does not exist has no lines.
     pub async fn read(&mut self, client: &Client, is_last: bool) -> Result<(Vec<Line>, bool), Error> {
-        let (agent, path) = (
-            client.gateway.agent(self.task.address),
-            format!("{}/{}", self.task.on_agent.directory, self.stream.name()),
-        );
-        let size = match agent.file_size(&path, soon()).await {
-            Err(Error::Status { status: 404, .. }) => return Ok((Vec::new(), false)),
-            size => size?,
+        let path = format!("{}/{}", self.task.on_agent.directory, self.stream.name());
+        let (files, last) = (FilesOnAgent(client.gateway.agent(self.task.address), path), self.last);
+        let (hides_mesos, mut found, mut size) = (!self.with_mesos && self.stream == Stream::Stderr, 0, 0);
+        let shows = |text: &str| !hides_mesos || level_of_mesos(text) != Some('I');
+        let is_enough = |part: &[u8]| {
+            // The first line of a part can be incomplete.
+            found += String::from_utf8_lossy(part).lines().skip(1).filter(|text| shows(text)).count();
+            size += part.len();
+            size >= MAX_BYTES || Some(found) > last
         };
-        let (mut bytes, last) = (Vec::new(), self.last);
-        if let Some(last) = last {
-            let (mut start, mut found) = (size, 0);
-            while start > 0 && bytes.len() < MAX_BYTES && found <= last {
-                let length = start.min(Agent::MAX_READ);
-                start -= length;
-                let part = agent.read_part(&path, start, length, soon()).await?;
-                // The first line of a part can be incomplete.
-                found +=
-                    String::from_utf8_lossy(&part).lines().skip(1).filter(|text| self.shows(text)).count();
-                bytes.splice(..0, part);
-            }
-            (self.offset, self.last) = (size, None);
-        } else {
-            // A file that has become shorter was rotated.
-            let start = if size < self.offset { 0 } else { self.offset };
-            let length = (size - start).min(Agent::MAX_READ);
-            if length > 0 {
-                bytes = agent.read_part(&path, start, length, soon()).await?;
-            }
-            self.offset = start + length;
+        let read = match last {
+            Some(_) => self.position.read_end(&files, is_enough).await.map(|bytes| (bytes, false)),
+            None => self.position.read_next(&files).await,
+        };
+        let (bytes, has_more) = match read {
+            Err(Error::Status { status: 404, .. }) => return Ok((Vec::new(), false)),
+            read => read?,
+        };
+        self.last = None;
+        // A file that its task has opened without O_APPEND begins with zeros after a rotation.
+        let mut start = bytes.iter().position(|byte| *byte != 0).unwrap_or(bytes.len());
+        if std::mem::take(&mut self.position.has_gap) {
+            // The lines on both sides of a gap are incomplete.
+            (self.has_gap, start) =
+                (true, bytes.iter().position(|byte| *byte == b'\n').map_or(start, |at| at + 1));
+            self.unfinished.clear();
         }
-        let has_more = self.offset < size;
-        let mut texts = split(&mut self.unfinished, &bytes, is_last && !has_more);
-        texts.retain(|text| self.shows(text));
+        let mut texts = split(&mut self.unfinished, &bytes[start..], is_last && !has_more);
+        texts.retain(|text| shows(text));
         texts.drain(..last.map_or(0, |last| texts.len().saturating_sub(last)));
         let line = |text| Line {
             task: self.task.name.clone(),
@@ -114,8 +123,39 @@ impl LogReader {
         Ok((texts.into_iter().map(line).collect(), has_more))
     }
 
-    fn shows(&self, text: &str) -> bool {
-        self.with_mesos || self.stream == Stream::Stdout || level_of_mesos(text) != Some('I')
+    /// Returns true if the agent has deleted lines before they were read, since the last call.
+    pub fn take_gap(&mut self) -> bool {
+        std::mem::take(&mut self.has_gap)
+    }
+}
+
+/// An agent, and the path of an output on that agent.
+struct FilesOnAgent(Agent, String);
+
+impl FilesOnAgent {
+    /// Sends a request for a file. An agent that restarts has neither file for a moment, which is an error.
+    async fn ask<T: Default, F: Future<Output = Result<T, Error>>>(
+        &self,
+        file: OutputFile,
+        request: impl FnOnce(String) -> F,
+    ) -> Result<T, Error> {
+        let Self(agent, path) = self;
+        match request(if file == OutputFile::Rotated { format!("{path}.1") } else { path.clone() }).await {
+            Err(Error::Status { status: 404, .. }) if file == OutputFile::Rotated => {
+                agent.file_size(path, soon()).await.map(|_| T::default())
+            }
+            answer => answer,
+        }
+    }
+}
+
+impl OutputFiles for FilesOnAgent {
+    async fn size(&self, file: OutputFile) -> Result<u64, Error> {
+        self.ask(file, |path| async move { self.0.file_size(&path, soon()).await }).await
+    }
+
+    async fn read(&self, file: OutputFile, offset: u64, length: u64) -> Result<Vec<u8>, Error> {
+        self.ask(file, |path| async move { self.0.read_part(&path, offset, length, soon()).await }).await
     }
 }
 
@@ -218,12 +258,12 @@ mod tests {
         };
         let mut readers = FollowedReaders::default();
         readers.put(LogReader::new(task(true), Stream::Stdout, None, false), true);
-        // Each reading advances by one byte. Returns the offset at which the round reads, if it does.
+        // Each reading advances by one byte. Returns the number of bytes before the round, if the round reads.
         let mut round = |tasks: &[Task], silent: &[String]| {
             readers.note_tasks(tasks, silent);
             let mut reader = readers.take_due().pop()?;
-            let start = reader.offset;
-            reader.offset += 1;
+            let start = reader.unfinished.len();
+            reader.unfinished.push(b'a');
             readers.put(reader, false);
             Some(start)
         };

@@ -13,8 +13,11 @@ mod gateway_login;
 mod logs;
 mod planned;
 mod requests;
+mod rotated_output;
 mod shell_command;
 mod tasks;
+mod undo;
+mod usage;
 
 #[doc(hidden)]
 pub use self::{DeploymentState as Verdict, Observations as Progress, PlannedCalls as Planned};
@@ -29,4 +32,5 @@ pub use self::{
     logs::{FollowedReaders, Line, LogReader, Stream},
     planned::{Action, Change, PlannedCalls},
     tasks::Task,
+    usage::TaskUsage,
 };

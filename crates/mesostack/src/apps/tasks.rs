@@ -27,15 +27,20 @@ pub struct Task {
 }
 
 impl Client {
+    /// Lists the agents that the leading master knows.
+    pub(super) async fn agents(&self) -> Result<Vec<RegisteredAgent>> {
+        let agents = self.gateway.master.agents(soon()).await.context("could not list the agents")?;
+        Ok(agents
+            .leading()
+            .ok_or_else(|| UserError::new("no Mesos master leads", "`mesostack status` shows why"))?)
+    }
+
     /// Lists the tasks that run and those that have ended, the latest change last. Returns the agents that do not answer too.
     ///
     /// # Errors
     /// No master leads.
     pub async fn tasks(&self, of: &RunSpec) -> Result<(Vec<Task>, Vec<String>)> {
-        let agents = self.gateway.master.agents(soon()).await.context("could not list the agents")?;
-        let mut agents = agents
-            .leading()
-            .ok_or_else(|| UserError::new("no Mesos master leads", "`mesostack status` shows why"))?;
+        let mut agents = self.agents().await?;
         if agents.len() > MAX_AGENTS {
             let now = self
                 .gateway
@@ -89,7 +94,7 @@ impl Task {
 }
 
 /// Shortens the id of a task, such as `shop_web.instance-9b25827b-….server.3`. Returns `None` for another application's task.
-fn short_name(application: &str, task: &str) -> Option<String> {
+pub(super) fn short_name(application: &str, task: &str) -> Option<String> {
     let rest =
         task.strip_prefix(&application.trim_start_matches('/').replace('/', "_"))?.strip_prefix('.')?;
     let rest = rest.strip_prefix("instance-").or(rest.strip_prefix("marathon-")).unwrap_or(rest);

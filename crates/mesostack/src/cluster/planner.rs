@@ -275,7 +275,8 @@ fn tag_and_key_steps(
         .filter(|machine| machine.is_master() && ensemble_state.is_replacement(machine.node.number));
     let recorded = observed.protection();
     let protection = desired.protection(observed).filter(|wanted| recorded != Some(*wanted));
-    let entries = [observed.name_entry(desired.cluster()), protection.map(Entry::Protection)];
+    let rotation = observed.is_new_cluster().then_some(Entry::RotatesOutput);
+    let entries = [observed.name_entry(desired.cluster()), protection.map(Entry::Protection), rotation];
     let set = entries
         .into_iter()
         .flatten()

@@ -1,4 +1,4 @@
-//! The section `[logs]`: where the nodes' journals are sent.
+//! The section `[logs]`: where the nodes' journals are sent, and how much of the tasks' output is kept.
 
 use std::{fmt, net::Ipv4Addr};
 
@@ -12,11 +12,13 @@ use super::{
 /// Port of syslog, if the address has none.
 const SYSLOG_PORT: u16 = 514;
 
-/// Destinations of the nodes' journals. By default, nothing leaves the nodes.
+/// Destinations of the nodes' journals, and the rotation of the tasks' output. By default, nothing leaves the nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Logs {
     /// Server that receives the journals of all nodes.
     pub syslog: Option<SyslogServer>,
+    /// Size in megabytes from which `stdout` and `stderr` of a task are rotated. 0 is never. A plan chooses if the file does not.
+    pub task_output_mb: Option<u16>,
 }
 
 /// Address of a syslog server.
@@ -46,8 +48,9 @@ impl Logs {
                 None
             }
         });
+        let task_output_mb = keys.optional_number("task_output_mb", 0..=1000);
         keys.reject_unknown_keys();
-        Self { syslog }
+        Self { syslog, task_output_mb }
     }
 }
 

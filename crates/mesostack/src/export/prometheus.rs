@@ -14,7 +14,7 @@ use crate::{
 const MASTER_SERVICES: &[&str] =
     &["zookeeper", "mesos-master", "marathon", "applications", "gateway", "node"];
 /// Services of an agent with metrics.
-const AGENT_SERVICES: &[&str] = &["mesos-agent", "node"];
+const AGENT_SERVICES: &[&str] = &["mesos-agent", "tasks", "node"];
 
 /// Settings of all targets, which say how Prometheus reaches the gateway.
 const ACCESS: &str = "    scheme: http\n";

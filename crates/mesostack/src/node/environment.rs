@@ -47,6 +47,9 @@ pub(super) fn master(Inputs { spec, ensemble, masters, own, facts }: Inputs<'_>)
     file(spec, Unit::MesosMaster, "mesos-master", &[variables.as_slice(), &protected].concat())
 }
 
+/// Folder of an agent's sandboxes, unless the file sets the flag `work_dir`.
+pub(super) const AGENT_WORK_DIRECTORY: &str = "/var/lib/mesos/agent";
+
 /// Environment of the Mesos agent.
 ///
 /// The posix launcher and isolators measure resource use without limiting it, and work on every host. An image
@@ -58,7 +61,7 @@ pub(super) fn agent(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Fil
         ("MESOS_IP", own.address.to_string()),
         ("MESOS_PORT", AGENT_PORT.to_string()),
         ("MESOS_HOSTNAME", ports::host_name(spec, own)),
-        ("MESOS_WORK_DIR", "/var/lib/mesos/agent".to_owned()),
+        ("MESOS_WORK_DIR", AGENT_WORK_DIRECTORY.to_owned()),
         ("MESOS_FETCHER_CACHE_DIR", "/var/lib/mesos/fetcher-cache".to_owned()),
         ("MESOS_CONTAINERIZERS", "mesos".to_owned()),
         ("MESOS_LAUNCHER", "posix".to_owned()),

@@ -43,6 +43,7 @@ mod released_scripts;
 mod render;
 mod replaced_flags;
 mod roles;
+mod rotation;
 mod script;
 mod secret_part;
 mod service;

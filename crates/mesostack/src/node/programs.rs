@@ -7,7 +7,10 @@ use std::sync::LazyLock;
 
 use serde::Serialize;
 
-use super::{File, Script, service::restart_when_changed};
+use super::{
+    File, Script,
+    service::{remove, restart_when_changed},
+};
 
 /// Pairs of a module's path in the package and its source.
 macro_rules! modules {
@@ -29,6 +32,7 @@ const SOURCES: &[(&str, &str)] = modules![
     "follower/status_server", "follower/table", "follower/workloads", "follower/zone",
     "group_filter/__init__", "group_filter/__main__", "group_filter/groups", "group_filter/marathon", "group_filter/mesos",
     "group_filter/server", "group_filter/settings",
+    "rotation/__init__", "rotation/__main__", "rotation/output", "rotation/sandboxes", "rotation/settings",
     "watch/__init__", "watch/__main__", "watch/decision", "watch/exchange", "watch/hangs", "watch/master", "watch/messages",
     "watch/settings",
 ];
@@ -78,10 +82,18 @@ impl Program {
     /// Part of the set-up script that restarts the `units` if their files, the program's code or its settings have changed.
     /// `record` names the node's record of these files. The script also removes the modules of 94ed5e00 and earlier.
     pub(super) fn script(&self, record: &str, units: &[&str]) -> Script {
-        let of_units = units.iter().map(|unit| format!("/etc/systemd/system/{unit}"));
-        let paths = self.files(&()).into_iter().map(|file| file.path).chain(of_units);
         let earlier_modules = format!("rm -f {}/{}/[a-z]*.py\n", self.folder, self.name);
-        restart_when_changed(record, units, paths).text(&earlier_modules)
+        restart_when_changed(record, units, self.paths(units)).text(&earlier_modules)
+    }
+
+    /// Part of the set-up script that stops the `units` and removes the program, if the node has them.
+    pub(super) fn removal_script(&self, record: &str, units: &[&str]) -> Script {
+        remove(record, units, self.paths(units))
+    }
+
+    fn paths(&self, units: &[&str]) -> Vec<String> {
+        let of_units = units.iter().map(|unit| format!("/etc/systemd/system/{unit}"));
+        self.files(&()).into_iter().map(|file| file.path).chain(of_units).collect()
     }
 }
 

@@ -15,8 +15,8 @@ pub(crate) use self::daemons::{Fault, MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES
 pub use self::stopped::stopped_services;
 pub(super) use self::{daemons::Daemon, hangs::HangCheck, stopped::for_stopped_units};
 use super::{
-    Ensemble, Facts, File, Script, containers, encryption, firewall, haproxy::group_filter, ingress, tasks,
-    watch,
+    Ensemble, Facts, File, Script, containers, encryption, firewall, haproxy::group_filter, ingress,
+    rotation, tasks, watch,
 };
 use crate::config::{Node, Role, Spec};
 
@@ -39,6 +39,7 @@ pub(super) const ADDED: &[Service] = &[
     watch::SERVICE,
     encryption::SERVICE,
     group_filter::SERVICE,
+    rotation::SERVICE,
 ];
 
 /// Description of a service of nodes.
@@ -125,9 +126,7 @@ impl Service {
             Start::AfterDaemons(script) => script(files),
             Start::WhenChanged { paths, .. } => match files.iter().any(|file| paths.contains(&&*file.path)) {
                 true => restart_when_changed(self.name, self.units, paths),
-                false => {
-                    variables(self.name, self.units, paths).text(include_str!("scripts/remove-service.sh"))
-                }
+                false => remove(self.name, self.units, paths),
             },
             _ => Script::default(),
         }
@@ -142,6 +141,11 @@ pub(super) fn restart_when_changed(
     paths: impl IntoIterator<Item = impl Display>,
 ) -> Script {
     variables(record, units, paths).text(include_str!("scripts/restart-changed-service.sh"))
+}
+
+/// Part of a script that stops units and removes the files at `paths`, if the node has these units.
+pub(super) fn remove(record: &str, units: &[&str], paths: impl IntoIterator<Item = impl Display>) -> Script {
+    variables(record, units, paths).text(include_str!("scripts/remove-service.sh"))
 }
 
 fn variables(record: &str, units: &[&str], paths: impl IntoIterator<Item = impl Display>) -> Script {

@@ -120,6 +120,25 @@ async fn read_all(network: Ipv4Addr, lua: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_task_has_its_use_and_its_reservation_whatever_its_command_says() {
+    let (cluster, _, first) = start(Ipv4Addr::new(127, 90, 152, 0), "").await;
+    let (agent, misleading) =
+        (Ipv4Addr::from_bits(first.to_bits() + 1), r#"\"mem_rss_bytes\":1,\"executor_id\":\"a\\"#);
+    serve(agent, 5051, page(&include_str!("replies/statistics.json").replace("exec python3", misleading)))
+        .await;
+    let text = metrics(&cluster, agent, "tasks").await;
+    let pod = r#"{application="/shop/pod",task="instance-shop_pod.0b6b789e-03d0-11f2-a5c5-020000000b3e""#;
+    let app = r#"{application="/shop/chatty",task="shop_chatty.instance-0b1f2d5d-03d0-11f2-a5c5-020000000b3e._app.1""#;
+    let wanted =
+        [(pod, ["0.37", "0.2", "140021760", "100663296"]), (app, ["2.08", "0.3", "150233088", "100663296"])];
+    let names = ["cpu_seconds_total", "cpus_reserved", "memory_used_bytes", "memory_reserved_bytes"];
+    let wanted = wanted.iter().flat_map(|(labels, values)| {
+        names.iter().zip(values).map(move |(name, value)| format!("mesos_task_{name}{labels},framework_id=\"ae096c15-c00a-4934-baef-9f115bb8dcdb-0000\"}} {value}"))
+    });
+    assert_eq!(text.lines().map(str::to_owned).collect::<BTreeSet<_>>(), wanted.collect());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_metrics_of_nodes_are_answered() {
     let (cluster, masters, agent) = start(Ipv4Addr::new(127, 90, 11, 0), "").await;
     let master = masters[0];

@@ -1,4 +1,4 @@
-"""The requests to Mesos that a login may send: those that find the output of its tasks."""
+"""The requests to Mesos that a login may send: those that find the output of its tasks, and their use of resources."""
 
 import re
 from typing import Any
@@ -6,23 +6,25 @@ from typing import Any
 from .groups import Group, ReadMarathon, RefusedError, ReplyFilter, Request
 
 # The end of the path of a task's output. The tasks of a pod have folders in the sandbox of their executor.
-_OUTPUT = r"frameworks/([\w-]+)/executors/([\w.-]+)/runs/[\w-]+/(?:tasks/[\w.-]+/)?std(?:out|err)"
+_OUTPUT = r"frameworks/([\w-]+)/executors/([\w.-]+)/runs/[\w-]+/(?:tasks/[\w.-]+/)?std(?:out|err)(?:\.1)?"
 # The flags that `mesostack apps deploy` compares with a definition. Other flags can have passwords, such as `docker_config`.
 _FLAGS = ("containerizers", "frameworks_home", "image_providers", "isolation", "network_cni_config_dir")
 
 
 def judge(group: Group, request: Request, read: ReadMarathon) -> ReplyFilter | None:
     """Raises `RefusedError` unless the request stays inside the group. Returns the filter that its reply needs."""
-    found = re.fullmatch(r"/slaves|/agent/[0-9]+(?:\.[0-9]+){3}/(state|files/read)", request.path)
+    found = re.fullmatch(r"/slaves|/agent/[0-9]+(?:\.[0-9]+){3}/(state|files/read|monitor/statistics)", request.path)
     parameters = dict(request.query)
     allowed = {"path", "offset", "length"} if found and found[1] == "files/read" else set()
     if not found or request.method != "GET" or len(parameters) < len(request.query) or not parameters.keys() <= allowed:
-        raise RefusedError("A login for deployments may ask Mesos only for the agents, and for the output of its tasks.")
+        raise RefusedError("A login for deployments may ask Mesos only for the agents, and about its own tasks.")
     if not found[1]:
         return None
     marathon = read("/v2/info")["frameworkId"]
     if found[1] == "state":
         return lambda state: _own_part(group, marathon, state)
+    if found[1] == "monitor/statistics":
+        return lambda usage: [one for one in usage if one["framework_id"] == marathon and group.has_executor(one["executor_id"])]
     path = parameters.get("path", "")
     output = re.fullmatch(rf"/.*/{_OUTPUT}", path, re.ASCII)
     is_plain = path.count("/executors/") == 1 and not {"", ".", ".."} & set(path.split("/")[1:])

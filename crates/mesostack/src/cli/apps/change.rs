@@ -3,7 +3,9 @@
 use std::{fmt::Write, time::Duration};
 
 use mesostack::{
-    apps::{Action, Change, Client, DeploymentState, LogReader, Observations, PlannedCalls, Stream},
+    apps::{
+        Action, Change, Client, Definition, DeploymentState, LogReader, Observations, PlannedCalls, Stream,
+    },
     counted,
     node::ApplicationProblem,
 };
@@ -29,12 +31,27 @@ const FAILED: &str = "the deployment has failed, and Marathon keeps trying. With
 const LATE: &str =
     "the deployment has not ended in time, and Marathon continues it; --deadline 30m waits longer";
 
+/// What a command may do beyond its change.
+pub(super) struct Allowed {
+    pub(super) destroy_volumes: bool,
+    /// True to return to the last working definitions after a failure.
+    pub(super) rolls_back: bool,
+}
+
+/// The reason why the wait for a deployment has ended without success.
+struct Failure {
+    problem: Option<ApplicationProblem>,
+    reason: String,
+    /// False if the definitions are those of somebody else by now.
+    is_own: bool,
+}
+
 pub(super) async fn carry_out(
     run: &Run,
     opened: &mut Opened,
     plan: impl AsyncFn(&Opened) -> miette::Result<PlannedCalls>,
     options: ChangeOptions,
-    destroy_volumes: bool,
+    Allowed { destroy_volumes, rolls_back }: Allowed,
 ) -> miette::Result<Exit> {
     let mut planned = run.within(TIMEOUT, plan(opened)).await?;
     let changes = &planned.changes;
@@ -64,11 +81,20 @@ pub(super) async fn carry_out(
         }
     }
     let changes = &planned.changes;
-    run.run_to_completion(opened.client.send(&planned, options.force)).await??;
-    let followed = run.stop.run_until_cancelled(follow(run, &mut opened.client, changes)).await;
-    let advice = "Marathon continues the deployment; `mesostack apps` shows the healthy instances";
-    if let Err(problem) = followed.ok_or_else(|| Interrupted::with_advice(advice))?? {
-        return report_failure(run, &opened.client, problem).await;
+    let mut working = None;
+    if rolls_back {
+        working = Some(run.within(TIMEOUT, opened.client.working_definitions(&planned)).await?);
+    }
+    let client = &mut opened.client;
+    if let Err(error) = run.run_to_completion(client.send(&planned, options.force)).await? {
+        // The requests before the refused one have their effect.
+        if let Some(working) = working {
+            run.print_note(&roll_back(run, client, &planned, working).await?.1);
+        }
+        return Err(error);
+    }
+    if let Err(failure) = wait(run, client, changes).await? {
+        return report_failure(run, client, failure, working.map(|working| (&planned, working))).await;
     }
     let mut applications = list::read(run, opened, None).await?;
     applications.retain(|one| changes.iter().any(|change| change.id == one.id));
@@ -98,12 +124,15 @@ fn overview(changes: &[Change]) -> String {
     text
 }
 
-/// Waits for the deployments. The inner error has the last problem, if any, and the reason why the wait has ended.
-async fn follow(
-    run: &Run,
-    client: &mut Client,
-    changes: &[Change],
-) -> miette::Result<Result<(), (Option<ApplicationProblem>, String)>> {
+/// Waits for the deployments, or for Ctrl-C.
+async fn wait(run: &Run, client: &mut Client, changes: &[Change]) -> miette::Result<Result<(), Failure>> {
+    let followed = run.stop.run_until_cancelled(follow(run, client, changes)).await;
+    let advice = "Marathon continues the deployment; `mesostack apps` shows the healthy instances";
+    followed.ok_or_else(|| Interrupted::with_advice(advice))?
+}
+
+async fn follow(run: &Run, client: &mut Client, changes: &[Change]) -> miette::Result<Result<(), Failure>> {
+    let own = |problem, reason: &str| Ok(Err(Failure { problem, reason: reason.to_owned(), is_own: true }));
     let (deadline, mut progress, mut shown) =
         (run.deadline(DEPLOYMENT_TIMEOUT), Observations::default(), Vec::new());
     let waited = timeout_at(deadline, async {
@@ -111,12 +140,10 @@ async fn follow(
             let began = Instant::now();
             match progress.observe(client, changes).await {
                 Ok(DeploymentState::Done) => return Ok(Ok(())),
-                Ok(DeploymentState::Failed(problem)) => return Ok(Err((Some(problem), FAILED.to_owned()))),
+                Ok(DeploymentState::Failed(problem)) => return own(Some(problem), FAILED),
                 Ok(DeploymentState::Replaced(id)) => {
-                    return Ok(Err((
-                        None,
-                        format!("somebody else has changed or removed {id} during this deployment"),
-                    )));
+                    let reason = format!("somebody else has changed or removed {id} during this deployment");
+                    return Ok(Err(Failure { problem: None, reason, is_own: false }));
                 }
                 Ok(DeploymentState::Waiting(lines)) => {
                     for line in lines.iter().filter(|line| !shown.contains(*line)) {
@@ -131,14 +158,54 @@ async fn follow(
         }
     });
     let waited = waited.await;
-    waited.unwrap_or_else(|_| Ok(Err((progress.last_problem, LATE.to_owned()))))
+    waited.unwrap_or_else(|_| own(progress.last_problem, LATE))
 }
 
-/// Prints why an application is not healthy, with the end of the stderr of its last task.
+/// Returns from a failed plan to these definitions. Returns the ids that are healthy again, and a sentence about the result.
+async fn roll_back(
+    run: &Run,
+    client: &mut Client,
+    failed: &PlannedCalls,
+    working: Vec<Definition>,
+) -> miette::Result<(Vec<String>, String)> {
+    let returning = async {
+        let planned = run.within(TIMEOUT, client.plan_return(failed, working)).await?;
+        if !planned.changes.is_empty() {
+            run.print_event("changes", &planned, || {
+                format!("the deployment is rolled back:\n{}", overview(&planned.changes))
+            })?;
+            run.run_to_completion(client.send(&planned, true)).await??;
+            wait(run, client, &planned.changes)
+                .await?
+                .map_err(|failure| miette::miette!("{}", failure.reason))?;
+        }
+        Ok(planned.changes.into_iter().filter(|one| !one.is_of_group()).map(|one| one.id).collect::<Vec<_>>())
+    };
+    let result: miette::Result<_> = returning.await;
+    Ok(match result {
+        Err(error) if run.stop.is_cancelled() => return Err(error),
+        Err(error) => (Vec::new(), format!("The rollback has failed too: {error}")),
+        Ok(ids) if ids.is_empty() => {
+            (ids, "Nothing is rolled back, since the command has replaced no working definition".to_owned())
+        }
+        Ok(ids) => {
+            let others = failed
+                .changes
+                .iter()
+                .filter(|one| one.has_effect() && !one.is_of_group() && !ids.contains(&one.id));
+            let others = others.map(|one| format!("; {} is not rolled back", one.id)).collect::<String>();
+            let message = format!("The last working definition runs again for {}{others}", ids.join(", "));
+            (ids, message)
+        }
+    })
+}
+
+/// Prints why an application is not healthy, with the end of the stderr of its last task. Returns to `working` definitions first.
 async fn report_failure(
     run: &Run,
-    client: &Client,
-    (problem, reason): (Option<ApplicationProblem>, String),
+    client: &mut Client,
+    Failure { problem, mut reason, is_own }: Failure,
+    working: Option<(&PlannedCalls, Vec<Definition>)>,
 ) -> miette::Result<Exit> {
     let mut text = String::new();
     let mut stderr = Vec::new();
@@ -173,8 +240,17 @@ async fn report_failure(
         }
         let _ = writeln!(text, "  next: {}", problem.next_step());
     }
+    let mut rolled_back = Vec::new();
+    if let Some((failed, working)) = working.filter(|_| is_own) {
+        let sentence;
+        (rolled_back, sentence) = roll_back(run, client, failed, working).await?;
+        reason = format!(
+            "{}. {sentence}",
+            if rolled_back.is_empty() { &reason } else { "the deployment has failed" }
+        );
+    }
     run.print_result(
-        &json!({ "healthy": false, "message": reason, "problem": problem, "stderr": stderr }),
+        &json!({ "healthy": false, "message": reason, "problem": problem, "stderr": stderr, "rolled_back": rolled_back }),
         || text + &reason,
     )?;
     Ok(Exit::Unhealthy)

@@ -123,7 +123,13 @@ async fn follow(
         };
         let answers =
             stream::iter(readers.take_due()).map(read).buffered(MAX_READERS).collect::<Vec<_>>().await;
-        for (lines, more, reader) in answers {
+        for (lines, more, mut reader) in answers {
+            if reader.take_gap() {
+                run.print_note(&format!(
+                    "lines of task {} are missing here: the agent has deleted them before they were read",
+                    reader.task.name
+                ));
+            }
             if !print(run, &lines) {
                 return;
             }

@@ -5,6 +5,7 @@ mod list;
 mod login;
 mod logs;
 mod show;
+mod top;
 
 use std::{
     io::IsTerminal,
@@ -19,6 +20,7 @@ use mesostack::{
     cluster::Observed,
 };
 
+use self::change::Allowed;
 use super::{arguments::Apps, cluster::Cluster, exit::Exit, report::UserError, run::Run, ssh};
 
 /// Time limit for the cloud and the masters together.
@@ -65,6 +67,7 @@ pub(super) async fn apps(
             let of = find(&arguments.id).await?;
             return logs::logs(run, &mut opened.client, &of, &arguments).await;
         }
+        Apps::Top { id } => return top::top(run, client, id.as_deref()).await,
         Apps::Exec { id, task, command } => {
             return exec(run, &opened, &find(&id).await?, task.as_deref(), command).await;
         }
@@ -92,7 +95,8 @@ pub(super) async fn apps(
         }?;
         client.check(&planned, options.force).await.map(|()| planned)
     };
-    change::carry_out(run, &mut opened, plan, options, destroy_volumes).await
+    let rolls_back = matches!(command, Apps::Deploy { rollback_on_failure: true, .. });
+    change::carry_out(run, &mut opened, plan, options, Allowed { destroy_volumes, rolls_back }).await
 }
 
 async fn open(run: &Run) -> miette::Result<Opened> {
@@ -122,14 +126,18 @@ fn needs_operator() -> UserError {
 /// Lists the tasks of an application or a pod, or those with this text in their names. Names the agents that do not answer.
 async fn tasks(run: &Run, client: &Client, of: &RunSpec, name: Option<&str>) -> miette::Result<Vec<Task>> {
     let (mut tasks, silent) = run.within(TIMEOUT, client.tasks(of)).await?;
+    note_silent_agents(run, &silent);
+    tasks.retain(|task| name.is_none_or(|name| task.is_called(name)));
+    Ok(tasks)
+}
+
+fn note_silent_agents(run: &Run, silent: &[String]) {
     if !silent.is_empty() {
         run.print_note(&format!(
             "these agents do not answer, so their tasks are missing: {}",
             silent.join(", ")
         ));
     }
-    tasks.retain(|task| name.is_none_or(|name| task.is_called(name)));
-    Ok(tasks)
 }
 
 /// Returns the error for an application or a pod without a task of this kind.

@@ -23,6 +23,9 @@ pub(crate) enum Apps {
         /// Allow a group's definition to remove applications with persistent volumes
         #[arg(long)]
         destroy_volumes: bool,
+        /// Return to the last working definitions if the deployment fails; the exit code is still 3
+        #[arg(long)]
+        rollback_on_failure: bool,
         #[command(flatten)]
         options: ChangeOptions,
     },
@@ -38,6 +41,11 @@ pub(crate) enum Apps {
     ///
     /// If no task runs, it prints those of the task that has ended last.
     Logs(TaskLogs),
+    /// Show the processors and the memory that each task uses and has reserved
+    Top {
+        /// Only the tasks of this application or pod
+        id: Option<String>,
+    },
     /// Run a command or a shell in the container of a task
     Exec {
         /// The id, such as web or /shop/web
@@ -136,7 +144,7 @@ impl Apps {
             | Self::Restart { options, .. }
             | Self::Rollback { options, .. }
             | Self::Remove { options, .. } => Some(*options),
-            Self::List | Self::Show { .. } | Self::Logs(_) | Self::Exec { .. } => None,
+            Self::List | Self::Show { .. } | Self::Logs(_) | Self::Top { .. } | Self::Exec { .. } => None,
         }
     }
 }

@@ -16,7 +16,7 @@ pub(super) fn resources_text(Usage { resources: agents, .. }: &Usage) -> String 
         let percent = 100.0 * used / f64::max(total, f64::EPSILON);
         let [used, total, free] = [used, total, free].map(|amount| (amount / divisor * 10.0).round() / 10.0);
         format!(
-            "{name:10} {used} of {total}{unit} in use ({percent:.0}%); at most {free}{unit} free on one agent\n"
+            "{name:10} {used} of {total}{unit} reserved ({percent:.0}%); at most {free}{unit} free on one agent\n"
         )
     };
     match agents.is_empty() {
@@ -58,9 +58,9 @@ mod tests {
         let text =
             resources_text(&Usage { resources: vec![agent(512.0), agent(1536.0)], ..Usage::default() });
         assert!(
-            text.contains("memory     2 of 4 GiB in use (50%); at most 1.5 GiB free on one agent\n"),
+            text.contains("memory     2 of 4 GiB reserved (50%); at most 1.5 GiB free on one agent\n"),
             "{text}"
         );
-        assert!(text.starts_with("processors 0 of 0 in use (0%)"), "{text}");
+        assert!(text.starts_with("processors 0 of 0 reserved (0%)"), "{text}");
     }
 }

@@ -12,6 +12,7 @@ mod needs;
 mod numbers;
 mod operators;
 mod reinstall;
+mod rotation;
 mod sizes;
 mod spare_addresses;
 
@@ -180,13 +181,14 @@ impl Desired {
 
     /// Chooses the agents again, for the existing ones: they keep their names while they are needed.
     ///
-    /// Leaves out the load balancer rules that adopted masters cannot serve. Chooses `ingress.client_addresses` if the file
-    /// does not.
+    /// Leaves out the load balancer rules that adopted masters cannot serve. Chooses `ingress.client_addresses` and
+    /// `logs.task_output_mb` if the file does not.
     #[must_use]
     pub fn with_existing_agents(&self, observed: &Observed) -> Self {
         let mut desired = self.clone().with_agents(self.agents(observed));
         desired.add_leaving_masters(observed);
         desired.choose_client_addresses(observed);
+        desired.choose_rotation(observed);
         desired.load_balancer_rules.retain(|rule| adopted::can_balance(self, observed, rule.public_port));
         desired
     }

@@ -77,6 +77,8 @@ pub(crate) enum Entry<'a> {
     /// A master misses the removal of a login. It is written before the other masters get the new secrets, and stays until this
     /// master is set up again.
     OutdatedLogins(&'a str),
+    /// The agents rotate the tasks' output unless the file says otherwise. It is written before a cluster's first machine is created.
+    RotatesOutput,
 }
 
 impl Entry<'_> {
@@ -104,6 +106,7 @@ impl Entry<'_> {
                 (TagKind::Removal.key_for(node), format!("{id} {REPLACEMENT} {}", end_of_host_key(key)))
             }
             Self::Initializer(node, id) => (TagKind::Initializer.key_for(node), id.to_string()),
+            Self::RotatesOutput => (TagKind::RotatesOutput.key(), flag()),
             Self::OutdatedLogins(node) => (TagKind::OutdatedLogins.key_for(node), flag()),
         }
     }

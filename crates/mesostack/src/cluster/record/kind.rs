@@ -38,11 +38,12 @@ pub(crate) enum TagKind {
     Peers,
     Operator,
     AdmittedOperators,
+    RotatesOutput,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 28] = [
+const KEYS: [(TagKind, &str); 29] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -71,6 +72,7 @@ const KEYS: [(TagKind, &str); 28] = [
     (TagKind::Peers, "peers"),
     (TagKind::Operator, "operator."),
     (TagKind::AdmittedOperators, "admits."),
+    (TagKind::RotatesOutput, "rotation"),
 ];
 
 impl TagKind {

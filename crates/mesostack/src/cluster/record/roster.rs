@@ -128,6 +128,11 @@ impl Observed {
         self.runs(host_name) && self.was_set_up(host_name)
     }
 
+    /// Returns true if the cluster has no machine, and no node of it was ever set up.
+    pub(crate) fn is_new_cluster(&self) -> bool {
+        self.machines.is_empty() && self.record().keys(TagKind::SetUp).next().is_none()
+    }
+
     /// Returns true if a node's present machine was set up, whether or not it runs.
     pub(crate) fn was_set_up(&self, host_name: &str) -> bool {
         let marked = self.machine(host_name).zip(self.record().set_up_mark(host_name));

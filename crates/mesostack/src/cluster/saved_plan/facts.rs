@@ -134,8 +134,7 @@ fn digest(spec: &Spec) -> String {
         cluster,
         deadlines,
         parallel,
-        // Each service of nodes names its own keys.
-        logs: _,
+        logs,
         program_flags,
         security,
         tasks,
@@ -201,6 +200,7 @@ fn digest(spec: &Spec) -> String {
         text += &format!("\nmaster_addresses={:?}", cluster.master_addresses);
     }
     text.extend(Service::all().filter_map(|service| service.setting(spec)).map(|line| format!("\n{line}")));
+    text.extend(logs.task_output_mb.map(|size| format!("\nlogs.task_output_mb={size}")));
     let programs = [
         ("master", &program_flags.master),
         ("agent", &program_flags.agent),

@@ -5,7 +5,7 @@ use secrecy::ExposeSecret;
 use crate::protection::{LoginKind, Logins};
 
 /// Paths of the Mesos interface that only show something. Some other pages change the master even with GET, such as `/logging/toggle`.
-const MESOS_PAGES: &str = "^/(|version|(app|assets|static)/.*|metrics/.*|agent/[0-9.]+/state|(master/)?(flags|frameworks|health|quota|redirect|roles|slaves|\
+const MESOS_PAGES: &str = "^/(|version|(app|assets|static)/.*|metrics/.*|agent/[0-9.]+/(state|monitor/statistics)|(master/)?(flags|frameworks|health|quota|redirect|roles|slaves|\
                            state|state-summary|tasks|weights|maintenance/(schedule|status)))$";
 /// Paths that a framework needs.
 const SCHEDULER_PATHS: &str = "/api/v1/scheduler /master/api/v1/scheduler /redirect /master/redirect";

@@ -143,6 +143,26 @@ local function add_missing_instances(lines, body, depth)
     end
 end
 
+-- Converts an agent's statistics. The id of an executor is its first field, and names the application or the pod.
+local function from_statistics(body)
+    local lines = {}
+    for id, fields in body:gsub('\\[\\"]', ""):gsub('"executor_id":"', "\0"):gmatch('\0([^"]*)([^\0]*)') do
+        local function of(name) return tonumber(fields:match('"' .. name .. '":([%d.eE+-]+)') or "") end
+        local application, user = id:match("^(.*)%.instance%-") or id:match("^instance%-(.*)%."), of("cpus_user_time_secs")
+        local labels = label("application", application and "/" .. application:gsub("_", "/") or "") .. "," .. label("task", id)
+        labels = labels .. "," .. label("framework_id", fields:match('"framework_id":"([^"]*)') or "")
+        for name, value in pairs({
+            cpu_seconds_total = user and user + (of("cpus_system_time_secs") or 0),
+            cpus_reserved = of("cpus_soft_limit") or of("cpus_limit"),
+            memory_used_bytes = of("mem_rss_bytes"),
+            memory_reserved_bytes = of("mem_soft_limit_bytes") or of("mem_limit_bytes"),
+        }) do
+            lines[#lines + 1] = "mesos_task_" .. name .. "{" .. labels .. "} " .. value .. "\n"
+        end
+    end
+    return table.concat(lines)
+end
+
 -- Asks one Marathon. An instance that does not lead would forward the request. With its own name in the header it refuses instead.
 local function ask_marathon(address, path)
     local status, body = get(address, ports.marathon, path, { ["X-Marathon-Via"] = "1.1 " .. address .. ":" .. ports.marathon })
@@ -182,6 +202,7 @@ end
 local services = {
     ["mesos-master"] = page(ports.master, "/metrics/snapshot?timeout=2secs", from_mesos, password("MASTER_AUTHORIZATION")),
     ["mesos-agent"] = page(ports.agent, "/metrics/snapshot?timeout=2secs", from_mesos, password("AGENT_AUTHORIZATION")),
+    tasks = page(ports.agent, "/monitor/statistics", from_statistics, password("AGENT_AUTHORIZATION")),
     gateway = page(ports.gateway, "/metrics?scope=global&scope=frontend&scope=backend&scope=server"),
     node = page(ports.node, "/metrics"),
     zookeeper = function(address)

@@ -33,7 +33,7 @@ local function is_master(address)
     end
 end
 
-for name, is_member in pairs({ ["mesos-agent"] = is_agent, ["mesos-master"] = is_master }) do
+for name, is_member in pairs({ ["mesos-agent"] = is_agent, tasks = is_agent, ["mesos-master"] = is_master }) do
     local ask = services[name]
     services[name] = function(address)
         if is_member(address) then return ask(address) end

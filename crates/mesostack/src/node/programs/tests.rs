@@ -93,9 +93,12 @@ assert dataclasses.asdict(read) == written, (read, written)
 "#;
     for (is_master, wanted) in [
         (true, &["follower", "watch", "elections", "encryption", "group_filter"][..]),
-        (false, &["watch", "encryption"]),
+        (false, &["watch", "encryption", "rotation"]),
     ] {
-        let (root, files) = (tempfile::tempdir().unwrap(), node_files(is_master, "ports = [10000]"));
+        let (root, files) = (
+            tempfile::tempdir().unwrap(),
+            node_files(is_master, "ports = [10000]\n[logs]\ntask_output_mb = 5"),
+        );
         write(root.path(), &files);
         let starters = files.iter().filter(|file| file.contents.starts_with("import mesostack_node."));
         let programs = starters.map(|file| {

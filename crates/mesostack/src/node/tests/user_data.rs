@@ -64,8 +64,10 @@ fn a_node_configured_over_ssh_gets_nothing_but_its_host_key() {
 
 #[test]
 fn a_node_configured_at_boot_gets_the_very_files_that_ssh_would_deliver() {
-    let spec = by_user_data(3);
-    for node in spec.masters().iter().chain(&spec.agents()) {
+    // The files of these masters need the better compression.
+    let mut spec = by_user_data(9);
+    spec.logs.syslog = Some(SyslogServer { protocol: "tcp", host: "192.0.2.5".to_owned(), port: 514 });
+    for node in [&spec.masters()[0], &spec.agents()[0]] {
         let text = user_data(&spec, node, Some(&facts()), &HostKeyPair::generate());
         let config = parsed(text.expose_secret());
         let [file] = config["write_files"].as_array().unwrap().as_slice() else { panic!("{config}") };
@@ -107,10 +109,11 @@ fn the_user_data_of_a_large_ensemble_fits_the_smallest_clouds_limit() {
     let mut with_logs = by_user_data(3);
     with_logs.logs.syslog = Some(SyslogServer { protocol: "tcp", host: "192.0.2.5".to_owned(), port: 514 });
     for mut spec in [by_user_data(9), with_logs] {
-        spec.access.user = "x".repeat(32);
+        (spec.access.user, spec.logs.task_output_mb) = ("x".repeat(32), Some(5));
         for node in spec.masters().iter().chain(&spec.agents()) {
             let text = user_data(&spec, node, Some(&facts()), &HostKeyPair::generate());
             let size = text.expose_secret().len();
+            println!("{}: {size} bytes", node.name());
             assert!(size < cloudstack::UserData::DEFAULT_MAX_BYTES, "{size} bytes");
             assert!(text.expose_secret().contains("write_files"), "{} is left to SSH", node.name());
         }

@@ -112,3 +112,20 @@ fn destruction_keeps_unmanaged_resources() {
     let unmanaged = Observed { networks_of_same_name: vec![Id::from("n")], ..empty_zone(&desired) };
     assert!(crate::cluster::plan_destruction(&desired, &unmanaged).is_empty());
 }
+
+#[test]
+fn only_a_new_cluster_rotates_its_tasks_output_unless_the_file_says_otherwise() {
+    let chosen = |in_file, observed: &Observed| {
+        let mut desired = desired(1, 1);
+        desired.spec.logs.task_output_mb = in_file;
+        desired.with_existing_agents(observed).spec.logs.task_output_mb
+    };
+    let mut observed = complete_cluster(&desired(1, 1));
+    assert_eq!([chosen(None, &empty_zone(&desired(1, 1))), chosen(None, &observed)], [Some(5); 2]);
+    assert_eq!(chosen(Some(0), &observed), Some(0));
+    network(&mut observed).tags.remove(&TagKind::RotatesOutput.key());
+    assert_eq!([chosen(None, &observed), chosen(Some(7), &observed)], [None, Some(7)]);
+    // The loss of all machines makes no new cluster.
+    observed.machines = empty_zone(&desired(1, 1)).machines;
+    assert_eq!(chosen(None, &observed), None);
+}

@@ -1,0 +1,5 @@
+"""The rotation of the tasks' output on an agent: the contents of a large `stdout` move to `stdout.1`, and likewise for `stderr`.
+
+Mesos' own module for logrotate is missing in some packages, and logrotate's `copytruncate` loses the lines that a task writes
+between the copy and the truncation. `sandboxes` finds the files, and `output` rotates one file without such a loss.
+"""

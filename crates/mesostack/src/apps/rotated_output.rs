@@ -1,0 +1,264 @@
+//! The bytes of a task's output, which the agent can rotate at any moment.
+//!
+//! A rotation moves the start of `stdout` to `stdout.1`, in place of the earlier contents of that file. A reader notices a rotation
+//! because each request begins with the last bytes that the reader already has.
+
+use mesos::{Agent, Error};
+
+/// Number of bytes that are read again.
+const TAIL: usize = 256;
+/// Largest number of requests that bring no new bytes, in one reading.
+const MAX_STEPS: usize = 8;
+
+/// One of the two files of an output.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum OutputFile {
+    #[default]
+    Present,
+    Rotated,
+}
+
+/// Access to the files of an output. A rotated file that does not exist is empty.
+pub(super) trait OutputFiles: Sync {
+    fn size(&self, file: OutputFile) -> impl Future<Output = Result<u64, Error>> + Send;
+    fn read(
+        &self,
+        file: OutputFile,
+        offset: u64,
+        length: u64,
+    ) -> impl Future<Output = Result<Vec<u8>, Error>> + Send;
+}
+
+/// The place up to which an output has been read.
+#[derive(Debug, Default)]
+pub(super) struct Position {
+    file: OutputFile,
+    offset: u64,
+    /// The bytes before that place. Near the start of the present file, the first of them are in the rotated file.
+    tail: Vec<u8>,
+    /// The size that the rotated file had when it was last seen. A task can also empty the present file, as `echo > /dev/stdout` does.
+    rotated_size: u64,
+    /// True if bytes were deleted before they were read.
+    pub(super) has_gap: bool,
+}
+
+impl Position {
+    /// Reads backwards from the end of the output until `is_enough` says so of a part, and returns all parts in their order.
+    pub(super) async fn read_end(
+        &mut self,
+        files: &impl OutputFiles,
+        mut is_enough: impl FnMut(&[u8]) -> bool,
+    ) -> Result<Vec<u8>, Error> {
+        let mut bytes = Vec::new();
+        for _ in 0..MAX_STEPS {
+            let size = files.size(OutputFile::Present).await?;
+            let rotated_size = files.size(OutputFile::Rotated).await?;
+            let (mut file, mut start, mut is_done) = (OutputFile::Present, size, false);
+            bytes.clear();
+            while !is_done || bytes.len() < TAIL {
+                if start == 0 && file == OutputFile::Present {
+                    (file, start) = (OutputFile::Rotated, rotated_size);
+                }
+                let length = start.min(Agent::MAX_READ);
+                if length == 0 {
+                    break;
+                }
+                start -= length;
+                let part = files.read(file, start, length).await?;
+                is_done = is_enough(&part);
+                bytes.splice(..0, part);
+            }
+            *self = Self {
+                offset: size,
+                rotated_size,
+                tail: bytes[bytes.len().saturating_sub(TAIL)..].to_vec(),
+                ..Self::default()
+            };
+            // A file that has become shorter was rotated meanwhile.
+            if files.size(OutputFile::Present).await? >= size {
+                break;
+            }
+        }
+        Ok(bytes)
+    }
+
+    /// Reads the next bytes, and says whether there may be more.
+    pub(super) async fn read_next(&mut self, files: &impl OutputFiles) -> Result<(Vec<u8>, bool), Error> {
+        for _ in 0..MAX_STEPS {
+            let known = self.tail.len().min(usize::try_from(self.offset).unwrap_or(TAIL));
+            let (earlier, own) = self.tail.split_at(self.tail.len() - known);
+            let part = files.read(self.file, self.offset - known as u64, Agent::MAX_READ).await?;
+            let mut is_same = part.starts_with(own);
+            if is_same && self.file == OutputFile::Present && known < TAIL && part.len() > known {
+                let (size, length) = (files.size(OutputFile::Rotated).await?, earlier.len() as u64);
+                is_same = match length {
+                    0 => size == self.rotated_size,
+                    _ => {
+                        files.read(OutputFile::Rotated, size.saturating_sub(length), length).await? == earlier
+                    }
+                };
+            }
+            if is_same {
+                let (bytes, is_at_end) = (part[known..].to_vec(), (part.len() as u64) < Agent::MAX_READ);
+                self.offset += bytes.len() as u64;
+                self.tail.extend(&bytes);
+                self.tail.drain(..self.tail.len().saturating_sub(TAIL));
+                let has_more = !is_at_end || self.file == OutputFile::Rotated;
+                if is_at_end && has_more {
+                    (self.file, self.offset, self.rotated_size) = (OutputFile::Present, 0, self.offset);
+                }
+                if !bytes.is_empty() || !has_more {
+                    return Ok((bytes, has_more));
+                }
+            } else if self.file == OutputFile::Present {
+                (self.file, self.tail) = (OutputFile::Rotated, own.to_vec());
+            } else {
+                match files.size(OutputFile::Rotated).await? {
+                    // The rotation has left the last bytes in the present file.
+                    size @ 1.. if size < self.offset => {
+                        (self.file, self.offset) = (OutputFile::Present, self.offset - size)
+                    }
+                    size if size == self.rotated_size => {
+                        *self = Self { rotated_size: size, has_gap: self.has_gap, ..Self::default() }
+                    }
+                    _ => *self = Self { file: OutputFile::Rotated, has_gap: true, ..Self::default() },
+                }
+            }
+        }
+        Ok((Vec::new(), true))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Mutex;
+
+    use futures::executor::block_on;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    /// An output whose task writes, and whose agent rotates, before each request.
+    #[derive(Default)]
+    struct Output(Mutex<Written>);
+
+    #[derive(Default)]
+    struct Written {
+        all: Vec<u8>,
+        /// The places in `all` at which the rotated and the present file begin.
+        starts: (usize, usize),
+        /// For each coming request, the number of new lines, and the number of bytes that a rotation leaves.
+        events: Vec<(usize, Option<usize>)>,
+    }
+
+    impl Written {
+        fn write(&mut self, lines: usize) {
+            for _ in 0..lines {
+                self.all.extend(format!("{:09}\n", self.all.len()).bytes());
+            }
+        }
+
+        fn rotate(&mut self, left: usize) {
+            self.starts = (self.starts.1, self.all.len() - left);
+        }
+    }
+
+    impl Output {
+        fn contents(&self, file: OutputFile) -> Vec<u8> {
+            let mut written = self.0.lock().unwrap();
+            let (lines, left) = written.events.pop().unwrap_or_default();
+            written.write(lines);
+            if let Some(left) = left.filter(|_| written.all.len() - written.starts.1 > 20_000) {
+                written.rotate(left);
+            }
+            let (rotated, present) = written.starts;
+            written.all
+                [if file == OutputFile::Present { present..written.all.len() } else { rotated..present }]
+            .to_vec()
+        }
+
+        fn read_all(&self, position: &mut Position) -> Vec<u8> {
+            let mut all = Vec::new();
+            loop {
+                let is_last = self.0.lock().unwrap().events.is_empty();
+                let (bytes, has_more) = block_on(position.read_next(self)).unwrap();
+                all.extend(bytes);
+                if is_last && !has_more {
+                    return all;
+                }
+            }
+        }
+    }
+
+    impl OutputFiles for Output {
+        async fn size(&self, file: OutputFile) -> Result<u64, Error> {
+            Ok(self.contents(file).len() as u64)
+        }
+
+        async fn read(&self, file: OutputFile, offset: u64, length: u64) -> Result<Vec<u8>, Error> {
+            let [offset, length] = [offset, length].map(|number| usize::try_from(number).unwrap());
+            Ok(self.contents(file).into_iter().skip(offset).take(length).collect())
+        }
+    }
+
+    #[test]
+    fn the_end_of_an_output_begins_in_the_rotated_file_and_is_continued() {
+        for left in [0, 5, 4000] {
+            let (output, mut position) = (Output::default(), Position::default());
+            output.0.lock().unwrap().write(20_000);
+            output.0.lock().unwrap().rotate(left);
+            let mut parts = 0;
+            let mut read = block_on(position.read_end(&output, |_| {
+                parts += 1;
+                parts > 1
+            }))
+            .unwrap();
+            assert!(read.len() > 60_000 && read.len() < 140_000);
+            output.0.lock().unwrap().write(3);
+            read.extend(output.read_all(&mut position));
+            assert!(output.0.lock().unwrap().all.ends_with(&read) && !position.has_gap);
+        }
+    }
+
+    #[test]
+    fn a_reader_that_has_missed_two_rotations_says_so_and_continues_with_what_is_left() {
+        for second in [500, 5000] {
+            let (output, mut position) = (Output::default(), Position::default());
+            output.0.lock().unwrap().write(1000);
+            output.read_all(&mut position);
+            for lines in [3000, second] {
+                output.0.lock().unwrap().write(lines);
+                output.0.lock().unwrap().rotate(10);
+            }
+            let read = output.read_all(&mut position);
+            assert!(position.has_gap && read == output.0.lock().unwrap().all[39_990..]);
+        }
+    }
+
+    #[test]
+    fn a_task_that_empties_its_output_does_not_bring_the_rotated_file_back() {
+        let (output, mut position) = (Output::default(), Position::default());
+        output.0.lock().unwrap().write(3000);
+        output.0.lock().unwrap().rotate(1000);
+        block_on(position.read_end(&output, |_| true)).unwrap();
+        for text in ["first\n", "other text\n"] {
+            let mut written = output.0.lock().unwrap();
+            written.all.truncate(29_000);
+            written.all.extend(text.bytes());
+            drop(written);
+            assert!(output.read_all(&mut position) == text.as_bytes() && !position.has_gap);
+        }
+    }
+
+    proptest! {
+        /// A rotation needs 2,000 lines, and so at least 20 requests.
+        #[test]
+        fn a_reader_that_keeps_up_gets_each_byte_once(
+            events in prop::collection::vec((0..100_usize, prop::option::of(prop_oneof![0..300_usize, 0..4000_usize])), 0..200),
+        ) {
+            let (output, mut position) = (Output(Mutex::new(Written { events, ..Written::default() })), Position::default());
+            let read = output.read_all(&mut position);
+            prop_assert!(read == output.0.lock().unwrap().all && !position.has_gap);
+        }
+    }
+}

@@ -1,0 +1,16 @@
+//! The rotation of the tasks' output, where the file does not say.
+
+use super::Desired;
+use crate::cluster::{record::TagKind, state::Observed};
+
+/// Size in megabytes from which the output is rotated. Both outputs with their copies then fit into a sandbox of 50 MB.
+const DEFAULT_MB: u16 = 5;
+
+impl Desired {
+    /// Gives `logs.task_output_mb` a value if the file has none. Clusters of earlier releases get none, since rotation deletes output.
+    pub(super) fn choose_rotation(&mut self, observed: &Observed) {
+        if observed.is_new_cluster() || observed.record().has(TagKind::RotatesOutput) {
+            self.spec.logs.task_output_mb.get_or_insert(DEFAULT_MB);
+        }
+    }
+}
