@@ -87,8 +87,8 @@ impl LogReader {
         let path = format!("{}/{}", self.task.on_agent.directory, self.stream.name());
         let (files, last) = (FilesOnAgent(client.gateway.agent(self.task.address), path), self.last);
         let (hides_mesos, mut found, mut size) = (!self.with_mesos && self.stream == Stream::Stderr, 0, 0);
-        let shows = |text: &str| !hides_mesos || level_of_mesos(text) != Some('I');
-        let is_enough = |part: &[u8]| {
+        let shows = move |text: &str| !hides_mesos || level_of_mesos(text) != Some('I');
+        let is_enough = move |part: &[u8]| {
             // The first line of a part can be incomplete.
             found += String::from_utf8_lossy(part).lines().skip(1).filter(|text| shows(text)).count();
             size += part.len();

@@ -44,16 +44,18 @@ pub(super) struct Position {
 
 impl Position {
     /// Reads backwards from the end of the output until `is_enough` says so of a part, and returns all parts in their order.
+    /// After a rotation, the reading begins again with a new copy of `is_enough`.
     pub(super) async fn read_end(
         &mut self,
         files: &impl OutputFiles,
-        mut is_enough: impl FnMut(&[u8]) -> bool,
+        is_enough: impl FnMut(&[u8]) -> bool + Clone,
     ) -> Result<Vec<u8>, Error> {
         let mut bytes = Vec::new();
         for _ in 0..MAX_STEPS {
             let size = files.size(OutputFile::Present).await?;
             let rotated_size = files.size(OutputFile::Rotated).await?;
             let (mut file, mut start, mut is_done) = (OutputFile::Present, size, false);
+            let mut is_enough = is_enough.clone();
             bytes.clear();
             while !is_done || bytes.len() < TAIL {
                 if start == 0 && file == OutputFile::Present {
@@ -208,7 +210,7 @@ mod tests {
             output.0.lock().unwrap().write(20_000);
             output.0.lock().unwrap().rotate(left);
             let mut parts = 0;
-            let mut read = block_on(position.read_end(&output, |_| {
+            let mut read = block_on(position.read_end(&output, move |_| {
                 parts += 1;
                 parts > 1
             }))
@@ -217,6 +219,25 @@ mod tests {
             output.0.lock().unwrap().write(3);
             read.extend(output.read_all(&mut position));
             assert!(output.0.lock().unwrap().all.ends_with(&read) && !position.has_gap);
+        }
+    }
+
+    #[test]
+    fn a_rotation_while_the_end_is_read_does_not_shorten_the_result() {
+        for requests_before in 0..6 {
+            let (output, mut size) = (Output::default(), 0);
+            output.0.lock().unwrap().write(30_000);
+            output.0.lock().unwrap().events =
+                [vec![(0, Some(100))], vec![(0, None); requests_before]].concat();
+            let is_enough = move |part: &[u8]| {
+                size += part.len();
+                size > 150_000
+            };
+            let read = block_on(Position::default().read_end(&output, is_enough)).unwrap();
+            assert!(
+                read.len() > 150_000 && output.0.lock().unwrap().all.ends_with(&read),
+                "{requests_before}"
+            );
         }
     }
 
