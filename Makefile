@@ -50,7 +50,7 @@ test-cloud: build
 	python3 -B tests/cloud/in_new_accounts.py $(PARTS)
 
 bench:
-	CARGO_PROFILE_DEV_OPT_LEVEL=2 cargo build $(WORKSPACE) --bins --example bench --example numbers
+	CARGO_PROFILE_DEV_OPT_LEVEL=1 cargo build $(WORKSPACE) --bins --example bench --example numbers
 	target/debug/examples/bench
 	target/debug/examples/numbers
 	[ "$$(id -u)" != 0 ] || target/debug/examples/numbers machines
