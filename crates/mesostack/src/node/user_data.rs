@@ -3,9 +3,9 @@
 //! The text is JSON, which is valid YAML, so that values need no other escapes. cloud-init 22.4 and later can
 //! read it.
 
-use std::{io::Write as _, num::NonZero};
+use std::io::Write as _;
 
-use flate2::{Compression, write::GzEncoder};
+use lzma_rust2::{LzmaOptions, LzmaWriter};
 use remote::HostKeyPair;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Map, Value, json};
@@ -89,9 +89,7 @@ pub(crate) fn user_data_with_disk(
     let whole = at_boot.and_then(|facts| {
         let configuration = render(spec, node, facts);
         let script = install_script(&configuration.files) + &script::apply_script(&configuration);
-        let fitting =
-            |packed| Some(with_script(config.clone(), packed)).filter(|text| text.len() <= MAX_LENGTH);
-        gzip(&script).and_then(fitting).or_else(|| smallest_gzip(&script).and_then(fitting))
+        Some(with_script(config.clone(), compressed(&script)?)).filter(|text| text.len() <= MAX_LENGTH)
     });
     let text = whole.unwrap_or_else(|| Value::Object(config).to_string());
     format!("#cloud-config\n{text}\n").into()
@@ -110,29 +108,27 @@ fn has_flag_with_file(spec: &Spec) -> bool {
     sections.any(|flags| flags.iter().any(|(_, value)| matches!(value, FlagValue::File(_))))
 }
 
-fn gzip(text: &str) -> Option<Vec<u8>> {
-    let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
-    encoder.write_all(text.as_bytes()).and_then(|()| encoder.finish()).ok()
-}
-
-/// Compresses a text some percent better than [`gzip`], and much more slowly.
-fn smallest_gzip(text: &str) -> Option<Vec<u8>> {
-    let (options, mut packed) =
-        (zopfli::Options { iteration_count: NonZero::new(3)?, ..Default::default() }, Vec::new());
-    zopfli::compress(options, zopfli::Format::Gzip, text.as_bytes(), &mut packed).ok().map(|()| packed)
+fn compressed(text: &str) -> Option<Vec<u8>> {
+    // Text has no alignment, and the dictionary has room for all files of a node.
+    let options = LzmaOptions { dict_size: 1 << 18, pb: 0, ..LzmaOptions::with_preset(6) };
+    let mut writer = LzmaWriter::new_use_header(Vec::new(), &options, None).ok()?;
+    writer.write_all(text.as_bytes()).and_then(|()| writer.finish()).ok()
 }
 
 /// Adds one compressed script that writes the node's files and applies them. Files that are compressed one by one would not fit.
 fn with_script(mut config: Map<String, Value>, packed: Vec<u8>) -> String {
-    let path = format!("{}/set-up.gz.z85", ports::CONFIG_DIRECTORY);
+    let path = format!("{}/set-up.lzma.z85", ports::CONFIG_DIRECTORY);
     write_files(&mut config, &[File { mode: 0o600, ..File::public(&path, z85(packed), &[]) }]);
-    let command =
-        format!("set -o pipefail; script=$(basenc --z85 -d {path} | gzip -d) && bash <(echo \"$script\")");
+    // cloud-init brings Python to every image.
+    let expand = "import lzma,sys;sys.stdout.buffer.write(lzma.LZMADecompressor().decompress(sys.stdin.buffer.read()))";
+    let command = format!(
+        "set -o pipefail; script=$(basenc --z85 -d {path} | python3 -c '{expand}') && bash <(echo \"$script\")"
+    );
     config.insert("runcmd".to_owned(), json!([["bash", "-c", command]]));
     Value::Object(config).to_string()
 }
 
-/// Encodes data in Z85, since a master's files would not fit in Base64. gzip ignores the zeros that fill the last four bytes.
+/// Encodes data in Z85, since a master's files would not fit in Base64. The decompressor ignores the zeros that fill the last four bytes.
 fn z85(mut data: Vec<u8>) -> String {
     const DIGITS: &[u8] =
         b"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#";

@@ -64,7 +64,6 @@ fn a_node_configured_over_ssh_gets_nothing_but_its_host_key() {
 
 #[test]
 fn a_node_configured_at_boot_gets_the_very_files_that_ssh_would_deliver() {
-    // The files of these masters need the better compression.
     let mut spec = by_user_data(9);
     spec.logs.syslog = Some(SyslogServer { protocol: "tcp", host: "192.0.2.5".to_owned(), port: 514 });
     for node in [&spec.masters()[0], &spec.agents()[0]] {
