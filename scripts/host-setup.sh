@@ -18,13 +18,13 @@ case $purpose in
 demo) ;;
 zone-packages) printf '%s\n' "${zone_packages[@]}" && exit ;;
 # For tests: the library of ZooKeeper without a daemon, podman for the image's scripts, Python for third-party clients, QEMU,
-# linters, the interpreters of completions and of the web interface, and the ingress' name server with a client.
+# linters, the interpreters of completions and of the web interface, the ingress' name server with a client, and an ACME client with an authority.
 test)
     packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv shellcheck lua-check qemu-system-x86 jq
-        gnupg podman procps zsh fish nodejs nsd bind9-dnsutils)
+        gnupg podman procps zsh fish nodejs nsd bind9-dnsutils lego pebble)
     ;;
-# For tests with real Mesos: registries, images and an archive of packages. QEMU gives an agent its own kernel.
-real) packages+=(apt-utils docker-registry gnupg jq openssl perl python3 qemu-system-x86 skopeo tcpdump umoci wrk xz-utils) ;;
+# For tests with real Mesos: registries, images, an archive of packages and an ACME authority. QEMU gives an agent its own kernel.
+real) packages+=(apt-utils docker-registry gnupg jq openssl pebble perl python3 qemu-system-x86 skopeo tcpdump umoci wrk xz-utils) ;;
 *) echo "usage: $0 demo|test|real|zone-packages" >&2 && exit 64 ;;
 esac
 

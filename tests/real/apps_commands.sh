@@ -73,18 +73,36 @@ part_apps_commands() {
     check "nothing is left" ends_with 0 "no applications" mesostack apps
 }
 
-# Commands and logs in containers with their own images, on one agent under QEMU.
+# job_as NAME USER ID SCRIPT: runs a script as a job in an application's image, with the secrets of the user shop as a volume.
+job_as() {
+    jq --arg user "$2" --arg id "$3" '.user = $user | .container.volumes = [{hostPath: "/etc/task-secrets/shop", containerPath: "/run/secrets", mode: "RO"}]
+        | if .container.type == "DOCKER" then .container.docker.parameters = [{key: "user", value: $id}] else . end' "sleeping-$1.json" |
+        mesostack apps run - --deadline 10m -- sh -c "$4"
+}
+
+prints_through_rotations() {
+    # shellcheck disable=SC2016 # the task's shell expands them
+    job_as "$1" shop 2001 'for n in $(seq 0 29); do seq -w ${n}00000 ${n}15000; sleep 1; done; ls $MESOS_SANDBOX/stdout.1' >job.txt &&
+        [ "$(grep -cE '^[0-9]+$' job.txt)" = 450030 ]
+}
+
+# Commands, logs, secrets and jobs in containers with their own images, on one agent under QEMU.
 part_containers() {
     local name
     start_zone --qemu
-    write_file 1 0 "${with_kernel[@]}"
+    write_file 1 0 "${with_kernel[@]}" 'users = ["shop:2001", "other:2002"]' '[logs]' 'task_output_mb = 1'
     build_with_limits || return 0
     need "apply" mesostack apply --yes
+    need "a secret" mesostack secrets set token --user shop --yes <<<"a secret value"
     for name in docker image; do
         sed "s|OPEN_REGISTRY|$open_registry|; s|PRIVATE_REGISTRY|$private_registry|" "$here/applications/$name.json" |
             jq 'del(.healthChecks) | .cmd = "echo opened; exec sleep 3600"' >"sleeping-$name.json"
         check "deploy of $name" mesostack apps deploy "sleeping-$name.json" --deadline 15m
         check "logs of $name" within 60 ends_with 0 "stdout | opened" mesostack apps logs "$name" --stdout
         check "exec in $name" ends_with 0 hello mesostack apps exec "$name" -- cat /www/index.html
+        mesostack apps remove "$name" --yes
+        check "a job in $name reads its secret" ends_with 5 "2001 a secret value" job_as "$name" shop 2001 'id -u; cat /run/secrets/token; exit 5'
+        check "another user in $name cannot" ends_with 1 "Permission denied" job_as "$name" other 2002 'cat /run/secrets/token'
+        check "a job's output in $name is whole through rotations" prints_through_rotations "$name"
     done
 }

@@ -88,6 +88,18 @@ impl Agent {
         Ok(self.get("/state", deadline).await?.json::<FlagsReply>()?.flags)
     }
 
+    /// Returns the JSON of a page that a proxy adds to those of the agent.
+    ///
+    /// # Errors
+    /// The same as [`Master::metrics`](crate::Master::metrics).
+    pub async fn page<T: serde::de::DeserializeOwned>(
+        &self,
+        path: &str,
+        deadline: Instant,
+    ) -> Result<T, Error> {
+        self.get(path, deadline).await?.json()
+    }
+
     /// Returns the executors of all frameworks. Those that have ended come first, the oldest first.
     ///
     /// # Errors

@@ -29,6 +29,7 @@ def settings(**changes: Any) -> Settings:
         "own_ports": [5051],
         "agent_port": 0,
         "certificates": None,
+        "acme_directory": None,
         "leaders_port": 0,
         "status_port": 0,
         "dns_port": 0,

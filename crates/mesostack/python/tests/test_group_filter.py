@@ -177,6 +177,10 @@ class Replies(unittest.TestCase):
         usage = [{"framework_id": name, "executor_id": task} for name in ("F1", "F2") for task in (OWN_TASK, OTHER_TASK)]
         self.assertEqual(shown("GET /agent/10.0.0.1/monitor/statistics", usage), usage[:1])
 
+    def test_an_agent_says_whether_it_has_a_user_and_grants_no_ticket(self) -> None:
+        pages = ("users/shop", "users/..", "users/../state", "once/1-0")
+        self.assertEqual([is_allowed(f"GET /agent/10.0.0.1/{page}") for page in pages], [True, False, False, False])
+
     def test_only_the_output_of_the_groups_tasks_is_read(self) -> None:
         for path, wanted in (
             (f"{SANDBOXES}/{OWN_TASK}/runs/r/stdout", True),

@@ -1,6 +1,6 @@
 //! The parts of a definition that Marathon accepts, and that only some agents can run.
 
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use std::{collections::BTreeMap, net::Ipv4Addr, ops::RangeInclusive};
 
 use futures::{StreamExt, stream};
 use mesos::DefinitionKind;
@@ -39,12 +39,14 @@ impl Client {
         let forms = launching.filter_map(|change| {
             let form = |kind| planned.after.get(kind, &change.id);
             let form = form(DefinitionKind::App).or(form(DefinitionKind::Pod))?;
-            (form["instances"] != 0 && form["scaling"]["instances"] != 0)
-                .then(|| (&change.id, flag_needs(form), host_ports(form)))
+            (form["instances"] != 0 && form["scaling"]["instances"] != 0).then_some((&change.id, form))
         });
+        let users = forms.clone().flat_map(|(id, form)| users(form).map(move |user| (user, id)));
+        let users = users.collect::<BTreeMap<_, _>>();
+        let needs = forms.map(|(id, form)| (id, flag_needs(form), host_ports(form)));
         let needs =
-            forms.filter(|(_, flags, ports)| !flags.is_empty() || !ports.is_empty()).collect::<Vec<_>>();
-        if needs.is_empty() {
+            needs.filter(|(_, flags, ports)| !flags.is_empty() || !ports.is_empty()).collect::<Vec<_>>();
+        if needs.is_empty() && users.is_empty() {
             return Ok(());
         }
         let capacity = self.gateway.master.capacity(soon()).await.ok().and_then(|reply| reply.leading());
@@ -60,6 +62,16 @@ impl Client {
             .flat_map(|(id, flags, _)| flags.iter().map(move |need| (id, need)))
             .collect::<Vec<_>>();
         let addresses = agents.iter().map(|one| one.agent.ip_address()).collect::<Vec<_>>();
+        for (user, id) in users {
+            if self.lack_user(&addresses, user).await {
+                let help = "add the user to `users` in [tasks] of mesostack.toml, and run `mesostack apply`";
+                return Err(UserError::new(
+                    format!("no agent can run {id}: the agents lack its user {user}"),
+                    help,
+                )
+                .into());
+            }
+        }
         let ask = async |address: Option<_>| {
             self.gateway.agent(address?).flags(Instant::now() + AGENT_TIMEOUT).await.ok()
         };
@@ -74,6 +86,23 @@ impl Client {
         }
         Ok(())
     }
+
+    /// Returns true if each of these agents says that it lacks a user.
+    async fn lack_user(&self, agents: &[Option<Ipv4Addr>], user: &str) -> bool {
+        let ask = async |address: &Option<_>| {
+            let (agent, path) = (self.gateway.agent((*address)?), format!("/users/{user}"));
+            agent.page::<bool>(&path, Instant::now() + AGENT_TIMEOUT).await.ok()
+        };
+        stream::iter(agents).map(ask).buffer_unordered(MAX_AGENTS).all(async |has| has == Some(false)).await
+    }
+}
+
+/// Lists the users of an application or a pod that an agent can lack, and whose names can be a part of a path.
+fn users(form: &Value) -> impl Iterator<Item = &str> {
+    let is_plain =
+        |user: &str| !user.is_empty() && user.chars().all(|c| c.is_ascii_alphanumeric() || "_.-".contains(c));
+    let all = entries(&form["containers"]).chain([form]).filter_map(|part| part["user"].as_str());
+    all.filter(move |user| !matches!(*user, "root" | "nobody") && is_plain(user))
 }
 
 impl FlagNeed {

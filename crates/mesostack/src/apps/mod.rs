@@ -10,6 +10,7 @@ mod deployment;
 mod difference;
 mod exec;
 mod gateway_login;
+mod job;
 mod logs;
 mod planned;
 mod requests;
@@ -29,6 +30,7 @@ pub use self::{
     difference::Difference,
     exec::exec_command,
     gateway_login::GatewayLogin,
+    job::{Job, JobState},
     logs::{FollowedReaders, Line, LogReader, Stream},
     planned::{Action, Change, PlannedCalls},
     tasks::Task,

@@ -144,12 +144,16 @@ fn ids_to_force(
 }
 
 fn refusal(id: &str, reason: &str) -> UserError {
-    let advice = match reason.contains("enforceRole cannot be modified") {
-        true => {
+    let advice = match reason {
+        _ if reason.contains("Feature secrets is not enabled") => {
+            "Remove `secrets`, and what refers to that field. `mesostack secrets set NAME --user USER` gives tasks with this `user` \
+             the file /etc/task-secrets/USER/NAME; a container with an image needs a volume with the `hostPath` /etc/task-secrets/USER"
+        }
+        _ if reason.contains("enforceRole cannot be modified") => {
             "Marathon 1.11 also says this for every definition of an inner group that exists already. Deploy the applications as \
                  a list, without their groups"
         }
-        false => "Correct the definition",
+        _ => "Correct the definition",
     };
     UserError::new(format!("Marathon refuses {id}: {reason}"), format!("nothing has been changed. {advice}"))
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use super::{Definitions, Error, definitions::id};
-use crate::node::set_role;
+use crate::node::{JOB_LABEL, set_role};
 
 /// Time limit for one answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
@@ -53,11 +53,12 @@ fn by_id(definitions: &Definitions) -> ById<'_> {
     definitions.all().map(|(kind, definition)| ((kind, id(definition)), definition)).collect()
 }
 
-/// Compares what Marathon has with a backup. Groups are left out.
+/// Compares what Marathon has with a backup. Groups and jobs are left out.
 pub fn compare(present: &Definitions, backup: &Definitions) -> Comparison {
     let (present, backup) = (by_id(present), by_id(backup));
     let ids = |of: &ById<'_>, selected: &dyn Fn(&(DefinitionKind, &str)) -> bool| {
-        let keys = of.keys().filter(|key| key.0 != DefinitionKind::Group && selected(key));
+        let keys =
+            of.keys().filter(|key| key.0 != DefinitionKind::Group && !is_job(of[key]) && selected(key));
         keys.map(|(_, id)| (*id).to_owned()).collect()
     };
     Comparison {
@@ -72,7 +73,7 @@ pub fn compare(present: &Definitions, backup: &Definitions) -> Comparison {
 pub fn merge(present: &Definitions, backup: &Definitions, replace: bool) -> Merge {
     let own = by_id(present);
     let mut merge = Merge::default();
-    for (kind, definition) in backup.all() {
+    for (kind, definition) in backup.all().filter(|(_, definition)| !is_job(definition)) {
         let id = id(definition);
         let change = |replaces| Change { kind, id: id.to_owned(), replaces, definition: definition.clone() };
         match own.get(&(kind, id)) {
@@ -84,6 +85,11 @@ pub fn merge(present: &Definitions, backup: &Definitions, replace: bool) -> Merg
         }
     }
     merge
+}
+
+/// Returns true for the application of `apps run`. It would run again where ZooKeeper lacks its ticket.
+fn is_job(definition: &Value) -> bool {
+    definition["labels"].get(JOB_LABEL).is_some()
 }
 
 impl Definitions {
@@ -172,6 +178,15 @@ mod tests {
         let ids = |text: &str| vec![text.to_owned()];
         let compared = Comparison { missing: ids("/c"), different: ids("/b"), newer: ids("/new") };
         assert_eq!(compare(&present, &backup), compared);
+    }
+
+    #[test]
+    fn a_job_is_neither_restored_nor_missed() {
+        let (none, job) =
+            (Definitions::default(), json!({ "id": "/web-job-1", "labels": { JOB_LABEL: "60" } }));
+        let backup = Definitions { apps: vec![job], ..Definitions::default() };
+        assert_eq!(changes(&merge(&none, &backup, true)), []);
+        assert_eq!(compare(&none, &backup), compare(&none, &none));
     }
 
     #[test]

@@ -30,7 +30,7 @@ pub(crate) use self::{
     machines::{Adopt, Replace, Upgrade, UpgradedNodes},
     moves::Moves,
     nodes::{CopyFiles, ExportFormat, Logs, Open, Ssh, Status},
-    protection::{Changes, Credentials, LoginFiles, Logins, Renew, Rotate},
+    protection::{Changes, Credentials, LoginFiles, Logins, Renew, Rotate, Secrets},
     verify::Verify,
     zone::{
         DEMO_ZONE, Demo, DemoPackages, Direction, Zone, ZoneClock, ZoneCut, ZoneFaults, ZoneMachine,
@@ -126,6 +126,9 @@ pub(crate) enum Command {
     Adopt(Adopt),
     /// Print the password for Mesos and Marathon; add and remove named logins
     Credentials(Credentials),
+    /// Set, list and remove the secrets of applications
+    #[command(subcommand)]
+    Secrets(Secrets),
     /// Change the cluster's passwords and certificates, while it serves
     ///
     /// All services learn to accept the new passwords before any service sends them. If the command is interrupted, run it
@@ -252,6 +255,7 @@ impl Command {
             | Self::Renew(_)
             | Self::Restore(_)
             | Self::Recover(_)
+            | Self::Secrets(Secrets::Set { .. } | Secrets::Remove { .. })
             | Self::Credentials(Credentials {
                 logins: Some(Logins::Add { .. } | Logins::Remove { .. }),
                 ..
@@ -277,6 +281,7 @@ impl Command {
                 logins: Some(Logins::Add { options, .. } | Logins::Remove { options, .. }),
                 ..
             })
+            | Self::Secrets(Secrets::Set { options, .. } | Secrets::Remove { options, .. })
             | Self::Restore(Restore { options, .. })
             | Self::Recover(Recover { options, .. }) => options.confirmation.dry_run,
             Self::Image(Image::Delete { confirmation, .. } | Image::Gc { confirmation, .. })
@@ -309,6 +314,7 @@ impl Command {
                 matches!(given.logins, Some(Logins::Add { .. } | Logins::Remove { .. }))
             }
             Self::Apps { command, .. } => command.as_ref().and_then(Apps::change_options).is_some(),
+            Self::Secrets(command) => !matches!(command, Secrets::List),
             Self::Backup(backup) => !backup.check,
             Self::Heal(heal) => !heal.unit,
             Self::Image(image) => {
@@ -420,14 +426,13 @@ mod tests {
     /// Lists the command lines of all commands with `--dry-run`. Each has a word for each required argument.
     fn dry_runs(command: &clap::Command, path: &str) -> Vec<String> {
         let path = format!("{path}{} ", command.get_name());
-        let required = command.get_positionals().filter(|argument| argument.is_required_set());
+        let required = command.get_arguments().filter(|argument| argument.is_required_set());
+        let word = |one: &clap::Arg| match one.get_long() {
+            Some(option) => format!("--{option} x "),
+            None => if one.get_id() == "instances" { "1 " } else { "x " }.to_owned(),
+        };
         let own = command.get_arguments().any(|option| option.get_id() == "dry_run");
-        let own = own.then(|| {
-            format!(
-                "{path}{}--dry-run",
-                required.map(|one| if one.get_id() == "instances" { "1 " } else { "x " }).collect::<String>()
-            )
-        });
+        let own = own.then(|| format!("{path}{}--dry-run", required.map(word).collect::<String>()));
         command.get_subcommands().flat_map(|below| dry_runs(below, &path)).chain(own).collect()
     }
 

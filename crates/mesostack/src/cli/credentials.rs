@@ -189,7 +189,7 @@ fn write_curl_config(path: &Path, login: &str, certificate: &str) -> std::io::Re
     write_whole(&path, &format!("user = \"{login}\"\ncacert = \"{quoted}\"\n"), 0o600)
 }
 
-async fn read(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
+pub(super) async fn read(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
     run.within(TIMEOUT, read_from_masters(run)).await
 }
 

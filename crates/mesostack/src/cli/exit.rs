@@ -19,7 +19,7 @@ pub(crate) enum Exit {
     Usage,
     /// Interrupted by Ctrl-C.
     Interrupted,
-    /// `ssh NODE -- command`: the exit status of that command.
+    /// `ssh NODE -- command`, `apps exec` and `apps run`: the exit status of that command.
     Command(u8),
 }
 

@@ -155,9 +155,10 @@ impl<'a> HealthReader<'a> {
         silent.retain(|name| refusing.iter().all(|problem| problem.node.as_ref() != Some(name)));
         let warnings =
             warnings.chain(inventory.outdated_logins()).chain(inventory.outdated_operators()).chain(refusing);
+        let warnings = warnings.chain(node::certificate_problems(&ingress, jiff::Timestamp::now()));
         let warnings = warnings.chain(image_problem(name, observed)).chain(unexpected).collect();
         let mut notes = observed.masters_on_one_host(name);
-        notes.extend(ingress);
+        notes.extend(node::ingress_remarks(&ingress));
         if !silent.is_empty() {
             let names = silent.join(", ");
             notes.push(format!("no answer over SSH, so disk and clock are unknown: {names}"));
@@ -170,14 +171,14 @@ impl<'a> HealthReader<'a> {
     }
 }
 
-/// Asks the masters that answer for remarks about their ingress and its routes.
+/// Asks the masters that answer for the state of their ingress.
 async fn read_ingress(
     nodes: &SshNodes,
     cluster: &Cluster,
     observed: &Observed,
     status: &Status,
     deadline: Instant,
-) -> Vec<String> {
+) -> Vec<node::IngressReport> {
     let masters = cluster
         .spec()
         .ingress
@@ -186,7 +187,7 @@ async fn read_ingress(
     let answers =
         |at: &&NodeEndpoint| status.masters.iter().any(|one| one.answers && one.node == at.node.name());
     let reports = masters.iter().flatten().filter(answers).map(|at| nodes.ingress_report(at, deadline));
-    node::ingress_remarks(&join_all(reports).await.into_iter().flatten().collect::<Vec<_>>())
+    join_all(reports).await.into_iter().flatten().collect()
 }
 
 /// Reads the disks and clocks of nodes.

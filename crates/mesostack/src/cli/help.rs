@@ -16,7 +16,7 @@ pub(super) const GROUPS: &[(&str, &[&str])] = &[
             "recover", "output", "export", "list", "timeline", "destroy",
         ],
     ),
-    ("Protection", &["credentials", "rotate", "renew", "audit", "changes"]),
+    ("Protection", &["credentials", "secrets", "rotate", "renew", "audit", "changes"]),
     ("Applications", &["apps", "verify"]),
     ("Nodes and keys", &["status", "ssh", "logs", "copy", "open", "keypair"]),
     ("Local test zone", &["demo", "zone"]),

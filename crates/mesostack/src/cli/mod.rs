@@ -55,6 +55,7 @@ mod report;
 mod restore;
 mod run;
 mod saved_plan;
+mod secrets;
 mod ssh;
 mod status;
 mod table;
@@ -176,6 +177,7 @@ async fn perform(run: &Run, command: Command) -> miette::Result<Exit> {
         Command::Replace(arguments) => apply::replace(run, arguments).await,
         Command::Destroy(arguments) => apply::destroy(run, arguments).await,
         Command::Upgrade(arguments) => upgrade::upgrade(run, arguments).await,
+        Command::Secrets(command) => secrets::secrets(run, command).await,
         Command::Credentials(arguments) => credentials::credentials(run, arguments).await,
         Command::Rotate(arguments) => protection::rotate(run, arguments).await,
         Command::Renew(arguments) => protection::renew(run, arguments).await,

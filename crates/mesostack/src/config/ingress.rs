@@ -6,7 +6,7 @@ use ipnet::Ipv4Net;
 use toml::de::DeValue;
 
 use super::{
-    AgentAccess, GivenCertificate, Spec,
+    Acme, AgentAccess, GivenCertificate, Spec,
     access::read_network,
     base_path::BasePath,
     logs::is_host,
@@ -41,6 +41,8 @@ pub struct Ingress {
     pub names: Vec<String>,
     /// The user's own certificates.
     pub certificates: Vec<GivenCertificate>,
+    /// The authority for the certificates of the routes' other host names.
+    pub acme: Option<Acme>,
 }
 
 impl Ingress {
@@ -73,6 +75,7 @@ impl Ingress {
                 "a host name such as shop.example.org or *.example.org",
             ),
             certificates: read_certificates(&mut keys, base_path),
+            acme: Acme::read(&mut keys),
         };
         if ingress.groups.is_empty() {
             ingress.groups.push(DEFAULT_GROUP.to_owned());
@@ -143,6 +146,18 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
         let message = "`ingress.groups` opens the routes of the group `internal` to `ingress.allow`; remove the group \
                        from the key to serve these routes inside the cluster only";
         found.warn("ingress.groups", message);
+    }
+    if ingress.acme.is_some() && !spec.security.measures.authentication {
+        let problem =
+            Mistake::new(found.spans.of("ingress.acme_directory"), "ACME needs `security.authentication`");
+        found.add_problem(
+            problem.help(
+                "turn that key on: ZooKeeper has the certificates' keys, and every task could read them",
+            ),
+        );
+    }
+    if ingress.acme.is_some() && !ingress.names.is_empty() {
+        found.warn("ingress.names", "the names in `ingress.names` get no certificate from the ACME authority; remove public names from the key");
     }
     if spec.security.measures.is_empty() && !ingress.names.is_empty() {
         let message = "`ingress.names` has no effect in a cluster without protection, which has no authority";

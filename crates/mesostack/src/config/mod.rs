@@ -7,6 +7,7 @@
 //! point at the line of the file.
 
 mod access;
+mod acme;
 mod additions;
 mod addresses;
 mod agent_group;
@@ -41,6 +42,7 @@ mod settings;
 mod similarity;
 mod source;
 mod task_checks;
+mod task_users;
 mod tasks;
 #[cfg(test)]
 mod tests;
@@ -50,6 +52,7 @@ mod text_file;
 pub use self::Mistake as Problem;
 pub use self::{
     access::{Access, AgentAccess, Bootstrap},
+    acme::Acme,
     additions::{AddedFile, AddedPackage, Additions},
     agent_group::AgentGroup,
     base_path::expand_path,

@@ -1,6 +1,6 @@
 //! The section `[tasks]`: limits, Docker, the tasks' user and Marathon's role.
 
-use std::{fmt, path::PathBuf};
+use std::{collections::BTreeMap, fmt, path::PathBuf};
 
 use secrecy::{ExposeSecret, SecretString};
 
@@ -20,6 +20,8 @@ pub struct Tasks {
     pub docker: bool,
     /// User of the tasks that name none.
     pub user: String,
+    /// Further users that every agent has, with their ids.
+    pub users: BTreeMap<String, u32>,
     /// Role of Marathon. Persistent volumes need one.
     pub role: String,
     /// Logins for private registries.
@@ -72,9 +74,9 @@ impl Tasks {
         }
         let registry_logins =
             logins.map(|text| RegistryLogins { path: base_path.resolve(&text.value), contents: "".into() });
-        let exists = keys.exists();
+        let (users, exists) = (super::task_users::read(&mut keys), keys.exists());
         keys.reject_unknown_keys();
-        exists.then_some(Self { limits, docker, user, role, registry_logins })
+        exists.then_some(Self { limits, docker, user, users, role, registry_logins })
     }
 
     /// Returns the settings that act with these packages. The stand-ins have no limits and no Docker.
@@ -165,7 +167,7 @@ impl fmt::Debug for RegistryLogins {
     }
 }
 
-fn check_user(name: &str) -> Result<(), &'static str> {
+pub(super) fn check_user(name: &str) -> Result<(), &'static str> {
     let is_legal = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '_');
     match name.starts_with(|first: char| first.is_ascii_lowercase())
         && name.len() <= 31

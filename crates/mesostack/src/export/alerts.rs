@@ -139,7 +139,7 @@ fn rules(masters: u16, agents: u16) -> Vec<Rule> {
     ]
 }
 
-fn ingress_rules(masters: u16) -> [Rule; 7] {
+fn ingress_rules(masters: u16) -> [Rule; 9] {
     let of_master = |name, expression, summary| warning(name, "1m", expression, summary);
     let of_cluster = |name, expression: &str, summary: &str| warning(name, "5m", expression, summary);
     let responses = |codes| {
@@ -172,6 +172,16 @@ fn ingress_rules(masters: u16) -> [Rule; 7] {
             "IngressOutdated",
             "mesostack_ingress_seconds_without_marathon{CLUSTER} > 60",
             "the routes of {{ $labels.node }} do not follow Marathon",
+        ),
+        of_cluster(
+            "IngressCertificateExpires",
+            "min by (file, name) (mesostack_ingress_certificate_warning_timestamp_seconds{CLUSTER}) <= time()",
+            "the certificate {{ $labels.file }} for {{ $labels.name }} expires soon",
+        ),
+        of_cluster(
+            "IngressCertificateOrderFails",
+            "max by (name) (mesostack_ingress_certificate_order_failing{CLUSTER})",
+            "the order of a certificate for {{ $labels.name }} fails",
         ),
         of_cluster(
             "IngressRouteWithoutTasks",

@@ -10,7 +10,7 @@ use super::{
     File, Script, Unit,
     ports::{CONFIG_DIRECTORY, IMAGE_DIRECTORY},
     service::{Inputs, Service, Start},
-    settings,
+    settings, task_secrets,
 };
 use crate::config::{Role, TaskFeatures, Tasks};
 
@@ -18,7 +18,7 @@ use crate::config::{Role, TaskFeatures, Tasks};
 pub(super) const BRIDGE: &str = "mesos-bridge";
 /// Folder with the Docker client's logins.
 const DOCKER_CONFIG: &str = "/etc/mesostack/docker";
-/// Description of the tasks' user for systemd-sysusers.
+/// Description of the tasks' users for systemd-sysusers.
 const USER_FILE: &str = "/etc/sysusers.d/mesostack-tasks.conf";
 
 const IMAGES_UNIT: &str = "mesostack-images.service";
@@ -129,9 +129,15 @@ fn files(Inputs { spec, .. }: Inputs<'_>) -> Vec<File> {
     let own = File::public(own_flags_path(), format!("# Written by mesostack\n{own}"), &[]);
     let mut files = vec![File { mode: 0o600, ..own }];
     let Some(tasks) = &spec.tasks else { return files };
-    if let Some(user) = tasks.user_to_create() {
-        let line = format!("# Written by mesostack\nu {user} - \"Tasks of Mesos\" /nonexistent\n");
-        files.push(File::public(USER_FILE, line, &[]));
+    let unlisted = tasks.user_to_create().filter(|user| !tasks.users.contains_key(*user));
+    let users = tasks
+        .users
+        .iter()
+        .map(|(user, id)| format!("{user} {id}"))
+        .chain(unlisted.map(|user| format!("{user} -")));
+    let lines = users.map(|user| format!("u {user} \"Tasks of Mesos\" /nonexistent\n")).collect::<String>();
+    if !lines.is_empty() {
+        files.push(File::public(USER_FILE, format!("# Written by mesostack\n{lines}"), &[]));
     }
     if let Some(logins) = &tasks.registry_logins {
         let contents = logins.contents().expose_secret().to_owned();
@@ -150,12 +156,16 @@ pub(super) fn logins_variable(tasks: &Tasks) -> Option<(&'static str, String)> {
     tasks.registry_logins.as_ref().map(|_| ("DOCKER_CONFIG", DOCKER_CONFIG.to_owned()))
 }
 
-/// Part of the script that applies a configuration. It creates the tasks' user, and removes logins that are not wanted any more.
+/// Part of the script that applies a configuration. It creates the tasks' users, writes their secrets, and removes logins that are
+/// not wanted any more.
 fn script(files: &[File]) -> Script {
     let has = |path: &str| files.iter().any(|file| file.path == path);
     let mut script = Script::default();
     if has(USER_FILE) {
         script = script.command(["systemd-sysusers", USER_FILE]);
+    }
+    if has(task_secrets::AGENTS_COPY) {
+        script = script.then(task_secrets::script());
     }
     if !has(&logins_path()) {
         script = script.command(["rm", "-f", &logins_path()]);

@@ -4,6 +4,7 @@
 //! and has another user: it serves the public, and the gateway knows the cluster's passwords. Each node runs a dnsmasq, which
 //! asks the masters for names in `mesos`. Without `[ingress]` in mesostack.toml, a node has none of these files.
 
+pub(super) mod acme;
 mod report;
 pub(super) mod requests;
 mod units;
@@ -13,12 +14,12 @@ use std::{collections::BTreeSet, net::Ipv4Addr};
 use secrecy::ExposeSecret;
 use serde::Serialize;
 
-pub use self::report::{ApplicationRoutes, IngressReport, ingress_remarks};
+pub use self::report::{ApplicationRoutes, IngressReport, certificate_problems, ingress_remarks};
 pub(super) use self::units::RESOLVER;
 use self::units::{FOLLOWER, HAPROXY, NAMES, RESOLV_CONF, RESOLV_CONF_WATCHER};
 use super::{
     Facts, File, Script, SecretPart, Unit,
-    ports::{AGENT_PORT, NODE_METRICS_PORT},
+    ports::{AGENT_PORT, LAUNCHES_PORT, NODE_METRICS_PORT},
     programs::Program,
     service::{HangCheck, Inputs, Service, Start},
     watch,
@@ -51,7 +52,7 @@ pub(super) const SERVICE: Service = Service {
 const PROGRAM: Program = Program {
     name: "follower",
     folder: DIRECTORY,
-    shared: &["files", "ingress_state", "systemd", "typed_json"],
+    shared: &["certificates", "files", "ingress_state", "systemd", "typed_json"],
 };
 
 /// Settings of the follower. `follower/settings.py` explains the fields.
@@ -71,6 +72,7 @@ struct FollowerSettings<'a> {
     own_ports: &'a [u16],
     agent_port: u16,
     certificates: Option<String>,
+    acme_directory: Option<&'a str>,
     leaders_port: u16,
     status_port: u16,
     dns_port: u16,
@@ -127,9 +129,10 @@ fn files(node: Inputs<'_>) -> Vec<File> {
         ports: &ingress.ports,
         proxy_ports: &Ingress::PROXY_PORTS,
         masters_ports: &Ingress::MASTERS_PORTS,
-        own_ports: &[22, 53, AGENT_PORT, NODE_METRICS_PORT],
+        own_ports: &[22, 53, AGENT_PORT, LAUNCHES_PORT, NODE_METRICS_PORT],
         agent_port: AGENT_PORT,
         certificates: (!certificates.is_empty()).then(|| CERTIFICATES_FOLDER.to_owned()),
+        acme_directory: ingress.acme.as_ref().map(|_| acme::STATE_DIRECTORY),
         leaders_port: LEADERS_PORT,
         status_port: STATUS_PORT,
         dns_port: DNS_PORT,

@@ -181,7 +181,8 @@ pub trait Nodes: Send + Sync + std::fmt::Debug {
         Err(Error::NotImplemented("end_old_id"))
     }
 
-    /// Returns the file with the cluster's secrets from a master. Returns `None` if it has none.
+    /// Returns the file with the cluster's secrets from a master, or the file with the secrets of applications from an agent.
+    /// Returns `None` if the node has none.
     ///
     /// # Errors
     /// Fails if the node is not reached by the deadline.

@@ -31,7 +31,7 @@ use super::{
     service::for_stopped_units,
     volumes,
 };
-use crate::config::{CertificateCopies, Node};
+use crate::config::{CertificateCopies, Node, Role};
 
 /// Largest number of simultaneous requests that move tasks.
 const MAX_CONCURRENT_REQUESTS: usize = 8;
@@ -151,7 +151,11 @@ impl Nodes for SshNodes {
         deadline: Instant,
     ) -> Result<Option<SecretString>, Error> {
         let session = self.reach(at, Wait::for_started_machine(deadline)).await?;
-        let command = read_file_command(SECRETS_FILE);
+        let command = read_file_command(if at.node.role == Role::Master {
+            SECRETS_FILE
+        } else {
+            super::task_secrets::AGENTS_COPY
+        });
         let output =
             session.run_checked("reading the cluster's secrets", &command, deadline, |_, _| ()).await;
         let text = SecretString::from(output.map_err(at.error())?.stdout_text());

@@ -13,6 +13,8 @@ pub(crate) const ZOOKEEPER_PORT: u16 = 2181;
 pub(crate) const MASTER_PORT: u16 = 5050;
 /// Port of the Mesos agent.
 pub(crate) const AGENT_PORT: u16 = 5051;
+/// Port of the agents' service `launches`.
+pub(crate) const LAUNCHES_PORT: u16 = 5052;
 /// Port of Marathon.
 pub(crate) const MARATHON_PORT: u16 = 8080;
 /// Port for Mesos' connections to Marathon. It is fixed, so that a firewall can allow it.

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::{
     File, Script,
-    service::{remove, restart_when_changed},
+    service::{Service, remove, restart_when_changed},
 };
 
 /// Pairs of a module's path in the package and its source.
@@ -21,18 +21,21 @@ macro_rules! modules {
 
 #[rustfmt::skip]
 const SOURCES: &[(&str, &str)] = modules![
-    "__init__", "daemons", "enter_task", "files", "ingress_state", "systemd", "typed_json",
+    "__init__", "certificates", "daemons", "enter_task", "files", "ingress_state", "systemd", "typed_json", "znodes", "zookeeper",
+    "acme/__init__", "acme/__main__", "acme/keeper", "acme/lego", "acme/records", "acme/settings",
     "elections/__init__", "elections/__main__", "elections/candidates", "elections/settings", "elections/start_order",
-    "elections/zookeeper",
     "encryption/__init__", "encryption/__main__", "encryption/exchange", "encryption/network", "encryption/peers",
     "encryption/wanted",
     "follower/__init__", "follower/__main__", "follower/agents", "follower/check", "follower/connections",
     "follower/daemons", "follower/drain", "follower/follow", "follower/haproxy_config", "follower/labels",
     "follower/marathon", "follower/memory", "follower/report", "follower/restrictions", "follower/settings",
-    "follower/status_server", "follower/table", "follower/workloads", "follower/zone",
+    "follower/status_server", "follower/table", "follower/tls", "follower/workloads", "follower/zone",
     "group_filter/__init__", "group_filter/__main__", "group_filter/groups", "group_filter/marathon", "group_filter/mesos",
     "group_filter/server", "group_filter/settings",
+    "job_cleaner/__init__", "job_cleaner/__main__", "job_cleaner/decision", "job_cleaner/settings",
+    "launches/__init__", "launches/__main__", "launches/server", "launches/settings", "launches/tickets",
     "rotation/__init__", "rotation/__main__", "rotation/output", "rotation/sandboxes", "rotation/settings",
+    "secret_files/__init__", "secret_files/__main__", "secret_files/settings",
     "watch/__init__", "watch/__main__", "watch/decision", "watch/exchange", "watch/hangs", "watch/master", "watch/messages",
     "watch/settings",
 ];
@@ -69,6 +72,21 @@ impl Program {
             .collect()
     }
 
+    /// Creates the program's files, and a unit in which the program always runs. `lines` are further lines of `[Service]`.
+    pub(super) fn with_unit(
+        &self,
+        settings: &impl Serialize,
+        unit: &str,
+        of: &Service,
+        lines: &str,
+    ) -> Vec<File> {
+        let section = format!(
+            "[Service]\n{lines}{}Restart=always\nRestartSec=500ms\n",
+            self.unit_lines("settings.json")
+        );
+        [self.files(settings), vec![unit_file(unit, of, &section)]].concat()
+    }
+
     /// Returns the lines of a unit that run the program.
     pub(super) fn unit_lines(&self, arguments: &str) -> String {
         format!("WorkingDirectory={}\nExecStart={}\n", self.folder, self.command(arguments))
@@ -86,6 +104,16 @@ impl Program {
         restart_when_changed(record, units, self.paths(units)).text(&earlier_modules)
     }
 
+    /// Returns [`Self::script`] for a node whose `files` have the first of the `units`, and else nothing.
+    pub(super) fn script_if_present(&self, files: &[File], record: &str, units: &[&str]) -> Script {
+        if has_unit(files, units) { self.script(record, units) } else { Script::default() }
+    }
+
+    /// Returns [`Self::script`] for a node whose `files` have the first of the `units`, and else [`Self::removal_script`].
+    pub(super) fn script_or_removal(&self, files: &[File], record: &str, units: &[&str]) -> Script {
+        if has_unit(files, units) { self.script(record, units) } else { self.removal_script(record, units) }
+    }
+
     /// Part of the set-up script that stops the `units` and removes the program, if the node has them.
     pub(super) fn removal_script(&self, record: &str, units: &[&str]) -> Script {
         remove(record, units, self.paths(units))
@@ -95,6 +123,19 @@ impl Program {
         let of_units = units.iter().map(|unit| format!("/etc/systemd/system/{unit}"));
         self.files(&()).into_iter().map(|file| file.path).chain(of_units).collect()
     }
+}
+
+fn has_unit(files: &[File], units: &[&str]) -> bool {
+    files.iter().any(|file| file.path.ends_with(units[0]))
+}
+
+/// Creates the file of a service's unit, which has this section beside `[Unit]` and `[Install]`.
+pub(super) fn unit_file(name: &str, of: &Service, section: &str) -> File {
+    let text = format!(
+        "# Written by mesostack\n[Unit]\nDescription={}\nStartLimitIntervalSec=0\n\n{section}\n[Install]\nWantedBy=multi-user.target\n",
+        of.about.unwrap_or(of.name)
+    );
+    File::public(format!("/etc/systemd/system/{name}"), text, &[])
 }
 
 /// Returns the program that enters a task. It is sent with its command, so that it needs no set-up of the node.

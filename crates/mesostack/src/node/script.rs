@@ -4,6 +4,7 @@
 //! User-data has a size limit. So the script has only the parts that a node needs, without their comments.
 
 use super::{Configuration, File, Script, Service, Unit, firewall, hosts, journal, ports};
+use crate::config::Role;
 
 /// File with the digest of the applied configuration. It is written last.
 fn node_digest_file() -> String {
@@ -71,8 +72,10 @@ pub(super) fn outdated_script(configuration: &Configuration) -> String {
 /// Script that applies the configuration. It restarts a service only if one of its files has changed. It
 /// needs root and bash.
 pub(super) fn apply_script(configuration: &Configuration) -> String {
+    let role = if configuration.enable.contains(&Unit::MesosAgent) { Role::Agent } else { Role::Master };
     let of_services = |part: fn(&Service, &[File]) -> Script| {
-        Service::all().fold(Script::default(), |all, service| all.then(part(service, &configuration.files)))
+        let services = Service::all().filter(|service| service.is_for(role));
+        services.fold(Script::default(), |all, service| all.then(part(service, &configuration.files)))
     };
     prelude()
         .then(variables(configuration))

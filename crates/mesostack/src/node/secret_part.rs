@@ -13,6 +13,7 @@ use super::{
     environment::{required_servers, required_servers_only},
     haproxy,
     ports::{self, OPERATOR_FILE, SECRETS_FILE},
+    task_secrets,
 };
 use crate::{
     config::{Node, Role},
@@ -85,6 +86,8 @@ pub enum SecretPart {
     Gateway { generations: Vec<u32>, generation: u32 },
     /// Group of each login that the group filter serves, after this number of changes to the logins.
     LoginGroups { changes: u32 },
+    /// The secrets of applications, after the change with this number.
+    TaskSecrets { changes: u32 },
     /// Certificate of the gateway.
     Certificate { addresses: Vec<Ipv4Addr>, generation: u32 },
     /// Certificate of the ingress.
@@ -107,6 +110,7 @@ pub(super) fn files(masters: &[Node], own: &Node, protection: Protection) -> Vec
             files.push(root(authentication::AGENT_HTTP_CREDENTIALS_FILE, secret, agent));
             files.extend(authentication::executors::files());
         }
+        files.extend(task_secrets::files(protection));
         return files;
     }
     let master = &[Unit::MesosMaster];
@@ -248,6 +252,7 @@ impl SecretPart {
                 );
                 format!("{}\n", json!(groups))
             }
+            Self::TaskSecrets { .. } => json!(secrets.of_tasks).to_string(),
             Self::Certificate { addresses, .. } => {
                 secrets.issue_certificate(addresses, today)?.expose_secret().to_owned()
             }

@@ -15,7 +15,7 @@ pub(crate) use self::daemons::{Fault, MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES
 pub use self::stopped::stopped_services;
 pub(super) use self::{daemons::Daemon, hangs::HangCheck, stopped::for_stopped_units};
 use super::{
-    Ensemble, Facts, File, Script, containers, encryption, firewall, haproxy::group_filter, ingress,
+    Ensemble, Facts, File, Script, containers, encryption, firewall, haproxy::group_filter, ingress, jobs,
     rotation, tasks, watch,
 };
 use crate::config::{Node, Role, Spec};
@@ -40,6 +40,9 @@ pub(super) const ADDED: &[Service] = &[
     encryption::SERVICE,
     group_filter::SERVICE,
     rotation::SERVICE,
+    jobs::LAUNCHES,
+    jobs::CLEANER,
+    ingress::acme::SERVICE,
 ];
 
 /// Description of a service of nodes.

@@ -33,8 +33,11 @@ const WATCH: Program = Program {
     shared: &["daemons", "ingress_state", "systemd", "typed_json"],
 };
 /// The program that shortens elections. It has no unit: systemd runs it before and after the Mesos master and Marathon.
-const ELECTIONS: Program =
-    Program { name: "elections", folder: "/etc/mesostack/elections", shared: &["daemons", "typed_json"] };
+const ELECTIONS: Program = Program {
+    name: "elections",
+    folder: "/etc/mesostack/elections",
+    shared: &["daemons", "typed_json", "zookeeper"],
+};
 
 pub(super) const SERVICE: Service = Service {
     name: "watch",

@@ -168,8 +168,10 @@ pub(super) async fn carry_out(
     // The repairs can have added passwords.
     let secrets = change(&planned, read_secrets(operation, &planned).await?)?;
     let current = protection_of(&planned);
-    let next = Protection { revision: current.revision + 1, logins: secrets.logins.changes(), ..current };
-    if next.logins != current.logins {
+    let (logins, task_secrets) =
+        (secrets.logins.changes(), secrets.of_tasks.changes.max(current.task_secrets));
+    let next = Protection { revision: current.revision + 1, logins, task_secrets, ..current };
+    if (logins, task_secrets) != (current.logins, current.task_secrets) {
         save_secrets(operation, &planned, &secrets).await?;
         change_state(confirmed, planned, next).await?;
     }
@@ -178,7 +180,11 @@ pub(super) async fn carry_out(
 
 /// Returns the plan that `apply` would make. Logins need what new passwords need: passwords, and no interrupted change of the
 /// measures.
-async fn plan(operation: &Operation<'_>, desired: &Desired, observed: Observed) -> Result<Planned> {
+pub(super) async fn plan(
+    operation: &Operation<'_>,
+    desired: &Desired,
+    observed: Observed,
+) -> Result<Planned> {
     protect::checked(
         operation,
         Planned::with_image(desired, observed, None),
@@ -227,14 +233,14 @@ pub(super) async fn read_secrets(operation: &Operation<'_>, planned: &Planned) -
     let reading = async {
         let texts = try_join_all(masters.iter().map(|master| nodes.read_secrets(master, deadline))).await;
         let texts = texts.context(
-            "adding or renewing a login needs all masters, and removing a login needs a majority of them; `mesostack status` \
+            "this change needs all masters, and only the removal of a login works with a majority of them; `mesostack status` \
              shows what a master lacks",
         )?;
         let all = texts.iter().flatten().map(Secrets::parse).collect::<Result<Vec<_>, _>>();
         let all = all.context("the secrets of a master cannot be used")?;
-        let newest = all
-            .into_iter()
-            .max_by_key(|one| (one.newest().map(|(generation, _)| generation), one.logins.changes()));
+        let newest = all.into_iter().max_by_key(|one| {
+            (one.newest().map(|(generation, _)| generation), one.logins.changes(), one.of_tasks.changes)
+        });
         let help = "`mesostack apply` finishes the set-up of the masters";
         Ok(newest.ok_or_else(|| UserError::new("no master has the passwords", help))?)
     };
@@ -247,7 +253,7 @@ async fn save_secrets(operation: &Operation<'_>, planned: &Planned, secrets: &Se
     let saving = async {
         let saved =
             try_join_all(masters.iter().map(|master| nodes.save_secrets(master, &text, deadline))).await;
-        saved.map(drop).context("the logins could not be saved on all masters; the same command continues")
+        saved.map(drop).context("the change could not be saved on all masters; the same command continues")
     };
     operation.cancellable(2 * OBSERVE_TIMEOUT, saving).await
 }

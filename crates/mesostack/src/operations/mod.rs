@@ -18,6 +18,7 @@ pub mod recover;
 pub mod renew;
 mod repairs;
 pub mod restore;
+pub mod task_secrets;
 mod time;
 mod tunnels;
 pub mod upgrade;

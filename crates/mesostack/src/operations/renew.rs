@@ -64,6 +64,14 @@ impl Renewal {
                 spec.tasks.iter().any(|tasks| tasks.registry_logins.is_some()),
                 "the passwords in tasks.registry_logins",
             ),
+            (
+                secrets.of_tasks.iter().next().is_some(),
+                "the secrets of applications: change each where it is checked, such as in a database, and with `mesostack secrets set`",
+            ),
+            (
+                spec.ingress.iter().any(|it| it.acme.is_some()),
+                "the keys of the ACME account and of its certificates: change `ingress.acme_mail`, and run `mesostack apply`",
+            ),
             (true, "passwords in the definitions of applications, in flags and in backups"),
             (
                 true,

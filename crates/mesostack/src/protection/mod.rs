@@ -7,6 +7,7 @@ mod authority;
 mod logins;
 mod secret_text;
 mod secrets;
+mod task_secrets;
 
 use std::{fmt, str::FromStr};
 
@@ -17,6 +18,7 @@ pub use self::{
         InvalidLoginGroup, InvalidLoginName, Login, LoginChanges, LoginGroup, LoginKind, LoginName, Logins,
     },
     secrets::{Passwords, Secrets, UnreadableSecrets},
+    task_secrets::{SecretName, TaskSecret, TaskSecrets},
 };
 use crate::config::Measures;
 
@@ -46,6 +48,8 @@ pub struct Protection {
     pub frameworks: bool,
     /// Changes to the named logins that the masters have. It is not part of the state's text.
     pub logins: LoginChanges,
+    /// Number of the last change to the secrets of applications. It is not part of the state's text.
+    pub task_secrets: u32,
 }
 
 /// Wanted protection of a cluster.
@@ -92,6 +96,7 @@ impl Protection {
             key_generation: 1,
             frameworks: false,
             logins: LoginChanges::default(),
+            task_secrets: 0,
         }
     }
 

@@ -7,7 +7,7 @@ use rand::{RngExt, distr::Alphanumeric};
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 
-use super::{Logins, Protection, authority::Authority};
+use super::{Logins, Protection, TaskSecrets, authority::Authority};
 
 mod format_1;
 
@@ -17,6 +17,8 @@ const VERSION: u32 = 2;
 const VERSION_WITH_LOGINS: u32 = 3;
 /// Version of a file with a login for deployments, whose kind earlier releases do not know.
 const VERSION_WITH_GROUPS: u32 = 4;
+/// Version of a file with secrets of applications.
+const VERSION_WITH_TASK_SECRETS: u32 = 5;
 /// Length of a password. ZooKeeper's and Mesos' formats allow letters and digits everywhere.
 const PASSWORD_LENGTH: usize = 32;
 
@@ -27,6 +29,8 @@ pub struct Secrets {
     generations: BTreeMap<u32, Passwords>,
     #[serde(default, skip_serializing_if = "Logins::is_unused")]
     pub logins: Logins,
+    #[serde(default, skip_serializing_if = "TaskSecrets::is_unused")]
+    pub of_tasks: TaskSecrets,
 }
 
 /// A generation of passwords, which are changed together.
@@ -87,7 +91,12 @@ impl Secrets {
     /// Fails if the system gives no random numbers.
     pub fn new(cluster: &str, today: Date) -> Result<Self, rcgen::Error> {
         let authority = Authority::new(cluster, today)?;
-        Ok(Self { authority, generations: BTreeMap::new(), logins: Logins::default() })
+        Ok(Self {
+            authority,
+            generations: BTreeMap::new(),
+            logins: Logins::default(),
+            of_tasks: TaskSecrets::default(),
+        })
     }
 
     /// Makes the passwords that a state needs and that are missing, and forgets those that it doesn't need.
@@ -157,6 +166,7 @@ impl Secrets {
             secrets: &'a Secrets,
         }
         let version = match &self.logins {
+            _ if !self.of_tasks.is_unused() => VERSION_WITH_TASK_SECRETS,
             logins if logins.is_unused() => VERSION,
             logins if logins.groups().is_empty() => VERSION_WITH_LOGINS,
             _ => VERSION_WITH_GROUPS,
@@ -181,7 +191,7 @@ impl Secrets {
         let Head { version } = serde_json::from_str(text).map_err(damaged)?;
         match version {
             0 | 1 => serde_json::from_str::<format_1::Secrets>(text).map(Self::from).map_err(damaged),
-            VERSION..=VERSION_WITH_GROUPS => serde_json::from_str(text).map_err(damaged),
+            VERSION..=VERSION_WITH_TASK_SECRETS => serde_json::from_str(text).map_err(damaged),
             later => Err(UnreadableSecrets::Newer(later)),
         }
     }

@@ -67,7 +67,7 @@ fn no_dry_run_makes_a_writing_call() {
     simulated.finish();
     real.finish();
     // Each case has its exit code, and its row of docs/reference/json.md or a part of its error.
-    let cases: [(_, &str, &[&str], _, _); 22] = [
+    let cases: [(_, &str, &[&str], _, _); 24] = [
         (&empty, "apply", &["--dry-run", "--yes"], 2, "plan"),
         (&simulated, "apply", &["--dry-run"], 0, "plan"),
         (&simulated, "replace", &["agent-1", "--dry-run"], 2, "plan"),
@@ -81,6 +81,14 @@ fn no_dry_run_makes_a_writing_call() {
         (&real, "rotate", &["--dry-run", "--yes"], 2, "rotate --dry-run"),
         (&simulated, "renew", &["--dry-run", "--yes"], 1, "are simulated"),
         (&simulated, "credentials add", &["ann", "--dry-run", "--yes"], 1, "are simulated"),
+        (
+            &simulated,
+            "secrets set",
+            &["a", "--user", "root", "--from", "mesostack.toml", "--dry-run"],
+            1,
+            "are simulated",
+        ),
+        (&simulated, "secrets remove", &["a", "--dry-run"], 1, "are simulated"),
         (&simulated, "credentials remove", &["ann", "--dry-run"], 1, "are simulated"),
         (&simulated, "apps deploy", &[DEFINITION, "--dry-run"], 1, "are simulated"),
         (&simulated, "apps scale", &["web", "2", "--dry-run"], 1, "are simulated"),

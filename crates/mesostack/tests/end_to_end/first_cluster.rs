@@ -8,9 +8,10 @@ use crate::rehearsal::{IMAGE_FILES, Rehearsal, program};
 pub(crate) const PAGE: &str = include_str!("../../../../docs/start/first-cluster.md");
 
 /// Other pages with commands for a running cluster.
-const OTHER_PAGES: [&str; 4] = [
+const OTHER_PAGES: [&str; 5] = [
     include_str!("../../../../docs/guides/deploying.md"),
     include_str!("../../../../docs/guides/security.md"),
+    include_str!("../../../../docs/guides/secrets.md"),
     include_str!("../../../../docs/guides/heal.md"),
     include_str!("../../../../docs/guides/backup.md"),
 ];

@@ -71,6 +71,7 @@ mod spread;
 mod stock_accounts;
 mod stopped_services;
 mod surge;
+mod task_secrets;
 mod terraform;
 mod test_cluster;
 mod timeouts;

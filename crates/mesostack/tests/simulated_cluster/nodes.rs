@@ -321,7 +321,7 @@ impl Nodes for FakeNodes {
         deadline: Instant,
     ) -> Result<Option<SecretString>, node::Error> {
         self.wait_until_reachable(at, deadline).await?;
-        Ok(self.passwords.lock().expect("no panic").of_master(at))
+        Ok(self.passwords.lock().expect("no panic").of_node(at))
     }
 
     async fn protect_election(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {

@@ -22,12 +22,15 @@ pub(crate) struct Passwords {
     set_up: BTreeSet<String>,
     /// Secrets that a master got last.
     newest: Option<SecretString>,
+    /// The file with the secrets of applications, by agent.
+    pub(crate) task_secrets: BTreeMap<String, String>,
 }
 
 impl Passwords {
-    /// Returns the secrets that a master has.
-    pub(crate) fn of_master(&self, at: &NodeEndpoint) -> Option<SecretString> {
-        self.masters.get(&at.host_key.to_string()).cloned()
+    /// Returns the secrets that a node has.
+    pub(crate) fn of_node(&self, at: &NodeEndpoint) -> Option<SecretString> {
+        let of_agent = self.task_secrets.get(&at.node.name()).map(|text| text.as_str().into());
+        self.masters.get(&at.host_key.to_string()).cloned().or(of_agent)
     }
 
     pub(crate) fn keep(&mut self, at: &NodeEndpoint, secrets: &SecretString) {
@@ -49,6 +52,8 @@ impl Passwords {
         if !self.set_up.insert(at.host_key.to_string()) && !is_changed {
             return;
         }
+        let copy = configuration.files.iter().find(|file| file.path.ends_with("/task-secrets.json"));
+        self.task_secrets.extend(copy.map(|file| (at.node.name(), file.contents.clone())));
         if let Some(file) = configuration.files.iter().find(|file| file.path.ends_with(name)) {
             let text = SecretString::from(file.contents.clone());
             nodes.insert(at.host_key.to_string(), text.clone());
@@ -72,6 +77,14 @@ impl TestCluster {
     pub(crate) fn secrets(&self) -> BTreeSet<String> {
         let passwords = self.nodes.passwords.lock().expect("no panic");
         passwords.masters.values().map(|secrets| secrets.expose_secret().to_owned()).collect()
+    }
+
+    /// Returns the secret `token` as each agent has it.
+    pub(crate) fn task_secrets(&self) -> Vec<String> {
+        let token = |text: &String| {
+            serde_json::from_str::<serde_json::Value>(text).expect("JSON")["by_name"]["token"].to_string()
+        };
+        self.nodes.passwords.lock().expect("no panic").task_secrets.values().map(token).collect()
     }
 
     /// Powers the masters off, and waits until the zone has noticed it.

@@ -11,9 +11,9 @@ import struct
 import time
 from contextlib import suppress
 
-from . import zookeeper
+from .. import zookeeper
+from ..zookeeper import buffer
 from .settings import Settings
-from .zookeeper import buffer
 
 # Seconds for which ZooKeeper's own election is awaited after a failure of the service.
 _ELECTION_SECONDS = 3

@@ -11,10 +11,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 
+from .. import zookeeper
 from ..daemons import marathon_leads
-from . import zookeeper
+from ..zookeeper import buffer
 from .settings import Settings
-from .zookeeper import buffer
 
 # Seconds after which Marathon starts in any case, and seconds in which a newly elected Marathon loads its state.
 _LONGEST_WAIT, _LOADING = 20, 3

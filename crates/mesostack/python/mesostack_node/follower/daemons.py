@@ -6,10 +6,9 @@ import signal
 import socket
 import time
 from contextlib import suppress
-from pathlib import Path
 
 from .. import files
-from . import haproxy_config, zone
+from . import haproxy_config, tls, zone
 from .haproxy_config import Backend
 from .settings import Settings
 from .table import Entry
@@ -27,8 +26,8 @@ class Haproxy:
         self._backends: list[Backend] = []
         # Process that is known to have these backends.
         self._worker: str | None = None
-        # Time of the last change of the folder with the certificates.
-        self._certificates_at = 0
+        # Times of the last changes of the certificates.
+        self._certificates_at: list[int] = []
 
     def ask(self, commands: str, name: str = "haproxy.sock") -> str:
         with socket.socket(socket.AF_UNIX) as connection:
@@ -54,11 +53,9 @@ class Haproxy:
         return self._answering_worker()[0] not in (None, self._worker)
 
     def _note_certificates(self) -> None:
-        # A set-up replaces the whole folder, which is missing for a moment.
-        with suppress(FileNotFoundError):
-            changed_at = Path(self._settings.certificates).stat().st_mtime_ns if self._settings.certificates else 0
-            if changed_at != self._certificates_at:
-                self._certificates_at, self._worker = changed_at, None
+        changed_at = tls.changed_at(self._settings)
+        if changed_at is not None and changed_at != self._certificates_at:
+            self._certificates_at, self._worker = changed_at, None
 
     def serve(self, entries: list[Entry]) -> None:
         self._note_certificates()

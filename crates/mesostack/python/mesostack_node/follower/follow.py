@@ -13,7 +13,7 @@ from pathlib import Path
 
 from .. import files, systemd
 from ..ingress_state import IngressState
-from . import connections, drain, haproxy_config, marathon, memory, report, status_server, table, zone
+from . import connections, drain, haproxy_config, marathon, memory, report, status_server, table, tls, zone
 from .agents import Agents
 from .daemons import Haproxy, Nsd
 from .settings import Settings
@@ -28,6 +28,8 @@ _MAX_SINGLE_READS = 50
 _REREAD_FACTOR, _MIN_REREAD_SECONDS, _MAX_REREAD_SECONDS = 100, 3, 60
 # Seconds without an answer of Marathon after which the routes do not count as current.
 _CURRENT_SECONDS = 10
+# Seconds for which a new master serves no routes, since it would lack the certificates that the other masters have.
+_ACME_SECONDS = 20
 
 
 class Reader:
@@ -101,6 +103,7 @@ class Follower:
         self._unreachable_routes = 0
         # True if the last round has found a leading Marathon, and has published what it says.
         self._follows = False
+        self._first_read_at: float | None = None
 
     def run(self) -> None:
         status_server.start(self._settings, self._metrics, self._state)
@@ -128,6 +131,9 @@ class Follower:
         except marathon.ERRORS as error:
             self._log("reading Marathon", error)
         if self._reader.workloads is None:
+            return
+        self._first_read_at = self._first_read_at or time.monotonic()
+        if time.monotonic() < self._first_read_at + _ACME_SECONDS and tls.awaits_acme(self._settings):
             return
         changes.append(self._agents.look_up(self._reader.workloads.values()))
         self._nsd.reload_if_outdated()
@@ -165,7 +171,8 @@ class Follower:
         finally:
             self._nsd.serve(zone.text(entries, self._leaders, settings))
         memory.save(settings, self._memory, addresses)
-        files.write(settings.state(report.FILE), json.dumps(report.document(entries, self._drains.names())))
+        document = report.document(entries, self._drains.names()) | tls.document(settings)
+        files.write(settings.state(report.FILE), json.dumps(document))
 
     def _log(self, activity: str, error: Exception | None) -> None:
         """Writes a line when an activity begins to work or to fail."""
@@ -180,7 +187,8 @@ class Follower:
             statistics = self._haproxy.ask("show stat -1 2 -1")
         refusing = _words_of_watch(self._settings.refusing_file)
         behind = time.monotonic() - self._reader.answered_at
-        return report.metrics(statistics, behind, self._unreachable_routes, "ingress" not in refusing)
+        of_routes = report.metrics(statistics, behind, self._unreachable_routes, "ingress" not in refusing)
+        return of_routes + report.certificate_metrics(tls.document(self._settings))
 
     def _state(self) -> str:
         """Tries whether this master reaches an agent of each route."""

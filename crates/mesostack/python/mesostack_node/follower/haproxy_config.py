@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from . import tls
 from .labels import Route
 from .settings import Settings
 from .table import Entry
@@ -48,7 +49,7 @@ defaults
 frontend hosts
 {binds}\
     option idle-close-on-response
-{any_case}\
+{rules}\
     use_backend %[base,map_beg({map})] unless {{ req.fhdr(host) -m reg [^a-z0-9.-] }}
     use_backend invalid-host if {{ req.hdr(host) -m sub / }}
     use_backend %[req.hdr(host),field(1,:),lower,concat(,txn.path),map_beg({map})] if {{ path,set-var(txn.path) -m found }}
@@ -128,10 +129,11 @@ def configuration(all_backends: list[Backend], settings: Settings) -> str:
     routes, bind = [backend.route for backend in all_backends], f"    bind {settings.address}"
     http_proxy, https_proxy, ports_proxy = (f"{port} accept-proxy" for port in settings.proxy_ports)
     binds = [f"{bind}:{port}\n" for port in (settings.http_port, http_proxy)]
-    if settings.certificates:
-        binds += [f"{bind}:{port} ssl crt {settings.certificates} alpn http/1.1\n" for port in (settings.https_port, https_proxy)]
+    if folders := "".join(f" crt {folder}" for folder in tls.folders(settings)):
+        binds += [f"{bind}:{port} ssl{folders} alpn http/1.1\n" for port in (settings.https_port, https_proxy)]
+    rules = tls.challenge_rule(settings) + _any_case_rules(routes)
     paths = {"socket": settings.run("haproxy.sock"), "map": settings.state("routes.map")}
-    parts = [_HEAD.format(binds="".join(binds), any_case=_any_case_rules(routes), no_route=_NO_ROUTE, **paths)]
+    parts = [_HEAD.format(binds="".join(binds), rules=rules, no_route=_NO_ROUTE, **paths)]
     by_port = {route.port: route for route in routes if route.port}
     # The PROXY header has the port of the public address.
     parts.append(f"\nfrontend ports\n{bind}:{ports_proxy}\n    mode tcp\n")

@@ -60,3 +60,14 @@ def metrics(statistics: str | None, seconds_behind: float, unreachable_routes: i
             name, index = row["# pxname"].split(":")
             lines.append(f'{metric}{{application="/{name.replace("_", "/")}",port="{index}"{more}}} {row[column]}')
     return "".join(f"mesostack_ingress_{line}\n" for line in lines)
+
+
+def certificate_metrics(document: Json) -> str:
+    """Formats the times of each certificate, and the names whose orders fail."""
+    lines = [
+        f'certificate_{metric}_timestamp_seconds{{file="{one["file"]}",name="{one["name"]}"}} {one[key]}'
+        for metric, key in (("end", "ends"), ("warning", "warns_from"))
+        for one in document["certificates"]
+    ]
+    lines += [f'certificate_order_failing{{name="{name}"}} 1' for name in document["failed_orders"]]
+    return "".join(f"mesostack_ingress_{line}\n" for line in lines)

@@ -37,6 +37,8 @@ class Settings:
     agent_port: int
     # Folder of files with a certificate and its key, if there are any. Clients that name no known host get the first.
     certificates: str | None
+    # Folder with the results of the program `acme`, if the cluster orders certificates.
+    acme_directory: str | None
     # Port on loopback at which the gateway says which servers lead.
     leaders_port: int
     # Port for this program's metrics and memory.

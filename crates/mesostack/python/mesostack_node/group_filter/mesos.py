@@ -1,10 +1,11 @@
-"""The requests to Mesos that a login may send: those that find the output of its tasks, and their use of resources."""
+"""The requests to Mesos that a login may send: those that check a definition, or find the output and the use of its tasks."""
 
 import re
 from typing import Any
 
 from .groups import Group, ReadMarathon, RefusedError, ReplyFilter, Request
 
+_PAGES = r"/slaves|/agent/[0-9]+(?:\.[0-9]+){3}/(?:users/\w[\w.-]*|(state|files/read|monitor/statistics))"
 # The end of the path of a task's output. The tasks of a pod have folders in the sandbox of their executor.
 _OUTPUT = r"frameworks/([\w-]+)/executors/([\w.-]+)/runs/[\w-]+/(?:tasks/[\w.-]+/)?std(?:out|err)(?:\.1)?"
 # The flags that `mesostack apps deploy` compares with a definition. Other flags can have passwords, such as `docker_config`.
@@ -13,7 +14,7 @@ _FLAGS = ("containerizers", "frameworks_home", "image_providers", "isolation", "
 
 def judge(group: Group, request: Request, read: ReadMarathon) -> ReplyFilter | None:
     """Raises `RefusedError` unless the request stays inside the group. Returns the filter that its reply needs."""
-    found = re.fullmatch(r"/slaves|/agent/[0-9]+(?:\.[0-9]+){3}/(state|files/read|monitor/statistics)", request.path)
+    found = re.fullmatch(_PAGES, request.path, re.ASCII)
     parameters = dict(request.query)
     allowed = {"path", "offset", "length"} if found and found[1] == "files/read" else set()
     if not found or request.method != "GET" or len(parameters) < len(request.query) or not parameters.keys() <= allowed:

@@ -1,6 +1,7 @@
 //! `mesostack apps` and its subcommands.
 
 mod change;
+mod job;
 mod list;
 mod login;
 mod logs;
@@ -16,7 +17,7 @@ use std::{
 
 use mesos::RunSpec;
 use mesostack::{
-    apps::{Client, GatewayLogin, PlannedCalls, Task, exec_command, read_definitions},
+    apps::{Client, GatewayLogin, Job, PlannedCalls, Task, exec_command, read_definitions},
     cluster::Observed,
 };
 
@@ -44,6 +45,7 @@ pub(super) async fn apps(
 ) -> miette::Result<Exit> {
     let definitions = match &command {
         Some(Apps::Deploy { files, .. }) => read_definitions(files)?,
+        Some(Apps::Run { definition, .. }) => read_definitions(std::slice::from_ref(definition))?,
         _ => Vec::new(),
     };
     let mut opened = match login::given(login_file)? {
@@ -66,6 +68,10 @@ pub(super) async fn apps(
         Apps::Logs(arguments) => {
             let of = find(&arguments.id).await?;
             return logs::logs(run, &mut opened.client, &of, &arguments).await;
+        }
+        Apps::Run { id, command, .. } => {
+            let job = Job::new(&definitions, id.as_deref(), &command, job::time_limit(run))?;
+            return job::run_job(run, &mut opened.client, job).await;
         }
         Apps::Top { id } => return top::top(run, client, id.as_deref()).await,
         Apps::Exec { id, task, command } => {

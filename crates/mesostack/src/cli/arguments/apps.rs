@@ -57,6 +57,21 @@ pub(crate) enum Apps {
         #[arg(trailing_var_arg = true, value_name = "COMMAND")]
         command: Vec<String>,
     },
+    /// Run a command once, with the image, variables, user and secrets of a definition; exits with the command's exit code
+    ///
+    /// The definition need not be deployed. The command never runs twice. Ctrl-C ends it, and so does --deadline, which is a day
+    /// by default.
+    Run {
+        /// File with the definition of an application; - is standard input
+        #[arg(value_name = "FILE")]
+        definition: PathBuf,
+        /// The id of the application, if the file has several
+        #[arg(long)]
+        id: Option<String>,
+        /// The program and its arguments
+        #[arg(last = true, required = true, value_name = "COMMAND")]
+        command: Vec<String>,
+    },
     /// Change the number of instances
     Scale {
         /// The id, such as web or /shop/web
@@ -144,7 +159,12 @@ impl Apps {
             | Self::Restart { options, .. }
             | Self::Rollback { options, .. }
             | Self::Remove { options, .. } => Some(*options),
-            Self::List | Self::Show { .. } | Self::Logs(_) | Self::Top { .. } | Self::Exec { .. } => None,
+            Self::List
+            | Self::Show { .. }
+            | Self::Logs(_)
+            | Self::Top { .. }
+            | Self::Exec { .. }
+            | Self::Run { .. } => None,
         }
     }
 }

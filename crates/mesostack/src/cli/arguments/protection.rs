@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use mesostack::protection::{LoginGroup, LoginKind, LoginName};
+use mesostack::protection::{LoginGroup, LoginKind, LoginName, SecretName};
 
 use super::OperationOptions;
 
@@ -48,6 +48,35 @@ pub(crate) enum Logins {
         options: OperationOptions,
     },
     /// List the named logins, without passwords
+    List,
+}
+
+/// `mesostack secrets …`
+#[derive(Debug, Subcommand)]
+pub(crate) enum Secrets {
+    /// Give every agent the file /etc/task-secrets/USER/NAME, which only that user can read
+    ///
+    /// The value comes from standard input or from a file, byte for byte. No task restarts.
+    Set {
+        /// Name of the secret, and of its file
+        name: SecretName,
+        /// A user whose tasks get the secret: one of [tasks], nobody or root. Repeat the option for several users
+        #[arg(long, required = true)]
+        user: Vec<String>,
+        /// Read the value from this file
+        #[arg(long, value_name = "FILE")]
+        from: Option<PathBuf>,
+        #[command(flatten)]
+        options: OperationOptions,
+    },
+    /// Remove a secret from the masters and from every agent
+    Remove {
+        /// Name of the secret
+        name: SecretName,
+        #[command(flatten)]
+        options: OperationOptions,
+    },
+    /// List the secrets, without their values
     List,
 }
 

@@ -119,9 +119,16 @@ pub(super) fn end_of_host_key(key: Option<&str>) -> &str {
 }
 
 /// Returns the value of the protection's tag. It names the generation of the masters' passwords among themselves, once they
-/// were changed. The numbers of changes to the logins follow, once there were any, and then the generation of WireGuard's keys.
+/// were changed. The numbers of changes to the logins follow, once there were any, then the generation of WireGuard's keys,
+/// and then the number of the last change to the secrets of applications.
 fn protection_value(protection: Protection) -> String {
     match (protection.masters_generation, protection.logins) {
+        (generation, LoginChanges { all, frameworks }) if protection.task_secrets > 0 => {
+            format!(
+                "{generation}.{all}.{frameworks}.{}.{}",
+                protection.key_generation, protection.task_secrets
+            )
+        }
         (generation, LoginChanges { all, frameworks }) if protection.key_generation != 1 => {
             format!("{generation}.{all}.{frameworks}.{}", protection.key_generation)
         }
@@ -134,15 +141,16 @@ fn protection_value(protection: Protection) -> String {
 /// Reads the protection from the subject and the value of its tag.
 pub(super) fn read_protection(state: &str, value: &str) -> Option<Protection> {
     let numbers = value.split('.').map(|number| number.parse().ok()).collect::<Option<Vec<u32>>>();
-    let [masters_generation, all, frameworks, key_generation] = match numbers.as_deref() {
-        None if value == FLAG_VALUE => [1, 0, 0, 1],
-        Some(&[generation]) => [generation, 0, 0, 1],
-        Some(&[generation, all, frameworks]) => [generation, all, frameworks, 1],
-        Some(&[generation, all, frameworks, keys]) => [generation, all, frameworks, keys],
+    let [masters_generation, all, frameworks, key_generation, task_secrets] = match numbers.as_deref() {
+        None if value == FLAG_VALUE => [1, 0, 0, 1, 0],
+        Some(&[generation]) => [generation, 0, 0, 1, 0],
+        Some(&[generation, all, frameworks]) => [generation, all, frameworks, 1, 0],
+        Some(&[generation, all, frameworks, keys]) => [generation, all, frameworks, keys, 0],
+        Some(&[generation, all, frameworks, keys, secrets]) => [generation, all, frameworks, keys, secrets],
         _ => return None,
     };
     let logins = LoginChanges { all, frameworks };
-    Some(Protection { masters_generation, key_generation, logins, ..state.parse().ok()? })
+    Some(Protection { masters_generation, key_generation, logins, task_secrets, ..state.parse().ok()? })
 }
 
 /// Reads the kind of a removal and the machine's id from the value of the removal's tag.

@@ -102,7 +102,7 @@ mod tests {
             ("cluster.kind", "vpc"),
             ("masters.three", "told"),
             ("security.1.tpafxm.tpafx.tpafx.1", "told"),
-            ("security.1.tpafm.tpaf.tpaf.1", "1.2.3.4.5"),
+            ("security.1.tpafm.tpaf.tpaf.1", "1.2.3.4.5.6"),
             ("target.2", "7"),
             ("soak.7", "600 2 more"),
             ("moving.pod.7", "2"),

@@ -222,10 +222,11 @@ fn digest(spec: &Spec) -> String {
             text += &format!("\ngroup {name:?} {flag}={:?}", value.text());
         }
     }
-    if let Some(Tasks { limits, docker, user, role, registry_logins }) = tasks {
+    if let Some(Tasks { limits, docker, user, users, role, registry_logins }) = tasks {
         let logins =
             registry_logins.as_ref().map(|logins| sha256(logins.contents().expose_secret().as_bytes()));
         text += &format!("\ntasks: {limits}, {docker}, {user:?}, {role:?}, {logins:?}");
+        text.extend(users.iter().map(|(user, id)| format!("\ntasks.users.{user}={id}")));
     }
     for (daemon, heap) in [("zookeeper", daemons.zookeeper_heap), ("marathon", daemons.marathon_heap)] {
         text.extend(heap.map(|heap| format!("\nheap.{daemon}={heap}")));
@@ -236,7 +237,7 @@ fn digest(spec: &Spec) -> String {
     text.extend(disk_settings(spec).into_iter().map(|(path, value)| format!("\n{path}={value:?}")));
     text.extend(cloud_settings(spec).into_iter().map(|(what, value)| format!("\n{what}={value:?}")));
     if let Some(ingress) = ingress {
-        let Ingress { allow, ports, groups, internal_groups, client_addresses, names, certificates } =
+        let Ingress { allow, ports, groups, internal_groups, client_addresses, names, certificates, acme } =
             ingress;
         let certificates =
             certificates.iter().map(|given| sha256(given.contents().expose_secret().as_bytes()));
@@ -245,6 +246,7 @@ fn digest(spec: &Spec) -> String {
         if *internal_groups != ingress.default_internal_groups() {
             text += &format!("\ningress.internal_groups={internal_groups:?}");
         }
+        text.extend(acme.iter().map(|acme| format!("\ningress.acme={}, {}", acme.directory, acme.mail)));
         text.extend(client_addresses.map(|is_on| format!("\ningress.client_addresses={is_on}")));
     }
     sha256(text.as_bytes())

@@ -74,3 +74,21 @@ fn client_addresses_have_no_default_in_the_file() {
         assert_eq!(ingress.client_addresses, expected);
     }
 }
+
+#[test]
+fn acme_needs_a_directory_an_address_and_authentication() {
+    let acme =
+        |directory, mail| with_ingress(&format!("acme_directory = '{directory}'\nacme_mail = '{mail}'"));
+    let (directory, mail) = ("https://ca.example:14000/dir", "team+shop@example.org");
+    assert_eq!(accepted(&acme(directory, mail)).spec.ingress.unwrap().acme.unwrap().mail, mail);
+    for wrong in ["http://ca.example/dir", "ca.example", "https://a:b@ca.example/", "https://ca.example/a b"]
+    {
+        refused(&acme(wrong, mail), "has another form", "acme_directory");
+    }
+    for wrong in ["team", "../a@example.org", "Team <a@example.org>", "a@example.org,b@example.org"] {
+        refused(&acme(directory, wrong), "has another form", "acme_mail");
+    }
+    refused(&with_ingress(&format!("acme_mail = '{mail}'")), "needs `ingress.acme_directory`", "[ingress]");
+    let open = acme(directory, mail) + "[security]\nauthentication = false\n";
+    refused(&open, "needs `security.authentication`", "acme_directory");
+}

@@ -130,3 +130,28 @@ fn clusterd_can_be_a_package_with_a_checksum() {
     );
     refused(&image("mirror = 'https://a'"), "`mirror` has no effect", "package");
 }
+
+#[test]
+fn the_id_of_a_user_follows_from_its_name_alone() {
+    let users = |list: &str| {
+        accepted(&file(&format!("[tasks]\nusers = {list}\n"))).spec.tasks.expect("the section").users
+    };
+    // Files on data disks have this id, so no release may compute another.
+    assert_eq!(users("['shop']")["shop"], 35107);
+    assert_eq!(Vec::from_iter(users("['shop', 'db:2001']").into_values()), [2001, 35107]);
+}
+
+#[test]
+fn a_user_needs_a_name_and_an_id_of_its_own() {
+    for (list, wrong) in [
+        ("['Shop']", "Shop"),
+        ("['a b']", "a b"),
+        ("['root']", "root"),
+        ("['a', 'a:2001']", "a:2001"),
+        ("['a:1000']", "a:1000"),
+        ("['a:x']", "a:x"),
+        ("['shop', 'a:35107']", "a:35107"),
+    ] {
+        refused(&file(&format!("[tasks]\nusers = {list}\n")), &format!("cannot have `{wrong}`"), "users");
+    }
+}

@@ -109,14 +109,25 @@ impl Recipe {
     /// As for [`Additions::load`] and [`ResolvedPackages::load`].
     pub async fn of_spec(spec: &Spec, standin: Option<&Path>) -> Result<Self> {
         let recipe = Self::load_with(&spec.image, spec.task_features(), standin).await?;
-        Ok(if spec.ingress.is_some() { recipe.with_name_servers() } else { recipe })
+        let Some(ingress) = &spec.ingress else { return Ok(recipe) };
+        let recipe = recipe.with_name_servers();
+        let lego = "apt-get -q install -- lego || fail 'lego, the ACME client, could not be installed'\n";
+        Ok(if ingress.acme.is_some() {
+            recipe.with_step("install lego", "install_lego", lego)
+        } else {
+            recipe
+        })
     }
 
     /// Adds the step that installs the name servers of the ingress.
-    fn with_name_servers(mut self) -> Self {
-        let script = script(&[], &[include_str!("scripts/ingress.sh")]);
+    fn with_name_servers(self) -> Self {
+        self.with_step("install name servers", "install_name_servers", include_str!("scripts/ingress.sh"))
+    }
+
+    /// Adds a step before our units are installed.
+    fn with_step(mut self, name: &'static str, kind: &'static str, body: &str) -> Self {
         let at = self.steps.iter().take_while(|step| step.kind != "install_units").count();
-        self.steps.insert(at, Step { name: "install name servers", kind: "install_name_servers", script });
+        self.steps.insert(at, Step { name, kind, script: script(&[], &[body]) });
         Self { digest: digest_of(&self.steps, &self.files), ..self }
     }
 

@@ -7,7 +7,7 @@
 use super::guard::PortGuard;
 use crate::{
     config::{Node, Spec},
-    node::ports::AGENT_PORT,
+    node::ports::{AGENT_PORT, LAUNCHES_PORT},
 };
 
 /// Pages of an agent that the web interface reads. None of them changes anything.
@@ -24,7 +24,7 @@ pub(super) fn rules() -> String {
 }
 
 /// Backend that takes the agent's address from the path. Browsers never show a task's file as a page of the
-/// interface.
+/// interface. The service `launches` answers `/users/NAME`, and gets no password.
 pub(super) fn backend(spec: &Spec, masters: &[Node], guard: &PortGuard) -> String {
     let range = spec.network.range;
     let router = range.hosts().next();
@@ -43,13 +43,17 @@ pub(super) fn backend(spec: &Spec, masters: &[Node], guard: &PortGuard) -> Strin
          {others}\
          \x20   acl read method GET HEAD\n\
          \x20   acl page path,url_dec -m str {PAGES}\n\
+         \x20   acl user path -m reg ^/users/[A-Za-z0-9_.-]+$\n\
          \x20   http-request return status 404 content-type text/plain string \"There is no such page of an agent \
-         here.\\n\" unless agent !other read page\n\
+         here.\\n\" unless agent !other read page || agent !other read user\n\
          {}{}\
+         \x20   http-request del-header Authorization if user\n\
          \x20   http-request set-dst var(txn.agent)\n\
          \x20   http-response set-header X-Content-Type-Options nosniff\n\
          \x20   http-response set-header Content-Security-Policy \"sandbox allow-downloads\"\n\
          \x20   http-error status 503 content-type text/plain string \"The agent does not answer.\\n\"\n\
+         \x20   use-server launches if user\n\
+         \x20   server launches 0.0.0.0:{LAUNCHES_PORT} weight 0\n\
          \x20   server agent 0.0.0.0:{AGENT_PORT}\n",
         guard.with_secrets(ONLY_REGISTERED),
         guard.authorization(Some("AGENT_AUTHORIZATION")),

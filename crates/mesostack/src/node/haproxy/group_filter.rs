@@ -11,7 +11,7 @@ use super::{ROUTES_PATH, logins::has_login};
 use crate::{
     config::Role,
     node::{
-        File, Script, SecretPart,
+        File, SecretPart,
         programs::Program,
         service::{Inputs, Service, Start},
     },
@@ -33,10 +33,7 @@ pub(in crate::node) const SERVICE: Service = Service {
     units: &[UNIT],
     role: Some(Role::Master),
     files,
-    start: Start::BeforeDaemons(|files| match files.iter().any(|file| file.path.ends_with(UNIT)) {
-        true => PROGRAM.script(SERVICE.name, &[UNIT]),
-        false => Script::default(),
-    }),
+    start: Start::BeforeDaemons(|files| PROGRAM.script_if_present(files, SERVICE.name, &[UNIT])),
     hang_checks: |_| Vec::new(),
 };
 
@@ -60,14 +57,8 @@ fn files(Inputs { facts, .. }: Inputs<'_>) -> Vec<File> {
     };
     let groups_file = &format!("{}/groups.json", PROGRAM.folder);
     let judged = ["mesos", "marathon"].map(|frontend| (frontend, judged_socket(frontend))).into();
-    let unit = format!(
-        "# Written by mesostack\n[Unit]\nDescription=Keeps logins for deployments inside their groups\nStartLimitIntervalSec=0\n\n\
-         [Service]\nUser=nobody\nNoNewPrivileges=yes\n{}Restart=always\nRestartSec=500ms\n\n[Install]\nWantedBy=multi-user.target\n",
-        PROGRAM.unit_lines("settings.json"),
-    );
-    let mut files =
-        PROGRAM.files(&FilterSettings { socket: SOCKET, judged, groups_file, routes_path: ROUTES_PATH });
-    files.push(File::public(format!("/etc/systemd/system/{UNIT}"), unit, &[]));
+    let settings = FilterSettings { socket: SOCKET, judged, groups_file, routes_path: ROUTES_PATH };
+    let mut files = PROGRAM.with_unit(&settings, UNIT, &SERVICE, "User=nobody\nNoNewPrivileges=yes\n");
     let groups = SecretPart::LoginGroups { changes: protection.logins.all };
     files.push(File { secret: Some(groups), ..File::public(groups_file, String::new(), &[]) });
     files

@@ -1,11 +1,12 @@
 //! The follower's report of a master's routes and names.
 
-use std::net::Ipv4Addr;
+use std::{collections::BTreeMap, net::Ipv4Addr};
 
+use jiff::Timestamp;
 use serde::Deserialize;
 
 use super::NAMES;
-use crate::node::one_line;
+use crate::node::{Cause, Problem, one_line};
 
 /// Largest number of remarks about applications in a status.
 const MAX_REMARKS: usize = 10;
@@ -21,6 +22,25 @@ pub struct IngressReport {
     /// Services that do not run.
     stopped: Vec<String>,
     applications: Option<Vec<ApplicationRoutes>>,
+    tls: Tls,
+}
+
+/// The certificates that a master serves, and the reason for each name whose order fails. Earlier followers report neither.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+struct Tls {
+    certificates: Vec<Certificate>,
+    failed_orders: BTreeMap<String, String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+struct Certificate {
+    /// The host name of an ordered certificate, the number of one in mesostack.toml, or 000 for that of the cluster's authority.
+    file: String,
+    /// The first host name, or nothing.
+    name: String,
+    /// Unix times.
+    ends: i64,
+    warns_from: i64,
 }
 
 /// The name and the routes of an application or a pod.
@@ -61,7 +81,8 @@ impl IngressReport {
         let (stopped, document) = output.split_once('\n').unwrap_or_default();
         let applications =
             serde_json::from_str::<Document>(document).ok().map(|document| document.applications);
-        Self { node, stopped: stopped.split_whitespace().map(str::to_owned).collect(), applications }
+        let tls = serde_json::from_str(document).unwrap_or_default();
+        Self { node, stopped: stopped.split_whitespace().map(str::to_owned).collect(), applications, tls }
     }
 
     /// Returns true if HAProxy and the follower run, and Marathon was read.
@@ -93,9 +114,29 @@ impl ApplicationRoutes {
     }
 }
 
+/// Lists the certificates that a master serves and that expire soon, and the names whose orders fail. Each is listed once.
+pub fn certificate_problems(reports: &[IngressReport], now: Timestamp) -> Vec<Problem> {
+    let mut causes = BTreeMap::new();
+    for Tls { certificates, failed_orders } in reports.iter().map(|report| &report.tls) {
+        for Certificate { file, name, ends, .. } in
+            certificates.iter().filter(|one| one.warns_from <= now.as_second())
+        {
+            let (name, seconds_left) = (one_line(name), ends.saturating_sub(now.as_second()));
+            causes.insert(
+                (0, file),
+                Cause::IngressCertificateExpires { name, number: file.parse().ok(), seconds_left },
+            );
+        }
+        for (name, reason) in failed_orders {
+            causes.insert((1, name), Cause::OrderFails { name: one_line(name), reason: one_line(reason) });
+        }
+    }
+    causes.into_values().map(|cause| Problem { node: None, cause }).collect()
+}
+
 /// Lists what is wrong with the masters' ingress, and then the first remarks about applications.
 pub fn ingress_remarks(reports: &[IngressReport]) -> Vec<String> {
-    let of_masters = reports.iter().filter_map(|IngressReport { node, stopped, applications }| {
+    let of_masters = reports.iter().filter_map(|IngressReport { node, stopped, applications, .. }| {
         let logs = format!("`mesostack logs {node} --service ingress` shows why");
         match (stopped.as_slice(), applications) {
             ([], Some(_)) => None,
@@ -188,5 +229,26 @@ mod tests {
         assert!(remarks[1].starts_with("master-1 serves no names"), "{remarks:#?}");
         assert_eq!(remarks[2], "/z0: the label \"HAPROXY_0_BACKEND_HEAD\" is not supported");
         assert_eq!(remarks[12..], ["2 more remarks about routes; `mesostack apps` lists all"]);
+    }
+
+    #[test]
+    fn a_certificate_is_named_once_from_the_time_of_its_warning() {
+        let one = |file, name, ends| serde_json::json!({ "file": file, "name": name, "ends": ends, "warns_from": 100 });
+        let certificates =
+            [one("000", "", 50), one("002", "a.example", 200_000), one("b.example", "b.example", 900)];
+        let document = serde_json::json!({ "certificates": certificates, "failed_orders": { "c.example": "no\nanswer" } });
+        let reports = ["master-1", "master-2"]
+            .map(|node| IngressReport::parse(node.to_owned(), &format!("\n{document}")));
+        let at = |second| certificate_problems(&reports, Timestamp::from_second(second).unwrap());
+        assert_eq!(at(99).len(), 1);
+        assert_eq!(
+            at(100).iter().map(ToString::to_string).collect::<Vec<_>>(),
+            [
+                "the ingress' certificate for the public address has expired",
+                "the ingress' certificate for a.example expires within 3 days",
+                "the ingress' certificate for b.example expires within a day",
+                "the order of a certificate for c.example fails: no answer",
+            ]
+        );
     }
 }

@@ -98,6 +98,18 @@ pub enum Cause {
     CertificateExpires {
         days_left: i64,
     },
+    /// A certificate of the ingress expires soon. Its number is 0 if it is from the cluster's authority, its place in
+    /// `ingress.certificates`, or `None` if it was ordered. The seconds are negative if it has expired.
+    IngressCertificateExpires {
+        name: String,
+        number: Option<u32>,
+        seconds_left: i64,
+    },
+    /// The last order of a host name's certificate has failed.
+    OrderFails {
+        name: String,
+        reason: String,
+    },
     /// With the other nodes that do not reach the node through WireGuard.
     TunnelBroken(Vec<String>),
     /// Images with their nodes.
@@ -159,7 +171,7 @@ impl Cause {
             ServiceStopped(_) => "service",
             DiskNearlyFull { .. } => "disk",
             ClockDiffers { .. } => "clock",
-            CertificateExpires { .. } => "certificate",
+            CertificateExpires { .. } | IngressCertificateExpires { .. } | OrderFails { .. } => "certificate",
             TunnelBroken(_) => "encryption",
             DifferentImages(_) => "image",
             MastersLost(cause) => cause.about(),
@@ -285,6 +297,15 @@ impl Problem {
                  that file and run `mesostack apply`"
                     .to_owned()
             }
+            Cause::IngressCertificateExpires { number: Some(0), .. } => "`mesostack rotate` issues a new one".to_owned(),
+            Cause::IngressCertificateExpires { number: Some(number), .. } => {
+                format!("renew the file of entry {number} in `ingress.certificates`, and run `mesostack apply`")
+            }
+            Cause::IngressCertificateExpires { .. } | Cause::OrderFails { .. } => {
+                "the masters order again after a pause. The name has to lead to the public address, and `ingress.allow` has to \
+                 admit the authority; `mesostack logs masters --service acme` shows each order"
+                    .to_owned()
+            }
             Cause::TunnelBroken(_) => format!(
                 "`mesostack heal` starts the tunnel, and gives a node that was away the present keys; `mesostack logs {node} \
                  --service encryption` shows other causes"
@@ -392,6 +413,21 @@ impl fmt::Display for Problem {
                     0 => f.write_str("expires within a day"),
                     days => write!(f, "expires within {} days", days + 1),
                 }
+            }
+            Cause::IngressCertificateExpires { name, seconds_left, .. } => {
+                write!(
+                    f,
+                    "the ingress' certificate for {} ",
+                    if name.is_empty() { "the public address" } else { name }
+                )?;
+                match seconds_left {
+                    ..=0 => f.write_str("has expired"),
+                    1..=86_400 => f.write_str("expires within a day"),
+                    seconds => write!(f, "expires within {} days", seconds.unsigned_abs().div_ceil(86_400)),
+                }
+            }
+            Cause::OrderFails { name, reason } => {
+                write!(f, "the order of a certificate for {name} fails: {reason}")
             }
             Cause::TunnelBroken(others) => {
                 write!(f, "{node} cannot be reached through WireGuard from {}", list(others))

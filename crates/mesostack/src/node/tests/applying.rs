@@ -99,7 +99,9 @@ impl Machine {
 
     /// Writes the files that the script reads on every node.
     fn deliver(&self, configuration: &Configuration) {
-        let is_read = |file: &&File| file.path == "/etc/mesostack/hosts" || file.path.contains("watch");
+        let has_program =
+            |path: &str| ["watch", "launches", "job-cleaner"].iter().any(|name| path.contains(name));
+        let is_read = |file: &&File| file.path == "/etc/mesostack/hosts" || has_program(&file.path);
         for file in configuration.files.iter().filter(is_read) {
             let path = PathBuf::from(self.with_own_paths(&file.path));
             fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -111,10 +113,16 @@ impl Machine {
         self.run(&script::check_script(configuration)).unwrap()
     }
 
-    /// Returns the recorded changes since the last call, without those for the watch.
+    /// Returns the recorded changes since the last call, without those that start the programs which every master or agent has.
     fn take_calls(&self) -> Vec<String> {
-        let calls = self.take_all_calls();
-        calls.strip_suffix(&WATCH_CALLS.map(str::to_owned)).unwrap_or(&calls).to_vec()
+        let mut calls = self.take_all_calls();
+        for unit in ["watch.service", "launches.service", "job-cleaner.timer"] {
+            let start = WATCH_CALLS.map(|call| call.replace("watch.service", unit));
+            if let Some(at) = calls.windows(start.len()).position(|found| found == start) {
+                calls.drain(at..at + start.len());
+            }
+        }
+        calls
     }
 
     fn take_all_calls(&self) -> Vec<String> {

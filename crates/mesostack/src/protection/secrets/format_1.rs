@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use secrecy::SecretString;
 use serde::Deserialize;
 
-use super::{Authority, Logins};
+use super::{Authority, Logins, TaskSecrets};
 
 #[derive(Deserialize)]
 pub(super) struct Secrets {
@@ -36,6 +36,6 @@ impl From<Secrets> for super::Secrets {
             (generation, super::Passwords { gateway, operator, agent_operator, agent, marathon, zookeeper })
         };
         let generations = generations.into_iter().map(with_masters).collect();
-        Self { authority, generations, logins: Logins::default() }
+        Self { authority, generations, logins: Logins::default(), of_tasks: TaskSecrets::default() }
     }
 }

@@ -8,6 +8,7 @@ mod logins;
 pub(crate) mod operations;
 mod scenario;
 mod surge;
+mod task_secrets;
 
 pub(crate) use self::{
     at_every_poll::kill_at_every_poll,

@@ -8,7 +8,8 @@ use crate::{
 
 fn with_tasks(mut wanted: Desired) -> Desired {
     let (user, role) = ("nobody".to_owned(), "marathon".to_owned());
-    wanted.spec.tasks = Some(Tasks { limits: true, docker: true, user, role, registry_logins: None });
+    wanted.spec.tasks =
+        Some(Tasks { users: [].into(), limits: true, docker: true, user, role, registry_logins: None });
     wanted
 }
 

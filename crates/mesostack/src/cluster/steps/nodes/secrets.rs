@@ -4,20 +4,22 @@ use std::time::Duration;
 
 use futures::{FutureExt, StreamExt, future::select_ok, stream::FuturesUnordered};
 use jiff::Zoned;
-use secrecy::SecretString;
+use secrecy::{ExposeSecret, SecretString};
 use tokio::time::{Instant, timeout_at};
 
 use super::{Check, Deadline, RunContext};
 use crate::{
     cluster::{desired::WantedMachine, engine::StepError, state::MachineState},
-    config::Node,
+    config::{Node, Role},
     events::Work,
     node::{self, Configuration, Ensemble},
-    protection::{Protection, Secrets},
+    protection::{Protection, Secrets, TaskSecrets},
 };
 
 /// Time for the other masters to answer after the first one did.
 const SLOW_MASTER_TIMEOUT: Duration = Duration::from_secs(10);
+/// Largest number of agents that are asked for their copy of the secrets of applications.
+const MAX_ASKED_AGENTS: usize = 20;
 /// Time after which new secrets are sent to the masters that exist by then.
 const SAVING_INTERVAL: Duration = Duration::from_secs(20);
 /// Time before another try, or before looking whether a master exists by now.
@@ -73,14 +75,20 @@ impl RunContext<'_> {
         let known =
             |secrets: &Secrets| generations.iter().filter(|one| secrets.passwords(**one).is_some()).count();
         let newest = found.max_by_key(|(number, secrets)| {
-            (known(secrets), secrets.logins.changes(), std::cmp::Reverse(*number))
+            (known(secrets), secrets.logins.changes(), secrets.of_tasks.changes, std::cmp::Reverse(*number))
         });
-        let secrets = match newest {
+        let mut secrets = match newest {
             Some((_, secrets)) => secrets,
             None => Secrets::new(self.desired.cluster(), Zoned::now().date())
                 .map_err(|error| StepError::Secrets(error.to_string()))?,
         };
-        let is_complete = generations.iter().all(|one| secrets.passwords(*one).is_some());
+        let mut is_complete = generations.iter().all(|one| secrets.passwords(*one).is_some());
+        if secrets.of_tasks.changes < protection.task_secrets {
+            let copy = self.read_agents_copy().await?;
+            if copy.changes > secrets.of_tasks.changes {
+                (secrets.of_tasks, is_complete) = (copy, false);
+            }
+        }
         let secrets = secrets.for_protection(protection);
         if !is_complete {
             self.save_secrets(work, &secrets.to_text()).await?;
@@ -145,6 +153,29 @@ impl RunContext<'_> {
                 master.node.name()
             ))),
         }
+    }
+
+    /// Returns the newest secrets of applications that an agent has. They are the only ones after the loss of all masters.
+    async fn read_agents_copy(&self) -> Result<TaskSecrets, StepError> {
+        let (nodes, mut deadline) = (self.nodes()?, Instant::now() + self.engine.limits.set_up / 2);
+        let agents = self
+            .desired
+            .machines
+            .iter()
+            .filter(|one| one.node.role == Role::Agent && self.must_have_secrets(one));
+        let agents =
+            agents.filter_map(|one| self.state_before(&one.host_name).and(self.endpoint(&one.node).ok()));
+        let agents = agents.take(MAX_ASKED_AGENTS).collect::<Vec<_>>();
+        let mut answers =
+            agents.iter().map(|at| nodes.read_secrets(at, deadline)).collect::<FuturesUnordered<_>>();
+        let mut copies = Vec::<TaskSecrets>::new();
+        while let Ok(Some(answer)) = timeout_at(deadline, answers.next()).await {
+            if let Ok(text) = answer {
+                copies.extend(text.and_then(|text| serde_json::from_str(text.expose_secret()).ok()));
+                deadline = deadline.min(Instant::now() + SLOW_MASTER_TIMEOUT);
+            }
+        }
+        Ok(copies.into_iter().max_by_key(|copy| copy.changes).unwrap_or_default())
     }
 
     fn must_have_secrets(&self, master: &WantedMachine) -> bool {

@@ -1,0 +1,11 @@
+"""The command line: python3 -m launches SETTINGS"""
+
+import json
+import sys
+from pathlib import Path
+
+from .. import typed_json
+from . import server
+from .settings import Settings
+
+server.serve(typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text())))

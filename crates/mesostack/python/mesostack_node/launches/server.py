@@ -1,0 +1,51 @@
+"""The server."""
+
+import pwd
+from http import HTTPStatus
+from http.server import BaseHTTPRequestHandler
+from socketserver import ThreadingTCPServer
+
+from . import tickets
+from .settings import Settings
+
+# Mesos' fetcher gives up after a minute without data.
+_ZOOKEEPER_SECONDS = 50
+
+
+def serve(settings: Settings, address: str = "") -> None:
+    class Handler(BaseHTTPRequestHandler):
+        timeout = 10
+
+        def do_GET(self) -> None:
+            status, text = _answer(settings, self.path, self.client_address[0])
+            self.send_response(status)
+            self.send_header("Content-Length", str(len(text)))
+            self.end_headers()
+            self.wfile.write(text.encode())
+
+        def log_request(self, code: object = "-", size: object = "-") -> None:
+            if self.path.startswith("/once/"):
+                super().log_request(str(code))
+
+    class Server(ThreadingTCPServer):
+        allow_reuse_address = True
+        daemon_threads = True
+
+    Server((address, settings.port), Handler).serve_forever()
+
+
+def _answer(settings: Settings, path: str, client: str) -> tuple[HTTPStatus, str]:
+    page, _, name = path[1:].partition("/")
+    if page == "users" and client in settings.masters:
+        try:
+            pwd.getpwnam(name)
+        except (KeyError, ValueError):
+            return HTTPStatus.OK, "false"
+        return HTTPStatus.OK, "true"
+    if page == "once" and client == "127.0.0.1":
+        try:
+            is_first = tickets.use(name, [(master, settings.zookeeper_port) for master in settings.masters], _ZOOKEEPER_SECONDS)
+        except TimeoutError:
+            return HTTPStatus.SERVICE_UNAVAILABLE, ""
+        return HTTPStatus.OK if is_first else HTTPStatus.CONFLICT, ""
+    return HTTPStatus.NOT_FOUND, ""

@@ -1,0 +1,23 @@
+"""The settings that mesostack writes, and the secrets."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Settings:
+    # File with `Secrets`, which only root can read.
+    secrets_file: str
+    # Folder with the file USER/NAME for each secret.
+    folder: str
+
+
+@dataclass(frozen=True, repr=False)
+class Secret:
+    # A removed secret has no users.
+    users: list[str]
+    base64: str
+
+
+@dataclass(frozen=True)
+class Secrets:
+    by_name: dict[str, Secret]

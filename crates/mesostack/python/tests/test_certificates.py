@@ -1,0 +1,62 @@
+"""The decisions about certificates: which names get one, when it is ordered, and when it is reported."""
+
+import itertools
+import subprocess
+import time
+import unittest
+
+from mesostack_node import certificates
+from mesostack_node.acme import records
+from mesostack_node.acme.records import Record
+from mesostack_node.certificates import Certificate
+
+DAY = 86_400
+
+
+def self_signed(days: int, names: str) -> str:
+    command = f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a -keyout - -days {days}"
+    return subprocess.check_output([*command.split(), "-addext", f"subjectAltName={names}"], text=True, stderr=subprocess.DEVNULL)
+
+
+class Certificates(unittest.TestCase):
+    def test_the_warning_begins_thirty_days_or_a_sixth_of_the_life_before_the_end(self) -> None:
+        for days, warned_days in ((820, 30), (90, 15), (6, 1)):
+            found = certificates.parse(self_signed(days, "DNS:Shop.example,DNS:*.b.example,IP:192.0.2.1"))
+            assert found
+            self.assertEqual((found.names, found.ends - found.warns_from()), (("shop.example", "*.b.example"), warned_days * DAY))
+        self.assertIsNone(certificates.parse("no certificate"))
+
+    def test_a_certificate_is_renewed_after_two_thirds_of_its_life_and_forgotten_only_later(self) -> None:
+        now = time.time()
+        record = records.ordered(self_signed(90, "DNS:a.example"), now)
+        states = [(record.is_due(now + days * DAY), record.can_be_deleted(now + days * DAY)) for days in (59, 61, 76)]
+        self.assertEqual(states, [(False, False), (True, False), (True, True)])
+
+    def test_a_failing_name_is_ordered_four_times_in_the_first_hour_and_then_at_least_every_hour(self) -> None:
+        record, times = Record(), []
+        for now in range(0, 3 * DAY, 60):
+            if record.is_due(now):
+                record = record.claimed(now)
+                times.append(now)
+        self.assertEqual([one // 60 for one in times if one <= 3600], [0, 2, 8, 26])
+        self.assertEqual(max(later - earlier for earlier, later in itertools.pairwise(times)), 3600)
+
+    def test_a_master_keeps_its_valid_certificate_until_zookeeper_has_a_valid_one(self) -> None:
+        short, long, other = (self_signed(days, "DNS:a.example") for days in (1, 90, 30))
+        stored, own = (
+            {"restored": short, "renewed": other},
+            {"restored": long, "renewed": long, "new account": long, "old": short},
+        )
+        self.assertEqual(
+            records.served(stored, own, time.time() + 2 * DAY), {"restored": long, "renewed": other, "new account": long}
+        )
+
+    def test_only_public_host_names_without_another_certificate_are_ordered(self) -> None:
+        public = ["a.example/x", "a.example/y", "z.example/", "own.example/", "b.wild.example/", "c.b.wild.example/"]
+        routes = [
+            {"is_internal": False, "locations": [*public, "192.0.2.1/", "localhost/", "a_b.example/"]},
+            {"is_internal": True, "locations": ["internal.example/"]},
+        ]
+        others = [Certificate(("own.example", "*.wild.example"), 0, 0)]
+        names = records.wanted_names({"applications": [{"routes": routes}]}, others, ["z.example"])
+        self.assertEqual(names, ["z.example", "a.example", "c.b.wild.example"])

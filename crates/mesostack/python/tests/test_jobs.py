@@ -1,0 +1,46 @@
+"""The decisions about jobs that need no ZooKeeper."""
+
+import json
+import threading
+import time
+import unittest
+
+from mesostack_node.follower.marathon import get
+from mesostack_node.job_cleaner.decision import is_left_behind
+from mesostack_node.launches import server, tickets
+from mesostack_node.launches.settings import Settings
+from servers import free_ports, until
+
+# Unix time of the version below.
+DEPLOYED = 1_798_761_600
+
+
+class Jobs(unittest.TestCase):
+    def test_a_job_is_left_behind_after_its_limit_or_after_ten_minutes_without_a_task(self) -> None:
+        for limit, tasks, age, wanted in (
+            ("86400", 1, 86_399, False),
+            ("86400", 1, 86_401, True),
+            ("86400", 0, 599, False),
+            ("86400", 0, 601, True),
+            ("soon", 0, 10**6, False),
+        ):
+            job = {"labels": {"JOB": limit}, "tasks": [{}] * tasks, "version": "2027-01-01T00:00:00.5Z"}
+            self.assertEqual(is_left_behind(job, "JOB", DEPLOYED + age), wanted, (limit, tasks, age))
+            self.assertFalse(is_left_behind(job, "OTHER", DEPLOYED + age))
+
+    def test_no_ticket_is_granted_without_zookeeper_or_after_its_time(self) -> None:
+        closed, now = [("127.0.0.1", free_ports(1)[0])], int(time.time())
+        self.assertRaises(TimeoutError, tickets.use, f"{now + 60}-{'0' * 32}", closed, 0)
+        for ticket in (f"{now - 60}-{'0' * 32}", f"{now + 60}-../marathon", ""):
+            self.assertFalse(tickets.use(ticket, closed, 0), ticket)
+
+    def test_only_masters_learn_which_users_an_agent_has(self) -> None:
+        def answers(master: str) -> list[object]:
+            settings = Settings(free_ports(1)[0], [master], 0)
+            threading.Thread(target=server.serve, args=(settings, "127.0.0.1"), daemon=True).start()
+            address = f"127.0.0.1:{settings.port}"
+            until("the server answers", lambda: get(address, "/") is None)
+            return [json.loads(get(address, f"/users/{user}") or "null") for user in ("root", "no-such-user")]
+
+        self.assertEqual(answers("127.0.0.1"), [True, False])
+        self.assertEqual(answers("127.0.0.2"), [None, None])

@@ -1,0 +1,101 @@
+//! `mesostack secrets`: the secrets of applications.
+
+use std::{
+    fs::File,
+    io::{IsTerminal, Read},
+    path::PathBuf,
+};
+
+use mesostack::{
+    node::TASK_SECRETS_FOLDER,
+    operations::task_secrets::put_secret,
+    protection::{SecretName, TaskSecret},
+};
+use serde_json::{Value, json};
+use zeroize::Zeroizing;
+
+use super::{
+    arguments::Secrets,
+    credentials,
+    exit::Exit,
+    report::{ErrorContext, UserError},
+    run::Run,
+    table::table,
+    terminal::Terminal,
+};
+
+pub(super) async fn secrets(run: &Run, command: Secrets) -> miette::Result<Exit> {
+    let (name, secret, options) = match command {
+        Secrets::List => return list(run).await,
+        Secrets::Remove { name, options } => (name, TaskSecret::default(), options),
+        Secrets::Set { name, user, from, options } => {
+            let reading = run.until_interrupted(tokio::task::spawn_blocking(|| read_value(from))).await?;
+            let value = reading.context("could not read the value")??;
+            if value.ends_with(b"\r\n")
+                || [&b"\xef\xbb\xbf"[..], b"\xff\xfe"].iter().any(|mark| value.starts_with(mark))
+            {
+                run.warn(
+                    "the value has a line end of Windows or a byte order mark, and tasks get these bytes too",
+                );
+            }
+            (name, TaskSecret::new(user.into_iter().collect(), &value), options)
+        }
+    };
+    let terminal = Terminal::open(run, options).await?;
+    let Some(changed) = put_secret(&terminal.operation("secrets"), &name, &secret).await? else {
+        return Ok(run.unconfirmed());
+    };
+    let mut result = described(&name, &secret);
+    result["changed"] = changed.into();
+    run.print_result(&result, || match secret.users.is_empty() {
+        true => format!("the cluster has no secret {name} any more"),
+        false => format!("every agent has {}", paths(&name, &secret).join(" and ")),
+    })?;
+    Ok(Exit::Done)
+}
+
+async fn list(run: &Run) -> miette::Result<Exit> {
+    let secrets = credentials::read(run).await?.2.of_tasks;
+    let row = |(name, secret): (&SecretName, &TaskSecret)| {
+        [name.to_string(), secret.size().to_string(), paths(name, secret).join(" ")]
+    };
+    let answer = secrets.iter().map(|(name, secret)| described(name, secret)).collect::<Vec<_>>();
+    run.print_answer(&answer, || match answer.is_empty() {
+        true => "there are no secrets; `mesostack secrets set` makes one".to_owned(),
+        false => {
+            table(["NAME", "BYTES", "FILES ON THE AGENTS"], &secrets.iter().map(row).collect::<Vec<_>>())
+        }
+    })?;
+    Ok(Exit::Done)
+}
+
+fn paths(name: &SecretName, secret: &TaskSecret) -> Vec<String> {
+    secret.users.iter().map(|user| format!("{TASK_SECRETS_FOLDER}/{user}/{name}")).collect()
+}
+
+fn described(name: &SecretName, secret: &TaskSecret) -> Value {
+    json!({ "name": name, "users": secret.users, "bytes": secret.size(), "files": paths(name, secret) })
+}
+
+/// Reads the bytes of a file or of standard input. A terminal does not show the value.
+fn read_value(from: Option<PathBuf>) -> miette::Result<Zeroizing<Vec<u8>>> {
+    let (mut value, limit) = (Zeroizing::new(Vec::new()), TaskSecret::MAX_SIZE);
+    let (name, terminal) = (from.as_ref().map(|path| path.display().to_string()), console::Term::stderr());
+    let mut read = |source: &mut dyn Read| source.take(limit as u64 + 1).read_to_end(&mut value);
+    let result = match from {
+        Some(path) => File::open(path).and_then(|mut file| read(&mut file)),
+        None if std::io::stdin().is_terminal() => {
+            let line = terminal.write_str("value: ").and_then(|()| terminal.read_secure_line());
+            line.and_then(|line| read(&mut Zeroizing::new(line).as_bytes()))
+        }
+        None => read(&mut std::io::stdin()),
+    };
+    let name = name.as_deref().unwrap_or("standard input");
+    result.context(format!("could not read {name}"))?;
+    if value.is_empty() || value.len() > limit {
+        let problem = if value.is_empty() { "is empty" } else { "is too large" };
+        let help = format!("give a value of 1 to {limit} bytes, on standard input or with --from FILE");
+        return Err(UserError::new(format!("{name} {problem}"), help).into());
+    }
+    Ok(value)
+}

@@ -1,0 +1,73 @@
+//! A service on masters that orders the certificates of the routes' host names. The program is `acme` in the Python package.
+
+use std::net::Ipv4Addr;
+
+use serde::Serialize;
+
+use super::{CERTIFICATES_FOLDER, USER};
+use crate::{
+    config::Role,
+    node::{
+        File, Unit,
+        ports::ZOOKEEPER_PORT,
+        programs::Program,
+        secret_part::ZOOKEEPER_URL_FILE,
+        service::{Inputs, Service, Start},
+    },
+};
+
+const UNIT: &str = "mesostack-acme.service";
+const PROGRAM: Program = Program {
+    name: "acme",
+    folder: "/etc/mesostack/acme",
+    shared: &["certificates", "files", "typed_json", "znodes", "zookeeper"],
+};
+pub(super) const STATE_DIRECTORY: &str = "/var/lib/mesostack-acme";
+
+pub(in crate::node) const SERVICE: Service = Service {
+    name: "acme",
+    about: Some("Orders the certificates of the routes' host names"),
+    units: &[UNIT],
+    role: Some(Role::Master),
+    files,
+    start: Start::BeforeDaemons(|files| {
+        let without_keys = format!("[ -e /etc/systemd/system/{UNIT} ] || rm -rf {STATE_DIRECTORY}\n");
+        PROGRAM.script_or_removal(files, SERVICE.name, &[UNIT]).text(&without_keys)
+    }),
+    hang_checks: |_| Vec::new(),
+};
+
+/// Settings of the program. `acme/settings.py` explains the fields.
+#[derive(Serialize)]
+struct AcmeSettings<'a> {
+    directory: &'a str,
+    mail: &'a str,
+    masters: Vec<Ipv4Addr>,
+    zookeeper_port: u16,
+    login_file: &'a str,
+    restore_file: String,
+    report_file: String,
+    other_certificates: &'a str,
+    state_directory: &'a str,
+}
+
+fn files(node: Inputs<'_>) -> Vec<File> {
+    let Some(acme) = node.spec.ingress.as_ref().and_then(|ingress| ingress.acme.as_ref()) else {
+        return Vec::new();
+    };
+    let settings = AcmeSettings {
+        directory: &acme.directory,
+        mail: &acme.mail,
+        masters: node.addresses().1,
+        zookeeper_port: ZOOKEEPER_PORT,
+        login_file: ZOOKEEPER_URL_FILE,
+        restore_file: format!("/etc/systemd/system/{}.d/mesostack-restore.conf", Unit::ZooKeeper.name()),
+        report_file: format!("/var/lib/{USER}/report.json"),
+        other_certificates: CERTIFICATES_FOLDER,
+        state_directory: STATE_DIRECTORY,
+    };
+    // Only root can read ZooKeeper's password. HAProxy reads the certificates through its group.
+    let state = STATE_DIRECTORY.trim_start_matches("/var/lib/");
+    let lines = format!("Group={USER}\nUMask=027\nNoNewPrivileges=yes\nStateDirectory={state}\n");
+    PROGRAM.with_unit(&settings, UNIT, &SERVICE, &lines)
+}

@@ -1,0 +1,72 @@
+//! Sets and removes the secrets of applications, in the same steps as [named logins](super::logins).
+
+use miette::Result;
+use serde_json::json;
+
+use super::{
+    Operation, Planned, UserError,
+    change::Proposal,
+    logins::{carry_out, plan, read_secrets},
+    protect::{APPLY_FIRST, after_plan, protection_of},
+};
+use crate::protection::{SecretName, Secrets, TaskSecret, TaskSecrets};
+
+/// Sets a secret, or removes it if `secret` has no users. Returns false if nothing had to change, and `None` if the user declines.
+///
+/// # Errors
+/// The change was refused, or did not finish. The same change continues it.
+pub async fn put_secret(
+    operation: &Operation<'_>,
+    name: &SecretName,
+    secret: &TaskSecret,
+) -> Result<Option<bool>> {
+    let tasks = operation.desired.spec.tasks.as_ref();
+    let is_known = |user: &str| {
+        matches!(user, "root" | "nobody")
+            || tasks.is_some_and(|it| it.user == user || it.users.contains_key(user))
+    };
+    if let Some(user) = secret.users.iter().find(|user| !is_known(user)) {
+        let help = "add the user to `users` in [tasks], so that every agent has that user";
+        return Err(UserError::new(format!("mesostack.toml has no user {user:?}"), help).into());
+    }
+    let change = |planned: &Planned, mut secrets: Secrets| {
+        secrets.of_tasks.put(name, secret, protection_of(planned).task_secrets);
+        if secrets.of_tasks.is_too_large() {
+            let (count, size) = (TaskSecrets::MAX_COUNT, TaskSecrets::MAX_TOTAL_SIZE);
+            let message = format!("a cluster has at most {count} secrets, with {size} bytes in all");
+            return Err(UserError::new(message, "`mesostack secrets remove` makes room").into());
+        }
+        Ok(secrets)
+    };
+    let changing = operation.run(async |operation| {
+        let mut planned =
+            plan(operation, &operation.desired, operation.observe(&operation.desired).await?).await?;
+        operation.check(&mut planned, APPLY_FIRST).await?;
+        let secrets = change(&planned, read_secrets(operation, &planned).await?)?.of_tasks;
+        if !secrets.by_name.contains_key(name) {
+            let message = format!("the cluster has no secret {name}");
+            return Err(UserError::new(message, "`mesostack secrets list` shows its secrets").into());
+        }
+        let (plan, changes) = (&planned.plan, secrets.changes > protection_of(&planned).task_secrets);
+        let effect = match changes {
+            false => "The secrets stay as they are.".to_owned(),
+            true if secret.users.is_empty() => format!("All nodes lose the secret {name}. No task restarts."),
+            true => format!("All agents get the secret {name}. No task restarts."),
+        };
+        let effects = after_plan(plan, &effect);
+        if operation.command.is_dry_run() {
+            operation.show(
+                "secrets",
+                &json!({ "cluster": plan.cluster, "changes": changes, "plan": plan }),
+                &effects,
+            )?;
+        }
+        if plan.is_empty() && !changes {
+            return Ok(Proposal::Done(false));
+        }
+        Ok(Proposal::ask(format!("{effects}\nContinue?"), planned, async move |confirmed, planned| {
+            carry_out(confirmed, planned, change).await.map(|()| true)
+        }))
+    });
+    changing.await
+}

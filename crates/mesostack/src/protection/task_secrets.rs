@@ -1,0 +1,117 @@
+//! Secrets of applications. They are part of the masters' secrets, and each agent has them as files.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use secrecy::{ExposeSecret, SecretString};
+use serde::{Deserialize, Serialize};
+
+use super::LoginName;
+
+/// Name of a secret, and of its files. It has the form of a login's name.
+pub type SecretName = LoginName;
+
+/// The secrets of applications.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+pub struct TaskSecrets {
+    /// Number of the last change. Agents are set up again when the protection's tag has another number.
+    pub(crate) changes: u32,
+    /// A removed secret stays without users and without a value, so that agents delete its files.
+    /// Agents keep the files of unknown names, which are the last copies if new masters have reached no agent.
+    pub(crate) by_name: BTreeMap<SecretName, TaskSecret>,
+}
+
+/// A value, and the users whose tasks can read the value.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+pub struct TaskSecret {
+    pub users: BTreeSet<String>,
+    #[serde(with = "super::secret_text")]
+    pub(crate) base64: SecretString,
+}
+
+impl TaskSecret {
+    /// Largest number of bytes of a value.
+    pub const MAX_SIZE: usize = 64 << 10;
+
+    pub fn new(users: BTreeSet<String>, value: &[u8]) -> Self {
+        Self { users, base64: BASE64_STANDARD.encode(value).into() }
+    }
+
+    /// Returns the number of bytes of the value.
+    pub fn size(&self) -> usize {
+        self.base64.expose_secret().trim_end_matches('=').len() * 3 / 4
+    }
+}
+
+impl TaskSecrets {
+    /// Largest number of secrets, and of the bytes of all values. Each set-up of a node sends all values.
+    pub(crate) const MAX_COUNT: usize = 200;
+    pub(crate) const MAX_TOTAL_SIZE: usize = 1 << 20;
+
+    /// Lists the secrets by name.
+    pub fn iter(&self) -> impl Iterator<Item = (&SecretName, &TaskSecret)> {
+        self.by_name.iter().filter(|(_, secret)| !secret.users.is_empty())
+    }
+
+    pub(super) fn is_unused(&self) -> bool {
+        self.changes == 0
+    }
+
+    /// Replaces a secret. A change gets a number above `recorded`, since new masters begin with 0 after the loss of all masters.
+    pub(crate) fn put(&mut self, name: &SecretName, secret: &TaskSecret, recorded: u32) {
+        let old = self.by_name.get(name).cloned().unwrap_or_default();
+        if old.users != secret.users || old.base64.expose_secret() != secret.base64.expose_secret() {
+            self.by_name.insert(name.clone(), secret.clone());
+            self.changes = self.changes.max(recorded) + 1;
+        }
+    }
+
+    pub(crate) fn is_too_large(&self) -> bool {
+        let total = self.iter().map(|(_, secret)| secret.size()).sum::<usize>();
+        self.iter().count() > Self::MAX_COUNT || total > Self::MAX_TOTAL_SIZE
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn secret(value: &[u8]) -> TaskSecret {
+        TaskSecret::new(["shop".to_owned()].into(), value)
+    }
+
+    #[test]
+    fn only_a_change_gets_a_new_number_which_is_above_the_recorded_one() {
+        let (mut all, name) = (TaskSecrets::default(), "db".parse().unwrap());
+        let mut put = |secret: TaskSecret, recorded| {
+            all.put(&name, &secret, recorded);
+            (all.changes, all.iter().count())
+        };
+        assert_eq!(put(TaskSecret::default(), 0), (0, 0));
+        assert_eq!(
+            [put(secret(b"a"), 7), put(secret(b"a"), 7), put(secret(b"b"), 7)],
+            [(8, 1), (8, 1), (9, 1)]
+        );
+        assert_eq!([put(TaskSecret::default(), 9), put(TaskSecret::default(), 10)], [(10, 0); 2]);
+    }
+
+    #[test]
+    fn the_number_and_the_total_size_are_limited() {
+        let is_too_large = |count, size| {
+            let mut all = TaskSecrets::default();
+            (0..count).for_each(|at| all.put(&format!("s{at}").parse().unwrap(), &secret(&vec![0; size]), 0));
+            all.is_too_large()
+        };
+        assert_eq!([is_too_large(200, 1), is_too_large(201, 1)], [false, true]);
+        assert_eq!([16, 17].map(|count| is_too_large(count, TaskSecret::MAX_SIZE)), [false, true]);
+    }
+
+    proptest! {
+        #[test]
+        fn the_size_is_that_of_the_value(value: Vec<u8>) {
+            prop_assert_eq!(secret(&value).size(), value.len());
+        }
+    }
+}
