@@ -29,6 +29,9 @@ struct Answer {
 }
 
 pub(super) async fn ssh(run: &Run, arguments: arguments::Ssh) -> miette::Result<Exit> {
+    if let Some(fingerprint) = &arguments.restore_host_key {
+        return run.within(2 * TIMEOUT, restore_host_key(run, &arguments.node, fingerprint.trim())).await;
+    }
     // Like ssh, this joins the words, and the node's shell parses them.
     let command = (!arguments.command.is_empty()).then(|| arguments.command.join(" "));
     match command {
@@ -40,6 +43,44 @@ pub(super) async fn ssh(run: &Run, arguments: arguments::Ssh) -> miette::Result<
         }
         command => attach(run, &arguments.node, command.as_deref()).await,
     }
+}
+
+async fn restore_host_key(run: &Run, node: &str, fingerprint: &str) -> miette::Result<Exit> {
+    let (cluster, observed) = Cluster::open_existing(run).await?;
+    let (at, nodes) =
+        (cluster.existing_endpoint(&observed, cluster.parse_node_name(node)?)?, cluster.nodes()?);
+    let shown_key = async || {
+        nodes.shown_host_key(&at, run.deadline(TIMEOUT)).await.context("could not read the host key")
+    };
+    let shown = shown_key().await?;
+    let changed = shown != at.host_key;
+    if changed {
+        if shown.fingerprint() != fingerprint {
+            let message = format!("{node} shows the host key {}, and not the given one", shown.fingerprint());
+            return Err(UserError::new(
+                message,
+                "compare that key with the key on the machine's console in CloudStack",
+            )
+            .into());
+        }
+        nodes
+            .restore_host_key(&at, shown, run.deadline(TIMEOUT))
+            .await
+            .context("could not restore the host key")?;
+        if shown_key().await? != at.host_key {
+            let message = format!("the machine that answers for {node} never had the node's host key");
+            return Err(UserError::new(
+                message,
+                "check the machine and its port forwarding rule in CloudStack",
+            )
+            .into());
+        }
+    }
+    let answer = serde_json::json!({ "node": node, "changed": changed });
+    run.print_answer(&answer, || {
+        format!("{node} has its recorded host key; `mesostack apply` makes it keep that key")
+    })?;
+    Ok(Exit::Done)
 }
 
 async fn connect(run: &Run, node: &str) -> miette::Result<Session> {

@@ -217,6 +217,7 @@ pub(super) fn read_spec(table: &DeTable<'_>, found: &mut Findings, base_path: &B
     spec.cluster.check(&spec.network, &spec.access, found);
     task_checks::check(&spec, found);
     ingress::check(&spec, found);
+    super::network::check(&spec, found);
     // A flag that was refused would be missing in these checks.
     if found.problems.is_empty() {
         flag_checks::check(&spec, found);

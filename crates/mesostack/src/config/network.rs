@@ -5,8 +5,9 @@ use std::{net::Ipv4Addr, str::FromStr};
 use ipnet::Ipv4Net;
 
 use super::{
+    Spec,
     mistake::Mistake,
-    section::{Section, defaults},
+    section::{Findings, Section, defaults},
 };
 
 const DEFAULT_RANGE: &str = "172.16.0.0/24";
@@ -135,6 +136,21 @@ fn check_range(range: Ipv4Net) -> Result<(), String> {
         "{range} is not private: CloudStack accepts guest networks in 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16 and \
          100.64.0.0/10 only"
     ))
+}
+
+/// Reports more sources than a load balancer rule in a VPC can have. The router writes them into one line for HAProxy.
+pub(super) fn check(spec: &Spec, found: &mut Findings) {
+    const MAX_SOURCES: usize = 60;
+    let of_ingress = spec.ingress.iter().map(|ingress| ("ingress.allow", &ingress.allow));
+    for (key, allow) in of_ingress.chain([("access.allow", &spec.access.allow)]) {
+        if spec.network.vpc.is_some() && Ipv4Net::aggregate(allow).len() > MAX_SOURCES {
+            let message =
+                format!("`{key}` has more than {MAX_SOURCES} ranges, which the router of a VPC cannot load");
+            found.add_problem(
+                Mistake::new(found.spans.of(key), message).help("join neighbouring ranges into larger ones"),
+            );
+        }
+    }
 }
 
 #[cfg(test)]

@@ -25,6 +25,7 @@ mod failing;
 mod firewall;
 mod haproxy;
 mod health;
+mod host_key;
 mod hosts;
 mod ingress;
 mod jobs;

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use serde::Serialize;
 
 use super::{
-    Configuration, Service, Unit, hosts, journal, secret_part,
+    Configuration, Service, Unit, host_key, hosts, journal, secret_part,
     service::{self, Inputs},
     settings, unit,
 };
@@ -62,6 +62,7 @@ pub fn render_with_ensemble(spec: &Spec, ensemble: Ensemble, node: &Node, facts:
     files.extend(enable.iter().flat_map(|unit| settings::files(spec, *unit)));
     files.extend(facts.protection.iter().flat_map(|it| secret_part::files(&masters, node, *it)));
     files.extend(files_of(service::ADDED));
+    files.push(host_key::cloud_init_config());
     let disable = Unit::ALL.into_iter().filter(|unit| !enable.contains(unit)).collect();
     Configuration::new(files, enable, disable)
 }

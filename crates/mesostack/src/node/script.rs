@@ -7,7 +7,7 @@ use super::{Configuration, File, Script, Service, Unit, firewall, hosts, journal
 use crate::config::Role;
 
 /// File with the digest of the applied configuration. It is written last.
-fn node_digest_file() -> String {
+pub(super) fn node_digest_file() -> String {
     format!("{}/node.digest", ports::CONFIG_DIRECTORY)
 }
 

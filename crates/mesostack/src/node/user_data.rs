@@ -124,6 +124,8 @@ fn with_script(mut config: Map<String, Value>, packed: Vec<u8>) -> String {
     let command = format!(
         "set -o pipefail; script=$(basenc --z85 -d {path} | python3 -c '{expand}') && bash <(echo \"$script\")"
     );
+    // A template can let cloud-init run the command at each boot, which would bring the first configuration back.
+    let command = format!("[ ! -e {} ] || exit 0; {command}", script::node_digest_file());
     config.insert("runcmd".to_owned(), json!([["bash", "-c", command]]));
     Value::Object(config).to_string()
 }

@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use devcloud::faults::{CallFault, EffectTiming, Faults, FaultyTransport, JobFault, MachineFault, When};
+use devcloud::simulator::{Capacity, Latencies};
 use mesostack::{
     cluster::{Context, apply},
     events::{Event, StopReason},
@@ -11,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::{
     apply_and_destroy::RecordedEvents,
-    test_cluster::{Request, TestCluster, file},
+    test_cluster::{Request, TestCluster, file, stock_settings},
 };
 
 /// A configuration file with short deadlines.
@@ -217,4 +218,14 @@ async fn a_run_past_its_deadline_is_finished_by_the_next() {
     cluster.zone.set_faults(&Faults::default());
     cluster.apply(&file(1, 1)).await;
     cluster.assert_complete(&file(1, 1)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_has_more_time_while_the_cloud_finishes_other_machines() {
+    // The cloud starts one machine at a time. The last of twelve has waited four times as long as the file allows.
+    let latencies = Latencies { start: Duration::from_secs(10).into(), ..Latencies::NONE };
+    let capacity = Capacity { workers: Some(1), ..Capacity::default() };
+    let cluster = TestCluster::with_simulator(stock_settings(), latencies, capacity).await;
+    cluster.apply(&file_with_short_deadlines(1, 11)).await;
+    cluster.assert_complete(&file_with_short_deadlines(1, 11)).await;
 }

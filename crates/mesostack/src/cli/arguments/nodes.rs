@@ -26,6 +26,11 @@ pub(crate) struct Ssh {
     /// The node, such as master-1 or agent-3
     #[arg(add = names::nodes())]
     pub(crate) node: String,
+    /// Give the node its recorded host key again, after a boot without the router has replaced that key
+    ///
+    /// The value is the fingerprint of the key that the machine has now, as its console shows it.
+    #[arg(long, value_name = "SHA256:…", conflicts_with = "command")]
+    pub(crate) restore_host_key: Option<String>,
     /// A command to run instead of a shell; its options are its own
     #[arg(trailing_var_arg = true, value_name = "COMMAND")]
     pub(crate) command: Vec<String>,

@@ -24,7 +24,7 @@ use std::{
 
 use cloudstack::{AsyncCommand, Client, Command, Id, JobLength, resource::*};
 use tokio::{
-    sync::{Mutex, Notify},
+    sync::{Mutex, Notify, watch},
     time::Instant,
 };
 use tokio_util::sync::CancellationToken;
@@ -77,6 +77,8 @@ pub(super) struct Engine {
     address_lock: Mutex<()>,
     /// True if the last job in the network's queue timed out.
     network_queue_stalled: AtomicBool,
+    /// The time at which a long job has succeeded last.
+    long_job_ended_at: watch::Sender<Instant>,
 }
 
 impl Engine {
@@ -104,6 +106,7 @@ impl Engine {
             network_rule_lock: Mutex::default(),
             address_lock: Mutex::default(),
             network_queue_stalled: AtomicBool::new(false),
+            long_job_ended_at: watch::Sender::new(Instant::now()),
             limits,
         }
     }
@@ -147,7 +150,35 @@ impl Engine {
         command: &C,
         length: JobLength,
     ) -> Result<C::Outcome, cloudstack::Error> {
-        self.client.run(command, length, self.job_deadline(length)).await
+        let (deadline, started) = (self.job_deadline(length), self.client.start(command).await?);
+        self.wait_while_others_end(length, deadline, |until| self.client.wait::<C>(&started, length, until))
+            .await
+    }
+
+    /// Waits for a job. The time limit of a long job begins again with each other long job that succeeds, since the router
+    /// serves one machine at a time.
+    async fn wait_while_others_end<T, F: Future<Output = Result<T, cloudstack::Error>>>(
+        &self,
+        length: JobLength,
+        mut deadline: Instant,
+        wait: impl Fn(Instant) -> F,
+    ) -> Result<T, cloudstack::Error> {
+        loop {
+            let (result, now) = (wait(deadline).await, Instant::now());
+            let later = *self.long_job_ended_at.borrow() + self.limits.long_job;
+            match (&result, length) {
+                (Err(cloudstack::Error::Deadline { .. }), JobLength::Long)
+                    if (deadline..later).contains(&now) =>
+                {
+                    deadline = later
+                }
+                (Ok(_), JobLength::Long) => {
+                    self.long_job_ended_at.send_replace(now);
+                    return result;
+                }
+                _ => return result,
+            }
+        }
     }
 
     /// Lets the next step of a rule run while this step waits for something that needs no lock of the address.
@@ -206,6 +237,8 @@ impl Engine {
         let deadline = self.job_deadline(length);
         let started = self.client.start(command).await?;
         before_polls.await;
-        self.vm_status_batch.wait::<C>(&self.client, &started, (length, deadline), is_done, known).await
+        let wait =
+            |until| self.vm_status_batch.wait::<C>(&self.client, &started, (length, until), &is_done, known);
+        self.wait_while_others_end(length, deadline, wait).await
     }
 }

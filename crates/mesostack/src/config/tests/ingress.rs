@@ -92,3 +92,14 @@ fn acme_needs_a_directory_an_address_and_authentication() {
     let open = acme(directory, mail) + "[security]\nauthentication = false\n";
     refused(&open, "needs `security.authentication`", "acme_directory");
 }
+
+#[test]
+fn the_router_of_a_vpc_takes_sixty_ranges() {
+    let with = |ranges: u32, network: &str| {
+        let allow = (0..ranges).map(|at| format!("198.51.100.{}", 2 * at)).collect::<Vec<_>>();
+        format!("{MINIMAL}[network]\n{network}\n[ingress]\nallow = {allow:?}\n")
+    };
+    accepted(&with(61, ""));
+    accepted(&with(60, "vpc = 'shop'"));
+    refused(&with(61, "vpc = 'shop'"), "more than 60 ranges", "allow");
+}

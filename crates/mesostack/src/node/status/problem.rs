@@ -282,7 +282,9 @@ impl Problem {
                  `mesostack replace {node}` gives it a new machine"
             ),
             Cause::HostKeyChanged => format!(
-                "check the machine and its port forwarding rule in CloudStack; `mesostack replace {node}` gives the node a new machine"
+                "if the node has booted while its router was away, run `mesostack ssh {node} --restore-host-key SHA256:…` with the \
+                 fingerprint on its console. Otherwise check the machine and its port forwarding rule in CloudStack; \
+                 `mesostack replace {node}` gives the node a new machine"
             ),
             Cause::ServiceStopped(unit) => format!("`mesostack ssh {node} -- sudo systemctl restart {unit}` starts it"),
             Cause::DiskNearlyFull { .. } => {

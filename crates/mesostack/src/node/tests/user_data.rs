@@ -84,6 +84,11 @@ fn a_node_configured_at_boot_gets_the_very_files_that_ssh_would_deliver() {
         let configuration = render(&spec, node, &facts());
         let rest = script.strip_prefix(&install_script(&configuration.files)).unwrap();
         assert!(rest.contains(&configuration.digest));
+        // A node that has a configuration keeps it, if its template runs the command at each boot.
+        let configured = command.replace("/etc/mesostack/node.digest", written.path().to_str().unwrap());
+        let again =
+            Command::new(program).args([option, &configured.replace("bash <(", "cat <(")]).output().unwrap();
+        assert!(again.status.success() && again.stdout.is_empty());
     }
 }
 

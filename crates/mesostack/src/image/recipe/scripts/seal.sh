@@ -51,8 +51,13 @@ fi
 # cloud-init begins anew, on whatever interface the next machine has.
 cloud-init clean --logs --seed >/dev/null 2>&1 || true
 find /var/lib/cloud -mindepth 1 -delete 2>/dev/null || true
-rm -f /etc/netplan/50-cloud-init.yaml /etc/network/interfaces.d/50-cloud-init* /etc/systemd/network/10-cloud-init-* \
-    /etc/udev/rules.d/70-persistent-net.rules
+rm -f /etc/udev/rules.d/70-persistent-net.rules
+# A base that has turned cloud-init's configuration of the network off lives on the files that cloud-init wrote earlier.
+cloud_settings=$(sed 's/#.*//' /etc/cloud/cloud.cfg /etc/cloud/cloud.cfg.d/*.cfg /proc/cmdline 2>/dev/null | tr -d " \n\r\"'{" || true)
+case $cloud_settings in
+    *network:config:disabled* | *network-config=disabled*) ;;
+    *) rm -f /etc/netplan/50-cloud-init.yaml /etc/network/interfaces.d/50-cloud-init* /etc/systemd/network/10-cloud-init-* ;;
+esac
 
 # Its name, leases, clocks, crash reports and secrets.
 echo localhost >/etc/hostname

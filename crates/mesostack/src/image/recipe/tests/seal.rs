@@ -27,3 +27,22 @@ fn the_login_of_the_build_keeps_no_key_password_or_sudo_rule() {
         "{said}"
     );
 }
+
+#[test]
+fn the_networks_configuration_stays_only_if_cloud_init_does_not_write_it_again() {
+    let context = BuildContext { build_key: None, ..circumstances() };
+    for (setting, stays) in [
+        ("network: {config: disabled}", true),
+        ("network:\n  config: \"disabled\"", true),
+        ("# network: {config: disabled}", false),
+    ] {
+        let seal = Recipe::new(&material(Vec::new()), &[]).steps(&context).pop().unwrap();
+        let show = Step { name: "show", kind: "show", script: "ls /etc/netplan".to_owned() };
+        let files = format!(
+            "rm -rf /etc/cloud\ninstall -D /dev/stdin /etc/cloud/cloud.cfg.d/99-network.cfg <<<'{setting}'\n\
+             install -D /dev/null /etc/netplan/50-cloud-init.yaml\n"
+        );
+        let said = sandbox::run(&format!("SUDO_MARK='{SUDO_MARK}'{MACHINE}{files}"), &[seal, show]).unwrap();
+        assert_eq!(said.contains("50-cloud-init.yaml"), stays, "{setting}: {said}");
+    }
+}
