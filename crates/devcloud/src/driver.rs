@@ -429,6 +429,14 @@ pub trait Driver: Send + Sync + std::fmt::Debug {
     async fn fetch_layer(&self, url: &str, disc: bool, layer: &LayerId)
     -> Result<CapturedLayer, DriverError>;
 
+    /// Returns the size in bytes of the disk if these layers are a disk image with its own boot loader. Machines with
+    /// such layers are started with [`Driver::start_qemu_machine`].
+    ///
+    /// The default method is for drivers without disk images.
+    async fn disk_image_bytes(&self, _layers: &[LayerId]) -> Result<Option<u64>, DriverError> {
+        Ok(None)
+    }
+
     /// Copies the writable layer of a volume as the layer `layer`; the machine may be running. An existing
     /// layer is not copied again.
     async fn copy_volume(&self, volume: Uuid, layer: &LayerId) -> Result<CapturedLayer, DriverError>;

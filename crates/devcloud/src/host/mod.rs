@@ -5,6 +5,7 @@
 //! at the same time: each has its own name, port on loopback and public range.
 
 mod directories;
+mod disk_image;
 mod down;
 mod exec;
 mod isolation;
@@ -27,6 +28,7 @@ use crate::faults_file::FaultsFile;
 use crate::version::CloudStackVersion;
 
 pub use self::directories::ZoneDirectories;
+pub use self::disk_image::{add_disk_image, check_disk_image};
 pub use self::down::down;
 pub use self::exec::exec;
 pub use self::isolation::{Cut, Direction, Isolation, Peers, isolate};

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use uuid::Uuid;
 
-use super::disk::{COPY_TIMEOUT, Disks, size};
+use super::disk::{COPY_TIMEOUT, Disks};
 use super::error::{At, HostError, Result};
 use super::files;
 use super::program::Program;
@@ -51,12 +51,12 @@ impl Disks {
         }
         Err(HostError::Other(format!(
             "volume {volume} is the root disk of a QEMU machine and cannot become a template, a snapshot or a \
-             container's disk: use a machine whose service offering has no host tag"
+             container's disk: use a machine from a disk image, or one whose service offering has no host tag"
         )))
     }
 
     /// Returns a volume's file with this size. `create` writes a new one at the path that it is given.
-    fn provide_file(
+    pub(super) fn provide_file(
         &self,
         volume: Uuid,
         bytes: u64,
@@ -81,14 +81,13 @@ impl Disks {
     /// Creates the file of a new disk.
     fn create_file(&self, disk: &DataDisk, unfinished: &Path) -> Result<()> {
         let resized = |file: &File| file.set_len(disk.bytes).at("resize", unfinished);
-        let Some(last) = disk.layers.last() else {
-            return resized(&File::create(unfinished).at("make", unfinished)?);
-        };
-        let last = self.layer(last)?;
-        if last.is_file() {
-            return copy(&last, unfinished);
+        if let Some(whole) = self.whole_disk(&disk.layers)? {
+            return copy(&whole, unfinished);
         }
         resized(&File::create(unfinished).at("make", unfinished)?)?;
+        if disk.layers.is_empty() {
+            return Ok(());
+        }
         let together = self.volume(disk.volume).join(".tree");
         fs::create_dir_all(&together).at("make", &together)?;
         let mut layers = disk.layers.iter().rev().map(|layer| Ok(self.layer(layer)?.display().to_string()));
@@ -106,17 +105,7 @@ impl Disks {
 
     /// Copies the whole disk as the layer `layer`, unless the layer exists.
     pub(crate) fn copy_disk(&self, disk: &DataDisk, layer: &LayerId) -> Result<CapturedLayer> {
-        let copied = self.layer(layer)?;
-        if !copied.exists() {
-            let image = self.provide(disk)?;
-            let layers = self.layers();
-            fs::create_dir_all(&layers).at("make", &layers)?;
-            let unfinished = layers.join(format!(".{}.unfinished", layer.0));
-            files::remove(&unfinished)?;
-            copy(&image, &unfinished)?;
-            move_into_place(&unfinished, &copied)?;
-        }
-        Ok(CapturedLayer { bytes: size(&copied)?, layer: layer.clone() })
+        self.provide_file_layer(layer, |unfinished| copy(&self.provide(disk)?, unfinished))
     }
 }
 
@@ -125,13 +114,13 @@ fn remove_directory(directory: &Path) -> Result<()> {
 }
 
 /// Copies a sparse file. Both files share their blocks if the file system supports that.
-fn copy(from: &Path, to: &Path) -> Result<()> {
+pub(super) fn copy(from: &Path, to: &Path) -> Result<()> {
     let program = Program::new("cp").args(["--sparse=always", "--reflink=auto", "--"]);
     program.args([from.to_string_lossy(), to.to_string_lossy()]).within_time(COPY_TIMEOUT).run().map(drop)
 }
 
 /// Renames a finished file, durable even if the power fails.
-fn move_into_place(unfinished: &Path, kept: &Path) -> Result<()> {
+pub(super) fn move_into_place(unfinished: &Path, kept: &Path) -> Result<()> {
     File::open(unfinished).and_then(|file| file.sync_all()).at("sync", unfinished)?;
     fs::rename(unfinished, kept).at("keep", unfinished)?;
     files::sync_directory(kept.parent().unwrap_or(Path::new("/")))
@@ -142,6 +131,7 @@ mod tests {
     use std::io::{Read, Seek, SeekFrom, Write};
 
     use super::*;
+    use crate::machines::disk::size;
 
     fn disks() -> (tempfile::TempDir, Disks) {
         let directory = tempfile::tempdir().expect("a directory");

@@ -1,7 +1,7 @@
 //! Root disks: stacks of read-only layers with one writable layer on top, joined by overlayfs.
 //!
 //! Capturing a disk renames its writable layer. The zone has recorded the new name before, so a repeated call
-//! finds the layer and copies nothing.
+//! finds the layer and copies nothing. Root disks from disk images are in [`super::image_layer`].
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use super::program::Program;
 use super::{files, loops, mounts};
 use crate::driver::{CapturedLayer, LayerId};
 
-/// Maximum size of a downloaded archive, in bytes; the default of CloudStack's `max.template.iso.size`.
+/// Maximum size of a downloaded template, in bytes; the default of CloudStack's `max.template.iso.size`.
 const LARGEST_TEMPLATE: u64 = 50 << 30;
 
 /// Time limit for a download.
@@ -92,6 +92,9 @@ impl Disks {
 
     /// Turns the volume's writable layer into the layer `layer`, unless that exists.
     pub(crate) fn capture(&self, volume: Uuid, layer: &LayerId) -> Result<CapturedLayer> {
+        if self.is_from_image(volume) {
+            return self.copy_root(volume, layer);
+        }
         let directory = self.volume(volume);
         let upper = directory.join("upper");
         let frozen = self.layer(layer)?;
@@ -123,30 +126,10 @@ impl Disks {
             files::remove_tree(&unfinished)?;
             fs::create_dir_all(&unfinished).at("make", &unfinished)?;
             let (from, to) = (archive.display().to_string(), unfinished.display().to_string());
-            // The size is not known before the download, so the kernel enforces the limit.
-            let unpacked = Program::new("prlimit")
-                .args([
-                    &format!("--fsize={LARGEST_TEMPLATE}"),
-                    "curl",
-                    "-fsSL",
-                    "--globoff",
-                    "--proto",
-                    "=http,https,ftp",
-                    "--proto-redir",
-                    "=http,https",
-                    "--max-redirs",
-                    "5",
-                    "-o",
-                    &from,
-                    "--",
-                    url,
-                ])
-                .within_time(FETCH_TIMEOUT)
-                .run()
-                .and_then(|_| {
-                    let program = Program::new("tar").args(["-x", "--numeric-owner", "-f", &from, "-C", &to]);
-                    program.within_time(COPY_TIMEOUT).run()
-                });
+            let unpacked = download(url, &archive).and_then(|()| {
+                let program = Program::new("tar").args(["-x", "--numeric-owner", "-f", &from, "-C", &to]);
+                program.within_time(COPY_TIMEOUT).run()
+            });
             files::remove(&archive)?;
             unpacked?;
             fs::rename(&unfinished, &fetched).at("keep", &unfinished)?;
@@ -158,6 +141,9 @@ impl Disks {
     /// Copies the volume's writable layer as the layer `layer`, unless that exists. Includes overlayfs'
     /// whiteouts and attributes. The last writes of a running machine may be missing.
     pub(crate) fn copy(&self, volume: Uuid, layer: &LayerId) -> Result<CapturedLayer> {
+        if self.is_from_image(volume) {
+            return self.copy_root(volume, layer);
+        }
         let upper = self.volume(volume).join("upper");
         let copied = self.layer(layer)?;
         if !copied.is_dir() {
@@ -212,6 +198,20 @@ impl Disks {
     pub(crate) fn remove_layer(&self, layer: &LayerId) -> Result<()> {
         files::remove_tree(&self.layer(layer)?)
     }
+}
+
+/// Downloads a template to a file.
+pub(super) fn download(url: &str, to: &Path) -> Result<()> {
+    // The size is not known before the download, so the kernel enforces the limit.
+    Program::new("prlimit")
+        .args([format!("--fsize={LARGEST_TEMPLATE}")])
+        .line("curl -fsSL --globoff --proto =http,https,ftp --proto-redir =http,https --max-redirs 5")
+        // A proxy would ask its own host.
+        .line(if url.starts_with("http://127.0.0.1:") { "--noproxy 127.0.0.1" } else { "" })
+        .args(["-o", &to.to_string_lossy(), "--", url])
+        .within_time(FETCH_TIMEOUT)
+        .run()
+        .map(drop)
 }
 
 /// Returns the disk space that a tree uses, in bytes.

@@ -274,14 +274,27 @@ impl Driver for Machines {
         disc: bool,
         layer: &LayerId,
     ) -> Result<CapturedLayer, DriverError> {
-        if disc || !url.split(['?', '#']).next().is_some_and(|path| path.contains(".tar")) {
+        let path = url.split(['?', '#']).next().unwrap_or_default().to_lowercase();
+        let ending = path.rsplit('.').take(2).find(|ending| ["tar", "qcow2", "raw", "img"].contains(ending));
+        let is_archive = ending == Some("tar");
+        if disc || ending.is_none() {
             return Err(DriverError::Failed(
-                "this zone needs a root file system as a TAR archive: register one, or create a template from a machine"
+                "this zone needs a QCOW2 or RAW disk image, or a root file system as a TAR archive: register one, or \
+                 create a template from a machine"
                     .to_owned(),
             ));
         }
         let (url, layer) = (url.to_owned(), layer.clone());
-        self.on_host(move |host| host.disks.fetch(&url, &layer)).await
+        self.on_host(move |host| match is_archive {
+            true => host.disks.fetch(&url, &layer),
+            false => host.disks.fetch_image(&url, &layer),
+        })
+        .await
+    }
+
+    async fn disk_image_bytes(&self, layers: &[LayerId]) -> Result<Option<u64>, DriverError> {
+        let layers = layers.to_vec();
+        self.on_host(move |host| host.disks.whole_disk_bytes(&layers)).await
     }
 
     async fn copy_volume(&self, volume: Uuid, layer: &LayerId) -> Result<CapturedLayer, DriverError> {

@@ -23,6 +23,8 @@ mod firewall;
 mod haproxy;
 mod hardware;
 mod host;
+pub(crate) mod image_file;
+mod image_layer;
 pub(crate) mod isolation;
 mod loops;
 mod machine;

@@ -69,11 +69,12 @@ entity!(ServiceOffering, "service offering");
 entity!(DiskOffering, "disk offering");
 
 impl Model {
-    /// Returns the size of a machine's root disk if the machine's offering runs it under QEMU.
-    pub(crate) fn qemu_root_bytes(&self, machine: Uuid) -> Option<u64> {
+    /// Returns the size of a machine's root disk if the machine runs under QEMU, because of its offering or because it
+    /// `is_from_image`.
+    pub(crate) fn qemu_root_bytes(&self, machine: Uuid, is_from_image: bool) -> Option<u64> {
         let machine = self.virtual_machines.get(machine)?;
         let bytes = self.volumes.get(machine.volume)?.bytes;
-        self.service_offerings.get(machine.offering)?.qemu.then_some(bytes)
+        (is_from_image || self.service_offerings.get(machine.offering)?.qemu).then_some(bytes)
     }
 
     /// Returns the size of a machine: its own one, or that of its offering.

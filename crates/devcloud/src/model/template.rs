@@ -130,6 +130,9 @@ impl TemplateKind {
 entity!(Template, "template");
 
 impl Template {
+    /// Start of the status of a template whose download has failed. The reason follows.
+    pub(crate) const DOWNLOAD_FAILED: &str = "Failed to download: ";
+
     /// Returns the name of the template's own layer.
     pub(crate) fn own_layer(id: Uuid) -> LayerId {
         LayerId(format!("template-{id}"))

@@ -171,11 +171,14 @@ impl Core {
             Ok(())
         })
         .await?;
-        let started = match self.read(|model| model.qemu_root_bytes(id)) {
-            Some(root_bytes) => self.driver().start_qemu_machine(&machine, root_bytes).await,
-            None => self.driver().start_machine(&machine).await,
+        let started = async {
+            let is_from_image = self.driver().disk_image_bytes(&machine.layers).await?.is_some();
+            match self.read(|model| model.qemu_root_bytes(id, is_from_image)) {
+                Some(root_bytes) => self.driver().start_qemu_machine(&machine, root_bytes).await,
+                None => self.driver().start_machine(&machine).await,
+            }
         };
-        started.map_err(|error| match error {
+        started.await.map_err(|error| match error {
             DriverError::Capacity(why) => ApiError::capacity(
                 4335,
                 format!("Unable to create a deployment for VM [{id}] after 1 attempts: {why}"),

@@ -2,7 +2,7 @@
 
 use uuid::Uuid;
 
-use crate::driver::BaseTemplate;
+use crate::driver::{BaseTemplate, DriverError};
 use crate::error::ApiError;
 use crate::fault_rules::must_fail;
 use crate::model::{Format, Template, TemplateKind};
@@ -51,18 +51,22 @@ impl Core {
         });
         let Some((url, disc)) = wanted else { return };
         let layer = Template::own_layer(id);
-        let fetched = self.driver().fetch_layer(&url, disc, &layer).await;
+        let fetched: Result<_, DriverError> = async {
+            let fetched = self.driver().fetch_layer(&url, disc, &layer).await?;
+            let disk_bytes = self.driver().disk_image_bytes(std::slice::from_ref(&fetched.layer)).await?;
+            Ok((disk_bytes.unwrap_or(fetched.bytes.max(5 << 20)), fetched))
+        }
+        .await;
         let kept = self
             .change(|model, _| {
                 let Some(template) = model.templates.edit(id) else { return Ok(false) };
                 match &fetched {
-                    Ok(fetched) => {
+                    Ok((bytes, fetched)) => {
                         template.layers = vec![fetched.layer.clone()];
-                        (template.bytes, template.physical_bytes) =
-                            (fetched.bytes.max(5 << 20), fetched.bytes);
+                        (template.bytes, template.physical_bytes) = (*bytes, fetched.bytes);
                         template.ready = true;
                     }
-                    Err(error) => template.failure = Some(format!("Failed to download: {error}")),
+                    Err(error) => template.failure = Some(format!("{}{error}", Template::DOWNLOAD_FAILED)),
                 }
                 Ok(true)
             })

@@ -26,6 +26,9 @@ const DEFAULT_OPTIONS: &str = "mitigations=off init_on_alloc=0 cryptomgr.notests
 /// Options for the kernel after the template's. It has NVMe and ext4 built in, so it needs no initramfs.
 const REQUIRED_OPTIONS: &str = "root=/dev/nvme0n1 rootfstype=ext4 rootwait rw net.ifnames=0 console=ttyS0";
 
+/// Maker and product that CloudStack gives its KVM guests. cloud-init chooses its datasource by the product.
+const SMBIOS: &str = "type=1,manufacturer=Apache Software Foundation,product=CloudStack KVM Hypervisor";
+
 /// Time limit for the kernel's trial boot with KVM.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -69,14 +72,21 @@ impl Accelerator {
     }
 }
 
+/// Way in which a machine gets its kernel.
+#[derive(Debug)]
+pub(super) enum Boot {
+    /// QEMU loads the zone's kernel, with the template's options.
+    Kernel { kernel: PathBuf, options: String },
+    /// The BIOS runs the boot loader of the root disk, on hardware like that of CloudStack's KVM guests.
+    Disk,
+}
+
 /// Machine with the files that QEMU runs it from.
 #[derive(Debug)]
 pub(super) struct Guest<'a> {
     pub(super) machine: &'a Machine,
     pub(super) accelerator: Accelerator,
-    pub(super) kernel: PathBuf,
-    /// The template's options for the kernel.
-    pub(super) boot_options: String,
+    pub(super) boot: Boot,
     pub(super) root_disk: PathBuf,
     pub(super) data_disks: Vec<(&'a DataDisk, PathBuf)>,
     pub(super) mtu: u32,
@@ -85,7 +95,7 @@ pub(super) struct Guest<'a> {
 impl Guest<'_> {
     /// Returns the program with its arguments.
     pub(super) fn command(&self) -> Vec<String> {
-        let Self { machine, boot_options, mtu, .. } = self;
+        let Self { machine, mtu, .. } = self;
         let fixed = [PROGRAM, COMMON, self.accelerator.arguments()];
         let mut command: Vec<_> =
             fixed.into_iter().flat_map(str::split_whitespace).map(str::to_owned).collect();
@@ -93,21 +103,33 @@ impl Guest<'_> {
         add("-uuid", machine.id.to_string());
         add("-smp", machine.processors.max(1).to_string());
         add("-m", machine.memory_mib.to_string());
-        add("-kernel", self.kernel.display().to_string());
-        add("-append", format!("{DEFAULT_OPTIONS} {boot_options} {REQUIRED_OPTIONS}"));
         add("-chardev", format!("socket,id=monitor,path={},abstract=on,server=on,wait=off", monitor::SOCKET));
         add("-mon", "monitor,mode=control".to_owned());
-        add("-drive", drive("root", &self.root_disk));
-        add("-device", format!("nvme,drive=root,serial={}", devices::serial(machine.volume)));
-        for (disk, file) in &self.data_disks {
-            let id = format!("data{}", disk.place);
-            add("-drive", drive(&id, file));
-            add("-device", format!("virtio-blk-pci,drive={id},serial={}", devices::serial(disk.volume)));
-        }
+        // Interfaces come before disks, so that their slots and names do not depend on the number of disks.
         for (number, interface) in machine.interfaces.iter().enumerate() {
             add("-netdev", format!("tap,id=net{number},ifname=tap{number},script=no,downscript=no"));
             let mac = &interface.mac;
             add("-device", format!("virtio-net-pci,netdev=net{number},mac={mac},host_mtu={mtu},romfile="));
+        }
+        add("-drive", drive("root", &self.root_disk));
+        let serial = devices::serial(machine.volume);
+        match &self.boot {
+            Boot::Kernel { kernel, options } => {
+                add("-kernel", kernel.display().to_string());
+                add("-append", format!("{DEFAULT_OPTIONS} {options} {REQUIRED_OPTIONS}"));
+                add("-device", format!("nvme,drive=root,serial={serial}"));
+            }
+            Boot::Disk => {
+                add("-smbios", format!("{SMBIOS},serial={}", machine.id));
+                // Boot loaders of cloud images expect a screen.
+                add("-vga", "cirrus".to_owned());
+                add("-device", format!("virtio-blk-pci,drive=root,serial={serial},bootindex=1"));
+            }
+        }
+        for (disk, file) in &self.data_disks {
+            let id = format!("data{}", disk.place);
+            add("-drive", drive(&id, file));
+            add("-device", format!("virtio-blk-pci,drive={id},serial={}", devices::serial(disk.volume)));
         }
         command
     }
@@ -124,8 +146,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns the value of an option for a guest whose template has these boot options.
-    fn value_of(option: &str, boot_options: &str) -> String {
+    fn command(boot: Boot) -> Vec<String> {
         let machine = Machine {
             id: Uuid::from_u128(1),
             host_name: "a".parse().expect("a name"),
@@ -139,13 +160,26 @@ mod tests {
         let guest = Guest {
             machine: &machine,
             accelerator: Accelerator::Emulation,
-            kernel: "/kernel".into(),
-            boot_options: boot_options.to_owned(),
+            boot,
             root_disk: "/a,readonly=on/disk".into(),
             data_disks: Vec::new(),
             mtu: 1500,
         };
-        guest.command().into_iter().skip_while(|word| word != option).nth(1).expect("a value")
+        guest.command()
+    }
+
+    /// Returns the value of an option for a guest whose template has these boot options.
+    fn value_of(option: &str, boot_options: &str) -> String {
+        let command = command(Boot::Kernel { kernel: "/kernel".into(), options: boot_options.to_owned() });
+        command.into_iter().skip_while(|word| word != option).nth(1).expect("a value")
+    }
+
+    #[test]
+    fn a_disk_image_boots_itself_from_a_virtio_disk_as_a_guest_of_cloudstack() {
+        let line = command(Boot::Disk).join(" ");
+        assert!(!line.contains("-kernel"), "{line}");
+        assert!(line.contains("product=CloudStack KVM Hypervisor"), "{line}");
+        assert!(line.contains("virtio-blk-pci,drive=root,serial=00000000000000000000,bootindex=1"), "{line}");
     }
 
     #[test]

@@ -1,7 +1,8 @@
 //! Machines under QEMU, with their own kernel and a root disk of real size.
 //!
 //! QEMU runs in the machine's network namespace and control group, so it is found and removed like a
-//! container. Its root disk is an ext4 file system that is made from the volume's layers at the first start.
+//! container. Its root disk is made at the first start. It is a copy of the template's disk image, which boots
+//! through its own boot loader, or else an ext4 file system with the volume's layers, for the zone's kernel.
 
 mod boot_options;
 mod command;
@@ -13,8 +14,8 @@ use std::time::{Duration, Instant};
 
 use uuid::Uuid;
 
-use self::command::Guest;
 pub(crate) use self::command::{Accelerator, PROGRAM};
+use self::command::{Boot, Guest};
 use super::cgroup::Limits;
 use super::disk::Disks;
 use super::error::{At, HostError, Result};
@@ -71,16 +72,11 @@ impl HostMachine<'_> {
     ) -> Result<()> {
         let accelerator = Accelerator::stored(self.state).ok_or_else(|| {
             HostError::Other(format!(
-                "zone {0} has no kernel for QEMU machines: run `mesostack zone up --name {0} --qemu`",
+                "zone {0} is not prepared for machines under QEMU: run `mesostack zone up --name {0} --qemu`",
                 self.zone
             ))
         })?;
-        let root = self.root();
-        let layers = [&[LayerId(KERNEL_LAYER.to_owned())], machine.layers.as_slice()].concat();
-        disks.mount(machine.volume, &layers, &root)?;
-        let boot_options = boot_options::read(&root)?;
-        let root_disk = disks.provide_root(machine.volume, &root, root_bytes)?;
-        mounts::unmount_if_mounted(&root)?;
+        let (boot, root_disk) = self.provide_root_disk(machine, root_bytes, disks)?;
         let data_disks = machine.disks.iter().map(|disk| Ok((disk, disks.provide(disk)?)));
         let mut data_disks = data_disks.collect::<Result<Vec<_>>>()?;
         data_disks.sort_by_key(|(disk, _)| disk.place);
@@ -95,8 +91,7 @@ impl HostMachine<'_> {
         connect()?;
 
         files::write_whole(&disk_list(self.state, self.machine), listed_disks(machine).as_bytes())?;
-        let kernel = kernel(self.state);
-        let guest = Guest { machine, accelerator, kernel, boot_options, root_disk, data_disks, mtu };
+        let guest = Guest { machine, accelerator, boot, root_disk, data_disks, mtu };
         let child = Detached {
             command: guest.command(),
             namespace: Some(namespace),
@@ -108,6 +103,20 @@ impl HostMachine<'_> {
         };
         let answers = || monitor::execute(namespace, "query-status").is_ok();
         self.wait_for_start(machine, PROGRAM, child.start()?, answers)
+    }
+
+    /// Returns how the machine boots, and the file of its root disk.
+    fn provide_root_disk(&self, machine: &Machine, bytes: u64, disks: &Disks) -> Result<(Boot, PathBuf)> {
+        if let Some(image) = disks.whole_disk(&machine.layers)? {
+            return Ok((Boot::Disk, disks.provide_root_from_image(machine.volume, &image, bytes)?));
+        }
+        let root = self.root();
+        let layers = [&[LayerId(KERNEL_LAYER.to_owned())], machine.layers.as_slice()].concat();
+        disks.mount(machine.volume, &layers, &root)?;
+        let options = boot_options::read(&root)?;
+        let root_disk = disks.provide_root(machine.volume, &root, bytes)?;
+        mounts::unmount_if_mounted(&root)?;
+        Ok((Boot::Kernel { kernel: kernel(self.state), options }, root_disk))
     }
 
     /// Presses the power button until QEMU has ended. Returns false if the machine's time for that is over.

@@ -18,6 +18,9 @@ pub(crate) enum Zone {
         /// Add the service offering t1.qemu, whose machines run under QEMU with their own kernel
         #[arg(long, conflicts_with = "simulator")]
         qemu: bool,
+        /// Add a QCOW2 or raw disk image as a template, named as the file without its extension; implies --qemu
+        #[arg(long, value_name = "FILE", conflicts_with = "simulator")]
+        template: Option<PathBuf>,
         /// Use CloudStack's stock settings: users may not expunge machines
         #[arg(long)]
         stock: bool,

@@ -38,8 +38,8 @@ const ACCOUNT: &str = "mesostack";
 
 pub(super) async fn zone(run: &Run, command: arguments::Zone) -> miette::Result<Exit> {
     match command {
-        arguments::Zone::Up { up, qemu, stock, external_dns } => {
-            let zone = start(run, &up, qemu, stock, external_dns).await?;
+        arguments::Zone::Up { up, qemu, template, stock, external_dns } => {
+            let zone = start(run, &up, qemu, template.as_deref(), stock, external_dns).await?;
             run.print_result(&zone, || text(&zone))?;
             Ok(Exit::Done)
         }
@@ -127,15 +127,26 @@ fn text(zone: &Zone) -> String {
 
 /// Starts a zone, unless it is running.
 pub(super) async fn start_zone(run: &Run, up: &ZoneUp) -> miette::Result<Zone> {
-    start(run, up, false, false, false).await
+    start(run, up, false, None, false, false).await
 }
 
 /// Starts a zone, unless it is running. With `qemu`, also lets it run machines under QEMU. With `stock`, its users
-/// may not expunge machines. With `external_dns`, its routers hand out only the zone's name server.
-async fn start(run: &Run, up: &ZoneUp, qemu: bool, stock: bool, external_dns: bool) -> miette::Result<Zone> {
+/// may not expunge machines. With `external_dns`, its routers hand out only the zone's name server. `template` is a
+/// disk image to add.
+async fn start(
+    run: &Run,
+    up: &ZoneUp,
+    qemu: bool,
+    template: Option<&std::path::Path>,
+    stock: bool,
+    external_dns: bool,
+) -> miette::Result<Zone> {
     const PHASE: &str = "zone";
     if qemu {
         host::can_run_qemu().context("--qemu cannot be used")?;
+    }
+    if let Some(file) = template {
+        host::check_disk_image(file).context(format!("{} cannot become a template", file.display()))?;
     }
     let (places, options) = (host_folders()?, options(up)?);
     let listener = run.progress.listener();
@@ -150,9 +161,18 @@ async fn start(run: &Run, up: &ZoneUp, qemu: bool, stock: bool, external_dns: bo
     let raising = run.within(START_TIMEOUT, async {
         let raised = host::up_as(&places, &options, up.cloudstack, progress.clone()).await;
         let status = raised.context(format!("zone {} was not started", options.name))?;
-        if qemu {
-            let enabled = host::enable_qemu(&places, &options.name, progress).await;
+        if qemu || template.is_some() {
+            let enabled = host::enable_qemu(&places, &options.name, progress.clone()).await;
             enabled.context(format!("zone {} runs, but without QEMU", options.name))?;
+        }
+        if let Some(file) = template {
+            progress("the disk image to be copied");
+            let added = host::add_disk_image(&places, &options.name, file).await;
+            added.context(format!(
+                "zone {} runs, but without the template {}",
+                options.name,
+                file.display()
+            ))?;
         }
         if stock {
             let changed = host::use_stock_settings(&places, &options.name).await;
