@@ -51,6 +51,20 @@ class WithZooKeeper(unittest.TestCase):
                 self.assertEqual(sum(agents.map(lambda _: tickets.use(ticket, servers, 60), range(8))), 1)
             self.assertEqual({old, recent} & set(znodes.children(session, "/mesostack-jobs")), {recent})
 
+    def test_the_record_of_a_name_outlasts_a_short_time_without_its_route(self) -> None:
+        report = self.folder / "report.json"
+        report.write_text(json.dumps({"applications": []}))
+        one = keeper.Keeper(Settings("https://a.example", "a@a.example", [], 0, "", "", str(report), "", str(self.folder)))
+        with zookeeper.connect(self.server, LOGIN, 30) as session:
+            znodes.create(session, "/marathon", b"", znodes.EVERYONE)
+            one.round(session)
+            root = f"/marathon/{znodes.children(session, '/marathon')[0]}"
+            znodes.create(session, f"{root}/shop.example", b'{"attempts": 0, "next_attempt": 0}', znodes.OWN_LOGIN)
+            for seconds, wanted in ((0, ["shop.example"]), (200, ["shop.example"]), (400, [])):
+                with mock.patch("time.time", return_value=time.time() + seconds):
+                    one.round(session)
+                self.assertEqual(znodes.children(session, root), wanted, seconds)
+
     def start_pebble(self, http_port: int) -> str:
         """Starts an authority for which each name leads to loopback. Returns the URL of its directory."""
         port, management, dns, dns_management = (f"127.0.0.1:{port}" for port in free_ports(4))

@@ -20,6 +20,9 @@ _INTERVAL = 2
 _MAX_ORDERS = 4
 # Seconds in which all masters learn a new account's key, which they need for the challenges.
 _SETTLING_SECONDS = 10
+# Seconds for which a name has to lack a route before its record is deleted.
+# After a recovery, the routes return later than the records.
+_UNROUTED_SECONDS = 300
 
 
 class Keeper:
@@ -32,6 +35,7 @@ class Keeper:
         # An order stays here until ZooKeeper has its result.
         self._orders: dict[str, Future[str]] = {}
         self._key, self._key_known_at = b"", 0.0
+        self._unrouted_since: dict[str, float] = {}
 
     def run(self) -> None:
         logged = ""
@@ -97,8 +101,9 @@ class Keeper:
         """Begins the orders that are due, and deletes old records of other names. Returns the reason for each failing name."""
         now, names = time.time(), wanted[: records.MAX_NAMES]
         failures = dict.fromkeys(wanted[records.MAX_NAMES :][:1], f"the routes have more than {records.MAX_NAMES} host names")
+        self._unrouted_since = {name: self._unrouted_since.get(name, now) for name in found if name not in names}
         for name, (record, version) in found.items():
-            if name not in names and record.can_be_deleted(now):
+            if now - self._unrouted_since.get(name, now) > _UNROUTED_SECONDS and record.can_be_deleted(now):
                 znodes.delete(session, f"{self._root}/{name}", version)
         is_settled = time.monotonic() > self._key_known_at + _SETTLING_SECONDS
         # Names that fail come last, so that they hold up no other name.
