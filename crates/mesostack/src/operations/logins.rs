@@ -233,7 +233,7 @@ pub(super) async fn read_secrets(operation: &Operation<'_>, planned: &Planned) -
     let reading = async {
         let texts = try_join_all(masters.iter().map(|master| nodes.read_secrets(master, deadline))).await;
         let texts = texts.context(
-            "this change needs all masters, and only the removal of a login works with a majority of them; `mesostack status` \
+            "a new login, or a change of a secret, needs all masters, and removing a login needs a majority of them; `mesostack status` \
              shows what a master lacks",
         )?;
         let all = texts.iter().flatten().map(Secrets::parse).collect::<Result<Vec<_>, _>>();
