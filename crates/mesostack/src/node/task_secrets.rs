@@ -14,9 +14,12 @@ const PROGRAM: Program =
 
 /// Creates the files of an agent, if the cluster has ever had a secret.
 pub(super) fn files(Protection { task_secrets: changes, .. }: Protection) -> Vec<File> {
+    if changes == 0 {
+        return Vec::new();
+    }
     let mut files = PROGRAM.files(&json!({ "secrets_file": AGENTS_COPY, "folder": TASK_SECRETS_FOLDER }));
     files.push(File::secret(AGENTS_COPY, "root:root", SecretPart::TaskSecrets { changes }, &[]));
-    if changes > 0 { files } else { Vec::new() }
+    files
 }
 
 /// Part of the set-up script that runs the program. The users have to exist.
