@@ -34,7 +34,6 @@ pub struct Job {
     pub definition: Definition,
     /// The text that precedes the exit code at the end of both outputs.
     marker: String,
-    has_readers: bool,
     /// The readers of the outputs that have not shown the marker yet.
     readers: Vec<LogReader>,
     exit_code: Option<u8>,
@@ -99,7 +98,7 @@ impl Job {
         };
         json[key] = json[key].as_array().into_iter().flatten().cloned().chain([entry]).collect();
         let definition = Definition { kind: DefinitionKind::App, id, json };
-        Ok(Self { definition, marker, has_readers: false, readers: Vec::new(), exit_code: None })
+        Ok(Self { definition, marker, readers: Vec::new(), exit_code: None })
     }
 
     /// Returns the new lines of the output, and the job's state. A request that fails is repeated by the next call.
@@ -117,7 +116,7 @@ impl Job {
                 Some(task) if !task.on_agent.is_active => {
                     end = Some(format!("the task on {} has ended with {}", task.host, task.on_agent.state));
                 }
-                None if !self.has_readers => {
+                None if !self.has_found_task() => {
                     let problem = client.problem(&of).await.ok().flatten();
                     return (Vec::new(), JobState::Waiting(problem.map(|problem| problem.to_string())));
                 }
@@ -133,15 +132,19 @@ impl Job {
         (lines, state)
     }
 
+    /// Returns true once a task's output is read. A reader is dropped only when it has shown the exit code.
+    fn has_found_task(&self) -> bool {
+        !self.readers.is_empty() || self.exit_code.is_some()
+    }
+
     /// Finds the task whose output is read. That is the first task that runs, or else one that has ended while no other starts.
     fn own_task(&mut self, tasks: Vec<Task>) -> Option<Task> {
-        if self.has_readers {
+        if self.has_found_task() {
             let own = &self.readers.first()?.task.on_agent.id;
             return tasks.into_iter().find(|task| task.on_agent.id == *own);
         }
         let ended = tasks.first().filter(|_| tasks.iter().all(|task| !task.on_agent.is_active));
         let task = tasks.iter().find(|task| task.on_agent.state == "TASK_RUNNING").or(ended)?;
-        self.has_readers = true;
         self.readers =
             [Stream::Stdout, Stream::Stderr].map(|one| LogReader::new(task.clone(), one, None, false)).into();
         Some(task.clone())

@@ -2,7 +2,7 @@
 //!
 //! cloud-init asks CloudStack's router at each boot. Without an answer it takes the machine for a new one, and makes new host keys.
 
-use remote::{Command, HostKey, shown_host_key, shown_host_key_through};
+use remote::{HostKey, shown_host_key, shown_host_key_through};
 use tokio::time::Instant;
 
 use super::{Error, File, NodeEndpoint, SshNodes};
@@ -38,12 +38,8 @@ impl SshNodes {
         present: HostKey,
         deadline: Instant,
     ) -> Result<(), Error> {
-        let session = self.reach(&NodeEndpoint { host_key: present, ..at.clone() }, deadline).await?;
-        let command = Command::new(include_str!("scripts/restore-host-key.sh")).as_root();
-        session
-            .run_checked("restoring the host key", &command, deadline, |_, _| ())
-            .await
-            .map(drop)
-            .map_err(at.error())
+        let at = NodeEndpoint { host_key: present, ..at.clone() };
+        let script = include_str!("scripts/restore-host-key.sh").to_owned();
+        self.run_as_root(&at, "restoring the host key", script, deadline).await
     }
 }

@@ -31,9 +31,7 @@ pub(super) const LAUNCHES: Service = Service {
     units: &[LAUNCHES_UNIT],
     role: Some(Role::Agent),
     files: launches_files,
-    start: Start::BeforeDaemons(|files| {
-        LAUNCHES_PROGRAM.script_if_present(files, LAUNCHES.name, &[LAUNCHES_UNIT])
-    }),
+    start: Start::BeforeDaemons(|_| LAUNCHES_PROGRAM.script(LAUNCHES.name, &[LAUNCHES_UNIT])),
     hang_checks: |_| Vec::new(),
 };
 
@@ -43,9 +41,7 @@ pub(super) const CLEANER: Service = Service {
     units: &CLEANER_UNITS,
     role: Some(Role::Master),
     files: cleaner_files,
-    start: Start::AfterDaemons(|files| {
-        CLEANER_PROGRAM.script_if_present(files, CLEANER.name, &CLEANER_UNITS[..1])
-    }),
+    start: Start::AfterDaemons(|_| CLEANER_PROGRAM.script(CLEANER.name, &CLEANER_UNITS[..1])),
     hang_checks: |_| Vec::new(),
 };
 
