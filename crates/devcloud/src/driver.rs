@@ -24,6 +24,9 @@ pub use self::tuning::{Capacity, Latencies};
 
 old_names!(driver);
 
+/// Size of the largest packet in an ordinary network, in bytes.
+pub(crate) const ETHERNET_MTU: u32 = 1500;
+
 /// Id of an immutable layer of a root disk. Templates and machines are stacks of layers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct LayerId(pub String);
@@ -379,6 +382,10 @@ pub trait Driver: Send + Sync + std::fmt::Debug {
     /// Sets whether routers hand out only the zone's name server, from their next configuration on.
     fn use_external_dns(&self, _enabled: bool) {}
 
+    /// Sets the MTU of the networks that are raised from now on. They drop larger packets without a message, as VXLAN does.
+    /// With `None`, they have the MTU of the host.
+    fn use_small_mtu(&self, _mtu: Option<u32>) {}
+
     /// Ends a router's services and their connections, until [`Driver::raise_network`] is called. Guests still reach
     /// each other.
     async fn stop_router_services(&self, _network: Uuid) -> Result<(), DriverError> {
@@ -413,6 +420,11 @@ pub trait Driver: Send + Sync + std::fmt::Debug {
     /// # Errors
     /// Returns an error if a disk to detach is in use in the machine. The machine then keeps all its disks.
     async fn equip_machine(&self, machine: &Machine) -> Result<(), DriverError>;
+
+    /// Makes a new, empty data disk begin with random bytes, as a new encrypted volume of CloudStack does.
+    async fn randomize_disk(&self, _disk: &DataDisk) -> Result<(), DriverError> {
+        Ok(())
+    }
 
     /// Removes the written data of a volume that no running machine has: a root disk's writable layer, or a
     /// data disk.

@@ -237,6 +237,16 @@ const SETTINGS: &[ConfigurationKey] = &[
         kind: Kind::Choice(&["global", "domain", "subdomain", "account", "network"]),
         value: |config| config.cloudstack.differences().host_name_scopes.then(|| "network".to_owned()),
     },
+    ConfigurationKey {
+        name: Model::GUEST_MTU,
+        group: "Network",
+        component: "NetworkService",
+        display_text: "VR private interface max MTU",
+        description: "MTU of guest networks; below 1500, larger packets are dropped without a message",
+        default: "1500",
+        kind: Kind::Choice(&["1500", "1450", "1400", "1280"]),
+        value: |_| Some("1500".to_owned()),
+    },
     number("vm.userdata.max.length", "Compute", "Maximum length of user-data in base64", "32768", |config| {
         Some(config.user_data_limit.to_string())
     }),

@@ -180,6 +180,7 @@ fn insert_network(call: &mut Call<'_>, account: Uuid, wanted: NewNetwork) -> Res
         revision: 0,
         vpc: wanted.vpc,
         acl: wanted.vpc.and(call.arguments.id("aclid")),
+        router_addresses: Vec::new(),
     };
     if let Some(vpc) = &vpc {
         super::tier::check_new(call, vpc, &network)?;

@@ -51,6 +51,7 @@ pub(super) const COMMANDS: &[Command] = &[
                  can only start in networks with the first five, or in tiers with the first four",
             ),
             Parameter::map("serviceproviderlist").with_description("provider of each service: VirtualRouter or VpcVirtualRouter"),
+            Parameter::map("servicecapabilitylist").with_description("only RedundantRouter has an effect"),
             Parameter::text("availability"),
             Parameter::boolean("conservemode").with_description("false: a public address is used for one service only"),
             Parameter::boolean("egressdefaultpolicy").with_description("allows egress traffic by default"),
@@ -193,6 +194,11 @@ fn create(call: &mut Call<'_>) -> Result<Value, ApiError> {
         required,
         conserve_mode: arguments.boolean("conservemode").unwrap_or(true),
         for_vpc: arguments.boolean("forvpc") == Some(true),
+        redundant_router: arguments.map("servicecapabilitylist").iter().any(|capability| {
+            let is =
+                |field: &str, wanted| capability.get(field).is_some_and(|it| it.eq_ignore_ascii_case(wanted));
+            is("capabilitytype", "RedundantRouter") && is("capabilityvalue", "true")
+        }),
         services,
         enabled: arguments.boolean("enable") == Some(true),
         default: false,

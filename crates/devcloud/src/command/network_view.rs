@@ -78,8 +78,11 @@ fn chosen_capabilities(service: Service) -> &'static [(&'static str, &'static st
 pub(super) fn chosen_services(offering: &NetworkOffering) -> Value {
     reported_services(offering)
         .map(|service| {
-            let chosen: Vec<Value> =
-                chosen_capabilities(service).iter().map(|choice| capability(*choice, false)).collect();
+            let of_offering = |&(name, value): &(&'static str, &'static str)| match name {
+                "RedundantRouter" if offering.redundant_router => capability((name, "true"), false),
+                _ => capability((name, value), false),
+            };
+            let chosen: Vec<Value> = chosen_capabilities(service).iter().map(of_offering).collect();
             merge_objects([
                 service_fields(service, offering.for_vpc),
                 json!({ "capability": (!chosen.is_empty()).then_some(chosen) }),
@@ -163,7 +166,7 @@ pub(super) fn view(view: View<'_>, network: &Network) -> Value {
         }),
         json!({
             "strechedl2subnet": false,
-            "redundantrouter": false,
+            "redundantrouter": offering.is_some_and(|offering| offering.redundant_router),
             "supportsvmautoscaling": false,
             "created": format_time(network.created),
             "receivedbytes": 0,
@@ -175,7 +178,7 @@ pub(super) fn view(view: View<'_>, network: &Network) -> Value {
             "keepmacaddressonpublicnic": true,
             "egressdefaultpolicy": network.vpc.is_none().then(|| offering.is_some_and(|offering| offering.egress_allowed)),
             "publicmtu": 1500,
-            "privatemtu": 1500,
+            "privatemtu": view.model.small_guest_mtu().unwrap_or(1500),
             "hasannotations": false,
             "vpcid": network.vpc,
             "vpcname": view.model.vpc_of(network.id).map(|vpc| &vpc.name),

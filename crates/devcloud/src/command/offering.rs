@@ -111,18 +111,12 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::text("storagetype"),
             Parameter::text("provisioningtype"),
             Parameter::boolean("displayoffering"),
+            Parameter::boolean("encrypt")
+                .with_description("encrypts nothing, but a new disk begins with random bytes"),
         ],
         create_disk_offering,
     )
-    .refusing_parameters(&[
-        "customizediops",
-        "disksizestrictness",
-        "domainid",
-        "encrypt",
-        "maxiops",
-        "miniops",
-        "tags",
-    ])
+    .refusing_parameters(&["customizediops", "disksizestrictness", "domainid", "maxiops", "miniops", "tags"])
     .with_response(&DISK_OFFERING)
     .for_root_admin(),
     Command::change(
@@ -399,6 +393,7 @@ fn create_disk_offering(call: &mut Call<'_>) -> Result<Value, ApiError> {
         display_text: arguments.text("displaytext").unwrap_or(&name).to_owned(),
         name,
         gigabytes,
+        encrypt: arguments.boolean("encrypt") == Some(true),
         active: true,
         created: call.now,
     };
@@ -440,7 +435,7 @@ fn disk_offering_view(offering: &DiskOffering) -> Value {
         "provisioningtype": "thin",
         "displayoffering": true,
         "disksizestrictness": false,
-        "encrypt": false,
+        "encrypt": offering.encrypt,
         "hasannotations": false,
     })
 }

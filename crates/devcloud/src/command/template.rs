@@ -15,6 +15,14 @@ use crate::error::ApiError;
 use crate::model::{Format, MachineState, Resource, Template, TemplateKind};
 use crate::queues::OperationQueue;
 
+/// The second hypervisor for which templates can be registered. Only CloudStack's rules for their root disks are imitated.
+pub(super) const VMWARE: &str = "VMware";
+
+/// Returns the hypervisor that a template is for.
+pub(super) fn hypervisor_of(template: &Template, of_zone: &'static str) -> &'static str {
+    if template.for_vmware { VMWARE } else { of_zone }
+}
+
 pub(super) const COMMANDS: &[Command] = &[
     Command::list(
         "listTemplates",
@@ -158,7 +166,7 @@ pub(super) fn list(call: &Call<'_>, isos: bool) -> Result<Listing, ApiError> {
             && call.name_matches(&template.name)
             && call.keyword_matches(&[&template.name, &template.display_text])
             && call.tags_match(template.id)
-            && (isos || call.text_matches("hypervisor", call.catalogue().hypervisor))
+            && (isos || call.text_matches("hypervisor", hypervisor_of(template, call.catalogue().hypervisor)))
             && call.text_matches("templatetype", template.kind.name())
             && flag_matches("isready", template.ready)
             && flag_matches("ispublic", template.public)
@@ -185,6 +193,7 @@ pub(super) fn new_template(call: &mut Call<'_>, account: Uuid, format: Format) -
     call.check_limit(account, Resource::Templates, 1)?;
     let name = arguments.required_text("name")?.to_owned();
     let os_type = arguments.id("ostypeid").or_else(|| call.catalogue().os_type_named("").map(|it| it.id));
+    let for_vmware = arguments.text("hypervisor").is_some_and(|name| name.eq_ignore_ascii_case(VMWARE));
     Ok(Template {
         number: call.model.next_number(),
         id: call.model.next_id(),
@@ -213,6 +222,8 @@ pub(super) fn new_template(call: &mut Call<'_>, account: Uuid, format: Format) -
         sort_key: 0,
         shared_with: Vec::new(),
         user_data: None,
+        for_vmware,
+        deploy_as_is: for_vmware && is_set("deployasis"),
         failure: None,
         capture: None,
     })
@@ -258,6 +269,13 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     call.check_limit(account, Resource::SecondaryStorage, gigabytes)?;
     let id = template.id;
     template.details = keys.into_iter().chain(std::mem::take(&mut template.details)).collect();
+    if let Some(controller) = call.model.templates.get(source).and_then(Template::root_disk_controller) {
+        template.for_vmware = true;
+        template
+            .details
+            .entry(Template::ROOT_DISK_CONTROLLER.to_owned())
+            .or_insert_with(|| controller.to_owned());
+    }
     template.bytes = volume.bytes;
     template.source = Some(source);
     template.capture = Some((volume.id, Template::own_layer(id)));

@@ -19,7 +19,9 @@ pub(super) const COMMANDS: &[Command] = &[
             Parameter::text("name").required(),
             Parameter::text("url").required().length(2048),
             Parameter::text("format").required().with_description("QCOW2, RAW, VHD, VMDK, OVA or TAR"),
-            Parameter::text("hypervisor").required(),
+            Parameter::text("hypervisor").required().with_description("the zone's, or VMware"),
+            Parameter::boolean("deployasis")
+                .with_description("for VMware: machines take no size for their root disk"),
             Parameter::text("displaytext").length(4096),
             Parameter::id("ostypeid", Entity::OsType),
             Parameter::id("zoneid", Entity::Zone),
@@ -197,7 +199,10 @@ fn check_url(url: &str, extension: &str) -> Result<(), ApiError> {
 fn register_template(call: &mut Call<'_>) -> Result<Value, ApiError> {
     let arguments = call.arguments;
     let hypervisor = arguments.required_text("hypervisor")?;
-    if !hypervisor.eq_ignore_ascii_case(call.catalogue().hypervisor) {
+    if ![call.catalogue().hypervisor, super::template::VMWARE]
+        .iter()
+        .any(|known| hypervisor.eq_ignore_ascii_case(known))
+    {
         return Err(ApiError::invalid(format!(
             "Hypervisor Type: {hypervisor} is invalid. Supported Hypervisor types are {}",
             call.catalogue().hypervisor

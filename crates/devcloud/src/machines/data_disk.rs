@@ -27,6 +27,15 @@ impl Disks {
         self.provide_file(disk.volume, disk.bytes, |unfinished| self.create_file(disk, unfinished))
     }
 
+    /// Returns the file of an empty data disk. Creates it with random bytes at its start if it does not exist.
+    pub(crate) fn provide_random(&self, disk: &DataDisk) -> Result<PathBuf> {
+        let mut start = vec![0; 2 << 20];
+        rand::fill(&mut start[..]);
+        self.provide_file(disk.volume, disk.bytes, |unfinished| {
+            fs::write(unfinished, start).at("make", unfinished)
+        })
+    }
+
     /// Returns the file of a QEMU machine's root disk. Creates it with the files below `tree` if it does not
     /// exist. It never shrinks, since that would destroy its file system.
     pub(crate) fn provide_root(&self, volume: Uuid, tree: &Path, bytes: u64) -> Result<PathBuf> {

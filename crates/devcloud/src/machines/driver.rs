@@ -1,7 +1,7 @@
 //! The driver: runs each operation on a blocking thread, one at a time for each machine, network and volume.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
@@ -55,6 +55,7 @@ impl Machines {
             uplink,
             disks: Disks::new(&config.state),
             mtu: uplink::host_mtu()?,
+            small_mtu: AtomicU32::new(0),
             external_dns: AtomicBool::new(false),
             link_lock: Mutex::new(()),
             config,
@@ -201,11 +202,16 @@ impl Driver for Machines {
         // first.
         self.update_metadata(network).await?;
         let wanted = network.clone();
-        self.on_host(move |host| host.router(wanted.id).program(&wanted, &host.uplink, host.mtu)).await
+        self.on_host(move |host| host.router(wanted.id).program(&wanted, &host.uplink, host.guest_mtu()))
+            .await
     }
 
     fn use_external_dns(&self, enabled: bool) {
         self.host.external_dns.store(enabled, Ordering::Relaxed);
+    }
+
+    fn use_small_mtu(&self, mtu: Option<u32>) {
+        self.host.small_mtu.store(mtu.unwrap_or_default(), Ordering::Relaxed);
     }
 
     async fn stop_router_services(&self, network: Uuid) -> Result<(), DriverError> {
@@ -252,6 +258,12 @@ impl Driver for Machines {
         let _disks = self.lock_disks(&machine.disks).await;
         let machine = machine.clone();
         self.on_host(move |host| host.host_machine(machine.id).update_disks(&machine, &host.disks)).await
+    }
+
+    async fn randomize_disk(&self, disk: &DataDisk) -> Result<(), DriverError> {
+        let _turn = self.lock(disk.volume).await;
+        let disk = disk.clone();
+        self.on_host(move |host| host.disks.provide_random(&disk).map(drop)).await
     }
 
     async fn remove_volume(&self, volume: Uuid) -> Result<(), DriverError> {

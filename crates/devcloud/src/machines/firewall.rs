@@ -22,6 +22,10 @@ pub(crate) const PUBLIC: &str = "public";
 /// Bridge of the router to its guests.
 pub(crate) const GUESTS: &str = "guests";
 
+/// Addition to a router's script, with which the router tells no sender that a packet was too large.
+pub(crate) const SILENT_MTU: &str = "add chain ip router silent_mtu { type filter hook output priority filter; }\n\
+    add rule ip router silent_mtu icmp type destination-unreachable icmp code frag-needed drop\n";
+
 /// Returns the script for a network's router.
 pub(crate) fn script(network: &Network) -> String {
     let mut text = String::new();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -27,7 +27,10 @@ pub(super) struct Host {
     pub(super) group: Group,
     pub(super) disks: Disks,
     pub(super) uplink: Uplink,
+    /// The MTU of the host's default route.
     pub(super) mtu: u32,
+    /// The value of the setting `vr.private.interface.max.mtu`; 0 while the setting has its default.
+    pub(super) small_mtu: AtomicU32,
     /// The value of the setting `use.external.dns`.
     pub(super) external_dns: AtomicBool,
     /// Held while links are created, since a router's repair and a starting machine may create the same one.
@@ -43,7 +46,12 @@ impl Host {
             group: &self.group,
             state: &self.config.state,
             external_dns,
+            has_small_mtu: self.small_mtu.load(Ordering::Relaxed) != 0,
         }
+    }
+
+    pub(super) fn guest_mtu(&self) -> u32 {
+        Some(self.small_mtu.load(Ordering::Relaxed)).filter(|mtu| *mtu != 0).unwrap_or(self.mtu)
     }
 
     pub(super) fn host_machine(&self, machine: Uuid) -> HostMachine<'_> {
@@ -75,11 +83,12 @@ impl Host {
             self.prepare()?;
         }
         let _wiring = self.link_lock.lock().unwrap_or_else(PoisonError::into_inner);
-        self.router(network.id).raise(network, &self.uplink, self.mtu)
+        self.router(network.id).raise(network, &self.uplink, self.guest_mtu())
     }
 
     pub(super) fn start(&self, machine: &Machine, runtime: Runtime) -> Result<()> {
-        self.host_machine(machine.id).start(machine, runtime, &self.disks, self.mtu, |namespace| {
+        let mtu = self.guest_mtu();
+        self.host_machine(machine.id).start(machine, runtime, &self.disks, mtu, |namespace| {
             let _wiring = self.link_lock.lock().unwrap_or_else(PoisonError::into_inner);
             for (number, interface) in machine.interfaces.iter().enumerate() {
                 let name = format!("eth{number}");
@@ -88,7 +97,7 @@ impl Host {
                     &name,
                     interface.address,
                     &interface.mac,
-                    self.mtu,
+                    mtu,
                 )?;
             }
             Ok(())

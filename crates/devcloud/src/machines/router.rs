@@ -16,7 +16,7 @@ use super::names::guest_link;
 use super::program::{Program, ip, ip_in};
 use super::uplink::Uplink;
 use super::{dnsmasq, files, haproxy, namespace};
-use crate::driver::{MacAddress, Network};
+use crate::driver::{ETHERNET_MTU, MacAddress, Network};
 use crate::zone_name::ZoneName;
 
 /// Router of one network.
@@ -30,6 +30,8 @@ pub(crate) struct Router<'a> {
     pub(crate) state: &'a Path,
     /// True if guests get only the zone's name server, and not the router's.
     pub(crate) external_dns: bool,
+    /// True if the guests' MTU is below that of the public side, and senders are not told so.
+    pub(crate) has_small_mtu: bool,
 }
 
 impl Router<'_> {
@@ -64,6 +66,7 @@ impl Router<'_> {
         ip_in(router, "address replace").args([&gateway, "dev", GUESTS]).run()?;
         let (bridge, public_link) = (uplink.zone.public_bridge(), self.zone.public_link(self.network));
         if !link_exists_in(router, PUBLIC)? {
+            let mtu = if self.has_small_mtu { ETHERNET_MTU } else { mtu };
             ip("link add")
                 .args([&public_link])
                 .line(&format!("mtu {mtu} type veth peer name {PUBLIC} mtu {mtu}"))
@@ -83,7 +86,7 @@ impl Router<'_> {
         let directory = self.directory();
         fs::create_dir_all(&directory).at("make", &directory)?;
         // Rules come before addresses, so that no address is open for a moment.
-        let script = firewall::script(network);
+        let script = firewall::script(network) + if self.has_small_mtu { firewall::SILENT_MTU } else { "" };
         Program::new("nft").args(["-f", "-"]).in_namespace(router).run_with(script.as_bytes())?;
         self.assign_addresses(network, uplink)?;
         let servers = NameServers { outside: uplink.host_address(), only_outside: self.external_dns };

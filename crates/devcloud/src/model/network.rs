@@ -36,6 +36,9 @@ pub(crate) struct Network {
     /// Id of a tier's ACL list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) acl: Option<Uuid>,
+    /// Addresses that redundant routers have taken besides the gateway's.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) router_addresses: Vec<Ipv4Addr>,
 }
 
 /// State of a network, with CloudStack's names.

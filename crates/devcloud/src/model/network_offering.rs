@@ -23,6 +23,9 @@ pub(crate) struct NetworkOffering {
     /// True if the offering is for networks of a VPC.
     #[serde(default)]
     pub(crate) for_vpc: bool,
+    /// True if a network has two routers, which take two of its addresses.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) redundant_router: bool,
     /// Services, in the order of the answer.
     pub(crate) services: Vec<Service>,
     /// True if new networks can use the offering.

@@ -60,6 +60,9 @@ pub(crate) struct DiskOffering {
     pub(crate) display_text: String,
     /// Size in GiB; 0 means that each new disk chooses it.
     pub(crate) gigabytes: u64,
+    /// True if new disks do not read as zeros, as encrypted ones do not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) encrypt: bool,
     pub(crate) active: bool,
     pub(crate) created: Timestamp,
 }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{Model, entity};
+use crate::driver::ETHERNET_MTU;
 
 /// Changed setting with its current value. Unchanged settings have no row.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -29,6 +30,15 @@ impl Model {
     /// Returns true if routers hand out only the zone's name server.
     pub(crate) fn uses_external_dns(&self) -> bool {
         self.settings.iter().any(|setting| setting.name == Self::EXTERNAL_DNS && setting.value == "true")
+    }
+
+    /// Name of the setting with the MTU of guest networks.
+    pub(crate) const GUEST_MTU: &str = "vr.private.interface.max.mtu";
+
+    /// Returns the MTU of guest networks, if it is below Ethernet's.
+    pub(crate) fn small_guest_mtu(&self) -> Option<u32> {
+        let setting = self.settings.iter().find(|setting| setting.name == Self::GUEST_MTU)?;
+        setting.value.parse().ok().filter(|mtu| *mtu < ETHERNET_MTU)
     }
 
     /// Returns the offset of the zone's clock.

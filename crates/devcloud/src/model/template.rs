@@ -56,6 +56,12 @@ pub(crate) struct Template {
     /// Id of the user-data for machines made from the template, and the policy for their own user-data.
     #[serde(default)]
     pub(crate) user_data: Option<(Uuid, String)>,
+    /// True if the template was registered for VMware, or was made from such a template.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) for_vmware: bool,
+    /// True if machines get the hardware that the template for VMware describes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) deploy_as_is: bool,
     /// Reason why the download failed.
     #[serde(default)]
     pub(crate) failure: Option<String>,
@@ -82,6 +88,14 @@ pub(crate) enum Format {
 }
 
 impl Template {
+    /// Name of the detail with the controller of a root disk under VMware.
+    pub(crate) const ROOT_DISK_CONTROLLER: &str = "rootDiskController";
+
+    /// Returns the controller of the root disks, if the template is for VMware. CloudStack's default is IDE.
+    pub(crate) fn root_disk_controller(&self) -> Option<&str> {
+        self.for_vmware.then(|| self.details.get(Self::ROOT_DISK_CONTROLLER).map_or("ide", String::as_str))
+    }
+
     /// Returns the layers of a root disk made from the template. There are none if the machine boots from an
     /// ISO.
     pub(crate) fn disk_layers(&self) -> Vec<LayerId> {

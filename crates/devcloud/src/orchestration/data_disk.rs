@@ -2,7 +2,7 @@
 
 use uuid::Uuid;
 
-use crate::driver::{DriverError, Machine};
+use crate::driver::{DataDisk, DriverError, Machine};
 use crate::error::ApiError;
 use crate::zone_core::Core;
 
@@ -24,6 +24,22 @@ impl Core {
         Err(ApiError::internal(format!("Failed to detach volume {volume} from VM {machine}; {error}")))
     }
 
+    /// Gives those of the machine's encrypted disks their first contents that have none yet.
+    pub(super) async fn randomize_encrypted_disks(&self, machine: &Machine) -> Result<(), DriverError> {
+        let is_encrypted = |disk: &DataDisk| {
+            self.read(|model| {
+                let offering = model.volumes.get(disk.volume).and_then(|volume| volume.disk_offering);
+                offering.and_then(|id| model.disk_offerings.get(id)).is_some_and(|offering| offering.encrypt)
+            })
+        };
+        for disk in &machine.disks {
+            if disk.layers.is_empty() && is_encrypted(disk) {
+                self.driver().randomize_disk(disk).await?;
+            }
+        }
+        Ok(())
+    }
+
     async fn update_data_disks_with(
         &self,
         machine: Uuid,
@@ -32,6 +48,7 @@ impl Core {
         // A removed machine has no disks.
         let Some(mut machine) = self.read(|model| model.driver_machine(machine)) else { return Ok(()) };
         change(&mut machine);
+        self.randomize_encrypted_disks(&machine).await?;
         self.driver().equip_machine(&machine).await
     }
 }

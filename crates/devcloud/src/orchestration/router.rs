@@ -43,6 +43,7 @@ impl Core {
     /// Returns the configuration of the network's router.
     fn driver_network(&self, network: Uuid, programmed: &mut Programmed) -> Option<driver::Network> {
         self.driver().use_external_dns(self.read(Model::uses_external_dns));
+        self.driver().use_small_mtu(self.read(Model::small_guest_mtu));
         self.read(|model| model.driver_network(network, &self.settings().catalogue, &mut programmed.guests))
     }
 
@@ -126,6 +127,9 @@ impl Core {
                     model.take_source_nat(network, now).ok_or_else(|| {
                         ApiError::capacity(4320, "Unable to implement network: Insufficient address capacity")
                     })?;
+                    if model.networks.get(network).is_some_and(|it| it.router_addresses.is_empty()) {
+                        model.place_redundant_routers(network);
+                    }
                     model.router_changed(network);
                     let network = model.networks.edit(network);
                     let network = network.ok_or_else(|| ApiError::invalid("The network no longer exists"))?;
@@ -166,6 +170,11 @@ impl Core {
             && stands
             && let Some(configuration) = self.driver_network(network, &mut programmed)
         {
+            let placed = self.change(|model, _| {
+                model.place_redundant_routers(network);
+                Ok(())
+            });
+            placed.await.map_err(|error| DriverError::Failed(error.to_string()))?;
             self.driver().stop_router_services(network).await?;
             self.driver().raise_network(&configuration).await?;
         }

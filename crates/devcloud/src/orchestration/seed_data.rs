@@ -122,6 +122,7 @@ fn seed_offerings(
             name: name.to_owned(),
             display_text: display_text.to_owned(),
             gigabytes,
+            encrypt: false,
             active: true,
             created: now,
         };
@@ -165,6 +166,7 @@ fn network_offering(id: Uuid, name: &str, now: Timestamp) -> NetworkOffering {
         required: false,
         conserve_mode: true,
         for_vpc: false,
+        redundant_router: false,
         services: services_except(&[Service::NetworkAcl]),
         enabled: true,
         default: true,

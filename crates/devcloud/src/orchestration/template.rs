@@ -140,6 +140,8 @@ impl Core {
                 sort_key: 0,
                 shared_with: Vec::new(),
                 user_data: None,
+                for_vmware: false,
+                deploy_as_is: false,
                 failure: None,
                 capture: None,
             };

@@ -280,7 +280,7 @@ fn requested_template(call: &Call<'_>, account: Uuid) -> Result<Template, ApiErr
             call.caller.name, template.id
         )));
     }
-    let hypervisor = call.catalogue().hypervisor;
+    let hypervisor = crate::command::template::hypervisor_of(template, call.catalogue().hypervisor);
     if template.format == Format::Iso {
         if !template.bootable {
             return Err(ApiError::invalid(format!(
@@ -439,11 +439,7 @@ pub(super) fn guest_address(
     network: &Network,
     wanted: Option<Ipv4Addr>,
 ) -> Result<Ipv4Addr, ApiError> {
-    let mut taken = call
-        .model
-        .machines_in(network.id)
-        .filter_map(|machine| machine.nic_in(network.id))
-        .flat_map(Nic::addresses);
+    let mut taken = call.model.taken_addresses(network);
     let found = match wanted {
         Some(address) => Some(address).filter(|address| {
             usable(network.range, network.gateway, *address) && !taken.any(|other| other == *address)

@@ -14,7 +14,7 @@ const QEMU_ROOT_BYTES: u64 = 8 << 30;
 /// size of the disk offering.
 ///
 /// # Errors
-/// An invalid size, a size below the template's, or an ISO without a disk offering.
+/// An invalid size, a size below the template's, a size that VMware cannot give, or an ISO without a disk offering.
 pub(super) fn root_disk_size(call: &Call<'_>, offering: Uuid, template: &Template) -> Result<u64, ApiError> {
     if template.format == Format::Iso {
         let offering = call.arguments.id("diskofferingid").ok_or_else(|| {
@@ -24,6 +24,7 @@ pub(super) fn root_disk_size(call: &Call<'_>, offering: Uuid, template: &Templat
         })?;
         return Ok(volume::size_for(call, offering, call.arguments.integer("size"))? << 30);
     }
+    let (is_as_is, controller) = (template.deploy_as_is, template.root_disk_controller());
     let template = template.bytes;
     let offering = call.model.service_offerings.get(offering);
     let offered = offering.map_or(0, |offering| offering.root_gigabytes);
@@ -44,10 +45,22 @@ pub(super) fn root_disk_size(call: &Call<'_>, offering: Uuid, template: &Templat
     match offered.or(asked) {
         None if offering.is_some_and(|offering| offering.qemu) => Ok(template.max(QEMU_ROOT_BYTES)),
         None => Ok(template),
+        Some(_) if is_as_is => Err(ApiError::invalid(match offered {
+            Some(_) => {
+                "Failed to deploy Virtual Machine as a service offering with root disk size specified cannot be used with \
+                        a deploy as-is template"
+            }
+            None => "Overriding root disk size isn't supported for VMs deployed from deploy as-is templates",
+        })),
         Some((gigabytes, bytes)) if bytes < template => Err(ApiError::invalid(format!(
             "Unsupported: rootdisksize override ({gigabytes} GB) is smaller than template size {template} bytes"
         ))),
-        Some((_, bytes)) => Ok(bytes),
+        Some((_, bytes)) => match controller
+            .filter(|name| bytes > template && name.to_lowercase().contains("ide"))
+        {
+            Some(name) => Err(ApiError::invalid(format!("Found unsupported root disk controller [{name}]."))),
+            None => Ok(bytes),
+        },
     }
 }
 
