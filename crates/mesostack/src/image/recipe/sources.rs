@@ -16,9 +16,8 @@ const CLUSTERD_NEEDS: &[&str] =
 
 /// Packages of the distribution that every image needs. Mesos calls curl for health checks and images, and the
 /// programs for archives that tasks fetch. WireGuard is there so that `security.encryption` needs no other image.
-/// `zookeeper` and not
-/// `zookeeperd`: the latter only adds an init script that starts the daemon immediately. The node exporter
-/// is the only daemon that its own package starts on every node.
+/// ZooKeeper's server is in `libzookeeper-java`: the package `zookeeper` adds a graphical tool, and with it 500 MB of libraries for
+/// desktops. The node exporter is the only daemon that its own package starts on every node.
 pub(super) fn base_packages(material: &ResolvedPackages) -> BTreeSet<String> {
     let mut names: BTreeSet<&str> = [
         "bzip2",
@@ -26,13 +25,13 @@ pub(super) fn base_packages(material: &ResolvedPackages) -> BTreeSet<String> {
         "curl",
         "default-jre-headless",
         "haproxy",
+        "libzookeeper-java",
         "nftables",
         "prometheus-node-exporter",
         "unzip",
         "wireguard-go",
         "wireguard-tools",
         "xz-utils",
-        "zookeeper",
     ]
     .into_iter()
     .collect();

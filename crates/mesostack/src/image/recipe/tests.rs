@@ -152,7 +152,7 @@ fn a_container_image_without_a_digest_causes_a_warning() {
 fn the_daemon_package_of_zookeeper_is_never_installed() {
     let recipe = Recipe::new(&material(vec![local("mesos.deb", b"one")]), &units());
     let install = recipe.steps.iter().find(|step| step.name.contains("ZooKeeper")).unwrap();
-    assert!(install.script.contains(" zookeeper "));
+    assert!(install.script.contains(" libzookeeper-java "));
     assert!(!install.script.contains("zookeeperd"));
 }
 

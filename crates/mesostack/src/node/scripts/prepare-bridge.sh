@@ -32,3 +32,15 @@ END
 allow() { iptables -w -C FORWARD "$@" -j ACCEPT 2>/dev/null || iptables -w -A FORWARD "$@" -j ACCEPT; }
 allow -i mesos-bridge
 allow -o mesos-bridge -m conntrack --ctstate DNAT,RELATED,ESTABLISHED
+# The bridges of Mesos and Docker have an MTU of 1500, so their tasks ask servers for packets of that size. A network with a smaller MTU, such
+# as one with VXLAN, drops these packets without a message. With this rule, each connection of a task asks only for what fits.
+nft -f - <<END
+table ip mesostack-bridges
+delete table ip mesostack-bridges
+table ip mesostack-bridges {
+    chain segments {
+        type filter hook forward priority mangle;
+        tcp flags & syn == syn tcp option maxseg size set rt mtu
+    }
+}
+END

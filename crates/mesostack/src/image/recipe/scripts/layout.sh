@@ -1,7 +1,7 @@
 # Users and directories that the daemons need, empty.
 lay_out() {
     local user
-    for user in marathon mesos-master; do
+    for user in marathon mesos-master zookeeper; do
         getent passwd "$user" >/dev/null ||
             useradd --system --user-group --home-dir /nonexistent --no-create-home --shell /usr/sbin/nologin "$user"
     done

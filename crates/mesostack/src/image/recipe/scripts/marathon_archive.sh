@@ -15,7 +15,7 @@ make_marathon_archive() (
     zookeeper=$!
     trap 'kill "$zookeeper"; wait; rm -rf "$data"' EXIT
     # Marathon reads every MARATHON_… variable as a flag, also those of this script.
-    timeout --kill-after 120 240 env -i PATH="$PATH" HOME=/root LC_ALL="$LC_ALL" LIBPROCESS_IP=127.0.0.1 \
+    timeout --kill-after 120 600 env -i PATH="$PATH" HOME=/root LC_ALL="$LC_ALL" LIBPROCESS_IP=127.0.0.1 \
         MARATHON_MASTER=zk://127.0.0.1:12181/mesos MARATHON_ZK=zk://127.0.0.1:12181/marathon MARATHON_ZK_CONNECTION_TIMEOUT=60000 \
         MARATHON_HOSTNAME=127.0.0.1 MARATHON_HTTP_ADDRESS=127.0.0.1 MARATHON_HTTP_PORT=18080 \
         JAVA_OPTS="-Xmx384m -XX:TieredStopAtLevel=1 -XX:ArchiveClassesAtExit=$ARCHIVE" \

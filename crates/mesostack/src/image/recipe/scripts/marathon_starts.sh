@@ -14,10 +14,10 @@ marathon_starts() {
         JDK_JAVA_OPTIONS=--add-opens=java.base/java.lang=ALL-UNNAMED
     )
     if [ -n "$MARATHON_IMAGE" ]; then
-        said=$(timeout 180 podman run --rm --pull never --user 65534:65534 --network host "${settings[@]/#/--env=}" "$MARATHON_IMAGE" 2>&1) || state=$?
+        said=$(timeout 600 podman run --rm --pull never --user 65534:65534 --network host "${settings[@]/#/--env=}" "$MARATHON_IMAGE" 2>&1) || state=$?
     else
         # Marathon reads every MARATHON_… variable as a flag, also those of this script.
-        said=$(timeout 180 env -i PATH="$PATH" HOME=/root LC_ALL="$LC_ALL" "${settings[@]}" /usr/bin/marathon 2>&1) || state=$?
+        said=$(timeout 600 env -i PATH="$PATH" HOME=/root LC_ALL="$LC_ALL" "${settings[@]}" /usr/bin/marathon 2>&1) || state=$?
     fi
     if [ "$state" = 100 ] || [[ $said == *'Failed to connect to ZK'* ]]; then
         echo "marathon: starts, and asks for ZooKeeper"

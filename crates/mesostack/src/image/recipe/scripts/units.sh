@@ -1,6 +1,4 @@
 lay_out
-# Debian's package leaves a link here to a file that says nothing.
-rm -f /var/lib/zookeeper/myid
 
 # Whatever the packages enabled is off, and what would run beside ours is masked for good. Ours come after this and lie
 # in /etc/systemd/system, which wins over a package's unit of the same name.

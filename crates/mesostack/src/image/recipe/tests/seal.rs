@@ -7,7 +7,6 @@ const MACHINE: &str = r#"
 printf '#!/bin/sh\necho mesostack-build-0\n' >/usr/bin/hostname
 # Sealing would take long to empty these folders of the host.
 for folder in /root /home /tmp /var/tmp /var/log; do mount -t tmpfs tmpfs "$folder"; done
-id zookeeper || useradd --system --user-group zookeeper
 install -d /etc/sudoers.d
 for user in builder provider; do useradd --create-home --password "hash-of-$user" "$user"; done
 install -D /dev/stdin ~builder/.ssh/authorized_keys <<<'ssh-ed25519 AAAAC3Nza-of-the-build'
