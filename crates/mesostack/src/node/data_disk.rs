@@ -12,6 +12,8 @@ pub(crate) struct DataDiskMount<'a> {
     pub(crate) volume: &'a str,
     /// Id of the cluster's network. The disk records it, to notice another cluster of the same name.
     pub(crate) network: &'a str,
+    /// True if no machine has used the volume. A new volume does not read as zeros on every storage.
+    pub(crate) is_new: bool,
 }
 
 impl DataDiskMount<'_> {
@@ -29,7 +31,11 @@ impl DataDiskMount<'_> {
 
     fn functions(self, devices: &str, state: &str) -> Script {
         Script::default()
-            .variables(&[("VOLUME", self.volume), ("NETWORK", self.network)])
+            .variables(&[
+                ("VOLUME", self.volume),
+                ("NETWORK", self.network),
+                ("IS_NEW", &self.is_new.to_string()),
+            ])
             .variables(&[("DEVICES", devices), ("STATE", state)])
             .text(include_str!("scripts/inherit-agent-id.sh"))
             .text(include_str!("scripts/mount-data-disk.sh"))

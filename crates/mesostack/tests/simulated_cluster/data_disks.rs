@@ -33,13 +33,19 @@ pub(crate) fn file_with_disks(agents: u16) -> String {
     file(1, agents) + KEY
 }
 
-fn soon() -> Instant {
+pub(crate) fn soon() -> Instant {
     Instant::now() + Duration::from_secs(600)
 }
 
 impl TestCluster {
     async fn data_volumes(&self) -> Vec<Volume> {
         self.client().list(&ListVolumes::new().type_("DATADISK")).await.expect("a list")
+    }
+
+    async fn user_data_of(&self, machine: &Id) -> String {
+        let data = self.client().call(&GetVirtualMachineUserData::new(machine)).await.expect("user-data");
+        let data = BASE64_STANDARD.decode(data.user_data.expect("user-data").0.expose_secret());
+        String::from_utf8(data.expect("base64")).expect("text")
     }
 
     /// Returns the ids of the data disks by their names. Asserts that each attached one is mounted by its agent's machine.
@@ -50,10 +56,7 @@ impl TestCluster {
                 // A substitute's name has a suffix.
                 let host_name = volume.vm_name.as_deref().and_then(|name| name.split("-r").next());
                 assert_eq!(host_name, volume.name.strip_suffix("-data"));
-                let data =
-                    self.client().call(&GetVirtualMachineUserData::new(machine)).await.expect("user-data");
-                let data = BASE64_STANDARD.decode(data.user_data.expect("user-data").0.expose_secret());
-                let data = String::from_utf8(data.expect("base64")).expect("text");
+                let data = self.user_data_of(machine).await;
                 assert!(data.contains(&format!("VOLUME={}", volume.id)), "{} is not mounted", volume.name);
             }
             assert_eq!(disks.insert(volume.name, volume.id), None, "two disks of one name");
@@ -233,4 +236,17 @@ async fn one_of_the_empty_disks_of_a_repeated_call_is_used() {
     cluster.apply(&file).await;
     cluster.assert_complete(&file).await;
     assert_eq!(Vec::from_iter(cluster.data_disks().await.keys()), ["mesos-agent-1-data", "photos"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_first_machine_of_a_disk_is_told_that_the_disk_is_new() {
+    for cluster in [TestCluster::new().await, TestCluster::with_expunge().await] {
+        let file = file_with_disks(1);
+        let replacement = Request::replacing(file.clone(), "agent-1");
+        for (request, is_new) in [(Request::from(file), true), (replacement, false)] {
+            cluster.apply(request).await;
+            let data = cluster.user_data_of(&cluster.machine("mesos-agent-1").await).await;
+            assert!(data.contains(&format!("IS_NEW={is_new}")), "{data}");
+        }
+    }
 }

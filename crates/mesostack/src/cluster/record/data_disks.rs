@@ -107,6 +107,7 @@ impl DataDisk {
             is_machine_destroyed: volume.vm_state.as_deref().map(MachineState::of)
                 == Some(MachineState::BeingDestroyed),
             is_tagged: tagged_agent(volume).is_some(),
+            is_new: volume.state == "Allocated",
         }
     }
 }

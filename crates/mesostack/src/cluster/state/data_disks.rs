@@ -36,6 +36,8 @@ pub struct DataDisk {
     pub is_machine_destroyed: bool,
     /// False if a run was interrupted between its creation and its tag.
     pub is_tagged: bool,
+    /// True if no machine has used the disk: the cloud has not created it on a storage yet.
+    pub is_new: bool,
 }
 
 /// The disk offering of new data disks.

@@ -42,7 +42,11 @@ impl Machine {
 
     /// Returns the name of the device that the script mounts.
     fn start_in(&self, network: &str) -> Result<String, String> {
-        let script = DataDiskMount { volume: VOLUME, network }.functions("dev", "state").text(WITHOUT_KERNEL);
+        self.start_with(DataDiskMount { volume: VOLUME, network, is_new: false })
+    }
+
+    fn start_with(&self, mount: DataDiskMount<'_>) -> Result<String, String> {
+        let script = mount.functions("dev", "state").text(WITHOUT_KERNEL);
         self.run(&script.command(["mount_data_disk"]).command(["cat", "mounted"]).into_code())
     }
 
@@ -87,6 +91,23 @@ fn a_disk_with_data_is_never_formatted() {
     machine.run(&format!("mkfs.ext4 -q -U {OTHER} dev/xvdb")).unwrap();
     assert_eq!(machine.start().as_deref(), Ok("xvdb"));
     assert_eq!(machine.uuid("xvdb").as_deref(), Some(OTHER));
+}
+
+#[test]
+fn a_new_volume_with_random_bytes_is_formatted_once_and_only_under_its_own_name() {
+    let machine = Machine::with_disks(&["sda", "sdb"]);
+    let overwrite = || machine.run("yes | head -c 2M | dd of=dev/sdb conv=notrunc status=none").unwrap();
+    let start = |is_new| machine.start_with(DataDiskMount { volume: VOLUME, network: "network", is_new });
+    let is_refused = |is_new| start(is_new).is_err_and(|said| said.contains("has data, but no file system"));
+    overwrite();
+    assert!(is_refused(true), "the only unused disk may be another volume");
+    symlink("../../sdb", machine.path("dev/disk/by-id/scsi-0QEMU_QEMU_HARDDISK_123456789abc4ef08234"))
+        .unwrap();
+    assert!(is_refused(false), "a volume that was used before");
+    assert_eq!(start(true).as_deref(), Ok("sdb"));
+    assert_eq!(machine.uuid("sdb").as_deref(), Some(VOLUME));
+    overwrite();
+    assert!(is_refused(true), "a file system that was damaged later");
 }
 
 #[test]

@@ -4,13 +4,20 @@ set -eu
 fail() { echo "the data disk $VOLUME $1" >&2; exit 1; }
 property() { blkid -p -s "$1" -o value "$2" 2>/dev/null || true; }
 
-# Prints the disk's device. KVM names it by the volume's id. XenServer and VMware do not: there it is the disk with the known file
-# system, or at a machine's first start the only one that is not in use.
-find_device() {
-    local serial=${VOLUME//-/} known device unused=()
+# Prints the device that KVM names by the volume's id.
+named_device() {
+    local serial=${VOLUME//-/} device
     for device in "$DEVICES"/disk/by-id/*"${serial:0:20}"; do
         if [ -e "$device" ]; then readlink -f "$device" && return; fi
     done
+    false
+}
+
+# Prints the disk's device. XenServer and VMware do not name it: there it is the disk with the known file system, or at a machine's
+# first start the only one that is not in use.
+find_device() {
+    local known device unused=()
+    named_device && return
     known=$(cat "$STATE/data-disk.uuid" 2>/dev/null) || known=
     for device in "$DEVICES"/{xvd,sd}[a-z]; do
         [ -e "$device" ] || continue
@@ -24,6 +31,13 @@ find_device() {
 # Prints the only partition of a disk that has one, or else the disk.
 file_system_of() { if [ -e "${1}1" ] && [ ! -e "${1}2" ]; then echo "${1}1"; else echo "$1"; fi; }
 
+# Succeeds if nothing is lost when the device is formatted. A new volume can have any bytes if it is encrypted or on CLVM. IS_NEW says
+# that no machine had used the volume before this one; that is trusted only for the device with the volume's name, and only once.
+is_empty() {
+    ! blkid -p "$1" >/dev/null || return
+    { [ "$IS_NEW" = true ] && [ ! -e "$STATE/data-disk.uuid" ] && [ "$(named_device)" = "$1" ]; } || cmp -s -n 64M "$1" /dev/zero
+}
+
 mount_data_disk() {
     local work_dir=$MESOS_WORK_DIR device attempt=0
     until device=$(find_device); do
@@ -32,9 +46,7 @@ mount_data_disk() {
     done
     device=$(file_system_of "$device")
     if [ -z "$(property TYPE "$device")" ]; then
-        if blkid -p "$device" >/dev/null || ! cmp -s -n 64M "$device" /dev/zero; then
-            fail "($device) has data, but no file system, and is not formatted: repair it, or run mkfs.ext4 on it"
-        fi
+        is_empty "$device" || fail "($device) has data, but no file system, and is not formatted: repair it, or run mkfs.ext4 on it"
         mkfs.ext4 -q -m 0 -E nodiscard -L mesos-data -U "$VOLUME" "$device"
     fi
     property UUID "$device" >"$STATE/data-disk.uuid"

@@ -19,8 +19,13 @@ impl RunContext<'_> {
     ) -> Result<UserData, StepError> {
         let network = self.network_id()?;
         let disk = self.mounted_data_disk(host_name);
-        let disk =
-            disk.as_ref().map(|id| node::DataDiskMount { volume: id.as_str(), network: network.as_str() });
+        // A disk that the run has not observed was created by the run.
+        let is_new = self.observed.data_disks.by_agent.get(host_name).is_none_or(|disk| disk.is_new);
+        let disk = disk.as_ref().map(|id| node::DataDiskMount {
+            volume: id.as_str(),
+            network: network.as_str(),
+            is_new,
+        });
         let known = self.known();
         let host_key = known.host_keys.get(host_name);
         let host_key = host_key.ok_or_else(|| StepError::unknown(format!("the host key of {host_name}")))?;
