@@ -59,6 +59,8 @@ reply_struct! {
         "networkofferingname" network_offering_name: String,
         /// True when outgoing traffic is allowed unless an egress rule denies it.
         "egressdefaultpolicy" egress_default_policy: Option<bool>,
+        /// True when the network has two routers. Each has an address of the range besides the gateway's.
+        "redundantrouter" redundant_router: bool,
         /// True when the router must be restarted before changes take effect.
         "restartrequired" restart_required: bool,
         /// True when the caller may deploy virtual machines into the network.

@@ -56,6 +56,8 @@ reply_struct! {
         "format" format: String,
         /// Hypervisor that the template is for.
         "hypervisor" hypervisor: String,
+        /// True when virtual machines under VMware get exactly the hardware that the template describes.
+        "deployasis" deploy_as_is: bool,
         /// Id of the operating system type.
         "ostypeid" os_type_id: Id,
         /// Name of the operating system type.

@@ -13,6 +13,7 @@
 //! - Data disks take one more call, and another two if a disk is missing.
 //! - A given public address takes up to two more calls while the cluster does not have it.
 //! - A tier has no egress rules, and takes up to three more calls: for VPCs, for ACL lists and for the server's version.
+//! - Redundant routers take one more call, for the server's version.
 //!
 //! A cluster that does not exist takes 8 calls, with the limits. No resource is requested on its own.
 
@@ -159,6 +160,7 @@ impl Observed {
         let ClusterResources { mut observed, balancers } = existing;
         let mut catalogue = Catalogue::default();
         observed.network_kind().check(client, spec, &mut observed.surroundings).await?;
+        observed.check_redundant_routers(client).await?;
         match observed.present_network().map(|network| (network.reference.id.clone(), network.zone.clone())) {
             Some((id, zone)) => {
                 observed.read_network(client, desired, &id, balancers).await?;

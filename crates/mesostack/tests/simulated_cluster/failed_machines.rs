@@ -150,9 +150,8 @@ async fn a_refused_deployment_leaves_no_machine_in_error() {
     let other = client.list(&in_error).await.expect("a list");
     assert_eq!(other.len(), 1);
 
-    let unfinished = apply(&plan, &cluster.context(client.clone(), desired, observed)).await;
-    let unfinished = unfinished.expect_err("its address is taken");
-    assert_eq!(missing_nodes(&unfinished), ["mesos-agent-2"], "{unfinished}");
+    apply(&plan, &cluster.context(client.clone(), desired, observed)).await.expect("a substitute");
+    cluster.machine("mesos-agent-2-r1").await;
     let left: Vec<_> =
         client.list(&in_error).await.expect("a list").into_iter().map(|left| left.id).collect();
     assert_eq!(left, [other[0].id.clone()], "three deployments were refused, and the record of none is left");

@@ -52,6 +52,7 @@ mod protect;
 mod quorum;
 mod random_damage;
 mod recover;
+mod redundant_routers;
 mod refusals;
 mod removal_and_replacement;
 mod repeated_calls;

@@ -1,9 +1,13 @@
 //! Sizes of the nodes' root disks.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
-use cloudstack::resource::ListVolumes;
+use cloudstack::{
+    Effect,
+    resource::{ListVolumes, ListZones},
+};
 use devcloud::{CloudStackVersion, ZoneConfig};
+use mesostack::cluster::Obstacle;
 
 use crate::{
     test_cluster::{Request, TestCluster, file, stock_settings},
@@ -89,4 +93,31 @@ async fn an_upgrade_keeps_the_sizes_and_checks_all_before_it_replaces_a_node() {
     assert_eq!(uses_image().await, 0);
     cluster.upgrade(&file, &OPTIONS).await;
     assert_eq!((uses_image().await, sizes(&cluster).await), (5, vec![6, 6, 10, 10, 10]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_size_that_vmware_refuses_is_an_obstacle() {
+    let cluster = TestCluster::new().await;
+    let client = cluster.client();
+    let zone = client.list(&ListZones::new()).await.expect("a list").remove(0).id;
+    let template = [
+        ("name", "of VMware"),
+        ("url", "http://example.org/debian.ova"),
+        ("format", "OVA"),
+        ("hypervisor", "VMware"),
+        ("zoneid", zone.as_str()),
+        ("details[0].rootDiskController", "ide"),
+    ];
+    client.raw("registerTemplate", Effect::Write, &template).await.expect("registered");
+    tokio::time::sleep(Duration::from_secs(600)).await;
+    let file = file(1, 1).replace("Debian 12", "of VMware");
+    let (plan, ..) = cluster.plan(&client, &format!("{file}agent_root_disk = '40GB'\n")).await;
+    let is_of_size = |it: &&Obstacle| it.message.starts_with("VMware cannot make root disks larger");
+    assert_eq!(
+        plan.obstacles.iter().find(is_of_size).map(|it| &*it.path),
+        Some("cluster.agent_root_disk"),
+        "{plan}"
+    );
+    let (plan, ..) = cluster.plan(&client, &file).await;
+    assert_eq!(plan.obstacles.iter().find(is_of_size), None);
 }

@@ -14,7 +14,7 @@ use crate::{
 
 impl TestCluster {
     /// Returns the machine that stands for a node, whatever its name.
-    async fn machine_shown_as(&self, host_name: &str) -> VirtualMachine {
+    pub(crate) async fn machine_shown_as(&self, host_name: &str) -> VirtualMachine {
         let machines = self.client().list(&ListVirtualMachines::new()).await.expect("a list");
         machines.into_iter().find(|machine| machine.display_name == host_name).expect("a machine")
     }

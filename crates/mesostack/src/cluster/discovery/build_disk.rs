@@ -11,6 +11,20 @@ use crate::{
 /// The size for a smaller base, in GiB. Stock cloud images have 2 to 3.5 GiB, which the packages would fill.
 const DEFAULT_GIB: u64 = 8;
 
+/// The smallest base that has room for the packages, in GiB.
+const SMALLEST_GIB: u64 = 4;
+
+/// Returns whether CloudStack can make a root disk larger than this template. Under VMware it cannot for a disk at an IDE controller,
+/// or for a template with `deployasis`. `None` if the controller is the cloud's default, which users may not read; that is IDE
+/// unless an administrator has changed it.
+pub(super) fn can_grow(template: &Template) -> Option<bool> {
+    let controller = template.details.get("rootDiskController");
+    match template.hypervisor.eq_ignore_ascii_case("VMware") {
+        true if !template.deploy_as_is => controller.map(|name| !name.to_lowercase().contains("ide")),
+        is_vmware => Some(!is_vmware),
+    }
+}
+
 /// The root disk of a build machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct BuildDisk {
@@ -56,6 +70,9 @@ impl BuildDisk {
             (Some(offered), _) => ("image.offering", offered),
             (None, Some(size)) => ("image.root_disk", size.gib()),
             (None, None) if base_gib == 0 => return Ok(Self { gib: 0, is_requested: false }),
+            (None, None) if can_grow(base) != Some(true) && base_gib >= SMALLEST_GIB => {
+                ("image.base", base_gib)
+            }
             (None, None) => {
                 let room = smallest.as_ref().map_or(DEFAULT_GIB, |(gib, _)| DEFAULT_GIB.min(*gib));
                 ("image.base", base_gib.max(room))
@@ -69,6 +86,15 @@ impl BuildDisk {
                 message,
                 &format!("change `{path}`, so that it gives {base_gib}GB or more"),
             );
+        }
+        // A size that the user has chosen is tried with an unknown controller.
+        let is_sized = gib > base_gib || (base.deploy_as_is && path == "image.offering");
+        if is_sized && !can_grow(base).unwrap_or(path != "image.base") {
+            let message =
+                format!("VMware cannot give the base {} of {base_gib}GB a root disk of {gib}GB", base.name);
+            let help = "use a base without `deployasis` whose detail `rootDiskController` is not IDE, or a base of 4GB or more with no \
+                size in the offering or in `image.root_disk`. If the cloud's default controller is not IDE, set `image.root_disk`";
+            return refused(path, message, help);
         }
         if let Some((node_gib, node_path)) = smallest.filter(|(node_gib, _)| *node_gib < gib) {
             let message =
@@ -104,6 +130,10 @@ mod tests {
 
     /// Chooses the disk for a file that continues in `[cluster]` with `lines`.
     fn choose(lines: &str, base_mib: Option<u64>) -> Result<(u64, bool), String> {
+        choose_for(lines, Template { size: base_mib.map(|mib| mib << 20), ..Template::default() })
+    }
+
+    fn choose_for(lines: &str, base: Template) -> Result<(u64, bool), String> {
         let spec = desired_from_toml(lines, "'10.0.0.0/8'").spec;
         let offerings: Vec<ServiceOffering> = from_value(json!([
             { "id": "1", "name": "t1.medium", "rootdisksize": 0 },
@@ -112,10 +142,9 @@ mod tests {
             { "id": "4", "name": "encrypted", "encryptroot": true },
         ]))
         .expect("offerings");
-        let base =
-            from_value(json!({ "id": "b", "name": "Debian 12", "size": base_mib.map(|mib| mib << 20) }));
+        let base = Template { name: "Debian 12".to_owned(), ..base };
         let offering = offerings.iter().find(|it| it.name == spec.image.offering).expect("an offering");
-        BuildDisk::choose(&spec, (offering, &base.expect("a template")), &offerings)
+        BuildDisk::choose(&spec, (offering, &base), &offerings)
             .map(|disk| (disk.gib, disk.is_requested))
             .map_err(|obstacle| format!("{}: {}", obstacle.path, obstacle.message))
     }
@@ -135,6 +164,40 @@ mod tests {
             ("[image]\noffering = 'five'\nroot_disk = '5GB'", Some(2048), (5, false)),
         ] {
             assert_eq!(choose(lines, base_mib), Ok(disk), "{lines}");
+        }
+    }
+
+    #[test]
+    fn vmware_is_asked_only_for_a_size_that_it_can_give() {
+        let (sized, offered) = ("[image]\nroot_disk = '8GB'", "[image]\noffering = 'five'");
+        for (lines, gib, controller, deploy_as_is, expected) in [
+            ("", 2, Some("pvscsi"), false, Ok((8, true))),
+            ("", 2, Some("osdefault"), false, Ok((8, true))),
+            ("", 5, None, false, Ok((5, false))),
+            ("", 5, Some("IDE"), false, Ok((5, false))),
+            ("", 5, Some("pvscsi"), true, Ok((5, false))),
+            ("", 2, None, false, Err("image.base")),
+            ("", 2, Some("ide"), false, Err("image.base")),
+            ("", 2, None, true, Err("image.base")),
+            (sized, 2, None, false, Ok((8, true))),
+            (sized, 8, None, true, Ok((8, false))),
+            (sized, 5, Some("ide"), false, Err("image.root_disk")),
+            (offered, 5, Some("ide"), false, Ok((5, false))),
+            (offered, 4, Some("ide"), false, Err("image.offering")),
+            (offered, 5, None, true, Err("image.offering")),
+        ] {
+            let details =
+                controller.iter().map(|name| ("rootDiskController".to_owned(), (*name).to_owned())).collect();
+            let (hypervisor, size) = ("VMware".to_owned(), Some(gib << 30));
+            let chosen = choose_for(
+                lines,
+                Template { hypervisor, size, details, deploy_as_is, ..Template::default() },
+            );
+            let chosen = chosen
+                .as_ref()
+                .copied()
+                .map_err(|problem| problem.split_once(": VMware cannot").expect("the cause").0);
+            assert_eq!(chosen, expected, "{lines} {gib} {controller:?} {deploy_as_is}");
         }
     }
 

@@ -217,6 +217,8 @@ impl Catalogue {
         let sizes =
             templates.iter().filter_map(|template| Some((template.id.clone(), bytes_to_gib(template.size?))));
         self.template_sizes = sizes.collect();
+        let fixed = templates.iter().filter(|template| super::build_disk::can_grow(template) == Some(false));
+        self.of_fixed_size = fixed.map(|template| template.id.clone()).collect();
         let features =
             templates.iter().filter_map(|template| Some((template.id.clone(), task_features(template)?)));
         self.task_features = features.collect();

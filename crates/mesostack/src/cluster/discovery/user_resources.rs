@@ -2,7 +2,7 @@
 
 use cloudstack::{
     Client, Error,
-    resource::{ListNetworkAclLists, ListVpcs, Network, NetworkAclList, Vpc},
+    resource::{ListCapabilities, ListNetworkAclLists, ListVpcs, Network, NetworkAclList, Vpc},
 };
 use futures::try_join;
 
@@ -42,17 +42,25 @@ impl Observed {
         if let Err(problem) = self.find_surroundings(desired, networks, vpcs) {
             self.surroundings.problems.push(problem);
         }
-        let id = self.present_network().map(|network| network.reference.id.clone());
-        self.surroundings.lacks_tcp_proxy =
-            networks.iter().any(|one| Some(&one.id) == id.as_ref() && lacks_tcp_proxy(&one.service));
-        if let Some(network) = self.present_network().filter(|_| self.is_in_existing_network()) {
-            let listed = networks.iter().find(|listed| listed.id == network.reference.id);
-            let router = listed.and_then(|listed| listed.gateway);
-            self.surroundings
-                .taken_addresses
-                .extend(router.map(|address| (address, "the router".to_owned())));
-        }
+        let id = self.present_network().map(|network| &network.reference.id);
+        let Some(listed) = networks.iter().find(|listed| Some(&listed.id) == id) else { return self };
+        self.surroundings.lacks_tcp_proxy = lacks_tcp_proxy(&listed.service);
+        self.surroundings.has_redundant_routers = listed.redundant_router;
+        let router = listed.gateway.filter(|_| self.is_in_existing_network());
+        self.surroundings.taken_addresses.extend(router.map(|address| (address, "the router".to_owned())));
         self
+    }
+
+    /// Warns of redundant routers that keep the DHCP lease of an expunged machine (CloudStack's issue 10182).
+    pub(super) async fn check_redundant_routers(&mut self, client: &Client) -> Result<(), Error> {
+        if self.surroundings.has_redundant_routers {
+            let version = client.call(&ListCapabilities::new()).await?.cloudstack_version;
+            self.surroundings.remarks.extend(tier::is_before_4_19_2_or_4_20_1(&version).then(|| format!(
+                "the redundant routers of CloudStack {version} can keep a replaced node from getting its address. If a new machine does \
+                 not answer, restart the network in CloudStack with \"clean up\""
+            )));
+        }
+        Ok(())
     }
 
     fn find_surroundings(

@@ -181,6 +181,18 @@ pub enum StepError {
         /// The machine.
         host_name: String,
     },
+    /// A machine that users do not see has a master's address, such as a redundant router.
+    #[error(
+        "{host_name} was not created: the cloud refuses its address {address}. Redundant routers take free addresses of the network: \
+         restart the network in CloudStack with \"clean up\", which gives them others, and run the command again. If that does not \
+         help, ask the cloud's administrator which machine has the address"
+    )]
+    AddressRefused {
+        /// The master.
+        host_name: String,
+        /// The master's address.
+        address: std::net::Ipv4Addr,
+    },
     /// The cloud neither reinstalls a retired machine, nor allows a new one.
     #[error(
         "the machine stays stopped: it could not be reinstalled ({why}), and the cloud allows no new machine ({source})"

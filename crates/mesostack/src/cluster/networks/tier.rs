@@ -247,12 +247,17 @@ pub(super) fn check_ssh(rules: &[NetworkAcl], allow: &[Ipv4Net]) -> Result<Optio
 
 /// Returns an obstacle if port forwarding rules need a list of sources, and the server has no such lists.
 pub(super) fn forwards_obstacle(version: &str, spec: &Spec) -> Option<Obstacle> {
-    let is_old = numbers(version).is_some_and(|version| version < [4, 19, 2] || version == [4, 20, 0]);
     let message = format!(
         "CloudStack {version} cannot enforce `access.allow` in this tier: port forwarding rules have a list of sources only from \
          4.19.2 and 4.20.1"
     );
-    (is_old && !cidr_list(&spec.access.allow).is_empty()).then(|| Obstacle::new("access.allow", message))
+    (is_before_4_19_2_or_4_20_1(version) && !cidr_list(&spec.access.allow).is_empty())
+        .then(|| Obstacle::new("access.allow", message))
+}
+
+/// Returns true for a CloudStack that lacks the changes that these two releases share.
+pub(in crate::cluster) fn is_before_4_19_2_or_4_20_1(version: &str) -> bool {
+    numbers(version).is_some_and(|version| version < [4, 19, 2] || version == [4, 20, 0])
 }
 
 /// Parses the first three numbers of a version such as `4.22.0.0-SNAPSHOT`.

@@ -9,7 +9,7 @@ use cloudstack::Id;
 
 use super::{Network, Obstacle, ResourceRef};
 
-/// The user's VPC, network and machines. A cluster in an isolated network of its own has only `lacks_tcp_proxy`.
+/// The user's VPC, network and machines. A cluster in an isolated network of its own has only the facts about its router, and remarks.
 #[derive(Clone, Debug, Default)]
 pub struct UserResources {
     /// The existing network that the file names, while the cluster is not in it.
@@ -20,6 +20,8 @@ pub struct UserResources {
     pub lacks_source_nat: bool,
     /// True if the load balancer of the network, or of its offering, is known to lack the protocol `tcp-proxy`.
     pub lacks_tcp_proxy: bool,
+    /// True if the network has two routers. Their addresses are not among `taken_addresses`, since users may not list them.
+    pub has_redundant_routers: bool,
     /// The addresses that others have in the network, each with the name of its holder.
     pub taken_addresses: BTreeMap<Ipv4Addr, String>,
     /// The names of the machines of others in the network, in lower case.

@@ -21,6 +21,7 @@ mod existing_network;
 mod limits;
 mod stops;
 mod tiers;
+mod vmware;
 mod without_user_expunge;
 
 use self::existing_network::network_in_use;

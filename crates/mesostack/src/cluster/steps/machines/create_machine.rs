@@ -257,11 +257,17 @@ impl RunContext<'_> {
             // CloudStack does not tell users that an address is in use. It only leaves such a record.
             let is_rejected = self.remove_rejected_record(work, host_name, &progress.name).await?;
             let is_last = progress.substitute > 0 || verdict == Verdict::FailStep;
-            if is_rejected && is_last && !self.may_expunge().await? {
-                if progress.node.role == Role::Master {
-                    return Err(StepError::CannotExpunge { host_name: host_name.to_owned() });
+            if is_rejected && is_last {
+                if progress.node.role == Role::Agent {
+                    return self.try_substitute(host_name, progress, error).map(|()| None);
                 }
-                return self.try_substitute(host_name, progress, error).map(|()| None);
+                let host_name = host_name.to_owned();
+                return Err(
+                    match self.observed.surroundings.has_redundant_routers || self.may_expunge().await? {
+                        true => StepError::AddressRefused { host_name, address: progress.node.address },
+                        false => StepError::CannotExpunge { host_name },
+                    },
+                );
             }
         }
         let verdict = match self.find_deploy_record(work, network, (host_name, &progress.name)).await? {
@@ -309,7 +315,8 @@ impl RunContext<'_> {
         }
     }
 
-    /// Continues with the next substitute, since a destroyed machine keeps the name or the address. Fails after the last one.
+    /// Continues with the next substitute, since a destroyed machine keeps the name, or such a machine or a redundant router has the
+    /// address. Fails after the last one.
     ///
     /// A master keeps its address, which is in every node's configuration.
     fn try_substitute(
