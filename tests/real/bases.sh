@@ -43,6 +43,9 @@ SETTINGS
 END
 }
 
+# CloudStack's manual has the makers of templates turn cloud-init's configuration of the network off, and keep the file that it wrote.
+base_saved_network() { echo 'mv /etc/systemd/network/10-eth0.network /etc/systemd/network/10-cloud-init-eth0.network'; }
+
 # first_id FILTER COMMAND [NAME=VALUE…]: prints the id of the first listed resource that passes a filter of jq.
 first_id() { cloud "${@:2}" | jq -er "first(.[] | .[] | arrays[] | select($1)) | .id"; }
 

@@ -21,7 +21,7 @@ has_more_rows() {
 
 # keeps_rows NAME COMMAND…: a command after which the database runs again with its rows.
 keeps_rows() { check "$1 keeps the rows" and_has_rows "${@:2}"; }
-and_has_rows() { "$@" && mesostack status --wait-healthy 5m && log_in && within "$patience" has_more_rows; }
+and_has_rows() { "$@" && mesostack status --wait-healthy "${healthy_within:-5m}" && log_in && within "$patience" has_more_rows; }
 
 is_on_data_disk() { ends_with 0 /var/lib/mesos/agent mesostack ssh "$1" -- findmnt -n /var/lib/mesos/agent </dev/null; }
 restart_machine() { cloud rebootVirtualMachine "id=$(machine_id "$1")" >/dev/null; }

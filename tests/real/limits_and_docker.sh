@@ -9,10 +9,10 @@ limits_stay() {
         starts_working web && sleep 10 && ends_with 0 '100663296 60000' ask web limits
 }
 
-# An emulated agent cannot start all of verify's tasks at once. This application leaves room for two.
+# verify_in_turns PROCESSORS: an emulated agent cannot start all of verify's tasks at once. This application leaves room for two.
 verify_in_turns() {
     local status=0
-    marathon /v2/apps -d '{"id": "/idle", "cmd": "exec sleep infinity", "cpus": 3.8, "mem": 32}' >/dev/null &&
+    marathon /v2/apps -d "{\"id\": \"/idle\", \"cmd\": \"exec sleep infinity\", \"cpus\": $(($1 - 1)).8, \"mem\": 32}" >/dev/null &&
         within "$patience" has_no_deployment && mesostack verify --deadline 20m --image "$open_registry/web:v2s2" || status=1
     remove idle
     return "$status"
@@ -60,7 +60,7 @@ part_kernel() {
         [ "$name" != web ] || check "limits stay when the agent restarts" limits_stay
         remove "$name"
     done
-    check "verify with limits and Docker" verify_in_turns
+    check "verify with limits and Docker" verify_in_turns 4
     check "a full disk loses its unused images" full_disk_loses_images
     check "audit" mesostack audit
     [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes --destroy-volumes

@@ -10,10 +10,15 @@ start_zone() {
 # cloud COMMAND [NAME=VALUE…]: calls the zone's API. Of the characters that need escapes, the values may have only slashes.
 cloud() {
     local keys query signature
-    keys=$(mesostack zone credentials --name "$zone" --json)
+    keys=$(mesostack zone credentials --name "$zone" --json | jq ". + ${other_keys:-null}")
     query=$(printf '%s\n' "apikey=$(jq -r .api_key <<<"$keys")" response=json "command=$1" "${@:2}" | LC_ALL=C sort | paste -sd'&' | sed 's|/|%2F|g')
     signature=$(printf %s "${query,,}" | openssl dgst -sha1 -hmac "$(jq -r .secret_key <<<"$keys")" -binary | base64)
     curl --noproxy '*' -fsS --max-time 30 --get --data "$query" --data-urlencode "signature=$signature" "$(jq -r .api_url <<<"$keys")"
+}
+
+# as_admin COMMAND…: runs a command whose calls have the keys of the zone's root admin.
+as_admin() {
+    other_keys=$(jq -c '.keys.admin | {api_key: .[0], secret_key: .[1]}' "/var/lib/mesostack/zones/$zone/keys.json") "$@"
 }
 
 machine_id() { cloud listVirtualMachines | jq -r --arg name "mesos-$1" '.[].virtualmachine[] | select(.name == $name) | .id'; }
