@@ -17,6 +17,8 @@ reply_struct! {
         "state" state: String,
         /// Address range that contains the ranges of all tiers.
         "cidr" cidr: String,
+        /// True when the VPC has two routers. Each has an address in every tier besides the gateway's.
+        "redundantvpcrouter" redundant_router: bool,
         /// Id of the zone.
         "zoneid" zone_id: Id,
         /// Name of the zone.

@@ -38,6 +38,7 @@ impl Core {
             )
         });
         self.driver().use_external_dns(self.read(Model::uses_external_dns));
+        self.driver().use_small_mtu(self.read(Model::small_guest_mtu));
         let found = self.driver().recover(&machines, &raised).await?;
         let mut running: BTreeSet<Uuid> = found.running.into_iter().collect();
         // A machine that was asked to power off may do so at any later time, so it cannot count as running.

@@ -112,7 +112,7 @@ async fn a_size_that_vmware_refuses_is_an_obstacle() {
     tokio::time::sleep(Duration::from_secs(600)).await;
     let file = file(1, 1).replace("Debian 12", "of VMware");
     let (plan, ..) = cluster.plan(&client, &format!("{file}agent_root_disk = '40GB'\n")).await;
-    let is_of_size = |it: &&Obstacle| it.message.starts_with("VMware cannot make root disks larger");
+    let is_of_size = |it: &&Obstacle| it.message.starts_with("VMware cannot give root disks");
     assert_eq!(
         plan.obstacles.iter().find(is_of_size).map(|it| &*it.path),
         Some("cluster.agent_root_disk"),

@@ -11,8 +11,8 @@ use crate::{
 /// The size for a smaller base, in GiB. Stock cloud images have 2 to 3.5 GiB, which the packages would fill.
 const DEFAULT_GIB: u64 = 8;
 
-/// The smallest base that has room for the packages, in GiB.
-const SMALLEST_GIB: u64 = 4;
+/// The smallest base that has room for the packages, in bytes.
+const SMALLEST_BYTES: u64 = 4 << 30;
 
 /// Returns whether CloudStack can make a root disk larger than this template. Under VMware it cannot for a disk at an IDE controller,
 /// or for a template with `deployasis`. `None` if the controller is the cloud's default, which users may not read; that is IDE
@@ -23,6 +23,11 @@ pub(super) fn can_grow(template: &Template) -> Option<bool> {
         true if !template.deploy_as_is => controller.map(|name| !name.to_lowercase().contains("ide")),
         is_vmware => Some(!is_vmware),
     }
+}
+
+/// Returns the only size in bytes that a deployment may name if the template's root disks cannot grow.
+pub(super) fn only_size(template: &Template) -> Option<u64> {
+    template.size.filter(|_| !template.deploy_as_is)
 }
 
 /// The root disk of a build machine.
@@ -70,7 +75,7 @@ impl BuildDisk {
             (Some(offered), _) => ("image.offering", offered),
             (None, Some(size)) => ("image.root_disk", size.gib()),
             (None, None) if base_gib == 0 => return Ok(Self { gib: 0, is_requested: false }),
-            (None, None) if can_grow(base) != Some(true) && base_gib >= SMALLEST_GIB => {
+            (None, None) if can_grow(base) != Some(true) && base.size >= Some(SMALLEST_BYTES) => {
                 ("image.base", base_gib)
             }
             (None, None) => {
@@ -87,8 +92,8 @@ impl BuildDisk {
                 &format!("change `{path}`, so that it gives {base_gib}GB or more"),
             );
         }
+        let is_sized = gib > base_gib || (path == "image.offering" && only_size(base) != Some(gib << 30));
         // A size that the user has chosen is tried with an unknown controller.
-        let is_sized = gib > base_gib || (base.deploy_as_is && path == "image.offering");
         if is_sized && !can_grow(base).unwrap_or(path != "image.base") {
             let message =
                 format!("VMware cannot give the base {} of {base_gib}GB a root disk of {gib}GB", base.name);
@@ -198,6 +203,12 @@ mod tests {
                 .copied()
                 .map_err(|problem| problem.split_once(": VMware cannot").expect("the cause").0);
             assert_eq!(chosen, expected, "{lines} {gib} {controller:?} {deploy_as_is}");
+        }
+        let details = [("rootDiskController".to_owned(), "ide".to_owned())].into();
+        let of_ide = Template { hypervisor: "VMware".to_owned(), details, ..Template::default() };
+        for (lines, mib) in [("", 3584_u64), (offered, 4608)] {
+            let base = Template { size: Some(mib << 20), ..of_ide.clone() };
+            assert!(choose_for(lines, base).is_err(), "CloudStack compares bytes: {lines}");
         }
     }
 

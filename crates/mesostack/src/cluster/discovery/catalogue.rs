@@ -3,6 +3,7 @@
 use cloudstack::{Client, Id, resource::*};
 use futures::try_join;
 
+use super::build_disk::{can_grow, only_size};
 use crate::{
     cluster::{
         desired::Desired,
@@ -217,8 +218,8 @@ impl Catalogue {
         let sizes =
             templates.iter().filter_map(|template| Some((template.id.clone(), bytes_to_gib(template.size?))));
         self.template_sizes = sizes.collect();
-        let fixed = templates.iter().filter(|template| super::build_disk::can_grow(template) == Some(false));
-        self.of_fixed_size = fixed.map(|template| template.id.clone()).collect();
+        let fixed = templates.iter().filter(|template| can_grow(template) == Some(false));
+        self.fixed_sizes = fixed.map(|template| (template.id.clone(), only_size(template))).collect();
         let features =
             templates.iter().filter_map(|template| Some((template.id.clone(), task_features(template)?)));
         self.task_features = features.collect();

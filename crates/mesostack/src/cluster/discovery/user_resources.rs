@@ -45,7 +45,9 @@ impl Observed {
         let id = self.present_network().map(|network| &network.reference.id);
         let Some(listed) = networks.iter().find(|listed| Some(&listed.id) == id) else { return self };
         self.surroundings.lacks_tcp_proxy = lacks_tcp_proxy(&listed.service);
-        self.surroundings.has_redundant_routers = listed.redundant_router;
+        let vpc = vpcs.all.iter().find(|vpc| Some(&vpc.id) == listed.vpc_id.as_ref());
+        self.surroundings.has_redundant_routers =
+            vpc.map_or(listed.redundant_router, |vpc| vpc.redundant_router);
         let router = listed.gateway.filter(|_| self.is_in_existing_network());
         self.surroundings.taken_addresses.extend(router.map(|address| (address, "the router".to_owned())));
         self
@@ -56,8 +58,8 @@ impl Observed {
         if self.surroundings.has_redundant_routers {
             let version = client.call(&ListCapabilities::new()).await?.cloudstack_version;
             self.surroundings.remarks.extend(tier::is_before_4_19_2_or_4_20_1(&version).then(|| format!(
-                "the redundant routers of CloudStack {version} can keep a replaced node from getting its address. If a new machine does \
-                 not answer, restart the network in CloudStack with \"clean up\""
+                "the redundant routers of CloudStack {version} can keep a replaced node from getting its address over DHCP. If a new machine does \
+                 not answer, restart the network, or its VPC, in CloudStack with \"clean up\""
             )));
         }
         Ok(())

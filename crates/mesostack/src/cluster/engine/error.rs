@@ -181,11 +181,11 @@ pub enum StepError {
         /// The machine.
         host_name: String,
     },
-    /// A machine that users do not see has a master's address, such as a redundant router.
+    /// A master's address is taken in a network with redundant routers.
     #[error(
-        "{host_name} was not created: the cloud refuses its address {address}. Redundant routers take free addresses of the network: \
-         restart the network in CloudStack with \"clean up\", which gives them others, and run the command again. If that does not \
-         help, ask the cloud's administrator which machine has the address"
+        "{host_name} was not created: the cloud refuses its address {address}. If a destroyed machine had the address, ask the cloud's \
+         administrator to expunge that machine. Otherwise one of the redundant routers has taken the address: restart the network, or \
+         its VPC, in CloudStack with \"clean up\", which gives the routers other addresses. Then run the command again"
     )]
     AddressRefused {
         /// The master.

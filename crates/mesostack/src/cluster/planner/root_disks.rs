@@ -32,7 +32,9 @@ pub(crate) fn root_disk_obstacles(
 fn obstacle(wanted: &WantedMachine, catalogue: &Catalogue) -> Option<Obstacle> {
     let WantedMachine { offering, offering_path, root_disk, root_disk_path, .. } = wanted;
     let smaller_image = "or build a smaller image with `image.root_disk`";
-    let is_fixed = catalogue.template.as_ref().is_some_and(|it| catalogue.of_fixed_size.contains(&it.id));
+    let fixed = catalogue.template.as_ref().and_then(|template| catalogue.fixed_sizes.get(&template.id));
+    let asked = wanted.offered_root_disk_gib(catalogue).or(root_disk.map(|size| size.gib()));
+    let is_refused = fixed.zip(asked).is_some_and(|(only, gib)| *only != Some(gib << 30));
     let (path, message, help) = match (
         wanted.offered_root_disk_gib(catalogue),
         *root_disk,
@@ -59,9 +61,9 @@ fn obstacle(wanted: &WantedMachine, catalogue: &Catalogue) -> Option<Obstacle> {
             format!("root disks cannot get {size}: the image needs {image}GB"),
             format!("write \"{image}GB\" or more, {smaller_image}"),
         ),
-        (offered, _, Some(image)) if is_fixed && wanted.new_root_disk_gib(catalogue) > Some(image) => (
+        (offered, ..) if is_refused => (
             if offered.is_some() { offering_path } else { root_disk_path },
-            format!("VMware cannot make root disks larger than the image's {image}GB"),
+            "VMware cannot give root disks from this image another size".to_owned(),
             "remove the size, or build from a base whose detail `rootDiskController` is not IDE".to_owned(),
         ),
         _ => return None,

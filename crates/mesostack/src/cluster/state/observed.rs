@@ -95,8 +95,8 @@ pub struct Catalogue {
     pub passed_over: Option<jiff::Timestamp>,
     /// Template sizes in GiB, rounded up.
     pub template_sizes: BTreeMap<Id, u64>,
-    /// Templates whose root disks VMware cannot enlarge.
-    pub of_fixed_size: BTreeSet<Id>,
+    /// Templates whose root disks VMware cannot enlarge, each with the only size in bytes that a deployment may name, if any.
+    pub fixed_sizes: BTreeMap<Id, Option<u64>>,
     /// Limits and Docker of the images with real Mesos, as their tags say.
     pub task_features: BTreeMap<Id, TaskFeatures>,
     /// Versions of Marathon in the images, as their tags say.

@@ -99,6 +99,7 @@ fn a_new_volume_with_random_bytes_is_formatted_once_and_only_under_its_own_name(
     let overwrite = || machine.run("yes | head -c 2M | dd of=dev/sdb conv=notrunc status=none").unwrap();
     let start = |is_new| machine.start_with(DataDiskMount { volume: VOLUME, network: "network", is_new });
     let is_refused = |is_new| start(is_new).is_err_and(|said| said.contains("has data, but no file system"));
+    machine.run("truncate -s 1G dev/sdb").unwrap();
     overwrite();
     assert!(is_refused(true), "the only unused disk may be another volume");
     symlink("../../sdb", machine.path("dev/disk/by-id/scsi-0QEMU_QEMU_HARDDISK_123456789abc4ef08234"))
@@ -108,6 +109,8 @@ fn a_new_volume_with_random_bytes_is_formatted_once_and_only_under_its_own_name(
     assert_eq!(machine.uuid("sdb").as_deref(), Some(VOLUME));
     overwrite();
     assert!(is_refused(true), "a file system that was damaged later");
+    machine.replace_root_disk();
+    assert!(is_refused(true), "the same after others have reinstalled the machine");
 }
 
 #[test]

@@ -31,11 +31,19 @@ find_device() {
 # Prints the only partition of a disk that has one, or else the disk.
 file_system_of() { if [ -e "${1}1" ] && [ ! -e "${1}2" ]; then echo "${1}1"; else echo "$1"; fi; }
 
-# Succeeds if nothing is lost when the device is formatted. A new volume can have any bytes if it is encrypted or on CLVM. IS_NEW says
-# that no machine had used the volume before this one; that is trusted only for the device with the volume's name, and only once.
+# Succeeds if the device is the volume, and nobody has written to it. IS_NEW says that no machine had used the volume before this one.
+# It stays true when others reinstall the machine, so the spare superblock of an earlier file system counts too.
+is_new() {
+    [ "$IS_NEW" = true ] && [ "$(named_device)" = "$1" ] && [ ! -e "$STATE/data-disk.uuid" ] &&
+        ! dumpe2fs -h -o superblock=32768 -o blocksize=4096 "$1" 2>/dev/null | grep -q '^Filesystem UUID'
+}
+
+# Succeeds if nothing is lost when the device is formatted. A new volume can have any bytes if it is encrypted or on CLVM.
 is_empty() {
-    ! blkid -p "$1" >/dev/null || return
-    { [ "$IS_NEW" = true ] && [ ! -e "$STATE/data-disk.uuid" ] && [ "$(named_device)" = "$1" ]; } || cmp -s -n 64M "$1" /dev/zero
+    local status=0
+    blkid -p "$1" >/dev/null || status=$?
+    # 2 means no signature.
+    [ "$status" = 2 ] && { is_new "$1" || cmp -s -n 64M "$1" /dev/zero; }
 }
 
 mount_data_disk() {

@@ -261,13 +261,12 @@ impl RunContext<'_> {
                 if progress.node.role == Role::Agent {
                     return self.try_substitute(host_name, progress, error).map(|()| None);
                 }
-                let host_name = host_name.to_owned();
-                return Err(
-                    match self.observed.surroundings.has_redundant_routers || self.may_expunge().await? {
-                        true => StepError::AddressRefused { host_name, address: progress.node.address },
-                        false => StepError::CannotExpunge { host_name },
-                    },
-                );
+                let (host_name, address) = (host_name.to_owned(), progress.node.address);
+                if self.observed.surroundings.has_redundant_routers {
+                    return Err(StepError::AddressRefused { host_name, address });
+                } else if !self.may_expunge().await? {
+                    return Err(StepError::CannotExpunge { host_name });
+                }
             }
         }
         let verdict = match self.find_deploy_record(work, network, (host_name, &progress.name)).await? {
