@@ -44,7 +44,7 @@ pub use self::UserResources as Surroundings;
 pub(crate) use self::discovery::{
     BuildDisk, find_offering, fitting_offerings, offering_size, read_allowance, zone_in_templates,
 };
-pub(crate) use self::engine::refusal_advice;
+pub(crate) use self::engine::{accept_not_found, refusal_advice};
 pub(crate) use self::inspection::inspect_limits;
 pub(crate) use self::moves::{Capacity, MayLeave, Way, crowded, resources_of_other_frameworks};
 pub(crate) use self::networks::suitable::{

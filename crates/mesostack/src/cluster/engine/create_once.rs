@@ -143,7 +143,7 @@ pub(in crate::cluster) fn absent_as_found(is_absent: Result<bool, Error>) -> Res
 }
 
 /// Accepts the error that a deleted resource does not exist.
-pub(in crate::cluster) fn accept_not_found<T>(deleted: Result<T, Error>) -> Result<(), Error> {
+pub(crate) fn accept_not_found<T>(deleted: Result<T, Error>) -> Result<(), Error> {
     match deleted {
         Err(error) if error.is_not_found() => Ok(()),
         other => other.map(drop),

@@ -29,12 +29,12 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::refusal::refusal_advice;
 use self::{
     adaptive_concurrency::AdaptiveConcurrency, kept_slots::KeptSlots, vm_status_batch::VmStatusBatch,
 };
+pub(crate) use self::{create_once::accept_not_found, refusal::refusal_advice};
 pub(super) use self::{
-    create_once::{OnDuplicate, absent_as_found, accept_not_found},
+    create_once::{OnDuplicate, absent_as_found},
     limits::ConcurrencyGroup,
 };
 pub use self::{

@@ -16,25 +16,34 @@ use crate::{
 
 /// Time limit for cleaning up, independent of the build's own deadline.
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+/// Name of the step in events.
+const STEP: &str = "clean up";
 
 impl Build<'_> {
     /// Removes the resources that only this build needed. The image exists already, so a failed removal is
     /// reported and does not fail the build.
     pub(super) async fn clean_up(&self, finished: &Finished) -> Option<String> {
         let deadline = Instant::now() + CLEANUP_TIMEOUT;
-        let work = Work::new("clean up");
-        self.run.listener.on_event(Event::Started { phase: PHASE.to_owned(), work: work.clone() });
-        let began = Instant::now();
-        let outcome = match self.clean_up_known(finished, deadline).await {
-            Ok(Some(removed)) => Ok(removed),
-            // A removal failed or is deferred: search for all resources of the build and retry.
-            Ok(None) | Err(_) => {
-                leftover::remove(self.run.client, &self.options.build, deadline, |_| {}).await
+        let removal = async {
+            if let Ok(Some(removed)) = self.clean_up_known(finished, deadline).await {
+                return Ok(removed);
             }
+            // A removal failed or is deferred: search for all resources of the build and retry.
+            leftover::remove(self.run.client, &self.options.build, deadline, |_| {}).await
         };
-        let (event, left) = cleanup_event(work, began, outcome);
-        self.run.listener.on_event(event);
-        left
+        self.as_step(removal).await
+    }
+
+    /// Runs a removal, and reports its start and its end. Returns a text about what is left.
+    async fn as_step(&self, removal: impl Future<Output = error::Result<RemovalOutcome>>) -> Option<String> {
+        let (work, began) = (Work::new(STEP), Instant::now());
+        self.run.listener.on_event(Event::Started { phase: PHASE.to_owned(), work: work.clone() });
+        let removed = removal.await.map(|removed| removed.remark()).map_err(|error| error.to_string());
+        self.run.listener.on_event(match removed.clone() {
+            Ok(detail) => Event::Done { work, detail, took: began.elapsed() },
+            Err(error) => Event::Failed { work, error },
+        });
+        removed.unwrap_or_else(Some)
     }
 
     /// Removes the known resources of a finished build directly. Returns `None` if something has to be
@@ -75,18 +84,12 @@ impl Build<'_> {
             self.report_kept();
             return;
         }
-        let work = Work::new("clean up");
-        self.run.listener.on_event(Event::Started { phase: PHASE.to_owned(), work: work.clone() });
-        let began = Instant::now();
-        let deadline = began + CLEANUP_TIMEOUT;
-        let removed = leftover::remove(self.run.client, &self.options.build, deadline, |thing| {
-            self.run
-                .listener
-                .on_event(Event::Output { work: work.clone(), line: format!("removing {thing}") });
-        })
-        .await;
-        let (event, _) = cleanup_event(work, began, removed);
-        self.run.listener.on_event(event);
+        let deadline = Instant::now() + CLEANUP_TIMEOUT;
+        let removal = leftover::remove(self.run.client, &self.options.build, deadline, |thing| {
+            let line = format!("removing {thing}");
+            self.run.listener.on_event(Event::Output { work: Work::new(STEP), line });
+        });
+        self.as_step(removal).await;
     }
 
     fn report_kept(&self) {
@@ -108,23 +111,5 @@ impl Build<'_> {
         }
         message.push_str(&format!("; `mesostack image gc --build {build}` removes it"));
         self.run.listener.on_event(Event::Warning { message });
-    }
-}
-
-/// Event for the end of the clean-up, and a text about what is left.
-fn cleanup_event(
-    work: Work,
-    began: Instant,
-    removed: error::Result<RemovalOutcome>,
-) -> (Event, Option<String>) {
-    match removed {
-        Ok(removed) => {
-            let left = removed.remark();
-            (Event::Done { work, detail: left.clone(), took: began.elapsed() }, left)
-        }
-        Err(error) => {
-            let text = error.to_string();
-            (Event::Failed { work, error: text.clone() }, Some(text))
-        }
     }
 }

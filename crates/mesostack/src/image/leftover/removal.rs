@@ -15,6 +15,7 @@ use jiff::{SignedDuration, Timestamp};
 use tokio::time::{Instant, sleep};
 
 use super::{Kind, LeftoverResource, Leftovers, find};
+use crate::cluster::accept_not_found;
 use crate::image::{
     build::BuildId,
     error::{Error, Result},
@@ -158,12 +159,12 @@ pub(in crate::image) async fn destroy_machine(
     let for_good = DestroyVirtualMachine::new(machine).expunge(true);
     match client.run(&for_good, JobLength::Long, deadline).await {
         Err(error) if error.is_expunge_refused() => {
-            ignore_not_found(
+            accept_not_found(
                 client.run(&DestroyVirtualMachine::new(machine), JobLength::Long, deadline).await,
             )?;
             Ok(Deletion::Deferred)
         }
-        outcome => ignore_not_found(outcome).map(|()| Deletion::Done),
+        outcome => accept_not_found(outcome).map(|()| Deletion::Done),
     }
 }
 
@@ -175,7 +176,7 @@ async fn delete_network(
     network: &Id,
     deadline: Instant,
 ) -> Result<Deletion, cloudstack::Error> {
-    match ignore_not_found(client.run(&DeleteNetwork::new(network), JobLength::Long, deadline).await) {
+    match accept_not_found(client.run(&DeleteNetwork::new(network), JobLength::Long, deadline).await) {
         Err(error) if error.code() == Some(530) => match client.call(&ListCapabilities::new()).await {
             Ok(capabilities) if !capabilities.allow_user_expunge_recover_vm => Ok(Deletion::Deferred),
             _ => Err(error),
@@ -190,9 +191,9 @@ async fn delete_template(client: &Client, template: &Id, deadline: Instant) -> R
     let command = DeleteTemplate::new(template);
     match client.run(&command, JobLength::Short, deadline).await {
         Err(error) if error.is_in_use() => {
-            ignore_not_found(client.run(&command.forced(true), JobLength::Short, deadline).await)
+            accept_not_found(client.run(&command.forced(true), JobLength::Short, deadline).await)
         }
-        outcome => ignore_not_found(outcome),
+        outcome => accept_not_found(outcome),
     }
 }
 
@@ -238,7 +239,7 @@ pub(in crate::image) async fn close_ports(
             && !address.is_static_nat
             && forwards.iter().all(is_of_build);
         if is_own && client.list(&ListLoadBalancerRules::new().public_ip_id(&address.id)).await?.is_empty() {
-            ignore_not_found(
+            accept_not_found(
                 client.run(&DisassociateIpAddress::new(&address.id), JobLength::Short, deadline).await,
             )?;
             continue;
@@ -252,23 +253,15 @@ pub(in crate::image) async fn close_ports(
         }
         for rule in client.list(&ListFirewallRules::new().ip_address_id(&address.id)).await? {
             if rule.start_port == Some(first_port) && rule.end_port == Some(first_port + 1) {
-                ignore_not_found(
+                accept_not_found(
                     client.run(&DeleteFirewallRule::new(&rule.id), JobLength::Short, deadline).await,
                 )?;
             }
         }
         for forward in ours {
             let command = DeletePortForwardingRule::new(&forward.id);
-            ignore_not_found(client.run(&command, JobLength::Short, deadline).await)?;
+            accept_not_found(client.run(&command, JobLength::Short, deadline).await)?;
         }
     }
     Ok(())
-}
-
-/// Treats a resource that does not exist as deleted.
-fn ignore_not_found<T>(outcome: Result<T, cloudstack::Error>) -> Result<(), cloudstack::Error> {
-    match outcome {
-        Err(error) if !error.is_not_found() => Err(error),
-        _ => Ok(()),
-    }
 }
