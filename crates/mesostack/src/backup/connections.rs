@@ -7,7 +7,6 @@ use mesos::{
     Marathon,
     zookeeper::{NodeCounts, SrvrReply},
 };
-use remote::Command;
 use tokio::time::Instant;
 
 use super::Error;
@@ -93,10 +92,7 @@ impl Masters for SshNodes {
         script: &str,
         deadline: Instant,
     ) -> Result<String, Error> {
-        let session = self.reach(at, deadline).await?;
-        let command = Command::new(script).as_root();
-        let output = session.run_checked(doing, &command, deadline, |_, _| ()).await;
-        Ok(output.map_err(|source| node::Error::Remote { node: at.node.name(), source })?.stdout_text())
+        Ok(self.output_as_root(at, doing, script, deadline).await?)
     }
 
     async fn stream_script(

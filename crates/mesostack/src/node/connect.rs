@@ -58,8 +58,20 @@ impl SshNodes {
         script: String,
         deadline: Instant,
     ) -> Result<(), Error> {
+        self.output_as_root(at, what, &script, deadline).await.map(drop)
+    }
+
+    /// Runs a script as root, and returns its standard output. `what` describes the script in errors.
+    pub(crate) async fn output_as_root(
+        &self,
+        at: &NodeEndpoint,
+        what: &str,
+        script: &str,
+        deadline: Instant,
+    ) -> Result<String, Error> {
         let (session, command) = (self.reach(at, deadline).await?, Command::new(script).as_root());
-        session.run_checked(what, &command, deadline, |_, _| ()).await.map(drop).map_err(at.error())
+        let output = session.run_checked(what, &command, deadline, |_, _| ()).await;
+        Ok(output.map_err(at.error())?.stdout_text())
     }
 
     /// Returns the connections through a session. Reads the node's password, unless it is known.

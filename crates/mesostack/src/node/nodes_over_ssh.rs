@@ -227,10 +227,8 @@ impl Nodes for SshNodes {
         let script = Script::default()
             .variables(&[("GATEWAY_FILE", CERTIFICATE_PATH), ("INGRESS_FOLDER", CERTIFICATES_FOLDER)])
             .text(include_str!("scripts/read-certificates.sh"));
-        let (session, command) =
-            (self.reach(at, deadline).await?, Command::new(script.into_text()).as_root());
-        let output = session.run_checked("reading the certificates", &command, deadline, |_, _| ()).await;
-        let text = SecretString::from(output.map_err(at.error())?.stdout_text());
+        let text = self.output_as_root(at, "reading the certificates", &script.into_text(), deadline).await?;
+        let text = SecretString::from(text);
         let mut files = text.expose_secret().split_terminator('\0');
         let gateway = files.next().filter(|text| !text.is_empty()).map(SecretString::from);
         Ok(CertificateCopies { gateway, ingress: files.map(SecretString::from).collect() })

@@ -131,9 +131,14 @@ fn has_unit(files: &[File], units: &[&str]) -> bool {
 
 /// Creates the file of a service's unit, which has this section beside `[Unit]` and `[Install]`.
 pub(super) fn unit_file(name: &str, of: &Service, section: &str) -> File {
+    unit(name, of.about.unwrap_or(of.name), &format!("\n{section}"))
+}
+
+/// Creates the file of a unit. `sections` continues the section `[Unit]`, and ends before `[Install]`.
+pub(super) fn unit(name: &str, description: &str, sections: &str) -> File {
     let text = format!(
-        "# Written by mesostack\n[Unit]\nDescription={}\nStartLimitIntervalSec=0\n\n{section}\n[Install]\nWantedBy=multi-user.target\n",
-        of.about.unwrap_or(of.name)
+        "# Written by mesostack\n[Unit]\nDescription={description}\nStartLimitIntervalSec=0\n{sections}\n\
+         [Install]\nWantedBy=multi-user.target\n"
     );
     File::public(format!("/etc/systemd/system/{name}"), text, &[])
 }

@@ -1,7 +1,6 @@
 //! The gateway's log of the requests that change something: the rules that write it, and its reader.
 
 use jiff::Timestamp;
-use remote::Command;
 use serde::Serialize;
 use tokio::time::Instant;
 
@@ -91,11 +90,9 @@ impl SshNodes {
     ) -> Result<Vec<LoggedChange>, Error> {
         let script =
             Script::default().variable("UNIT", Unit::Gateway.name()).variable("MAX_LINES", MAX_LINES);
-        let command =
-            Command::new(script.text(include_str!("../scripts/read-changes.sh")).into_text()).as_root();
-        let session = self.reach(at, deadline).await?;
-        let output = session.run_checked("reading the gateway's log", &command, deadline, |_, _| ()).await;
-        Ok(output.map_err(at.error())?.stdout_text().lines().filter_map(LoggedChange::parse).collect())
+        let script = script.text(include_str!("../scripts/read-changes.sh")).into_text();
+        let output = self.output_as_root(at, "reading the gateway's log", &script, deadline).await?;
+        Ok(output.lines().filter_map(LoggedChange::parse).collect())
     }
 }
 

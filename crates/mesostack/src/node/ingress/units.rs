@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use serde_json::json;
 
 use super::{DIRECTORY, PROGRAM, USER};
-use crate::node::{File, Unit};
+use crate::node::{File, Unit, programs::unit};
 
 pub(super) const HAPROXY: &str = "mesostack-ingress.service";
 pub(super) const FOLLOWER: &str = "mesostack-follower.service";
@@ -16,14 +16,6 @@ pub(super) const RESOLV_CONF_WATCHER: &str = "mesostack-resolv-conf.path";
 
 /// Lets a service without root listen on the ports 53, 80 and 443.
 const LOW_PORTS: &str = "AmbientCapabilities=CAP_NET_BIND_SERVICE\n";
-
-fn unit(name: &str, description: &str, sections: &str) -> File {
-    let text = format!(
-        "# Written by mesostack\n[Unit]\nDescription={description}\nStartLimitIntervalSec=0\n{sections}\n\
-         [Install]\nWantedBy=multi-user.target\n"
-    );
-    File::public(format!("/etc/systemd/system/{name}"), text, &[])
-}
 
 /// Creates a service that always runs. `condition` has lines of the section `[Unit]`, and `lines` those of `[Service]`.
 fn daemon(name: &str, description: &str, condition: &str, lines: &str) -> File {

@@ -28,6 +28,15 @@ impl Findings<'_> {
     pub(super) fn add_general(&mut self, cause: Cause) {
         self.problems.push(Problem { node: None, cause });
     }
+
+    /// Returns the only one of those that claim to lead. Otherwise adds the cause `none`, or `many` with their names.
+    fn leader(&mut self, names: Vec<String>, none: Cause, many: fn(Vec<String>) -> Cause) -> Option<String> {
+        if let [leader] = names.as_slice() {
+            return Some(leader.clone());
+        }
+        self.add_general(if names.is_empty() { none } else { many(names) });
+        None
+    }
 }
 
 /// Evaluates the answers for a cluster that should have these agents.
@@ -48,13 +57,8 @@ pub(in crate::node) fn evaluate(
     let mut findings = Findings { absent, problems: problems.collect() };
     let zookeeper = evaluate_zookeeper(answers, &mut findings);
     let masters = evaluate_masters(answers, &mut findings);
-    let leading_master =
-        leader(masters.iter().filter(|master| master.leading).map(|master| &master.node), |names| {
-            findings.add_general(match names.as_slice() {
-                [] => Cause::NoLeadingMaster,
-                _ => Cause::SeveralLeadingMasters(names),
-            });
-        });
+    let leading = masters.iter().filter(|master| master.leading).map(|master| master.node.clone()).collect();
+    let leading_master = findings.leader(leading, Cause::NoLeadingMaster, Cause::SeveralLeadingMasters);
     let listed = answers.iter().find_map(|answer| answer.agents.as_ref());
     if listed.is_none() {
         findings.add_general(Cause::AgentsUnknown);
@@ -66,13 +70,8 @@ pub(in crate::node) fn evaluate(
     }
     let (agents, unexpected_agents) = evaluate_agents(agents, listed, &mut findings);
     let marathon = evaluate_marathon(answers, &mut findings);
-    let leading_marathon =
-        leader(marathon.iter().filter(|instance| instance.leading).map(|instance| &instance.node), |names| {
-            findings.add_general(match names.as_slice() {
-                [] => Cause::NoLeadingMarathon,
-                _ => Cause::SeveralLeadingMarathons(names),
-            });
-        });
+    let leading = marathon.iter().filter(|one| one.leading).map(|one| one.node.clone()).collect();
+    let leading_marathon = findings.leader(leading, Cause::NoLeadingMarathon, Cause::SeveralLeadingMarathons);
     let leaders = (leading_master.is_some(), leading_marathon.is_some());
     let gateways = evaluate_gateways(answers, leaders, &mut findings);
     for answer in answers {
@@ -198,16 +197,4 @@ fn evaluate_gateways(
         }
     });
     gateways.collect()
-}
-
-/// Returns the only leader. Otherwise reports the names of those that claim to lead.
-fn leader<'a>(leaders: impl Iterator<Item = &'a String>, report: impl FnOnce(Vec<String>)) -> Option<String> {
-    let leaders = leaders.cloned().collect::<Vec<_>>();
-    match leaders.as_slice() {
-        [leader] => Some(leader.clone()),
-        _ => {
-            report(leaders);
-            None
-        }
-    }
 }
