@@ -1,6 +1,6 @@
-//! Numbers with their nouns, for messages.
+//! Numbers with their nouns, and short lists, for messages.
 
-use std::fmt::Display;
+use std::{borrow::Borrow, fmt::Display};
 
 /// Writes a number with its noun: `1 step`, `2 steps`, `0 addresses`, `3 copies`.
 pub fn counted(count: impl Display, noun: &str) -> String {
@@ -10,6 +10,14 @@ pub fn counted(count: impl Display, noun: &str) -> String {
         Some(stem) => format!("{count} {stem}ies"),
         None if noun.ends_with('s') => format!("{count} {noun}es"),
         None => format!("{count} {noun}s"),
+    }
+}
+
+/// Joins at most this many names, and says how many more there are.
+pub(crate) fn first_few(names: &[impl Borrow<str>], most: usize) -> String {
+    match names.len().saturating_sub(most) {
+        0 => names.join(", "),
+        more => format!("{} and {more} more", names[..most].join(", ")),
     }
 }
 

@@ -2,13 +2,10 @@
 
 use std::fmt;
 
+use crate::counted::first_few;
+
 /// Joins the first few texts, and says how many more there are.
 pub(in crate::cluster) fn join_first_few<T: fmt::Display>(all: impl IntoIterator<Item = T>) -> String {
     const FEW: usize = 5;
-    let all = all.into_iter().map(|one| one.to_string()).collect::<Vec<_>>();
-    let few = all.iter().take(FEW).cloned().collect::<Vec<_>>().join(", ");
-    match all.len().saturating_sub(FEW) {
-        0 => few,
-        more => format!("{few} and {more} more"),
-    }
+    first_few(&all.into_iter().map(|one| one.to_string()).collect::<Vec<_>>(), FEW)
 }

@@ -3,7 +3,7 @@
 use cloudstack::{Id, resource::Template};
 
 use super::{Obstacle, ResourceRef};
-use crate::config::most_similar;
+use crate::{config::most_similar, counted::first_few};
 
 /// Maximum number of names that a message lists.
 const MAX_LISTED_NAMES: usize = 12;
@@ -119,13 +119,7 @@ fn join_names(things: &[ResourceRef]) -> Option<String> {
     let mut names = things.iter().map(|thing| thing.name.as_str()).collect::<Vec<_>>();
     names.sort_unstable();
     names.dedup();
-    match names.len() {
-        0 => None,
-        few if few <= MAX_LISTED_NAMES => Some(names.join(", ")),
-        many => {
-            Some(format!("{} and {} more", names[..MAX_LISTED_NAMES].join(", "), many - MAX_LISTED_NAMES))
-        }
-    }
+    (!names.is_empty()).then(|| first_few(&names, MAX_LISTED_NAMES))
 }
 
 #[cfg(test)]

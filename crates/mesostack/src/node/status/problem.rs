@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 
+use crate::counted::first_few;
+
 /// Largest number of nodes that a text names for an image.
 const MAX_NAMES: usize = 5;
 /// Next step after the loss of most masters with their data.
@@ -432,10 +434,12 @@ impl fmt::Display for Problem {
                 write!(f, "the order of a certificate for {name} fails: {reason}")
             }
             Cause::TunnelBroken(others) => {
-                write!(f, "{node} cannot be reached through WireGuard from {}", list(others))
+                write!(f, "{node} cannot be reached through WireGuard from {}", first_few(others, MAX_NAMES))
             }
             Cause::DifferentImages(images) => {
-                let images = images.iter().map(|(image, nodes)| format!("{} from {image}", list(nodes)));
+                let images = images
+                    .iter()
+                    .map(|(image, nodes)| format!("{} from {image}", first_few(nodes, MAX_NAMES)));
                 let images = images.collect::<Vec<_>>().join("; ");
                 write!(f, "the nodes come from different images: {images}")
             }
@@ -451,14 +455,6 @@ impl Serialize for Problem {
         fields.serialize_field("message", &self.to_string())?;
         fields.serialize_field("next_step", &self.next_step())?;
         fields.end()
-    }
-}
-
-/// Lists names; only the first ones if there are many.
-fn list(names: &[String]) -> String {
-    match names.len().checked_sub(MAX_NAMES) {
-        None | Some(0) => names.join(", "),
-        Some(more) => format!("{} and {more} more", names[..MAX_NAMES].join(", ")),
     }
 }
 
