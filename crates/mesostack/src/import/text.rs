@@ -54,21 +54,12 @@ pub fn to_toml(proposal: &Proposal) -> String {
                 text.push_str("# ");
             }
         }
-        let Some(known) = KeyLine::parse(line) else {
-            text.push_str(line);
-            text.push('\n');
-            continue;
-        };
-        match left.remove(format!("{section}.{}", known.key).as_str()) {
-            Some(value) => write_value(&mut text, known.key, value, known.comment),
-            None if known.is_commented => {
-                text.push_str(line);
-                text.push('\n');
-            }
-            // A value of the example is no default.
-            None => {
-                let _ = writeln!(text, "# {line}");
-            }
+        let known = KeyLine::parse(line);
+        let value = known.as_ref().and_then(|known| left.remove(format!("{section}.{}", known.key).as_str()));
+        match (known, value) {
+            (Some(known), Some(value)) => write_value(&mut text, known.key, value, known.comment),
+            (Some(known), None) if !known.is_commented => text.push_str(&format!("# {line}\n")),
+            _ => text.push_str(&format!("{line}\n")),
         }
     }
     write_rest(&mut text, section, &mut left);

@@ -13,7 +13,7 @@ use crate::import::{
     functions::ENVIRONMENT,
     paths::absolute,
     proposal::Proposal,
-    syntax::{Attribute, Block, Body, JsonText, parse_hcl, parse_json},
+    syntax::{Attribute, Body, JsonText, parse_hcl, parse_json},
     variables::{Environment, ValueFiles, given_values, variables},
 };
 
@@ -164,23 +164,14 @@ fn context(
 
 /// Turns the nested objects of JSON into blocks with labels.
 fn with_labels(body: Body) -> Body {
-    let blocks = body.blocks.into_iter().flat_map(|block| {
-        let labels = match block.kind.as_str() {
-            "source" => 2,
-            "variable" | "local" => 1,
-            _ => 0,
-        };
-        block.lift_labels(labels)
+    let mut body = body.lift_labels(|kind| match kind {
+        "source" => 2,
+        "variable" | "local" => 1,
+        _ => 0,
     });
-    let blocks = blocks.map(|block| if block.kind == "build" { label_steps(block) } else { block });
-    Body { attributes: body.attributes, blocks: blocks.collect() }
-}
-
-fn label_steps(mut build: Block) -> Block {
-    let steps = build.body.blocks.into_iter().flat_map(|block| {
-        let is_step = block.kind == "provisioner" || block.kind == "post-processor";
-        block.lift_labels(usize::from(is_step))
-    });
-    build.body.blocks = steps.collect();
-    build
+    let of_steps = |kind: &str| usize::from(matches!(kind, "provisioner" | "post-processor"));
+    for build in body.blocks.iter_mut().filter(|block| block.kind == "build") {
+        build.body = std::mem::take(&mut build.body).lift_labels(of_steps);
+    }
+    body
 }

@@ -81,6 +81,15 @@ pub(super) struct Body {
 }
 
 impl Body {
+    /// Turns nested blocks into labels. `levels` returns the number of labels that a kind of block has.
+    pub(super) fn lift_labels(self, levels: impl Fn(&str) -> usize) -> Self {
+        let blocks = self.blocks.into_iter().flat_map(|block| {
+            let levels = levels(&block.kind);
+            block.lift_labels(levels)
+        });
+        Self { attributes: self.attributes, blocks: blocks.collect() }
+    }
+
     /// Lists the blocks of a kind.
     pub(super) fn blocks<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = &'a Block> {
         self.blocks.iter().filter(move |block| block.kind == kind)

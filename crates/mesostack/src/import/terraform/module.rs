@@ -124,9 +124,9 @@ impl Module {
         scope.count_evaluation();
         let mut context = scope.new_context();
         let folder = absolute(".", &self.folder);
-        let path = [("module", folder.as_str()), ("root", scope.root()), ("cwd", scope.root())];
+        let path = [("module", folder.as_str()), ("root", scope.root.as_str()), ("cwd", scope.root.as_str())];
         context.declare_var("path", Value::from_iter(path));
-        context.declare_var("terraform", Value::from_iter([("workspace", scope.workspace())]));
+        context.declare_var("terraform", Value::from_iter([("workspace", scope.workspace.as_str())]));
         let values = variables(&self.body, given, &context, proposal);
         context.declare_var("var", Value::Object(values.clone()));
 
@@ -290,13 +290,9 @@ fn repeat(
 
 /// Turns the nested objects of JSON into blocks with labels.
 fn with_labels(body: Body) -> Body {
-    let blocks = body.blocks.into_iter().flat_map(|block| {
-        let labels = match block.kind.as_str() {
-            "resource" | "data" => 2,
-            "variable" | "module" | "provider" | "output" => 1,
-            _ => 0,
-        };
-        block.lift_labels(labels)
-    });
-    Body { attributes: body.attributes, blocks: blocks.collect() }
+    body.lift_labels(|kind| match kind {
+        "resource" | "data" => 2,
+        "variable" | "module" | "provider" | "output" => 1,
+        _ => 0,
+    })
 }

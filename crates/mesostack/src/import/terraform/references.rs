@@ -14,7 +14,7 @@ use crate::import::{
 
 /// Returns what stands for the id that CloudStack gives to an instance of a resource.
 pub(super) fn made_id(block: &Block, key: &Value, scope: &Scope) -> String {
-    format!("{MADE}{}{}.{}.{key}", scope.address(), block.label(0), block.label(1))
+    format!("{MADE}{}{}.{}.{key}", scope.address, block.label(0), block.label(1))
 }
 
 /// Returns what other resources see of a resource: its attributes, and ids in place of those that CloudStack gives.

@@ -13,10 +13,10 @@ const MAX_EVALUATIONS: usize = 2_000;
 #[derive(Clone)]
 pub(super) struct Scope {
     /// Absolute path of the folder in which Terraform runs.
-    root: String,
-    workspace: String,
+    pub(super) root: String,
+    pub(super) workspace: String,
     /// Calls that lead to the module.
-    address: String,
+    pub(super) address: String,
     evaluations_left: Rc<Cell<usize>>,
     /// The context whose steps all modules share.
     shared: Rc<Context>,
@@ -36,18 +36,6 @@ impl Scope {
 
     pub(super) fn new_context(&self) -> Context {
         self.shared.without_variables()
-    }
-
-    pub(super) fn root(&self) -> &str {
-        &self.root
-    }
-
-    pub(super) fn workspace(&self) -> &str {
-        &self.workspace
-    }
-
-    pub(super) fn address(&self) -> &str {
-        &self.address
     }
 
     pub(super) fn count_evaluation(&self) {
