@@ -33,8 +33,8 @@ pub(crate) use self::{
     protection::{Changes, Credentials, LoginFiles, Logins, Renew, Rotate, Secrets},
     verify::Verify,
     zone::{
-        DEMO_ZONE, Demo, DemoPackages, Direction, Zone, ZoneClock, ZoneCut, ZoneFaults, ZoneMachine,
-        ZoneName, ZoneUp,
+        DEMO_ZONE, Demo, DemoPackages, Direction, Zone, ZoneClock, ZoneCut, ZoneExtras, ZoneFaults,
+        ZoneMachine, ZoneName, ZoneUp,
     },
 };
 use super::{completion::names, environment};

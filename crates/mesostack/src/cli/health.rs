@@ -24,6 +24,9 @@ const CONDITION_INTERVAL: Duration = Duration::from_secs(60);
 /// Time limit for Marathon's lists of applications.
 const APPLICATIONS_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Result of the question for applications that lack healthy instances; `None` if no Marathon leads.
+pub(super) type Applications = Option<Result<Vec<ApplicationProblem>, String>>;
+
 /// Health of a cluster, with what is worth knowing besides.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct HealthReport {
@@ -96,12 +99,13 @@ impl<'a> HealthReader<'a> {
     pub(super) async fn read_applications(
         &self,
         cluster: &Cluster,
-        leader: &str,
-    ) -> miette::Result<Result<Vec<ApplicationProblem>, String>> {
+        status: &Status,
+    ) -> miette::Result<Applications> {
+        let Some(leader) = &status.leading_marathon else { return Ok(None) };
         let observed = self.cloud.observed().ok_or_else(Interrupted::default)?;
         let leader = cluster.select_endpoints(observed, &NodeSelection::One(leader.to_owned()))?.remove(0);
         let read = node::application_problems(&self.nodes, &leader, self.run.deadline(APPLICATIONS_TIMEOUT));
-        self.run.until_interrupted(read).await
+        self.run.until_interrupted(read).await.map(Some)
     }
 
     /// Reads how full the agents are, after [`read`](Self::read) has found the leading master.

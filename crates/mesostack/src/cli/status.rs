@@ -17,7 +17,7 @@ use super::{
     arguments,
     cluster::Cluster,
     exit::Exit,
-    health::{HealthReader, HealthReport, INTERVAL, TIMEOUT},
+    health::{Applications, HealthReader, HealthReport, INTERVAL, TIMEOUT},
     report::SimulatedMachines,
     run::{Run, print},
 };
@@ -41,9 +41,6 @@ struct Report {
     #[serde(flatten)]
     usage: Usage,
 }
-
-/// Result of the question for applications that lack healthy instances; `None` if no Marathon leads.
-type Applications = Option<Result<Vec<ApplicationProblem>, String>>;
 
 impl Report {
     fn new(mut health: HealthReport, applications: Applications) -> Self {
@@ -92,8 +89,9 @@ async fn complete(
     health: HealthReport,
     asked_at: Instant,
 ) -> miette::Result<Report> {
+    let status = &health.status;
     let (applications, usage) =
-        tokio::join!(read_applications(cluster, reader, &health), reader.read_usage(cluster, &health.status));
+        tokio::join!(reader.read_applications(cluster, status), reader.read_usage(cluster, status));
     let applications = applications?;
     let health = recent(health, asked_at, reader.read(cluster)).await?;
     Ok(Report { usage: usage.unwrap_or_default(), ..Report::new(health, applications) })
@@ -108,15 +106,6 @@ async fn recent(
     if health.status.healthy && asked_at.elapsed() > MAX_AGE { read_again.await } else { Ok(health) }
 }
 
-async fn read_applications(
-    cluster: &Cluster,
-    reader: &HealthReader<'_>,
-    health: &HealthReport,
-) -> miette::Result<Applications> {
-    let Some(leader) = &health.status.leading_marathon else { return Ok(None) };
-    reader.read_applications(cluster, leader).await.map(Some)
-}
-
 /// Prints the status whenever it changes, until the run is interrupted.
 async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> miette::Result<Exit> {
     let mut last = String::new();
@@ -125,7 +114,7 @@ async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> mi
         let (shown, json) = match reader.read(cluster).await {
             Ok(health) => {
                 if due <= Instant::now() || !matches!(applications, Some(Ok(_))) {
-                    applications = read_applications(cluster, &reader, &health).await?;
+                    applications = reader.read_applications(cluster, &health.status).await?;
                     usage = reader.read_usage(cluster, &health.status).await.unwrap_or_default();
                     due = Instant::now() + APPLICATIONS_INTERVAL;
                 }

@@ -15,18 +15,8 @@ pub(crate) enum Zone {
     Up {
         #[command(flatten)]
         up: ZoneUp,
-        /// Add the service offering t1.qemu, whose machines run under QEMU with their own kernel
-        #[arg(long, conflicts_with = "simulator")]
-        qemu: bool,
-        /// Add a QCOW2 or raw disk image as a template, named as the file without its extension; implies --qemu
-        #[arg(long, value_name = "FILE", conflicts_with = "simulator")]
-        template: Option<PathBuf>,
-        /// Use CloudStack's stock settings: users may not expunge machines
-        #[arg(long)]
-        stock: bool,
-        /// Set use.external.dns: routers hand out only the zone's name server, which does not know the machines' names
-        #[arg(long)]
-        external_dns: bool,
+        #[command(flatten)]
+        extras: ZoneExtras,
     },
     /// List the zones of this host
     List,
@@ -145,6 +135,23 @@ pub(crate) enum Direction {
     Incoming,
     /// From the machine
     Outgoing,
+}
+
+/// Options of `mesostack zone up` that change the zone after its start
+#[derive(Args, Debug, Default)]
+pub(crate) struct ZoneExtras {
+    /// Add the service offering t1.qemu, whose machines run under QEMU with their own kernel
+    #[arg(long, conflicts_with = "simulator")]
+    pub(crate) qemu: bool,
+    /// Add a QCOW2 or raw disk image as a template, named as the file without its extension; implies --qemu
+    #[arg(long, value_name = "FILE", conflicts_with = "simulator")]
+    pub(crate) template: Option<PathBuf>,
+    /// Use CloudStack's stock settings: users may not expunge machines
+    #[arg(long)]
+    pub(crate) stock: bool,
+    /// Set use.external.dns: routers hand out only the zone's name server, which does not know the machines' names
+    #[arg(long)]
+    pub(crate) external_dns: bool,
 }
 
 /// `mesostack zone up`

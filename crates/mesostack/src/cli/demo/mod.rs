@@ -46,7 +46,7 @@ pub(super) async fn demo(run: &Run, arguments: Demo) -> miette::Result<Exit> {
     }
     let started = Instant::now();
     let mut times = Times::new();
-    let zone = timed(&mut times, "zone", zone::start_zone(run, &zone_of(&arguments))).await?;
+    let zone = timed(&mut times, "zone", zone::start(run, &zone_of(&arguments), &Default::default())).await?;
     let packages = if zone.simulated {
         run.print_note(
             "machines need root on Linux: this zone is simulated, so nothing is \

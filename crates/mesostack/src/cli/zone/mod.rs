@@ -22,7 +22,7 @@ use serde_json::json;
 
 pub(super) use self::profile::Profile;
 use super::{
-    arguments::{self, ZoneName, ZoneUp},
+    arguments::{self, ZoneExtras, ZoneName, ZoneUp},
     exit::Exit,
     report::{ErrorContext, UserError},
     run::{Run, print},
@@ -38,8 +38,8 @@ const ACCOUNT: &str = "mesostack";
 
 pub(super) async fn zone(run: &Run, command: arguments::Zone) -> miette::Result<Exit> {
     match command {
-        arguments::Zone::Up { up, qemu, template, stock, external_dns } => {
-            let zone = start(run, &up, qemu, template.as_deref(), stock, external_dns).await?;
+        arguments::Zone::Up { up, extras } => {
+            let zone = start(run, &up, &extras).await?;
             run.print_result(&zone, || text(&zone))?;
             Ok(Exit::Done)
         }
@@ -125,23 +125,10 @@ fn text(zone: &Zone) -> String {
     )
 }
 
-/// Starts a zone, unless it is running.
-pub(super) async fn start_zone(run: &Run, up: &ZoneUp) -> miette::Result<Zone> {
-    start(run, up, false, None, false, false).await
-}
-
-/// Starts a zone, unless it is running. With `qemu`, also lets it run machines under QEMU. With `stock`, its users
-/// may not expunge machines. With `external_dns`, its routers hand out only the zone's name server. `template` is a
-/// disk image to add.
-async fn start(
-    run: &Run,
-    up: &ZoneUp,
-    qemu: bool,
-    template: Option<&std::path::Path>,
-    stock: bool,
-    external_dns: bool,
-) -> miette::Result<Zone> {
+/// Starts a zone, unless it is running, and gives it the extras.
+pub(super) async fn start(run: &Run, up: &ZoneUp, extras: &ZoneExtras) -> miette::Result<Zone> {
     const PHASE: &str = "zone";
+    let (qemu, template) = (extras.qemu, extras.template.as_deref());
     if qemu {
         host::can_run_qemu().context("--qemu cannot be used")?;
     }
@@ -174,11 +161,11 @@ async fn start(
                 file.display()
             ))?;
         }
-        if stock {
+        if extras.stock {
             let changed = host::use_stock_settings(&places, &options.name).await;
             changed.context(format!("zone {} runs, but without stock settings", options.name))?;
         }
-        if external_dns {
+        if extras.external_dns {
             let changed = host::use_external_dns(&places, &options.name).await;
             changed.context(format!("zone {} runs, but without use.external.dns", options.name))?;
         }
