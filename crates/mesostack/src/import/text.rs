@@ -58,6 +58,7 @@ pub fn to_toml(proposal: &Proposal) -> String {
         let value = known.as_ref().and_then(|known| left.remove(format!("{section}.{}", known.key).as_str()));
         match (known, value) {
             (Some(known), Some(value)) => write_value(&mut text, known.key, value, known.comment),
+            // A value of the example is no default.
             (Some(known), None) if !known.is_commented => text.push_str(&format!("# {line}\n")),
             _ => text.push_str(&format!("{line}\n")),
         }

@@ -31,10 +31,10 @@ pub(in crate::import) fn set(values: &[Value]) -> Option<Value> {
     Some(set)
 }
 
-/// Returns the values that are in at least one of the sets.
-pub(super) fn setunion(values: &[Value]) -> Option<Value> {
+/// Joins lists into one.
+pub(super) fn concat(values: &[Value]) -> Option<Value> {
     let lists = values.iter().map(Value::as_array).collect::<Option<Vec<_>>>()?;
-    set(&[lists.into_iter().flatten().cloned().collect()])
+    Some(Value::Array(lists.into_iter().flatten().cloned().collect()))
 }
 
 /// Returns the only value of a list, or nothing for an empty one.

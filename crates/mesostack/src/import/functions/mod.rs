@@ -15,7 +15,7 @@ pub(super) use self::collections::set;
 pub(super) use self::conversions::{number, sorted, truth};
 use self::{
     cidr::{cidrhost, cidrsubnet},
-    collections::{distinct, flatten, one, setunion, sum, zipmap},
+    collections::{concat, distinct, flatten, one, sum, zipmap},
     texts::{format, formatlist, substr, title},
 };
 
@@ -47,10 +47,7 @@ pub(super) fn named(name: &str) -> Option<Function> {
             let kept = list(values)?.iter().filter(|value| text(value).is_some_and(|text| !text.is_empty()));
             Some(Value::Array(kept.cloned().collect()))
         },
-        "concat" => |values| {
-            let lists = values.iter().map(Value::as_array).collect::<Option<Vec<_>>>()?;
-            Some(Value::Array(lists.into_iter().flatten().cloned().collect()))
-        },
+        "concat" => concat,
         "contains" => |values| Some(Value::from(list(values)?.contains(values.get(1)?))),
         "distinct" => distinct,
         "element" => |values| {
@@ -120,7 +117,7 @@ pub(super) fn named(name: &str) -> Option<Function> {
             Some(Value::from(text(value)?.replace(&from, &text(to)?)))
         },
         "reverse" => |values| Some(Value::Array(list(values)?.iter().rev().cloned().collect())),
-        "setunion" => setunion,
+        "setunion" => |values| set(&[concat(values)?]),
         "slice" => |values| {
             let place = |index: usize| usize::try_from(whole(values.get(index)?)?).ok();
             Some(Value::Array(list(values)?.get(place(1)?..place(2)?)?.to_vec()))
