@@ -118,9 +118,10 @@ async fn private_key(document: &Document) -> (Option<OperatorKey>, Option<Identi
     const NAME: &str = "private key";
     let path = &document.spec.access.private_key;
     let shown = path.display();
+    let usable = |check, identity: Identity| (Some(OperatorKey::of(&identity)), Some(identity), check);
     if let Some(identity) = super::private_key::listed_in_agent(&document.spec.access).await {
         let check = Check::ok(NAME, format!("{} is in the SSH agent", identity.fingerprint()));
-        return (Some(OperatorKey::of(&identity)), Some(identity), check);
+        return usable(check, identity);
     }
     match find_key(path) {
         Ok(None) if !document.spec.access.operators.is_empty() => {
@@ -129,16 +130,12 @@ async fn private_key(document: &Document) -> (Option<OperatorKey>, Option<Identi
         }
         Ok(None) => (None, None, Check::ok(NAME, format!("{shown} does not exist yet; `apply` creates it"))),
         Ok(Some(identity)) => {
-            let check = Check::ok(NAME, format!("{shown}, {}", identity.fingerprint()));
-            (Some(OperatorKey::of(&identity)), Some(identity), check)
+            usable(Check::ok(NAME, format!("{shown}, {}", identity.fingerprint())), identity)
         }
         Err(error @ (KeyError::Encrypted { .. } | KeyError::Public { .. })) => match Identity::in_agent(path)
             .await
         {
-            Some(identity) => {
-                let check = Check::ok(NAME, format!("{shown} is in the SSH agent"));
-                (Some(OperatorKey::of(&identity)), Some(identity), check)
-            }
+            Some(identity) => usable(Check::ok(NAME, format!("{shown} is in the SSH agent")), identity),
             None if matches!(error, KeyError::Public { .. }) => (
                 None,
                 None,

@@ -4,7 +4,7 @@ use std::{fmt::Write, sync::Arc};
 
 use async_trait::async_trait;
 use mesostack::{
-    config::{BuildAccess, Source},
+    config::{BuildAccess, Source, Spec},
     image::{
         Builder, Built, Error,
         build::{AskOperator, OnError, Options, Ssh},
@@ -31,15 +31,10 @@ use crate::{
 };
 
 /// Asks on the terminal whether to keep the resources of a failed build.
-#[derive(Debug)]
-struct TerminalPrompt {
-    progress: Progress,
-}
-
 #[async_trait]
-impl AskOperator for TerminalPrompt {
+impl AskOperator for Progress {
     async fn keep(&self, failure: &Error) -> bool {
-        self.progress.finish();
+        self.finish();
         // Without an answer, everything is removed.
         ask_yes_or_no(&format!("{failure}\nKeep the build machine and its resources for inspection?"))
             .await
@@ -65,7 +60,7 @@ pub(in crate::cli) async fn build(run: &Run, on_error: arguments::OnError) -> mi
     options.on_error = match on_error {
         arguments::OnError::Cleanup => OnError::Cleanup,
         arguments::OnError::Keep => OnError::Keep,
-        arguments::OnError::Ask => OnError::Ask(Arc::new(TerminalPrompt { progress: run.progress.clone() })),
+        arguments::OnError::Ask => OnError::Ask(Arc::new(run.progress.clone())),
     };
     let built = builder.build(spec, &recipe, &options).await;
     journal.finish(&built, &run.stop);
@@ -77,28 +72,11 @@ pub(in crate::cli) async fn build(run: &Run, on_error: arguments::OnError) -> mi
         )
         .into());
     }
-    let built = match locate_obstacles(built, &document.source)? {
-        Err(error) if error.may_be_blocked() && spec.image.access == BuildAccess::PortForwarding => {
-            let hint = allowed_networks_hint(&spec.access).unwrap_or_else(|| {
-                "`--on-error keep` keeps the machine; its console in the cloud shows what it does".to_owned()
-            });
-            let hint = format!("{hint}. {DATASOURCE_HINT}");
-            return Err(UserError::new("the image could not be built", hint).caused_by(error).into());
-        }
-        Err(error) if error.may_lack_user_data() => {
-            return Err(UserError::new("the image could not be built", DATASOURCE_HINT)
-                .caused_by(error)
-                .into());
-        }
-        Err(error) if error.is_disk_full() => {
-            let hint = "the build machine's disk is full: set a larger `image.root_disk`, such as \"20GB\"";
-            return Err(UserError::new("the image could not be built", hint).caused_by(error).into());
-        }
-        Err(error) if error.refusal_advice().is_some() => {
-            let advice = error.refusal_advice().unwrap_or_default();
-            return Err(UserError::new("the image could not be built", advice).caused_by(error).into());
-        }
-        built => built.context("the image could not be built")?,
+    let built = locate_obstacles(built, &document.source)?;
+    let message = "the image could not be built";
+    let built = match (built.as_ref().err().and_then(|error| hint(error, spec)), built) {
+        (Some(hint), Err(error)) => return Err(UserError::new(message, hint).caused_by(error).into()),
+        (_, built) => built.context(message)?,
     };
     let result = json!({
         "template": built.template,
@@ -108,6 +86,21 @@ pub(in crate::cli) async fn build(run: &Run, on_error: arguments::OnError) -> mi
         "left": built.leftovers,
     });
     run.print_result(&result, || text(&built))
+}
+
+/// Returns the next step after a failed build, if the error suggests one.
+fn hint(error: &Error, spec: &Spec) -> Option<String> {
+    if error.may_be_blocked() && spec.image.access == BuildAccess::PortForwarding {
+        let otherwise = "`--on-error keep` keeps the machine; its console in the cloud shows what it does";
+        let hint = allowed_networks_hint(&spec.access).unwrap_or_else(|| otherwise.to_owned());
+        Some(format!("{hint}. {DATASOURCE_HINT}"))
+    } else if error.may_lack_user_data() {
+        Some(DATASOURCE_HINT.to_owned())
+    } else if error.is_disk_full() {
+        Some("the build machine's disk is full: set a larger `image.root_disk`, such as \"20GB\"".to_owned())
+    } else {
+        error.refusal_advice()
+    }
 }
 
 /// Adds the lines of the file to errors about obstacles in the cloud.
