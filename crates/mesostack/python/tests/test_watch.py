@@ -1,6 +1,7 @@
 """The watch: its decisions, its exchange of reports on loopback, and its check of real processes."""
 
 import itertools
+import os
 import random
 import signal
 import socket
@@ -319,6 +320,12 @@ class Hangs(unittest.TestCase):
             self.assertEqual(hung_processes("127.0.0.1", check, lambda: {starting.pid}), set())
             starting.send_signal(signal.SIGSTOP)
             until("it counts as hung", lambda: hung_processes("127.0.0.1", check, lambda: {starting.pid}))
+
+    def test_systemd_is_not_asked_about_a_starting_service_while_no_process_is_stopped(self) -> None:
+        find = mock.Mock()
+        with mock.patch("os.listdir", return_value=["self", str(os.getpid())]):
+            self.assertEqual(hung_processes("127.0.0.1", Check("a.service", free_ports(1)[0], "", 1, 1, None), find), set())
+        find.assert_not_called()
 
 
 class StartOrder(unittest.TestCase):

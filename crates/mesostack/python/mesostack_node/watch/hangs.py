@@ -90,7 +90,8 @@ def hung_processes(address: str, check: Check, find: Callable[[], set[int]]) -> 
                     return set()
             except OSError:
                 # A service that does not listen is starting or waits for another service, unless a signal has stopped it.
-                processes = set() if is_sent else find()
+                # `find` starts two programs, which would take processor time from a slow start.
+                processes = find() if not is_sent and _has_stopped_process() else set()
                 return processes if "T" in _states(processes) else set()
             processes = processes or find()
             states = _states(processes)
@@ -112,6 +113,14 @@ def _processes(address: str, check: Check) -> set[int]:
     listeners = output("ss", "-Hltnp", f"sport = :{check.port}").splitlines()
     own = " ".join(line for line in listeners if re.search(rf" (\*|0\.0\.0\.0|\S*{re.escape(address)}]?):{check.port} ", line))
     return set(map(int, main + re.findall(r"pid=(\d+)", own)))
+
+
+def _has_stopped_process() -> bool:
+    for process in filter(str.isdigit, os.listdir("/proc")):
+        with suppress(OSError), open(f"/proc/{process}/stat", "rb", buffering=0) as stat:
+            if stat.read(512).rpartition(b") ")[2].startswith(b"T"):
+                return True
+    return False
 
 
 def _open_files(processes: set[int]) -> int:

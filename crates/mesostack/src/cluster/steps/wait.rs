@@ -18,6 +18,15 @@ use crate::{
 /// The pause before a resource that changes its state is listed again.
 const STATE_INTERVAL: Duration = Duration::from_secs(2);
 
+/// The time after which a node that is still not ready is asked less often, and the longest pause that this leads to.
+const SLOW_NODE: Duration = Duration::from_secs(30);
+const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+
+/// Returns the pause after a check of a node. Checks take processor time from the services that a slow node is starting.
+fn pause_after(waited: Duration, interval: Duration) -> Duration {
+    (waited.saturating_sub(SLOW_NODE) / 5).min(LONGEST_PAUSE).max(interval)
+}
+
 /// The result of one check.
 pub(super) enum Check<T> {
     /// The wait ends with this value.
@@ -107,7 +116,7 @@ impl RunContext<'_> {
         Wait { engine: &self.engine, work, node, wake: None, when_stopped }
     }
 
-    /// Asks after each `interval` what a node lacks, until it lacks nothing. Fails after the time limit for health.
+    /// Asks after each `interval`, and later less often, what a node lacks, until it lacks nothing. Fails after the time limit for health.
     pub(super) async fn wait_for_node(
         &self,
         work: &Work,
@@ -121,8 +130,24 @@ impl RunContext<'_> {
             let Some(lacks) = lacks().await? else { return Ok(Check::Done(())) };
             let (node, waited) = (node.name(), started_at.elapsed());
             let error = node::Error::Unhealthy { node, waited, lacks: lacks.clone() };
-            Ok(Check::Again(interval, lacks, Deadline::At(deadline, Err(error.into()))))
+            let pause = pause_after(waited, interval)
+                .min(deadline.saturating_duration_since(Instant::now()).max(interval));
+            Ok(Check::Again(pause, lacks, Deadline::At(deadline, Err(error.into()))))
         };
         self.wait(work, Some(node)).until(check).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_quick_node_is_noticed_at_once_and_a_slow_node_is_left_alone() {
+        let interval = Duration::from_millis(300);
+        assert_eq!(pause_after(SLOW_NODE, interval), interval);
+        let next = |waited: &Duration| Some(*waited + pause_after(*waited, interval));
+        let checks = std::iter::successors(Some(SLOW_NODE), next).take_while(|waited| waited.as_secs() < 300);
+        assert!((25..50).contains(&checks.count()));
     }
 }
