@@ -59,7 +59,8 @@ part_other_clouds() {
     check "without the agent's rule, a download hangs" hangs_without_the_rule
     check_downloads "without encryption"
     write_other_file true
-    need "apply with encryption" mesostack apply --yes
+    need "apply with encryption" mesostack apply --yes --secure
+    need "the agent has its tunnel" has_module
     check_downloads "with encryption"
     check "destroy" mesostack destroy --yes --delete-data-disks
     set_mtu 1500
