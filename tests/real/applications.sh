@@ -3,6 +3,8 @@
 eight=(command web pod docker image bridge volume memory)
 # Time in which an application has to work.
 patience=120
+# Time in which Marathon has to answer.
+request_seconds=20
 
 log_in() {
     mesostack credentials --certificate cluster.pem --curl cluster.curl >/dev/null
@@ -11,7 +13,7 @@ log_in() {
 
 # marathon PATH [OPTION…]
 marathon() {
-    curl --noproxy '*' --config cluster.curl -sS --fail-with-body --max-time 20 -H 'Content-Type: application/json' "${@:2}" "$marathon_url$1"
+    curl --noproxy '*' --config cluster.curl -sS --fail-with-body --max-time "$request_seconds" -H 'Content-Type: application/json' "${@:2}" "$marathon_url$1"
 }
 
 kind() { [ "$1" = pod ] && echo pods || echo apps; }

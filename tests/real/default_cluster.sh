@@ -67,7 +67,7 @@ check_default_changes() {
 }
 
 part_default_cluster() {
-    local disk_base patience=1200 healthy_within=40m
+    local disk_base patience=1200 request_seconds=180 healthy_within=40m
     need "a disk image becomes a template" add_disk_image
     write_default_file
     need "image build" build_image "$program" --deadline 3h

@@ -67,7 +67,9 @@ impl Accelerator {
         match self {
             Self::Kvm => "-accel kvm -cpu host",
             // x86-64-v2, which many container images need. Newer vector instructions are slow to emulate.
-            Self::Emulation => "-accel tcg -cpu Nehalem,+rdrand",
+            // Linux knows that model 28, the first Atom, does not speculate, and emulated processors do not either. Its
+            // mitigations for other models make QEMU discard its cache of page tables at each system call.
+            Self::Emulation => "-accel tcg -cpu Nehalem,+rdrand,model=28",
         }
     }
 }
