@@ -1,10 +1,15 @@
 # The README's cluster on whole virtual machines: each machine boots from a disk image like Debian's cloud image.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
-# Writes the README's file for one master and one agent, with deadlines for emulated processors.
+# Deadlines of Mesos and Marathon. ZooKeeper grants sessions of at most 40 s.
+longer_deadlines=('[mesos.master]' 'registry_fetch_timeout = "5m"' 'registry_store_timeout = "5m"' 'zk_session_timeout = "40s"'
+    '[marathon]' 'zk_session_timeout = "40s"' 'zk_timeout = "2m"')
+
+# Writes the README's file for one master and one agent, with deadlines for emulated processors. Both nodes have 1 GB.
+# The master has two processors: with one, the checks of its services use up an emulated processor, and ZooKeeper's sessions expire.
 write_default_file() {
-    BASE=$disk_base write_file 1 1 'master_offering = "Medium Instance"' 'agent_offering = "Medium Instance"' 'agent_data_disk = "2GB"' \
-        '[tasks]' 'registry_logins = "docker.json"' '[ingress]' "allow = [\"198.18.$number.1\"]"
+    BASE=$disk_base write_file 1 1 'master_offering = "t1.medium"' 'agent_offering = "Medium Instance"' 'agent_data_disk = "2GB"' \
+        '[tasks]' 'registry_logins = "docker.json"' '[ingress]' "allow = [\"198.18.$number.1\"]" "${longer_deadlines[@]}"
     sed -i -e 's/^\[image\]$/&\noffering = "Medium Instance"/' -e 's/^\(set_up\|health\) = .*/\1 = "40m"/' mesostack.toml
 }
 
