@@ -232,7 +232,7 @@ async fn an_attached_iso_cannot_be_deleted() {
 #[tokio::test(start_paused = true)]
 async fn a_disk_offering_is_refused_with_an_option_that_the_zone_would_forget() {
     let world = kit::world().await;
-    for option in [("customizediops", "true"), ("encrypt", "true"), ("tags", "ssd")] {
+    for option in [("customizediops", "true"), ("disksizestrictness", "true"), ("tags", "ssd")] {
         let (status, _, text) =
             world.admin().refused("createDiskOffering", &[("name", "fast"), ("disksize", "3"), option]).await;
         assert!(status == 431 && text.contains(option.0), "{text}");
