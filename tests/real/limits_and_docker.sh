@@ -13,7 +13,8 @@ limits_stay() {
 verify_in_turns() {
     local status=0
     marathon /v2/apps -d "{\"id\": \"/idle\", \"cmd\": \"exec sleep infinity\", \"cpus\": $(($1 - 1)).8, \"mem\": 32}" >/dev/null &&
-        within "$patience" has_no_deployment && mesostack verify --deadline 20m --image "$open_registry/web:v2s2" || status=1
+        within "$patience" has_no_deployment && mesostack status --wait-healthy 10m &&
+        mesostack verify --deadline 20m --image "$open_registry/web:v2s2" || status=1
     remove idle
     return "$status"
 }
