@@ -323,7 +323,7 @@ class Hangs(unittest.TestCase):
 
     def test_systemd_is_not_asked_about_a_starting_service_while_no_process_is_stopped(self) -> None:
         find = mock.Mock()
-        with mock.patch("os.listdir", return_value=["self", str(os.getpid())]):
+        with mock.patch.object(Path, "iterdir", return_value=[Path(f"/proc/{os.getpid()}")]):
             self.assertEqual(hung_processes("127.0.0.1", Check("a.service", free_ports(1)[0], "", 1, 1, None), find), set())
         find.assert_not_called()
 

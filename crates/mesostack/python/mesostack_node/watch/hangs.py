@@ -116,9 +116,9 @@ def _processes(address: str, check: Check) -> set[int]:
 
 
 def _has_stopped_process() -> bool:
-    for process in filter(str.isdigit, os.listdir("/proc")):
-        with suppress(OSError), open(f"/proc/{process}/stat", "rb", buffering=0) as stat:
-            if stat.read(512).rpartition(b") ")[2].startswith(b"T"):
+    for process in Path("/proc").iterdir():
+        with suppress(OSError):
+            if process.name.isdigit() and (process / "stat").read_bytes().rpartition(b") ")[2].startswith(b"T"):
                 return True
     return False
 
