@@ -115,10 +115,14 @@ def _processes(address: str, check: Check) -> set[int]:
     return set(map(int, main + re.findall(r"pid=(\d+)", own)))
 
 
+def _state(process_or_thread: Path) -> str:
+    return (process_or_thread / "stat").read_bytes().rpartition(b") ")[2][:1].decode()
+
+
 def _has_stopped_process() -> bool:
     for process in Path("/proc").iterdir():
         with suppress(OSError):
-            if process.name.isdigit() and (process / "stat").read_bytes().rpartition(b") ")[2].startswith(b"T"):
+            if process.name.isdigit() and _state(process) == "T":
                 return True
     return False
 
@@ -138,5 +142,5 @@ def _states(processes: set[int]) -> set[str]:
         with suppress(OSError):
             for thread in Path(f"/proc/{process}/task").iterdir():
                 with suppress(OSError):
-                    states.add((thread / "stat").read_text().rpartition(") ")[2][:1])
+                    states.add(_state(thread))
     return states
