@@ -100,10 +100,13 @@ fn files(node: Inputs<'_>) -> Vec<File> {
     let (address, masters) = node.addresses();
     let servers = masters.iter().map(|master| format!("{master}#{DNS_PORT}")).collect::<Vec<_>>();
     let user = format!("# Written by mesostack\nu {USER} - \"Ingress of the Mesos cluster\" /nonexistent\n");
+    // By default, systemd-resolved looks up a name without a dot by multicast, and does not ask the router, which knows it.
+    let resolved =
+        format!("[Resolve]\nDNS={address}\nDomains=~mesos\nLLMNR=no\nResolveUnicastSingleLabel=yes\n");
     let mut files = vec![
         File::public(format!("/etc/sysusers.d/{USER}.conf"), user, &[]),
         file("environment", format!("ADDRESS={address}\nMASTERS=\"{}\"\n", servers.join(" "))),
-        file("resolved.conf", format!("# Written by mesostack\n[Resolve]\nDNS={address}\nDomains=~mesos\n")),
+        file("resolved.conf", format!("# Written by mesostack\n{resolved}")),
         file("start.sh", unit_variables().text(include_str!("ingress/start.sh")).into_text()),
         file("remove.sh", unit_variables().text(include_str!("ingress/remove.sh")).into_text()),
         file("resolver.sh", include_str!("ingress/resolver.sh")),

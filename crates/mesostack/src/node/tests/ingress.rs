@@ -95,6 +95,26 @@ fn containers_in_the_bridge_of_mesos_get_only_the_nodes_name_server() {
 }
 
 #[test]
+fn dnsmasq_never_gets_a_list_of_servers_that_can_name_the_stub_of_systemd_resolved() {
+    const OF_RESOLVED: &str = "run/systemd/resolve/resolv.conf";
+    for (base, servers) in [
+        ("echo nameserver 10.0.0.1 >etc/resolv.conf", "etc/resolv.conf"),
+        ("echo nameserver 127.0.0.53 >etc/resolv.conf", OF_RESOLVED),
+        ("ln -s ../run/systemd/resolve/stub-resolv.conf etc/resolv.conf", OF_RESOLVED),
+        // Debian's cloud image
+        ("ln -s ../run/systemd/resolve/resolv.conf etc/resolv.conf", OF_RESOLVED),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let script = include_str!("../ingress/resolver.sh").replace("exec ", "echo ");
+        let script = script.replace("=/etc/", "=etc/").replace("=/run/", "=run/");
+        let script = format!("ADDRESS=10.0.0.7 MASTERS=; mkdir etc; {base}\n{script}");
+        let output = Command::new("sh").args(["-c", &script]).current_dir(folder.path()).output().unwrap();
+        let line = String::from_utf8(output.stdout).unwrap();
+        assert!(line.ends_with(&format!(" --resolv-file={servers}\n")), "{base}: {line}");
+    }
+}
+
+#[test]
 fn no_listed_port_can_be_one_of_a_masters_services() {
     let gateway =
         [GATEWAY_MESOS_PORT, GATEWAY_MARATHON_PORT, ports::GATEWAY_METRICS_PORT, ports::NODE_METRICS_PORT];
