@@ -34,6 +34,12 @@ is_undisturbed() {
     ! grep -e . <<<"$failed_units" && ! grep -e 'Out of memory' -e 'apparmor="DENIED"' <<<"$kernel_log"
 }
 
+# Succeeds if the agent resolves a name of the cluster and a short name of the router, and learns soon that another name does not exist.
+resolves_all_names() {
+    resolves agent-1 leader.mesos && resolves agent-1 data-server &&
+        ends_with 2 '' mesostack ssh agent-1 -- timeout 15 getent hosts nothing.example.com </dev/null
+}
+
 boot_id() { as_root_on "$1" cat /proc/sys/kernel/random/boot_id 2>/dev/null; }
 has_another_boot() { local now && now=$(boot_id "$1") && [ "$now" != "$2" ]; }
 
@@ -46,9 +52,8 @@ reboot_both_nodes() {
 routes_the_rows() { [ "$(routed database.example rows 2>/dev/null)" = "$rows" ]; }
 
 check_default_applications() {
-    local name change=.
-    # With limits, ClusterD 0.9 cannot run the command checks of pods.
-    if is_clusterd; then change='del(.containers[]?.healthCheck | select(.exec))'; fi
+    local name change
+    change=$(change_for_limits)
     for name in "${eight[@]}"; do
         check "application: $name" runs "$name"
         remove "$name"
@@ -67,7 +72,7 @@ check_default_changes() {
     done
     keeps_rows "a reboot of both nodes" reboot_both_nodes
     check "the ingress routes after the reboot" within "$patience" routes_the_rows
-    keeps_rows "replace of the agent" mesostack replace --yes --allow-outage agent-1
+    keeps_rows "replace of the agent" mesostack replace --yes agent-1
     check "the ingress routes to the new agent" within "$patience" routes_the_rows
 }
 
@@ -83,6 +88,7 @@ part_default_cluster() {
     else
         check "GRUB passes the option for cgroup v1" has_boot_option systemd.unified_cgroup_hierarchy=0
     fi
+    check "names resolve through systemd-resolved" resolves_all_names
     check "verify" verify_in_turns 1
     check_default_applications
     check_default_changes

@@ -9,6 +9,9 @@ limits_stay() {
         starts_working web && sleep 10 && ends_with 0 '100663296 60000' ask web limits
 }
 
+# Prints the change that definitions need on agents with limits, where ClusterD 0.9 cannot run the command checks of pods.
+change_for_limits() { if is_clusterd; then echo 'del(.containers[]?.healthCheck | select(.exec))'; else echo .; fi; }
+
 # verify_in_turns PROCESSORS: an emulated agent cannot start all of verify's tasks at once. This application leaves room for two.
 verify_in_turns() {
     local status=0
@@ -49,8 +52,7 @@ part_kernel() {
     patience=600
     start_zone --qemu
     write_file 1 0 "${with_kernel[@]}"
-    # With limits, ClusterD 0.9 cannot run the command checks of pods.
-    if is_clusterd; then change='del(.containers[]?.healthCheck | select(.exec))'; fi
+    change=$(change_for_limits)
     build_with_limits || return 0
     need "apply of a new cluster" mesostack apply --yes
     log_in
