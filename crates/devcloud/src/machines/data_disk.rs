@@ -29,9 +29,9 @@ impl Disks {
 
     /// Returns the file of an empty data disk. Creates it with random bytes at its start if it does not exist.
     pub(crate) fn provide_random(&self, disk: &DataDisk) -> Result<PathBuf> {
-        let mut start = vec![0; 2 << 20];
-        rand::fill(&mut start[..]);
         self.provide_file(disk.volume, disk.bytes, |unfinished| {
+            let mut start = vec![0; 2 << 20];
+            rand::fill(&mut start[..]);
             fs::write(unfinished, start).at("make", unfinished)
         })
     }

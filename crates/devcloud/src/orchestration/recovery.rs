@@ -37,8 +37,7 @@ impl Core {
                     .collect(),
             )
         });
-        self.driver().use_external_dns(self.read(Model::uses_external_dns));
-        self.driver().use_small_mtu(self.read(Model::small_guest_mtu));
+        self.pass_network_settings();
         let found = self.driver().recover(&machines, &raised).await?;
         let mut running: BTreeSet<Uuid> = found.running.into_iter().collect();
         // A machine that was asked to power off may do so at any later time, so it cannot count as running.

@@ -40,10 +40,15 @@ impl Core {
         .await
     }
 
-    /// Returns the configuration of the network's router.
-    fn driver_network(&self, network: Uuid, programmed: &mut Programmed) -> Option<driver::Network> {
+    /// Tells the driver the zone's settings that hold for all networks.
+    pub(super) fn pass_network_settings(&self) {
         self.driver().use_external_dns(self.read(Model::uses_external_dns));
         self.driver().use_small_mtu(self.read(Model::small_guest_mtu));
+    }
+
+    /// Returns the configuration of the network's router.
+    fn driver_network(&self, network: Uuid, programmed: &mut Programmed) -> Option<driver::Network> {
+        self.pass_network_settings();
         self.read(|model| model.driver_network(network, &self.settings().catalogue, &mut programmed.guests))
     }
 

@@ -105,18 +105,29 @@ pub async fn find(client: &Client) -> Result<Vec<Leftovers>> {
         (ListVirtualMachines::new(), ListTemplates::new(TemplateFilter::OwnOnly), ListNetworks::new());
     let found = tokio::try_join!(client.list(&machines), client.list(&templates), client.list(&networks));
     let (machines, templates, networks) = found.map_err(Error::cloud("search for leftovers of builds"))?;
-    let resource = |kind, id, name, description, created, (zone, zone_name): (Id, String)| {
-        let zone = resource_ref(&zone, &zone_name);
-        FoundResource { kind, id, name, description, created, zone }
-    };
-    let machines = machines.into_iter().map(|it| {
-        resource(Kind::Machine, it.id, it.name, it.display_name, it.created, (it.zone_id, it.zone_name))
+    let machines = machines.into_iter().map(|it| FoundResource {
+        kind: Kind::Machine,
+        id: it.id,
+        name: it.name,
+        description: it.display_name,
+        created: it.created,
+        zone: resource_ref(&it.zone_id, &it.zone_name),
     });
-    let templates = templates.into_iter().map(|it| {
-        resource(Kind::Template, it.id, it.name, it.display_text, it.created, (it.zone_id, it.zone_name))
+    let templates = templates.into_iter().map(|it| FoundResource {
+        kind: Kind::Template,
+        id: it.id,
+        name: it.name,
+        description: it.display_text,
+        created: it.created,
+        zone: resource_ref(&it.zone_id, &it.zone_name),
     });
-    let networks = networks.into_iter().map(|it| {
-        resource(Kind::Network, it.id, it.name, it.display_text, it.created, (it.zone_id, it.zone_name))
+    let networks = networks.into_iter().map(|it| FoundResource {
+        kind: Kind::Network,
+        id: it.id,
+        name: it.name,
+        description: it.display_text,
+        created: it.created,
+        zone: resource_ref(&it.zone_id, &it.zone_name),
     });
     Ok(group(machines.chain(templates).chain(networks)))
 }

@@ -92,9 +92,10 @@ impl BuildDisk {
                 &format!("change `{path}`, so that it gives {base_gib}GB or more"),
             );
         }
-        let is_sized = gib > base_gib || (path == "image.offering" && only_size(base) != Some(gib << 30));
+        let is_offered = own_gib(offering).is_some();
+        let is_sized = gib > base_gib || (is_offered && only_size(base) != Some(gib << 30));
         // A size that the user has chosen is tried with an unknown controller.
-        if is_sized && !can_grow(base).unwrap_or(path != "image.base") {
+        if is_sized && !can_grow(base).unwrap_or(is_offered || spec.image.root_disk.is_some()) {
             let message =
                 format!("VMware cannot give the base {} of {base_gib}GB a root disk of {gib}GB", base.name);
             let help = "use a base without `deployasis` whose detail `rootDiskController` is not IDE, or a base of 4GB or more with no \
@@ -107,7 +108,7 @@ impl BuildDisk {
             let help = format!("change `{node_path}` for larger root disks, or `{path}` for a smaller image");
             return refused(path, message, &help);
         }
-        Ok(Self { gib, is_requested: own_gib(offering).is_none() && gib > base_gib })
+        Ok(Self { gib, is_requested: !is_offered && gib > base_gib })
     }
 }
 
