@@ -231,6 +231,27 @@ async fn an_older_server_is_refused_only_where_it_cannot_enforce_the_list() {
     assert!(!refusal_if_any(&account, &account.file(Place::Vpc, 0)).await.contains("cannot enforce"));
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_plan_warns_of_a_vpcs_redundant_routers_that_keep_old_leases() {
+    let (zone, mut account) = prepared(stock_settings(), Place::Vpc).await;
+    let file = account.file(Place::Vpc, 0);
+    account.apply(&file, RequestedChanges::default()).await;
+    // devcloud's VPCs have one router.
+    let one_router = r#""redundantvpcrouter":false"#;
+    for (routers, warns) in [(one_router, false), (r#""redundantvpcrouter":true"#, true)] {
+        let words = (r#""cloudstackversion":"4.22"#, r#""cloudstackversion":"4.20"#);
+        let old = RewrittenReplies {
+            zone: InProcess::new(Arc::clone(&zone.zone)),
+            command: "listCapabilities",
+            words,
+        };
+        let replies = RewrittenReplies { zone: old, command: "listVPCs", words: (one_router, routers) };
+        account.client = zone.client_over(Arc::new(replies));
+        let (plan, ..) = account.plan(&file, RequestedChanges::default()).await;
+        assert_eq!(plan.remarks.iter().any(|remark| remark.contains("redundant routers")), warns, "{plan}");
+    }
+}
+
 async fn refusal_if_any(account: &Account, file: &str) -> String {
     format!("{:?}", account.plan(file, RequestedChanges::default()).await.0.obstacles)
 }

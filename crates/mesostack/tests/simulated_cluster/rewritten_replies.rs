@@ -6,14 +6,14 @@ use devcloud::InProcess;
 
 /// A transport that replaces words in the replies to one command.
 #[derive(Debug)]
-pub(crate) struct RewrittenReplies {
-    pub(crate) zone: InProcess,
+pub(crate) struct RewrittenReplies<Zone = InProcess> {
+    pub(crate) zone: Zone,
     pub(crate) command: &'static str,
     pub(crate) words: (&'static str, &'static str),
 }
 
 #[async_trait]
-impl Transport for RewrittenReplies {
+impl<Zone: Transport> Transport for RewrittenReplies<Zone> {
     async fn send(&self, request: SignedRequest) -> Result<RawReply, TransportError> {
         let exchanged = request.command == self.command;
         let mut reply = self.zone.send(request).await?;
