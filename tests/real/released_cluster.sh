@@ -50,7 +50,7 @@ takes_over_under_requests() {
     start_with_labels web '{HAPROXY_0_VHOST: "web.example"}' '.instances = 3 | .cpus = 0.1'
     need "an application answers" soon_says_hello routed web.example
     check "no request fails during the first apply of this program" \
-        restarts_only '(mesos-gateway|mesostack-(watch|follower|encryption|encryption-rules)).service' fails_no_request "first apply" mesostack apply --yes
+        restarts_only '(mesos-gateway|mesostack-(watch|follower|resolver|encryption|encryption-rules)).service' fails_no_request "first apply" mesostack apply --yes
     check "status by the released program" "$RELEASED" status
     check "audit by the released program" "$RELEASED" audit
     sed -i 's/^\[ingress\]$/&\nnames = ["web.example"]/' mesostack.toml

@@ -12,6 +12,7 @@ done
 drop_in=$AGENT.d/mesostack-ingress.conf
 if [ -e "$drop_in" ]; then rm "$drop_in" && systemctl daemon-reload && systemctl try-restart "$AGENT"; fi
 systemctl daemon-reload
+[ ! -e "$own/linked-to-stub" ] || ln -sf /run/systemd/resolve/resolv.conf /etc/resolv.conf
 rm -f /etc/systemd/resolved.conf.d/mesostack.conf
 if systemctl is-active --quiet systemd-resolved.service; then systemctl restart systemd-resolved.service; fi
 if grep -qxF "nameserver $ADDRESS" /etc/resolv.conf; then sed -i --follow-symlinks "/^nameserver $ADDRESS\$/d" /etc/resolv.conf; fi

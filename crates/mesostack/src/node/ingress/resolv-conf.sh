@@ -4,6 +4,8 @@
 set -eu
 resolved=/run/systemd/resolve
 if [ "$(realpath /etc/resolv.conf)" = $resolved/resolv.conf ] && grep -qs 127.0.0.53 $resolved/stub-resolv.conf; then
+    # remove.sh restores the link if this file exists.
+    : >/etc/mesostack/ingress/linked-to-stub
     ln -sf $resolved/stub-resolv.conf /etc/resolv.conf
 fi
 case $(realpath /etc/resolv.conf) in */systemd/*) exit ;; esac

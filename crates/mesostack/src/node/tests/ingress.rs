@@ -115,6 +115,32 @@ fn dnsmasq_never_gets_a_list_of_servers_that_can_name_the_stub_of_systemd_resolv
 }
 
 #[test]
+fn the_removal_of_the_ingress_restores_the_bases_link_to_the_name_servers() {
+    const NODE: &str = "systemctl() { :; }
+        mkdir -p ROOT/run/systemd/resolve ROOT/etc/systemd/system ROOT/etc/mesostack/ingress
+        echo RESOLV_CONF=a FOLLOWER=b HAPROXY=c NAMES=d RESOLVER=e AGENT=f ADDRESS=10.0.0.7 >ROOT/etc/mesostack/ingress/environment
+        echo nameserver 10.0.0.1 >ROOT/run/systemd/resolve/resolv.conf
+        echo nameserver 127.0.0.53 >ROOT/run/systemd/resolve/stub-resolv.conf";
+    for of_base in ["resolv.conf", "stub-resolv.conf"] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut script = format!("{NODE}\nln -s ROOT/run/systemd/resolve/{of_base} ROOT/etc/resolv.conf\n");
+        for text in [include_str!("../ingress/resolv-conf.sh"), include_str!("../ingress/remove.sh")] {
+            let text = ["/etc/", "/run/", "/var/"]
+                .iter()
+                .fold(text.to_owned(), |text, top| text.replace(top, &format!("ROOT{top}")));
+            script.extend(["(\n", &text, ")\nbasename $(readlink ROOT/etc/resolv.conf)\n"]);
+        }
+        let script = script.replace("ROOT", folder.path().canonicalize().unwrap().to_str().unwrap());
+        let output = Command::new("bash").args(["-ec", &script]).output().unwrap();
+        assert_eq!(
+            str::from_utf8(&output.stdout),
+            Ok(&*format!("stub-resolv.conf\n{of_base}\n")),
+            "{output:?}"
+        );
+    }
+}
+
+#[test]
 fn no_listed_port_can_be_one_of_a_masters_services() {
     let gateway =
         [GATEWAY_MESOS_PORT, GATEWAY_MARATHON_PORT, ports::GATEWAY_METRICS_PORT, ports::NODE_METRICS_PORT];
