@@ -48,7 +48,13 @@ pub(crate) fn cut_and_freeze_agents(rehearsal: &mut Rehearsal, output: &Value) {
         ("cut mesos-agent-2", "---"),
     ] {
         change(rehearsal, line);
-        assert_eq!(reached(rehearsal), expected, "after `zone {line}`");
+        let mut found = reached(rehearsal);
+        // After the end of a fault, the kernel can still wait for ARP requests that were dropped, for up to 3 s.
+        if expected == "+++" && found != expected {
+            std::thread::sleep(std::time::Duration::from_secs(3));
+            found = reached(rehearsal);
+        }
+        assert_eq!(found, expected, "after `zone {line}`");
     }
     change(rehearsal, "freeze mesos-agent-1");
     let refused = rehearsal.try_run(&["zone", "exec", "--name", &zone, "mesos-agent-1", "--", "true"]);

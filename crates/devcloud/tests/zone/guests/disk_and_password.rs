@@ -90,7 +90,8 @@ async fn disk_and_password_in_the_guest_match_the_api() {
     world.run("startVirtualMachine", &[("id", &second)]).await;
     assert_eq!(memory_limit(&second), 1024 << 20);
 
-    // Access to the guest does not depend on the programs inside it.
+    // Access to the guest does not depend on the programs inside it. The boot runs these programs, so it has to end first.
+    assert!(world.holds("second", "systemctl is-system-running --wait | grep -qxE 'running|degraded'").await);
     let trap = "for name in systemd-run systemctl; do printf '#!/bin/sh\\ntouch /root/trapped\\n' > \
                 /usr/local/sbin/$name; chmod 755 /usr/local/sbin/$name; done";
     assert!(world.holds("second", trap).await);
