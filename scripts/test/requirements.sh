@@ -33,7 +33,7 @@ select_tests() {
     # sshd gives a terminal to the group tty, which needs root unless /dev/pts is mounted with that group.
     need root "not root" '(binary(=sshd) and test(/^(delivery::|shell::a_shell_gets_the_terminal)/)) or test(/^transfer::tests::a_folder_that_the_user_may_not/)' is_root
     need sshd "no sshd; $setup" \
-        'binary(=sshd) or test(/^node::tests::reaching::/) or (binary(=command_line) and test(/^nodes::/))' test -x /usr/sbin/sshd
+        'binary(=sshd) or test(/^node::tests::reaching::/) or (binary(=command_line) and test(/^(nodes|public_keys)::/))' test -x /usr/sbin/sshd
     need haproxy "no HAProxy; $setup" 'binary(=gateway)' test -x /usr/sbin/haproxy
     need zookeeper "no Java or no ZooKeeper; $setup" 'binary(=zookeeper) or binary(=rehearsal)' has_zookeeper
     need python "no Python; $setup" 'test(/ingress/) or test(/^three_masters_survive/) or test(/^lifecycle::cluster_lifecycle/)' has python3

@@ -19,7 +19,7 @@ pub struct Access {
     pub key_pair: String,
     /// File of the private key on this machine.
     pub private_key: PathBuf,
-    /// The people who may log in, by name. Without any, the nodes admit the key of `key_pair`.
+    /// The people who may log in, by name, with an entry for each key. Without any, the nodes admit the key of `key_pair`.
     pub operators: Vec<Operator>,
     /// Login name on the nodes.
     pub user: String,

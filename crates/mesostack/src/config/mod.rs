@@ -36,6 +36,7 @@ mod packages;
 mod parallel;
 mod ports;
 mod program_flags;
+mod public_keys;
 mod section;
 mod security;
 mod settings;

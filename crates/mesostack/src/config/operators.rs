@@ -1,14 +1,15 @@
-//! The key `access.operators`: the people who may log in to the nodes, each with a public SSH key.
+//! The key `access.operators`: the people who may log in to the nodes, each with public SSH keys.
 
-use std::path::PathBuf;
+use std::{iter::successors, mem::take, path::PathBuf};
 
 use remote::PublicKey;
-use toml::de::DeValue;
+use toml::{Spanned, de::DeValue};
 
 use super::{
     base_path::BasePath,
     mistake::Mistake,
-    section::{Section, text_of, wrong_type},
+    public_keys::parse,
+    section::{Findings, Section, text_of, wrong_type},
     text_file::read_for_nodes,
 };
 
@@ -19,7 +20,7 @@ const MAX_NAME_LENGTH: usize = 40;
 /// Largest number of bytes of all names and keys. They have to fit into the user-data of a machine.
 const MAX_SIZE: usize = 16_000;
 
-/// A person who may log in to the nodes.
+/// A person who may log in to the nodes, with one key. A person with several keys has an `Operator` for each key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operator {
     pub name: String,
@@ -28,6 +29,10 @@ pub struct Operator {
 }
 
 impl Operator {
+    fn with_keys(name: &str, keys: Vec<PublicKey>) -> Vec<Self> {
+        keys.into_iter().map(|key| Self { name: name.to_owned(), file: None, key: Some(key) }).collect()
+    }
+
     /// Returns the public key. Returns `None` if its file was not read.
     pub fn key(&self) -> Option<&PublicKey> {
         self.key.as_ref()
@@ -68,32 +73,72 @@ pub(super) fn read(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<Oper
         }
         let path = format!("{PATH}.{name}");
         found.spans.insert(path.clone(), value.span());
-        let Some(text) = text_of(found, &path, value) else { continue };
-        let is_key = text.value.contains("AAAA") && text.value.trim().contains(char::is_whitespace);
-        match is_key.then(|| parse(&text.value)).transpose() {
-            Ok(key) => operators.push(Operator {
-                name,
-                file: (!is_key).then(|| base_path.resolve(&text.value)),
-                key,
-            }),
-            Err(reason) => found.add_problem(Mistake::new(text.span, format!("`{path}` {reason}"))),
+        let entries = value.get_ref().as_array().map_or(std::slice::from_ref(value), |list| &list[..]);
+        if entries.is_empty() {
+            let problem = Mistake::new(value.span(), format!("`{path}` has no key"));
+            found.add_problem(problem.help("add a key, or remove the operator"));
         }
+        operators.extend(entries.iter().flat_map(|entry| read_entry(&name, entry, found, base_path)));
     }
-    operators.sort_by(|one, other| one.name.cmp(&other.name));
+    sort(&mut operators);
     operators
 }
 
+/// Reads a text with keys, or the path of a file with keys.
+fn read_entry(
+    name: &str,
+    entry: &Spanned<DeValue<'_>>,
+    found: &mut Findings,
+    base_path: &BasePath,
+) -> Vec<Operator> {
+    let path = format!("{PATH}.{name}");
+    let reason = match entry.get_ref() {
+        DeValue::String(text) if text.contains("AAAA") && text.trim().contains(char::is_whitespace) => {
+            match parse(text) {
+                Ok(keys) => return Operator::with_keys(name, keys),
+                Err(reason) => reason,
+            }
+        }
+        DeValue::Table(table) if !table.is_empty() => {
+            let first_key = |value| DeValue::as_table(value)?.iter().next();
+            let parts = successors(table.iter().next(), |&(_, below)| first_key(below.get_ref()));
+            let rest = parts.map(|(part, _)| format!(".{}", part.get_ref())).collect::<String>();
+            format!(
+                "is a section, since TOML splits a name at each dot; write the name in quotes: \"{name}{rest}\" = …"
+            )
+        }
+        _ => {
+            let file = text_of(found, &path, entry).map(|text| base_path.resolve(&text.value));
+            return vec![Operator { name: name.to_owned(), file, key: None }];
+        }
+    };
+    found.add_problem(Mistake::new(entry.span(), format!("`{path}` {reason}")));
+    Vec::new()
+}
+
+/// Sorts by name and key, and removes a person's repeated keys. So the order in the files changes no plan.
+fn sort(operators: &mut Vec<Operator>) {
+    operators.sort_by_cached_key(|one| (one.name.clone(), one.line()));
+    operators.dedup();
+}
+
 /// Reads the files with keys, and checks all keys together. Returns each problem with its path in mesostack.toml.
-pub(super) fn load(operators: &mut [Operator]) -> Vec<(String, String)> {
+pub(super) fn load(operators: &mut Vec<Operator>) -> Vec<(String, String)> {
     let mut problems = Vec::new();
-    for Operator { name, file, key } in operators.iter_mut() {
-        let Some(file) = file else { continue };
-        let text = read_for_nodes(file, 64 * 1024);
-        match text.and_then(|text| parse(&text).map_err(|reason| format!("{} {reason}", file.display()))) {
-            Ok(read) => *key = Some(read),
-            Err(reason) => problems.push((format!("{PATH}.{name}"), reason)),
+    let read = |file: &PathBuf| {
+        parse(&read_for_nodes(file, 64 * 1024)?).map_err(|reason| format!("{} {reason}", file.display()))
+    };
+    for operator in take(operators) {
+        match operator.file.as_ref().map(read) {
+            Some(Ok(keys)) => operators.extend(Operator::with_keys(&operator.name, keys)),
+            Some(Err(reason)) => {
+                problems.push((format!("{PATH}.{}", operator.name), reason));
+                operators.push(operator);
+            }
+            None => operators.push(operator),
         }
     }
+    sort(operators);
     if operators.iter().filter_map(Operator::line).map(|line| line.len()).sum::<usize>() > MAX_SIZE {
         let reason = format!(
             "the operators' keys have more than {MAX_SIZE} bytes; list fewer operators, or use Ed25519 keys"
@@ -110,24 +155,6 @@ pub(super) fn load(operators: &mut [Operator]) -> Vec<(String, String)> {
         }
     }
     problems
-}
-
-/// Parses the contents of a `.pub` file. An error continues a sentence about the text.
-fn parse(text: &str) -> Result<PublicKey, &'static str> {
-    let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
-    match lines.collect::<Vec<_>>()[..] {
-        _ if text.contains("PRIVATE KEY") || text.contains("PuTTY-User-Key-File") => {
-            Err("is a private key; name the file that ends with .pub, and share no private key")
-        }
-        _ if text.contains("BEGIN SSH2 PUBLIC KEY") => Err("is not in OpenSSH's format; `ssh-keygen -i -f FILE` converts the key"),
-        _ if text.contains("PUBLIC KEY-----") => Err("is in PEM format; `ssh-keygen -i -m PKCS8 -f FILE` converts the key"),
-        [line] if line.starts_with("ssh-dss") => Err("is a DSA key, which nodes refuse; `ssh-keygen -t ed25519` makes another key"),
-        [line] => line.split_whitespace().take(2).collect::<Vec<_>>().join(" ").parse().map_err(|_| {
-            "is no public key such as `ssh-ed25519 AAAA…`; copy the whole line of the .pub file, without options before it"
-        }),
-        [] => Err("is empty"),
-        _ => Err("has several lines; give each key its own name in `access.operators`"),
-    }
 }
 
 #[cfg(test)]
@@ -180,7 +207,7 @@ mod tests {
             ("{ a = 'a.pub' }", "", "is empty"),
             ("{ a = 'a.pub' }", "-----BEGIN OPENSSH PRIVATE KEY-----\nb3Bl", "is a private key"),
             ("{ a = 'a.pub' }", "---- BEGIN SSH2 PUBLIC KEY ----\nAAAA", "ssh-keygen -i -f"),
-            ("{ a = 'a.pub' }", &format!("{key}\n{key}"), "several lines"),
+            ("{ a = 'a.pub' }", &format!("{key}\nada@laptop"), "in line 2 is no public key"),
             ("{ a = 'a.pub' }", &format!("command=\"true\" {key}"), "without options"),
             (&format!("{{ a = '{}' }}", &key[..40]), "", "is no public key"),
             (&format!("{{ a = 'a.pub', b = '{key}' }}"), &key, "a and b have the same key"),

@@ -18,6 +18,7 @@ mod package;
 mod pages;
 mod plans;
 mod private_keys;
+mod public_keys;
 mod released_names;
 mod settings;
 mod simulated_machines;

@@ -1,6 +1,6 @@
 //! The tags that say who may log in to the nodes.
 //!
-//! Each operator has a tag with a digest of the key, since a whole key may not fit. Each node has a tag with a digest of all
+//! Each key of an operator has a tag with a digest of the key, since a whole key may not fit. Each node has a tag with a digest of all
 //! operators that the node admits. A node whose tag differs from the operators' tags has missed a change.
 
 use std::collections::BTreeMap;
@@ -33,12 +33,21 @@ impl OperatorList {
         self.0.contains_key(&digest(key))
     }
 
-    /// Lists the sorted names that the other list lacks, or has with another key.
+    /// Lists the sorted names with keys that the other list lacks. If the other list has some of a person's keys, the entry
+    /// says so: `bob (1 of 2 keys)`.
     pub(crate) fn names_without(&self, other: &Self) -> Vec<String> {
-        let own = self.0.iter().filter(|(key, name)| other.0.get(*key) != Some(name));
-        let mut names = own.map(|(_, name)| name.clone()).collect::<Vec<_>>();
-        names.sort();
-        names
+        let mut counts = BTreeMap::<&str, (usize, usize)>::new();
+        for (key, name) in &self.0 {
+            let (missing, all) = counts.entry(name).or_default();
+            *missing += usize::from(other.0.get(key) != Some(name));
+            *all += 1;
+        }
+        let names = counts.into_iter().filter_map(|(name, (missing, all))| match missing {
+            0 => None,
+            _ if missing == all => Some(name.to_owned()),
+            _ => Some(format!("{name} ({missing} of {all} keys)")),
+        });
+        names.collect()
     }
 
     /// Returns the tag of each operator.
