@@ -3,16 +3,21 @@
 use std::{io, path::Path, sync::Arc};
 
 use async_trait::async_trait;
+use base64::{Engine, prelude::BASE64_STANDARD};
 use mesos::{BasicCredentials, Connect, Stream, TcpConnect};
 use rustls::{ClientConfig, RootCertStore, pki_types::ServerName};
 use secrecy::{ExposeSecret, SecretString};
 use tokio_rustls::TlsConnector;
 use url::Url;
 
-use crate::{config::read_text, operations::UserError};
+use crate::{
+    config::{MARATHON_PORT, MESOS_PORT, looks_like_secret, read_text},
+    operations::UserError,
+};
 
 /// Version of the file.
 const VERSION: i64 = 1;
+const HEADING: &str = "# A login for";
 const FILE_HELP: &str =
     "an operator writes the file with `mesostack credentials --login NAME --login-file FILE`";
 
@@ -31,31 +36,22 @@ impl GatewayLogin {
     /// without TLS. `certificate` is a text in PEM format.
     ///
     /// # Errors
-    /// The address or the certificate cannot be used.
+    /// The address, the user or the certificate cannot be used.
     pub fn new(
         address: &str,
         credentials: BasicCredentials,
         certificate: Option<&str>,
     ) -> Result<Self, UserError> {
-        let url = Url::parse(&if address.contains("://") {
-            address.to_owned()
-        } else {
-            format!("https://{address}")
-        });
-        // The address of Mesos or Marathon is accepted too, since `mesostack output` prints those.
-        let url =
-            url.ok().filter(|url| ["http", "https"].contains(&url.scheme()) && url.username().is_empty());
-        let (host, has_tls) = url
-            .and_then(|url| Some((url.host_str()?.to_owned(), url.scheme() == "https")))
-            .ok_or_else(|| {
-                UserError::new(
-                    "the login's address is not valid",
-                    "write the cluster's public address, such as https://203.0.113.7",
-                )
-            })?;
-        // Forms for the variables of CI jobs turn line ends into `\n`.
-        let blocks = certificate
-            .map(|text| pem::parse_many(text.replace("\\n", "\n")).ok().filter(|all| !all.is_empty()));
+        let (host, has_tls) = parse_address(address)?;
+        // Errors name the user, and the gateway logs that name.
+        if looks_like_secret(&credentials.user) {
+            return Err(UserError::new(
+                "the login's user looks like a secret",
+                "check that the user and the password are not swapped",
+            ));
+        }
+        let blocks =
+            certificate.map(|text| pem::parse_many(as_one_line(text)).ok().filter(|all| !all.is_empty()));
         let certificates = blocks.unwrap_or(Some(Vec::new())).ok_or_else(|| {
             UserError::new(
                 "the login's certificate is not in PEM format",
@@ -74,10 +70,13 @@ impl GatewayLogin {
             UserError::new(format!("the login file {} cannot be used: {why}", path.display()), FILE_HELP)
         };
         let text = SecretString::from(read_text(path).map_err(|error| unusable(error.to_string()))?);
-        let keys = text
-            .expose_secret()
-            .parse::<toml::Table>()
-            .map_err(|_| unusable("it is not valid TOML".to_owned()))?;
+        let keys = text.expose_secret().parse::<toml::Table>().ok();
+        let keys = match keys {
+            Some(keys) if !keys.is_empty() => keys,
+            keys => keys_of_changed_file(text.expose_secret())
+                .or(keys)
+                .ok_or_else(|| unusable("it is not valid TOML".to_owned()))?,
+        };
         if keys.get("version").and_then(toml::Value::as_integer).is_some_and(|version| version > VERSION) {
             return Err(unusable("a later version of mesostack has written it".to_owned()));
         }
@@ -103,7 +102,7 @@ impl GatewayLogin {
         let lines = keys.into_iter().filter(|(_, value)| !value.is_empty());
         let lines =
             lines.map(|(key, value)| format!("{key} = {}\n", toml::Value::from(value))).collect::<String>();
-        format!("# A login for `mesostack apps --login-file FILE`. Keep this file secret.\nversion = {VERSION}\n{lines}").into()
+        format!("{HEADING} `mesostack apps --login-file FILE`. Keep this file secret.\nversion = {VERSION}\n{lines}").into()
     }
 
     /// Returns the cluster's public address, or its name.
@@ -129,6 +128,58 @@ impl GatewayLogin {
         let tls = self.has_tls.then(|| Arc::new(settings).into());
         Ok(Arc::new(ToGateway { tls, credentials: self.credentials.clone() }))
     }
+}
+
+/// Returns the host of an address, and true for TLS. The address of Mesos or Marathon is accepted too, since `mesostack output`
+/// prints those.
+fn parse_address(address: &str) -> Result<(String, bool), UserError> {
+    let invalid = || {
+        UserError::new(
+            "the login's address is not valid",
+            "write the cluster's public address, such as https://203.0.113.7",
+        )
+    };
+    let (scheme, rest) = address.split_once("://").unwrap_or(("https", address));
+    let with_scheme = |scheme: &str| Url::parse(&format!("{scheme}://{rest}")).ok();
+    let is_valid = |url: &Url| ["http", "https"].contains(&url.scheme()) && url.username().is_empty();
+    let url =
+        with_scheme(scheme).filter(|url| is_valid(url) && !looks_like_secret(address)).ok_or_else(invalid)?;
+    // A `Url` drops the usual port of its scheme.
+    let port = ["http", "https"].into_iter().find_map(|scheme| with_scheme(scheme)?.port());
+    if let Some(port) = port.filter(|port| ![MESOS_PORT, MARATHON_PORT].contains(port)) {
+        return Err(UserError::new(
+            format!(
+                "the login's address has the port {port}, but mesostack uses the ports {MESOS_PORT} and {MARATHON_PORT}"
+            ),
+            "write the address without a port; a tunnel has to forward both ports under their own numbers",
+        ));
+    }
+    Ok((url.host_str().ok_or_else(invalid)?.to_owned(), url.scheme() == "https"))
+}
+
+/// Undoes what CI systems and shells do to a text with several lines: Base64, escapes, indentation and quotation marks.
+/// Returns the words with single spaces.
+fn as_one_line(text: &str) -> String {
+    let decoded = BASE64_STANDARD.decode(text.split_whitespace().collect::<String>()).ok();
+    let text = decoded.and_then(|bytes| String::from_utf8(bytes).ok()).unwrap_or_else(|| text.to_owned());
+    let text = ["\\n", "\\r", "%0A", "%0D"].iter().fold(text, |text, line_end| text.replace(line_end, " "));
+    text.replace(['\\', '"', '\''], "").split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Finds the keys of a file that mesostack has written, and that has lost its line ends or its quotation marks.
+fn keys_of_changed_file(text: &str) -> Option<toml::Table> {
+    let line = Some(as_one_line(text)).filter(|line| line.starts_with(HEADING))?;
+    let after = |key: &str| Some(line.split_once(&format!(" {key} = "))?.1);
+    let word = |key: &str| after(key)?.split(' ').next();
+    let texts = ["address", "user", "password"].map(|key| (key, word(key)));
+    let texts = texts.into_iter().chain([("certificate", after("certificate"))]);
+    let version = ("version".to_owned(), toml::Value::Integer(word("version")?.parse().ok()?));
+    Some(
+        texts
+            .filter_map(|(key, text)| Some((key.to_owned(), toml::Value::from(text?))))
+            .chain([version])
+            .collect(),
+    )
 }
 
 struct ToGateway {

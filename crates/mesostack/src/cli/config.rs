@@ -4,7 +4,7 @@ use std::{fmt::Write, time::Duration};
 
 use cloudstack::Proxy;
 use mesostack::{
-    config::{Document, Setting, without_passwords},
+    config::{Document, Setting, looks_like_secret, without_passwords},
     node::replaced_flags,
 };
 use serde::Serialize;
@@ -112,7 +112,9 @@ fn variables() -> Vec<Row> {
     let others = names.filter(|name| !environment::CONNECTION.contains(name));
     let rows = others.filter_map(|name| Some(Row::new(name, environment::value(name)?, "environment")));
     let hide = |row: Row| {
-        if row.name == environment::PASSWORD.name { Row { value: None, secret: true, ..row } } else { row }
+        let is_secret =
+            row.name == environment::PASSWORD.name || row.value.as_deref().is_some_and(looks_like_secret);
+        if is_secret { Row { value: None, secret: true, ..row } } else { row }
     };
     rows.map(hide).collect()
 }

@@ -5,7 +5,7 @@
 use std::{fmt, path::PathBuf, time::Duration};
 
 use cloudstack::credentials::{self, Connection};
-use mesostack::config::{Cloud, Credentials, Document, expand_path, without_passwords};
+use mesostack::config::{Cloud, Credentials, Document, expand_path, looks_like_secret, without_passwords};
 use serde::Serialize;
 use url::{Host, Url};
 
@@ -199,7 +199,9 @@ fn unused_variables(
         }
         Some(Unused {
             name: format!("variable {name}"),
-            value: is_address.then(|| without_passwords(&value)),
+            value: is_address
+                .then(|| without_passwords(&value))
+                .filter(|address| !looks_like_secret(address)),
         })
     });
     unused.collect()

@@ -1,5 +1,11 @@
 //! All environment variables of mesostack.
 
+use std::path::{Path, PathBuf};
+
+use mesostack::config::{HIDDEN_SECRET, MISPLACED_SECRET_HELP, expand_path};
+
+use super::report::UserError;
+
 /// An environment variable.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Variable {
@@ -18,7 +24,7 @@ pub(crate) const FILE: Variable = Variable {
 /// Path of the operator's own key.
 pub(crate) const SSH_KEY: Variable = Variable {
     name: "MESOSTACK_SSH_KEY",
-    purpose: "Your private SSH key for the nodes, or the .pub file of a key in ssh-agent; it overrides access.private_key",
+    purpose: "The file of your private SSH key, or the .pub file of a key in ssh-agent; it overrides access.private_key",
 };
 
 /// The login with which `apps` uses the gateways: a file, or its four parts.
@@ -74,8 +80,20 @@ pub(crate) const CONNECTION: &[&str] = &[
 /// Returns the value of a variable, unless it is empty. `docker --env-file` keeps quotation marks, which are removed.
 pub(crate) fn value(name: &str) -> Option<String> {
     let value = std::env::var(name).ok()?;
-    let value = value.trim().trim_matches(['"', '\'']);
+    // Windows programs write a byte order mark before a text.
+    let value = value.trim_matches(|letter: char| letter.is_whitespace() || "\"'\u{feff}".contains(letter));
     (!value.is_empty()).then(|| value.to_owned())
+}
+
+/// Returns the expanded path in a variable. Fails if the variable has a secret instead.
+pub(crate) fn path(Variable { name, .. }: Variable) -> Result<Option<PathBuf>, UserError> {
+    match value(name).map(expand_path) {
+        Some(path) if path == Path::new(HIDDEN_SECRET) => Err(UserError::new(
+            format!("the variable {name} has a secret instead of a path"),
+            MISPLACED_SECRET_HELP,
+        )),
+        path => Ok(path),
+    }
 }
 
 /// Returns true if the environment has an API key or a secret key.

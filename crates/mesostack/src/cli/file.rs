@@ -60,7 +60,7 @@ impl Run {
     pub(crate) fn read_file(&self) -> miette::Result<Document> {
         let read = Document::read_with(&self.options.file, self.local_files);
         let mut document = read.map_err(|error| self.with_demo_advice(error.into()))?;
-        private_key::choose_file(&mut document.spec.access);
+        private_key::choose_file(&mut document.spec.access)?;
         for warning in document.warnings.iter().filter(|_| !self.is_everyday) {
             self.warn(warning.to_string());
         }

@@ -71,7 +71,7 @@ use std::{process::ExitCode, time::Duration};
 
 use clap::FromArgMatches;
 use futures::FutureExt;
-use mesostack::cluster::lease::LeaseError;
+use mesostack::{cluster::lease::LeaseError, config::MISPLACED_SECRET_HELP};
 use miette::IntoDiagnostic;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
@@ -121,6 +121,10 @@ pub(crate) fn main() -> ExitCode {
 fn parse() -> Result<Cli, clap::Error> {
     let mut command = paths::expanded(help::command());
     let matches = command.try_get_matches_from_mut(hints::join_wait(std::env::args_os()))?;
+    if let Some(name) = paths::argument_with_secret(&command, &matches) {
+        let message = format!("{name} has a secret instead of a path\n\n{MISPLACED_SECRET_HELP}\n");
+        return Err(clap::Error::raw(clap::error::ErrorKind::InvalidValue, message));
+    }
     let mut cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
     if hints::is_misread_as_file(&cli.global.file, std::env::args_os()) {
         return Err(command.error(clap::error::ErrorKind::UnknownArgument, "long options begin with `--`"));

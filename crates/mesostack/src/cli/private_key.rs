@@ -22,15 +22,15 @@ fn is_listed(access: &Access, file: &Path) -> bool {
 
 /// Sets `access.private_key` to the file that the variable names. Without the variable, it chooses the first file with a listed key:
 /// the file's own, or one of OpenSSH's default keys.
-pub(super) fn choose_file(access: &mut Access) {
+pub(super) fn choose_file(access: &mut Access) -> miette::Result<()> {
     let defaults = ["~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"].map(expand_path);
     let mut files =
         [access.private_key.clone()].into_iter().chain(defaults).filter(|_| !access.operators.is_empty());
-    let named = environment::value(environment::SSH_KEY.name)
-        .and_then(|path| std::path::absolute(expand_path(path)).ok());
+    let named = environment::path(environment::SSH_KEY)?.and_then(|path| std::path::absolute(path).ok());
     if let Some(chosen) = named.or_else(|| files.find(|file| is_listed(access, file))) {
         access.private_key = chosen;
     }
+    Ok(())
 }
 
 /// Finds a listed key in the SSH agent, if [`choose_file`] has found no file.

@@ -2,7 +2,8 @@
 
 use std::{ffi::OsString, io::Write};
 
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ErrorKind};
+use mesostack::config::{MISPLACED_SECRET_HELP, looks_like_secret};
 use miette::Report;
 
 use super::{
@@ -14,6 +15,7 @@ use super::{
 pub(super) fn print_usage_error(error: &clap::Error) {
     // clap would suggest to pass the word on, as `-- -auto-approve`.
     let hint = hints::hint(std::env::args_os(), error);
+    let hint = without_secret(std::env::args_os(), error, hint.as_deref()).or(hint);
     if has_json_option(std::env::args_os()) {
         print_error(&hint.map_or_else(|| in_parts(error), Report::msg), true, None);
         return;
@@ -22,6 +24,33 @@ pub(super) fn print_usage_error(error: &clap::Error) {
         Some(hint) => drop(writeln!(std::io::stderr(), "error: {hint}")),
         None => drop(error.print()),
     }
+}
+
+/// Returns another message if the error or its hint would quote a secret.
+fn without_secret(
+    arguments: impl Iterator<Item = OsString>,
+    error: &clap::Error,
+    hint: Option<&str>,
+) -> Option<String> {
+    let words = arguments.skip(1).map(|word| word.to_string_lossy().into_owned()).collect::<Vec<_>>();
+    let refused = error.get(ContextKind::InvalidValue).or(error.get(ContextKind::InvalidArg));
+    let refused = refused.map(ToString::to_string).unwrap_or_default();
+    let is_value =
+        refused.contains('=') || error.kind() == ErrorKind::UnknownArgument && !refused.starts_with('-');
+    if is_value && words.windows(2).any(|pair| pair == ["secrets", "set"]) {
+        return Some(
+            "`secrets set` takes only a name; the value comes from standard input or from `--from FILE`"
+                .to_owned(),
+        );
+    }
+    let text = hint.map_or_else(|| error.to_string(), str::to_owned);
+    // clap quotes an unknown option only up to its `=`.
+    let is_quoted =
+        |value: &str| looks_like_secret(value) && text.contains(&value.chars().take(16).collect::<String>());
+    let at = words.iter().position(|word| {
+        is_quoted(word) || word.split_once('=').is_some_and(|(_, value)| is_quoted(value))
+    })?;
+    Some(format!("argument {} is not valid here, and looks like a secret: {MISPLACED_SECRET_HELP}", at + 1))
 }
 
 /// Returns whether the arguments have `--json`. Those after `--` belong to another program.

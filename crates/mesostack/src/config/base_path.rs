@@ -7,6 +7,8 @@ use std::{
 
 use url::Url;
 
+use super::misplaced_secrets::{HIDDEN_SECRET, looks_like_secret};
+
 /// The folder of the file, and the home that `~` means.
 #[derive(Clone, Debug)]
 pub(super) struct BasePath {
@@ -17,6 +19,7 @@ pub(super) struct BasePath {
 /// Expands `~` and variables in a path from the command line, from the environment or from another program's file.
 ///
 /// A relative path stays relative. A path that exists as it is written stays, and so does one that cannot be expanded.
+/// A secret in the place of the path is replaced by a text that says so.
 pub fn expand_path(path: impl AsRef<Path>) -> PathBuf {
     let base_path = BasePath { folder: PathBuf::new(), home: std::env::home_dir() };
     path.as_ref().to_str().map_or_else(|| path.as_ref().to_owned(), |text| base_path.resolve(text))
@@ -34,13 +37,32 @@ impl BasePath {
     }
 
     /// Turns the path of a file to read into a path of this machine. A part that cannot be expanded stays, so that the error
-    /// of reading shows it.
+    /// of reading shows it. A secret does not stay.
     pub(super) fn resolve(&self, text: &str) -> PathBuf {
-        self.try_resolve(text).unwrap_or_else(|_| self.folder.join(text))
+        if self.is_secret(text) {
+            HIDDEN_SECRET.into()
+        } else {
+            self.expand(text).unwrap_or_else(|_| self.folder.join(text))
+        }
     }
 
     /// Turns a path as the file has it into a path of this machine. Fails with the reason if a part cannot be expanded.
     pub(super) fn try_resolve(&self, written: &str) -> Result<PathBuf, String> {
+        if self.is_secret(written) {
+            Err(format!("{HIDDEN_SECRET} is no path"))
+        } else {
+            self.expand(written)
+        }
+    }
+
+    /// Returns true if the text, or the variable that it names, has a secret instead of a path. An existing file is no secret,
+    /// unless an earlier release has named that file after a private key.
+    fn is_secret(&self, written: &str) -> bool {
+        looks_like_secret(expand_variables(written).as_deref().unwrap_or(written))
+            && !self.expand(written).is_ok_and(|path| path.exists() && !written.contains("PRIVATE KEY-"))
+    }
+
+    fn expand(&self, written: &str) -> Result<PathBuf, String> {
         let text = written.strip_prefix("file://").unwrap_or(written);
         let (first, rest) = text.split_once('/').unwrap_or((text, ""));
         let (start, text) = match ["~", "$HOME", "${HOME}"].contains(&first) {

@@ -9,6 +9,7 @@ use super::{
     ProgramFlags, RegistryLogins, Security, Spec, Tasks,
     base_path::BasePath,
     file_checks, flag_checks, ingress, isolation_checks,
+    misplaced_secrets::hide_secrets,
     mistake::{Error, MAX_SHOWN, Mistake, Warning},
     operators,
     packages::reject_dead_repository,
@@ -208,6 +209,7 @@ pub(crate) fn check_keys(keys: &toml::Table) -> Vec<Mistake> {
     let (text, mut found) = (file.to_string(), Findings::default());
     let base_path = BasePath { folder: "/".into(), home: None };
     read_sections(DeTable::parse_recoverable(&text).0.get_ref(), &mut found, &base_path);
+    hide_secrets(&text, &mut found.problems);
     found.problems
 }
 

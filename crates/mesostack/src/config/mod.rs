@@ -27,6 +27,7 @@ mod image;
 mod ingress;
 mod isolation_checks;
 mod logs;
+mod misplaced_secrets;
 mod mistake;
 mod name_rules;
 mod network;
@@ -51,6 +52,9 @@ mod text_file;
 
 #[doc(hidden)]
 pub use self::Mistake as Problem;
+// For the program only.
+#[doc(hidden)]
+pub use self::misplaced_secrets::{HIDDEN_SECRET, MISPLACED_SECRET_HELP, hide_secrets, looks_like_secret};
 pub use self::{
     access::{Access, AgentAccess, Bootstrap},
     acme::Acme,

@@ -1,8 +1,8 @@
 //! The settings of a file with their values and lines, as `mesostack config` shows them. Secrets are left out.
 
-use mesos::flags::{Program, ValueType};
+use mesos::flags::{Flag, Program, ValueType};
 
-use super::{agent_group::GROUPS, source::Source};
+use super::{agent_group::GROUPS, misplaced_secrets::hide_secrets, source::Source};
 
 /// A setting of the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,7 +65,9 @@ impl Source {
     fn setting(&self, name: &str) -> Setting {
         let written = self.written(name);
         let is_secret = written.is_some() && can_be_secret(name);
-        let value = written.map(readable).or_else(|| self.default_of(name).map(str::to_owned));
+        let hidden = |text| hide_secrets(&without_passwords(text), &mut []);
+        let value =
+            written.map(|text| readable(&hidden(text))).or_else(|| self.default_of(name).map(str::to_owned));
         Setting {
             name: name.to_owned(),
             value: value.filter(|_| !is_secret).map(|value| without_passwords(&value)),
@@ -104,6 +106,15 @@ fn can_be_secret(name: &str) -> bool {
     let is_text =
         |kind| matches!(kind, ValueType::Text | ValueType::List | ValueType::Json | ValueType::Path);
     name == "cloud.command" || name.contains("environment.") || flag.is_some_and(|flag| is_text(flag.kind))
+}
+
+/// Returns true if the value at this path of the file's tables usually has a secret, in any form.
+pub(super) fn is_for_secrets(path: &str) -> bool {
+    let is_secret_flag = |name: &str| {
+        name.contains("credential")
+            || Program::ALL.iter().any(|program| program.flag(name).is_some_and(Flag::is_secret))
+    };
+    path == "cloud.command" || path.contains("environment") || path.split('.').any(is_secret_flag)
 }
 
 /// Returns a TOML value as one line, and a text without its quotes.

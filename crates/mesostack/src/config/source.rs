@@ -8,6 +8,7 @@ use std::{collections::BTreeMap, ops::Range, sync::Arc};
 use miette::NamedSource;
 
 use super::{
+    misplaced_secrets::hide_secrets,
     mistake::{Error, Invalid, Mistake, Warning},
     section::Findings,
 };
@@ -108,12 +109,13 @@ impl Source {
         1 + self.text.bytes().take(byte).filter(|byte| *byte == b'\n').count()
     }
 
-    /// Makes an error of `problems`, sorted by line.
+    /// Makes an error of `problems`, sorted by line. The error has none of the file's secrets.
     pub fn report(&self, mut problems: Vec<Mistake>) -> Error {
         problems.sort_by_key(|problem| problem.span.offset());
         Error::Invalid(Box::new(Invalid {
             name: self.name.clone(),
-            source: NamedSource::new(&self.name, self.text.to_string()).with_language("toml"),
+            source: NamedSource::new(&self.name, hide_secrets(&self.text, &mut problems))
+                .with_language("toml"),
             problems,
         }))
     }

@@ -13,6 +13,8 @@ mod init;
 mod interrupt;
 mod json;
 mod local_files;
+mod login_values;
+mod misplaced_secrets;
 mod nodes;
 mod package;
 mod pages;

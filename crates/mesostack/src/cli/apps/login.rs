@@ -9,13 +9,16 @@ use mesostack::{
 };
 
 use crate::cli::{
-    environment::{ADDRESS, CERTIFICATE, LOGIN_FILE, PASSWORD, USER, Variable, value},
+    environment::{ADDRESS, CERTIFICATE, LOGIN_FILE, PASSWORD, USER, Variable, path, value},
     report::{ErrorContext, UserError},
 };
 
 /// Returns the login of the option, or else that of the variables. Returns `None` if there is neither.
 pub(super) fn given(file: Option<&Path>) -> miette::Result<Option<GatewayLogin>> {
-    if let Some(file) = file.map(Path::to_owned).or_else(|| value(LOGIN_FILE.name).map(expand_path)) {
+    if let Some(file) = file {
+        return Ok(Some(GatewayLogin::read(file)?));
+    }
+    if let Some(file) = path(LOGIN_FILE)? {
         return Ok(Some(GatewayLogin::read(&file)?));
     }
     if [ADDRESS, USER, PASSWORD].iter().all(|variable| value(variable.name).is_none()) {
@@ -23,10 +26,14 @@ pub(super) fn given(file: Option<&Path>) -> miette::Result<Option<GatewayLogin>>
     }
     let required = |Variable { name, .. }| {
         let help = format!("a login needs {}, {} and {}", ADDRESS.name, USER.name, PASSWORD.name);
-        value(name).ok_or_else(|| UserError::new(format!("the variable {name} is not set"), help))
+        // Forms for the variables of CI jobs turn a last line end into `\n`.
+        let value = value(name).map(|text| text.trim_end_matches("\\n").trim_end_matches("\\r").to_owned());
+        value.ok_or_else(|| UserError::new(format!("the variable {name} is not set"), help))
     };
     let credentials = BasicCredentials { user: required(USER)?, password: required(PASSWORD)?.into() };
-    let certificate = value(CERTIFICATE.name).map(|text| match text.contains("-----BEGIN") {
+    // The second text is the beginning of the first in Base64.
+    let is_certificate = |text: &str| text.contains("-----BEGIN") || text.starts_with("LS0tLS1CRUdJ");
+    let certificate = value(CERTIFICATE.name).map(|text| match is_certificate(&text) {
         true => Ok(text),
         false => read_text(&expand_path(text))
             .context(format!("could not read the file that {} names", CERTIFICATE.name)),

@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
-use mesostack::{cluster::find_key, config::Credentials};
+use mesostack::{
+    cluster::find_key,
+    config::{Credentials, looks_like_secret},
+};
 use serde_json::json;
 
 use crate::cli::{
@@ -56,7 +59,11 @@ pub(super) fn print_unit(run: &Run) -> miette::Result<Exit> {
         program: &program,
         file: &file,
         private_key: &access.private_key,
-        variables: names.filter_map(|name| Some((name, std::env::var(name).ok()?))).collect(),
+        variables: names
+            .filter_map(|name| {
+                Some((name, std::env::var(name).ok().filter(|path| !looks_like_secret(path))?))
+            })
+            .collect(),
         keys: needs_keys.then_some(&keys),
     };
     let text = service.text();

@@ -73,7 +73,8 @@ pub(super) fn read(path: &Path) -> miette::Result<FaultsFile> {
     let text = mesostack::config::read_text(path).context(format!("could not read {}", path.display()))?;
     FaultsFile::parse(&text).map_err(|problems| {
         let name = path.display().to_string();
-        let text = NamedSource::new(&name, text).with_language("toml");
+        let text =
+            NamedSource::new(&name, mesostack::config::hide_secrets(&text, &mut [])).with_language("toml");
         InvalidFaultsFile { name, text, problems: problems.into_iter().map(Into::into).collect() }.into()
     })
 }
