@@ -46,7 +46,15 @@ pub(super) async fn read(State(agent): Shared, Query(parameters): Parameters) ->
     let part = requested_path(&agent, &parameters)
         .and_then(|path| Ok((path, number("offset")?, number("length")?)))
         .and_then(|(path, offset, length)| part(&path, offset, length).map_err(|_| missing()));
-    shown(&parameters, part)
+    let (head, body) = match part {
+        Ok(part) => reply::json(&parameters, &part).into_parts(),
+        Err((status, reason)) => return reply::refused(status, reason),
+    };
+    // The real agent copies the file's bytes into the text, also those that are not UTF-8.
+    let text = axum::body::to_bytes(body, usize::MAX).await.unwrap_or_default();
+    let bytes: Vec<u8> =
+        String::from_utf8_lossy(&text).chars().filter_map(|c| u8::try_from(c).ok()).collect();
+    Response::from_parts(head, bytes.into())
 }
 
 /// Sends a whole file.
@@ -106,6 +114,7 @@ fn describe(path: &Path) -> Option<Value> {
     }))
 }
 
+/// Returns the reply for a part of a file, with one character for each byte.
 fn part(path: &Path, offset: i64, length: i64) -> std::io::Result<Value> {
     let mut file = std::fs::File::open(path)?;
     let size = file.metadata()?.len();
@@ -116,7 +125,7 @@ fn part(path: &Path, offset: i64, length: i64) -> std::io::Result<Value> {
     let length = u64::try_from(length).unwrap_or(MAX_PART).min(MAX_PART);
     let mut data = Vec::new();
     file.take(length).read_to_end(&mut data)?;
-    Ok(json!({ "data": String::from_utf8_lossy(&data), "offset": offset }))
+    Ok(json!({ "data": data.into_iter().map(char::from).collect::<String>(), "offset": offset }))
 }
 
 #[cfg(test)]
