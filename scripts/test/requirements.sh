@@ -36,7 +36,7 @@ select_tests() {
         'binary(=sshd) or test(/^node::tests::reaching::/) or (binary(=command_line) and test(/^(nodes|public_keys)::/))' test -x /usr/sbin/sshd
     need haproxy "no HAProxy; $setup" 'binary(=gateway)' test -x /usr/sbin/haproxy
     need zookeeper "no Java or no ZooKeeper; $setup" 'binary(=zookeeper) or binary(=rehearsal)' has_zookeeper
-    need python "no Python; $setup" 'test(/ingress/) or test(/^three_masters_survive/) or test(/^lifecycle::cluster_lifecycle/)' has python3
+    need python "no Python; $setup" 'test(/ingress/) or test(/^job_output::/) or test(/^three_masters_survive/) or test(/^lifecycle::cluster_lifecycle/)' has python3
     need gpg "no gpg; $setup" 'test(/^image::recipe::tests::(clusterd::|only_a_single_valid_key)/) or test(/^image::package_source::/)' has gpg
     need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^image::recipe::tests::(clusterd|seal|tasks)::/)' has_sandbox
     need podman "no podman; $setup" 'test(/::a_missing_container_image_is_reported_with_advice$/)' has podman

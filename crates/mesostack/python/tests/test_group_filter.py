@@ -186,6 +186,7 @@ class Replies(unittest.TestCase):
             (f"{SANDBOXES}/{OWN_TASK}/runs/r/stdout", True),
             (f"{SANDBOXES}/instance-shop_pod.{UUID}/runs/r/tasks/shop_pod.instance-{UUID}.a.1/stderr", True),
             (f"{SANDBOXES}/{OWN_TASK}/runs/r/stdout.1", True),
+            (f"{SANDBOXES}/{OWN_TASK}/runs/r/stdout.offsets", True),
             (f"{SANDBOXES}/{OWN_TASK}/runs/r/index.html", False),
             (f"{SANDBOXES}/{OWN_TASK}/runs/r/tasks/../stdout", False),
             (f"{SANDBOXES}/{OTHER_TASK}/runs/r/stdout", False),

@@ -1,5 +1,6 @@
 """The rotation of the tasks' output."""
 
+import json
 import os
 import subprocess
 import sys
@@ -21,6 +22,17 @@ class Rotation(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.folder = Path(folder.name).resolve()
         self.stdout, self.rotated = self.folder / "stdout", self.folder / "stdout.1"
+
+    def offsets(self) -> dict[str, int]:
+        return dict(json.loads((self.folder / "stdout.offsets").read_text()))
+
+    def test_readers_wait_during_a_rotation_and_continue_after_a_killed_one(self) -> None:
+        self.stdout.write_bytes(b"a" * LIMIT)
+        with mock.patch.object(output, "_remove_start", side_effect=SystemExit), self.assertRaises(SystemExit):
+            output.rotate(self.stdout, LIMIT)
+        self.assertTrue(self.offsets()["is_changing"])
+        output.end_interrupted_rotation(self.stdout)
+        self.assertFalse(self.offsets()["is_changing"] or self.offsets()["is_exact"])
 
     def test_no_line_is_lost_while_a_task_appends(self) -> None:
         self.stdout.write_bytes(bytes(LIMIT))
@@ -51,6 +63,7 @@ class Rotation(unittest.TestCase):
         output.rotate(self.stdout, LIMIT)
         kept = self.rotated.read_bytes() + self.stdout.read_bytes()
         self.assertTrue(2 * LIMIT <= len(kept) <= 3 * LIMIT and text.endswith(kept))
+        self.assertTrue(text[self.offsets()["rotated"] : self.offsets()["present"]] == self.rotated.read_bytes())
         self.assertEqual(self.rotated.stat().st_mode & 0o777, 0o640)
 
     def test_the_hole_of_a_file_without_o_append_is_not_copied(self) -> None:
@@ -65,6 +78,7 @@ class Rotation(unittest.TestCase):
         with mock.patch.object(output, "_remove_start", return_value=False):
             output.rotate(self.stdout, LIMIT)
         self.assertEqual((self.rotated.read_bytes(), self.stdout.read_bytes()), (text, b""))
+        self.assertEqual((self.offsets()["present"], self.offsets()["is_exact"]), (len(text), False))
 
     def test_a_file_gets_smaller_also_if_it_cannot_be_copied(self) -> None:
         self.stdout.write_bytes(b"a" * LIMIT)
@@ -72,7 +86,8 @@ class Rotation(unittest.TestCase):
         with self.assertRaises(OSError):
             output.rotate(self.stdout, LIMIT)
         self.assertLess(self.stdout.stat().st_size, LIMIT / 2)
-        self.assertEqual(sorted(path.name for path in self.folder.iterdir()), ["stdout", "stdout.1"])
+        self.assertEqual(sorted(path.name for path in self.folder.iterdir()), ["stdout", "stdout.1", "stdout.offsets"])
+        self.assertEqual(self.offsets()["rotated"], self.offsets()["present"])
 
     def test_links_lead_to_no_other_file(self) -> None:
         other, text = self.folder / "other/stdout", b"a" * LIMIT
@@ -88,7 +103,7 @@ class Rotation(unittest.TestCase):
         output.rotate(self.stdout, LIMIT)
         self.stdout.unlink()
         self.stdout.write_bytes(b"b" * LIMIT)
-        for name in ("stdout.1", ".stdout.1.new"):
+        for name in ("stdout.1", ".stdout.1.new", "stdout.offsets"):
             (self.folder / name).symlink_to(other)
         output.rotate(self.stdout, LIMIT)
         self.assertEqual((other.read_bytes(), self.rotated.read_bytes()[:1]), (text, b"b"))

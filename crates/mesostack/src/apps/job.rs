@@ -1,48 +1,88 @@
 //! A command that runs once, as an application of Marathon that exists for this one task.
 //!
 //! Marathon launches a task again when it ends, and sometimes after a change of leader. So the task lets Mesos fetch a ticket from
-//! its agent's service `launches`, which succeeds only once. The task prints the command's exit code, and waits for its removal.
+//! its agent's service `launches`, which succeeds only once. The task's script `task.sh` keeps the command's output and exit code
+//! on the agent, and waits for its removal.
+
+mod output;
 
 use std::time::Duration;
 
 use jiff::Timestamp;
-use mesos::{ChangeReply, DefinitionKind};
+use mesos::{AgentTask, ChangeReply, DefinitionKind, Error, RunSpec};
 use miette::Result;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::{Client, Definition, Line, LogReader, Stream, Task, client::soon};
+use self::output::OutputReader;
+use super::{
+    Client, Definition, Line, LogReader, Stream, Task,
+    client::soon,
+    logs::{JOB_FOLDER, ended_lines},
+    tasks::AGENT_TIMEOUT,
+};
 use crate::{
-    node::{JOB_LABEL, LAUNCHES_PORT, quote},
+    node::{ApplicationCause, JOB_LABEL, LAUNCHES_PORT, Script, one_line},
     operations::UserError,
 };
 
-/// The fields that a job takes from its application.
+/// The fields that a job takes from its application. With `disk`, Mesos would end the job for the size of its output.
 #[rustfmt::skip]
-const FIELDS: [&str; 16] = [
-    "acceptedResourceRoles", "constraints", "container", "cpus", "disk", "env", "fetch", "gpus", "mem", "networks",
+const FIELDS: [&str; 15] = [
+    "acceptedResourceRoles", "constraints", "container", "cpus", "env", "fetch", "gpus", "mem", "networks",
     "resourceLimits", "role", "secrets", "taskKillGracePeriodSeconds", "uris", "user",
 ];
 /// Time in seconds in which a ticket has to be used. It allows for a wrong clock of this computer.
 const TICKET_SECONDS: i64 = 3600;
 /// Time in which the removal of a job is tried again.
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(60);
+/// Time in which the unread output of an ended task is asked for again, as during a change of leader.
+const READ_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A job, and what has been read of its output.
 #[derive(Debug)]
 pub struct Job {
     pub definition: Definition,
-    /// The text that precedes the exit code at the end of both outputs.
-    marker: String,
-    /// The readers of the outputs that have not shown the marker yet.
-    readers: Vec<LogReader>,
-    exit_code: Option<u8>,
+    /// The task whose output is read.
+    task: Option<Task>,
+    readers: [OutputReader; 2],
+    /// For each output, the start of a line that has no end yet.
+    unfinished: [Vec<u8>; 2],
+    /// The time since which each reading has failed.
+    failing_since: Option<Instant>,
+}
+
+/// A part of one output of a job.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct JobOutput {
+    pub task: Task,
+    pub stream: Stream,
+    pub bytes: Vec<u8>,
+}
+
+impl JobOutput {
+    /// Splits the part into lines of text. Returns the bytes of each line too.
+    pub fn lines(&self) -> impl Iterator<Item = (Line, &[u8])> {
+        self.bytes.split_inclusive(|byte| *byte == b'\n').map(|bytes| {
+            let text = String::from_utf8_lossy(bytes).lines().collect();
+            (
+                Line {
+                    task: self.task.name.clone(),
+                    host: self.task.host.clone(),
+                    stream: self.stream,
+                    text,
+                },
+                bytes,
+            )
+        })
+    }
 }
 
 /// The state of a job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JobState {
-    /// No task runs yet, or Marathon does not answer; with the reason if there is one.
+    /// No task runs yet, or Marathon or the agent does not answer; with the reason if there is one.
     Waiting(Option<String>),
     Running,
     Exited(u8),
@@ -71,15 +111,14 @@ impl Job {
             return Err(UserError::new(format!("the file has {} applications{named}", all.len()), help));
         };
         let random = format!("{:032x}", rand::random::<u128>());
-        let (id, marker) = (format!("{}-job-{}", of.id, &random[..8]), format!("mesostack-exit-{random} "));
-        let command = command.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ");
+        let id = format!("{}-job-{}", of.id, &random[..8]);
+        let script = Script::default()
+            .command(["set", "--"].into_iter().chain(command.iter().map(String::as_str)))
+            .variables(&[("mesostack_id", random.as_str()), ("mesostack_folder", JOB_FOLDER)])
+            .text(&Script::default().text(include_str!("job/task.sh")).into_code());
         let mut json = json!({
             "id": id,
-            // The first process of a container gets only the signals that it handles.
-            "cmd": format!(
-                "trap 'kill $!; wait $!; exit 143' TERM; (exec {command}) & wait $!; end='{marker}'$?; \
-                 echo \"$end\"; echo \"$end\" >&2; sleep 300 & wait $!"
-            ),
+            "cmd": script.into_text(),
             "labels": { JOB_LABEL: limit.as_secs().to_string() },
             "backoffSeconds": 3600,
             "maxLaunchDelaySeconds": 3600,
@@ -98,74 +137,109 @@ impl Job {
         };
         json[key] = json[key].as_array().into_iter().flatten().cloned().chain([entry]).collect();
         let definition = Definition { kind: DefinitionKind::App, id, json };
-        Ok(Self { definition, marker, readers: Vec::new(), exit_code: None })
+        let readers = [Stream::Stdout, Stream::Stderr].map(|stream| OutputReader::new(stream, &random));
+        Ok(Self { definition, task: None, readers, unfinished: Default::default(), failing_since: None })
     }
 
-    /// Returns the new lines of the output, and the job's state. A request that fails is repeated by the next call.
+    /// Returns the same as [`Self::observe_output`], as lines of text. A job that has lost output does not exit with 0.
     pub async fn observe(&mut self, client: &mut Client) -> (Vec<Line>, JobState) {
-        let mut end = None;
-        match client.gateway.marathon.run_spec(DefinitionKind::App, &self.definition.id, soon()).await {
-            Err(error @ mesos::Error::Status { status: 401 | 403, .. }) => end = Some(error.to_string()),
-            Err(error) => {
-                client.reconnect().await;
-                let problem = format!("Marathon does not answer, and is asked again: {error}");
-                return (self.read(client, false).await.0, JobState::Waiting(Some(problem)));
+        let (parts, state) = self.observe_output(client, |_| true).await;
+        let state = match (state, self.losses().first()) {
+            (JobState::Exited(0), Some((_, reason))) => {
+                JobState::Lost(format!("output is missing, since {reason}"))
             }
-            Ok(None) => end = Some("Marathon does not have the job any more".to_owned()),
-            Ok(Some(of)) => match self.own_task(client.tasks(&of).await.unwrap_or_default().0) {
-                Some(task) if !task.on_agent.is_active => {
-                    end = Some(format!("the task on {} has ended with {}", task.host, task.on_agent.state));
-                }
-                None if !self.has_found_task() => {
-                    let problem = client.problem(&of).await.ok().flatten();
-                    return (Vec::new(), JobState::Waiting(problem.map(|problem| problem.to_string())));
-                }
-                _ => {}
-            },
-        }
-        let (lines, has_more) = self.read(client, end.is_some()).await;
-        let state = match (self.exit_code, end.filter(|_| !has_more)) {
-            (Some(code), end) if self.readers.is_empty() || end.is_some() => JobState::Exited(code),
-            (_, Some(reason)) => JobState::Lost(reason),
-            _ => JobState::Running,
+            (state, _) => state,
         };
-        (lines, state)
+        (parts.iter().flat_map(JobOutput::lines).map(|(line, _)| line).collect(), state)
     }
 
-    /// Returns true once a task's output is read. A reader is dropped only when it has shown the exit code.
-    fn has_found_task(&self) -> bool {
-        !self.readers.is_empty() || self.exit_code.is_some()
-    }
-
-    /// Finds the task whose output is read. That is the first task that runs, or else one that has ended while no other starts.
-    fn own_task(&mut self, tasks: Vec<Task>) -> Option<Task> {
-        if self.has_found_task() {
-            let own = &self.readers.first()?.task.on_agent.id;
-            return tasks.into_iter().find(|task| task.on_agent.id == *own);
-        }
-        let ended = tasks.first().filter(|_| tasks.iter().all(|task| !task.on_agent.is_active));
-        let task = tasks.iter().find(|task| task.on_agent.state == "TASK_RUNNING").or(ended)?;
-        self.readers =
-            [Stream::Stdout, Stream::Stderr].map(|one| LogReader::new(task.clone(), one, None, false)).into();
-        Some(task.clone())
-    }
-
-    /// Reads both outputs up to the marker. Also returns true if an output has more.
-    async fn read(&mut self, client: &Client, is_last: bool) -> (Vec<Line>, bool) {
-        let (mut all, mut has_more) = (Vec::new(), false);
-        for mut reader in std::mem::take(&mut self.readers) {
-            let (mut lines, more) = reader.read(client, is_last).await.unwrap_or_default();
-            if reader.take_gap() {
-                tracing::warn!("lines are missing here: the agent has deleted them before they were read");
+    /// Returns the next few megabytes of the output, and the job's state. A request that fails is repeated by the next call.
+    ///
+    /// `needs_lines` says whether the parts of an output have to end where a line ends. [`Self::losses`] says what is missing.
+    pub async fn observe_output(
+        &mut self,
+        client: &mut Client,
+        needs_lines: impl Fn(Stream) -> bool,
+    ) -> (Vec<JobOutput>, JobState) {
+        let state = self.advance(client).await;
+        let Some(task) = &self.task else { return (Vec::new(), state) };
+        let (is_last, mut parts) = (matches!(state, JobState::Exited(_) | JobState::Lost(_)), Vec::new());
+        for (reader, unfinished) in self.readers.iter_mut().zip(&mut self.unfinished) {
+            let stream = reader.stream;
+            let mut bytes = ended_lines(unfinished, &reader.take(is_last), is_last || !needs_lines(stream));
+            if is_last && reader.exit_code.is_none() {
+                reader.loss = Some("the task has ended, and the agent has not sent the end");
             }
-            match cut_at_marker(&mut lines, &self.marker) {
-                None => self.readers.push(reader),
-                code => self.exit_code = code,
+            if is_last && stream == Stream::Stderr && !reader.has_started() {
+                // Mesos says there why the command has not started.
+                let read = LogReader::new(task.clone(), stream, Some(200), false).read(client, true).await;
+                bytes.extend(
+                    read.unwrap_or_default().0.into_iter().flat_map(|line| (line.text + "\n").into_bytes()),
+                );
             }
-            has_more |= more;
-            all.extend(lines);
+            if !bytes.is_empty() {
+                parts.push(JobOutput { task: task.clone(), stream, bytes });
+            }
         }
-        (all, has_more)
+        (parts, state)
+    }
+
+    /// Lists the outputs that may lack bytes, each with the reason.
+    pub fn losses(&self) -> Vec<(Stream, &'static str)> {
+        self.readers.iter().filter_map(|reader| Some((reader.stream, reader.loss?))).collect()
+    }
+
+    /// Returns true if the next observation needs no pause, since the agent answers and has unread output.
+    pub fn has_more(&self) -> bool {
+        self.failing_since.is_none() && self.readers.iter().any(|reader| reader.has_more)
+    }
+
+    /// Asks for the task's state unless output is waiting, and then reads. So the output of an ended task is read to its end.
+    async fn advance(&mut self, client: &mut Client) -> JobState {
+        let (mut end, mut problem, mut of, asks) = (None, None, None, !self.has_more());
+        if asks {
+            match client.gateway.marathon.run_spec(DefinitionKind::App, &self.definition.id, soon()).await {
+                Err(error @ Error::Status { status: 401 | 403, .. }) => end = Some(error.to_string()),
+                Err(error) => {
+                    client.reconnect().await;
+                    problem = Some(format!("Marathon does not answer, and is asked again: {error}"));
+                }
+                Ok(None) => end = Some("Marathon does not have the job any more".to_owned()),
+                Ok(found) => of = found,
+            }
+        }
+        if let (None, Some(of)) = (&self.task, &of) {
+            self.task = own_task(&client.tasks(of).await.unwrap_or_default().0).cloned();
+            if self.task.is_none() {
+                let found = client.problem(of).await.ok().flatten();
+                problem =
+                    found.filter(|one| one.cause != ApplicationCause::Starting).map(|one| one.to_string());
+            }
+        }
+        let Some(task) = &self.task else { return end.map_or(JobState::Waiting(problem), JobState::Lost) };
+        let (agent, sandbox) = (client.gateway.agent(task.address), &task.on_agent.directory);
+        let on_agent = if asks { agent.tasks(Instant::now() + AGENT_TIMEOUT).await.ok() } else { None };
+        let [stdout, stderr] = &mut self.readers;
+        let read = tokio::join!(stdout.read(&agent, sandbox), stderr.read(&agent, sandbox));
+        let error = read.0.and(read.1).err();
+        if let (Some(code), Some(_)) = (stdout.exit_code, stderr.exit_code) {
+            return JobState::Exited(code);
+        }
+        self.failing_since = error.as_ref().map(|_| self.failing_since.unwrap_or_else(Instant::now));
+        let lacks_file = on_agent.is_some() && matches!(error, Some(Error::Status { status: 404, .. }));
+        let expects_more = (stdout.has_more || stderr.has_more || error.is_some() && on_agent.is_some())
+            && !lacks_file
+            && self.failing_since.is_none_or(|since| since.elapsed() < READ_TIMEOUT);
+        match end.or_else(|| end_of_task(task, of.as_ref(), on_agent.as_deref(), error.as_ref())) {
+            Some(reason) if !expects_more => {
+                stdout.exit_code.or(stderr.exit_code).map_or(JobState::Lost(reason), JobState::Exited)
+            }
+            _ if problem.is_some() => JobState::Waiting(problem),
+            _ if asks && error.is_some() && on_agent.is_none() => {
+                JobState::Waiting(Some(format!("{} does not answer, and is asked again", task.host)))
+            }
+            _ => JobState::Running,
+        }
     }
 
     /// Removes the job, which ends its task. Returns false if Marathon has not confirmed the removal in time.
@@ -178,7 +252,7 @@ impl Job {
                 .delete((DefinitionKind::App, &self.definition.id), true, soon())
                 .await
             {
-                Ok(ChangeReply::Accepted) | Err(mesos::Error::Status { status: 404, .. }) => return true,
+                Ok(ChangeReply::Accepted) | Err(Error::Status { status: 404, .. }) => return true,
                 _ => client.reconnect().await,
             }
             sleep(Duration::from_secs(1)).await;
@@ -208,22 +282,40 @@ fn without_ports_and_volumes(json: &mut Value) {
     }
 }
 
-/// Removes the marker and all later lines. Returns the exit code if the lines have the marker.
-fn cut_at_marker(lines: &mut Vec<Line>, marker: &str) -> Option<u8> {
-    let (at, start, code) = lines.iter().enumerate().find_map(|(at, line)| {
-        let (start, code) = line.text.rsplit_once(marker)?;
-        Some((at, start.len(), code.parse().ok()?))
-    })?;
-    // The command's last line can lack its end.
-    lines[at].text.truncate(start);
-    lines.truncate(at + usize::from(start > 0));
-    Some(code)
+/// Chooses the task whose output is read. That is the first task that runs, or else one that has ended while no other starts.
+fn own_task(tasks: &[Task]) -> Option<&Task> {
+    let ended = tasks.first().filter(|_| tasks.iter().all(|task| !task.on_agent.is_active));
+    tasks.iter().find(|task| task.on_agent.state == "TASK_RUNNING").or(ended)
+}
+
+/// Returns how a task has ended, if that is known. `of` and `on_agent` are the answers of Marathon and the agent, and `error` is
+/// that of the reading. A new leader or a restarting agent can lack a running task, so a task is gone only if two answers agree.
+fn end_of_task(
+    task: &Task,
+    of: Option<&RunSpec>,
+    on_agent: Option<&[AgentTask]>,
+    error: Option<&Error>,
+) -> Option<String> {
+    let (id, host) = (&task.on_agent.id, &task.host);
+    if let Some(own) = on_agent.into_iter().flatten().find(|one| one.id == *id) {
+        let failure = of.and_then(|of| of.last_failure.as_ref());
+        let cause = failure.map(|one| format!("; Marathon's last failure is: {}", one_line(&one.message)));
+        return (!own.is_active).then(|| {
+            format!("the task on {host} has ended with {}{}", own.state, cause.unwrap_or_default())
+        });
+    }
+    let is_given_up = of.is_some_and(|of| {
+        !of.instances.iter().any(|one| one.id == *id && (one.is_active || one.is_unreachable))
+    });
+    let is_gone = match on_agent {
+        Some(_) => is_given_up || matches!(error, Some(Error::Status { status: 404, .. })),
+        None => is_given_up && error.is_some(),
+    };
+    is_gone.then(|| format!("the task was lost with its agent {host}"))
 }
 
 #[cfg(test)]
 mod tests {
-    use std::process::Command;
-
     use super::*;
 
     fn job(json: Value, command: &[&str]) -> Job {
@@ -238,7 +330,7 @@ mod tests {
             json!({ "containerPath": "/secrets", "hostPath": "/etc/task-secrets/shop", "mode": "RO" });
         let volumes = json!([secrets, { "containerPath": "d", "persistent": {} }, { "containerPath": "/d", "hostPath": "d" }]);
         let application = json!({
-            "instances": 3, "user": "shop", "env": { "A": "1" }, "args": ["serve"], "healthChecks": [{}], "requirePorts": true,
+            "instances": 3, "disk": 50, "user": "shop", "env": { "A": "1" }, "args": ["serve"], "healthChecks": [{}], "requirePorts": true,
             "labels": { "HAPROXY_GROUP": "external" }, "fetch": [{ "uri": "http://a/b.tgz" }],
             "networks": [{ "mode": "container/bridge" }],
             "container": { "docker": { "image": "web" }, "portMappings": [{ "hostPort": 80 }], "volumes": volumes },
@@ -249,41 +341,13 @@ mod tests {
         assert_eq!(json["container"], json!({ "docker": { "image": "web" }, "volumes": [secrets] }));
         assert_eq!(json["labels"], json!({ JOB_LABEL: "90" }));
         assert!(json["fetch"][1]["uri"].as_str().unwrap().contains("/once/"), "{json}");
-        for field in ["instances", "args", "healthChecks", "requirePorts", "portDefinitions"] {
+        for field in ["instances", "disk", "args", "healthChecks", "requirePorts", "portDefinitions"] {
             assert!(json.get(field).is_none(), "{field}");
         }
         let plain = job(json!({ "uris": ["http://a/b.tgz"] }), &["true"]).definition.json;
         assert!(
             plain["uris"][1].is_string() && plain.get("fetch").is_none() && plain.get("container").is_none()
         );
-    }
-
-    #[test]
-    fn the_task_passes_each_word_on_and_both_outputs_end_with_the_exit_code() {
-        for (command, stdout, code) in [
-            (&["printf", "%s\\n%s", "a b", "'$HOME;"][..], &["a b", "'$HOME;"][..], 0),
-            (&["sh", "-c", "echo a; exit 7"], &["a"], 7),
-            (&["A=1"], &[], 127),
-        ] {
-            let job = job(json!({}), command);
-            let script = job.definition.json["cmd"].as_str().unwrap().replace("sleep 300", "true");
-            let output = Command::new("sh").args(["-c", &script]).output().unwrap();
-            let [out, error] = [output.stdout, output.stderr].map(|bytes| {
-                let line = |text: &str| Line {
-                    task: "t".into(),
-                    host: "h".into(),
-                    stream: Stream::Stdout,
-                    text: text.into(),
-                };
-                let mut lines = String::from_utf8(bytes).unwrap().lines().map(line).collect();
-                (
-                    cut_at_marker(&mut lines, &job.marker),
-                    lines.into_iter().map(|line| line.text).collect::<Vec<_>>(),
-                )
-            });
-            assert_eq!((out.0, error.0), (Some(code), Some(code)), "{command:?}");
-            assert_eq!(out.1, stdout);
-        }
     }
 
     #[test]

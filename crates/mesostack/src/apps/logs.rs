@@ -1,16 +1,19 @@
 //! The lines of a task's `stdout` and `stderr`, read from its sandbox.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
-use mesos::{Agent, Error};
+use mesos::{Agent, Error, RunSpec};
 use serde::Serialize;
 
 use super::{
     Client, Task,
     client::soon,
-    rotated_output::{OutputFile, OutputFiles, Position},
+    rotated_output::{Offsets, OutputFile, OutputFiles, Position},
 };
+use crate::node::JOB_LABEL;
 
+/// The folder of a sandbox with the output of a job's command. The gateways of all releases let logins read below `tasks`.
+pub(super) const JOB_FOLDER: &str = "tasks/mesostack-job";
 /// Largest number of bytes in which the last lines are looked for, and the longest line.
 const MAX_BYTES: usize = 4 << 20;
 /// The source files that Mesos names in its lines of a task's stderr. A task can use the same library for its log.
@@ -61,6 +64,8 @@ pub struct LogReader {
     with_mesos: bool,
     position: Position,
     has_gap: bool,
+    /// True if the last bytes were the zeros of a hole in the file.
+    is_in_hole: bool,
     /// The start of a line that has no end yet.
     unfinished: Vec<u8>,
 }
@@ -75,8 +80,21 @@ impl LogReader {
             with_mesos,
             position: Position::default(),
             has_gap: false,
+            is_in_hole: false,
             unfinished: Vec::new(),
         }
+    }
+
+    /// Returns a second reader if the task belongs to a job, whose command has files of its own.
+    pub fn for_command_of_job(&self, of: &RunSpec) -> Option<Self> {
+        let mut task = self.task.clone();
+        task.on_agent.directory += &format!("/{JOB_FOLDER}");
+        of.labels.contains_key(JOB_LABEL).then(|| Self::new(task, self.stream, self.last, true))
+    }
+
+    /// Returns the output that is read.
+    pub fn stream(&self) -> Stream {
+        self.stream
     }
 
     /// Reads new lines, and says whether the file has more. With `is_last`, a last line without an end counts too.
@@ -99,13 +117,19 @@ impl LogReader {
             None => self.position.read_next(&files).await,
         };
         let (bytes, has_more) = match read {
-            Err(Error::Status { status: 404, .. }) => return Ok((Vec::new(), false)),
+            Err(Error::Status { status: 404, .. }) => {
+                // Mesos deletes the sandbox of an ended task when the disk is nearly full.
+                self.has_gap |= is_last && !self.task.on_agent.is_active && !files.1.contains(JOB_FOLDER);
+                return Ok((Vec::new(), false));
+            }
             read => read?,
         };
         self.last = None;
-        // A file that its task has opened without O_APPEND begins with zeros after a rotation.
+        // A file that its task has opened without O_APPEND begins with zeros after a rotation. Deleted output of a job is zeros too.
         let mut start = bytes.iter().position(|byte| *byte != 0).unwrap_or(bytes.len());
-        if std::mem::take(&mut self.position.has_gap) {
+        let was_in_hole = std::mem::replace(&mut self.is_in_hole, start > 0);
+        self.has_gap |= std::mem::take(&mut self.position.may_have_gap) || self.is_in_hole && !was_in_hole;
+        if !(bytes.is_empty() && has_more) && std::mem::take(&mut self.position.has_gap) {
             // The lines on both sides of a gap are incomplete.
             (self.has_gap, start) =
                 (true, bytes.iter().position(|byte| *byte == b'\n').map_or(start, |at| at + 1));
@@ -113,6 +137,7 @@ impl LogReader {
         }
         let mut texts = split(&mut self.unfinished, &bytes[start..], is_last && !has_more);
         texts.retain(|text| shows(text));
+        self.has_gap |= bytes.len() >= MAX_BYTES && Some(texts.len()) <= last;
         texts.drain(..last.map_or(0, |last| texts.len().saturating_sub(last)));
         let line = |text| Line {
             task: self.task.name.clone(),
@@ -123,14 +148,14 @@ impl LogReader {
         Ok((texts.into_iter().map(line).collect(), has_more))
     }
 
-    /// Returns true if the agent has deleted lines before they were read, since the last call.
+    /// Returns true if lines may be missing before those that were read since the last call.
     pub fn take_gap(&mut self) -> bool {
         std::mem::take(&mut self.has_gap)
     }
 }
 
 /// An agent, and the path of an output on that agent.
-struct FilesOnAgent(Agent, String);
+pub(super) struct FilesOnAgent(pub(super) Agent, pub(super) String);
 
 impl FilesOnAgent {
     /// Sends a request for a file. An agent that restarts has neither file for a moment, which is an error.
@@ -150,6 +175,21 @@ impl FilesOnAgent {
 }
 
 impl OutputFiles for FilesOnAgent {
+    async fn offsets(&self) -> Result<Option<Offsets>, Error> {
+        let (path, deadline) = (format!("{}.offsets", self.1), soon());
+        loop {
+            let offsets: Option<Offsets> = match self.0.read_file(&path, deadline).await {
+                // The gateways of 77f7ed69 let no login read this file.
+                Err(Error::Status { status: 403 | 404, .. }) => None,
+                text => serde_json::from_str(&text?).ok(),
+            };
+            if offsets.is_none_or(|offsets| !offsets.is_changing) {
+                return Ok(offsets);
+            }
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    }
+
     async fn size(&self, file: OutputFile) -> Result<u64, Error> {
         self.ask(file, |path| async move { self.0.file_size(&path, soon()).await }).await
     }
@@ -216,13 +256,18 @@ fn level_of_mesos(text: &str) -> Option<char> {
 
 /// Adds bytes to an unfinished line, and takes the lines that have ended.
 fn split(unfinished: &mut Vec<u8>, bytes: &[u8], takes_rest: bool) -> Vec<String> {
+    String::from_utf8_lossy(&ended_lines(unfinished, bytes, takes_rest)).lines().map(str::to_owned).collect()
+}
+
+/// Does the same as [`split`], and returns the lines as unchanged bytes.
+pub(super) fn ended_lines(unfinished: &mut Vec<u8>, bytes: &[u8], takes_rest: bool) -> Vec<u8> {
     let before = unfinished.len();
     unfinished.extend(bytes);
     let end = match takes_rest || before >= MAX_BYTES {
         true => unfinished.len(),
         false => bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| before + at + 1),
     };
-    String::from_utf8_lossy(unfinished.drain(..end).as_slice()).lines().map(str::to_owned).collect()
+    unfinished.drain(..end).as_slice().to_vec()
 }
 
 #[cfg(test)]

@@ -30,7 +30,7 @@ pub use self::{
     difference::Difference,
     exec::exec_command,
     gateway_login::GatewayLogin,
-    job::{Job, JobState},
+    job::{Job, JobOutput, JobState},
     logs::{FollowedReaders, Line, LogReader, Stream},
     planned::{Action, Change, PlannedCalls},
     tasks::Task,

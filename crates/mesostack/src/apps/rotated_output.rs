@@ -1,9 +1,11 @@
 //! The bytes of a task's output, which the agent can rotate at any moment.
 //!
-//! A rotation moves the start of `stdout` to `stdout.1`, in place of the earlier contents of that file. A reader notices a rotation
-//! because each request begins with the last bytes that the reader already has.
+//! A rotation moves the start of `stdout` to `stdout.1`, in place of the earlier contents of that file. The agent notes in
+//! `stdout.offsets` where both files then begin. Agents of 77f7ed69 do not, and a task can empty its own output. A reader notices
+//! these changes because each request begins with the last bytes that the reader already has.
 
 use mesos::{Agent, Error};
+use serde::Deserialize;
 
 /// Number of bytes that are read again.
 const TAIL: usize = 256;
@@ -18,8 +20,19 @@ pub(super) enum OutputFile {
     Rotated,
 }
 
+/// The places in the whole output at which its two files begin. `rotation/offsets.py` explains the fields.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+pub(super) struct Offsets {
+    rotated: u64,
+    present: u64,
+    is_exact: bool,
+    pub(super) is_changing: bool,
+}
+
 /// Access to the files of an output. A rotated file that does not exist is empty.
 pub(super) trait OutputFiles: Sync {
+    /// Waits for the end of a rotation. Returns `None` if the agent has noted no rotation.
+    fn offsets(&self) -> impl Future<Output = Result<Option<Offsets>, Error>> + Send;
     fn size(&self, file: OutputFile) -> impl Future<Output = Result<u64, Error>> + Send;
     fn read(
         &self,
@@ -30,7 +43,7 @@ pub(super) trait OutputFiles: Sync {
 }
 
 /// The place up to which an output has been read.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Position {
     file: OutputFile,
     offset: u64,
@@ -40,9 +53,17 @@ pub(super) struct Position {
     rotated_size: u64,
     /// True if bytes were deleted before they were read.
     pub(super) has_gap: bool,
+    /// True if the files have changed, and do not show whether bytes are missing.
+    pub(super) may_have_gap: bool,
+    /// The offsets that the files had at the last reading.
+    offsets: Option<Offsets>,
 }
 
 impl Position {
+    pub(super) fn in_rotated_file(offset: u64) -> Self {
+        Self { file: OutputFile::Rotated, offset, ..Self::default() }
+    }
+
     /// Reads backwards from the end of the output until `is_enough` says so of a part, and returns all parts in their order.
     /// After a rotation, the reading begins again with a new copy of `is_enough`.
     pub(super) async fn read_end(
@@ -52,6 +73,7 @@ impl Position {
     ) -> Result<Vec<u8>, Error> {
         let mut bytes = Vec::new();
         for _ in 0..MAX_STEPS {
+            let offsets = files.offsets().await?;
             let size = files.size(OutputFile::Present).await?;
             let rotated_size = files.size(OutputFile::Rotated).await?;
             let (mut file, mut start, mut is_done) = (OutputFile::Present, size, false);
@@ -74,18 +96,61 @@ impl Position {
                 offset: size,
                 rotated_size,
                 tail: bytes[bytes.len().saturating_sub(TAIL)..].to_vec(),
-                ..Self::default()
+                has_gap: !is_done && offsets.is_some_and(|offsets| offsets.rotated > 0),
+                may_have_gap: file == OutputFile::Rotated
+                    && offsets.map_or(!is_done && rotated_size > 0, |offsets| !offsets.is_exact),
+                offsets,
+                file: OutputFile::Present,
             };
             // A file that has become shorter was rotated meanwhile.
-            if files.size(OutputFile::Present).await? >= size {
+            if files.size(OutputFile::Present).await? >= size && files.offsets().await? == offsets {
                 break;
             }
+            self.may_have_gap = true;
         }
         Ok(bytes)
     }
 
-    /// Reads the next bytes, and says whether there may be more.
+    /// Reads the next bytes, and says whether there may be more. After an error, the position is unchanged.
     pub(super) async fn read_next(&mut self, files: &impl OutputFiles) -> Result<(Vec<u8>, bool), Error> {
+        let mut next = self.clone();
+        let read = next.read_after_tail(files).await?;
+        if let Some(now) = files.offsets().await?.filter(|now| Some(*now) != self.offsets) {
+            *self = self.after_rotation(now);
+            return Ok((Vec::new(), true));
+        }
+        *self = Self { offsets: self.offsets, ..next };
+        Ok(read)
+    }
+
+    /// Returns the same place in files that have other offsets now, or else the first place that these files have.
+    fn after_rotation(&self, now: Offsets) -> Self {
+        let before = self.offsets.unwrap_or_default();
+        let start = match self.file {
+            OutputFile::Present => Some(before.present),
+            OutputFile::Rotated => self.offsets.map(|offsets| offsets.rotated),
+        };
+        // The offsets begin again after a task has deleted their file.
+        let place =
+            start.filter(|_| now.present >= before.present).and_then(|at| at.checked_add(self.offset));
+        let kept = place.unwrap_or(0).max(now.rotated);
+        let (file, offset) = match kept.checked_sub(now.present) {
+            Some(offset) => (OutputFile::Present, offset),
+            None => (OutputFile::Rotated, kept - now.rotated),
+        };
+        Self {
+            file,
+            offset,
+            tail: Vec::new(),
+            rotated_size: now.present.saturating_sub(now.rotated),
+            has_gap: self.has_gap || place != Some(kept),
+            may_have_gap: self.may_have_gap || !now.is_exact,
+            offsets: Some(now),
+        }
+    }
+
+    /// Reads the bytes that follow the tail, in whichever file has the tail.
+    async fn read_after_tail(&mut self, files: &impl OutputFiles) -> Result<(Vec<u8>, bool), Error> {
         for _ in 0..MAX_STEPS {
             let known = self.tail.len().min(usize::try_from(self.offset).unwrap_or(TAIL));
             let (earlier, own) = self.tail.split_at(self.tail.len() - known);
@@ -113,6 +178,8 @@ impl Position {
                     return Ok((bytes, has_more));
                 }
             } else if self.file == OutputFile::Present {
+                // Without a tail, nothing shows whether the rotated file begins at this place.
+                self.may_have_gap |= own.is_empty();
                 (self.file, self.tail) = (OutputFile::Rotated, own.to_vec());
             } else {
                 match files.size(OutputFile::Rotated).await? {
@@ -120,8 +187,14 @@ impl Position {
                     size @ 1.. if size < self.offset => {
                         (self.file, self.offset) = (OutputFile::Present, self.offset - size)
                     }
+                    // The task has emptied the present file, or a second rotation has kept as many bytes as the first.
                     size if size == self.rotated_size => {
-                        *self = Self { rotated_size: size, has_gap: self.has_gap, ..Self::default() }
+                        *self = Self {
+                            rotated_size: size,
+                            has_gap: self.has_gap,
+                            may_have_gap: true,
+                            ..Self::default()
+                        }
                     }
                     _ => *self = Self { file: OutputFile::Rotated, has_gap: true, ..Self::default() },
                 }
@@ -151,12 +224,15 @@ mod tests {
         starts: (usize, usize),
         /// For each coming request, the number of new lines, and the number of bytes that a rotation leaves.
         events: Vec<(usize, Option<usize>)>,
+        has_offsets: bool,
+        /// True if all lines are the same.
+        repeats: bool,
     }
 
     impl Written {
         fn write(&mut self, lines: usize) {
             for _ in 0..lines {
-                self.all.extend(format!("{:09}\n", self.all.len()).bytes());
+                self.all.extend(format!("{:09}\n", if self.repeats { 0 } else { self.all.len() }).bytes());
             }
         }
 
@@ -193,6 +269,14 @@ mod tests {
     }
 
     impl OutputFiles for Output {
+        async fn offsets(&self) -> Result<Option<Offsets>, Error> {
+            self.contents(OutputFile::Present);
+            let written = self.0.lock().unwrap();
+            let (rotated, present) = (written.starts.0 as u64, written.starts.1 as u64);
+            let offsets = Offsets { rotated, present, is_exact: true, is_changing: false };
+            Ok((written.has_offsets && present > 0).then_some(offsets))
+        }
+
         async fn size(&self, file: OutputFile) -> Result<u64, Error> {
             Ok(self.contents(file).len() as u64)
         }
@@ -224,7 +308,7 @@ mod tests {
 
     #[test]
     fn a_rotation_while_the_end_is_read_does_not_shorten_the_result() {
-        for requests_before in 0..6 {
+        for requests_before in 0..8 {
             let (output, mut size) = (Output::default(), 0);
             output.0.lock().unwrap().write(30_000);
             output.0.lock().unwrap().events =
@@ -272,6 +356,17 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn a_gap_is_reported_exactly_if_bytes_are_missing_also_among_equal_lines(
+            events in prop::collection::vec((prop_oneof![4 => 0..100_usize, 1 => 2000..4000_usize], prop::option::of(0..4000_usize)), 0..20),
+            repeats: bool,
+        ) {
+            let output = Output(Mutex::new(Written { events, repeats, has_offsets: true, ..Written::default() }));
+            let mut position = Position::default();
+            let read = output.read_all(&mut position);
+            prop_assert_eq!((position.has_gap, position.may_have_gap), (read != output.0.lock().unwrap().all, false));
+        }
+
         /// A rotation needs 2,000 lines, and so at least 20 requests.
         #[test]
         fn a_reader_that_keeps_up_gets_each_byte_once(

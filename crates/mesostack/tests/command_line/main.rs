@@ -11,6 +11,7 @@ mod first_steps;
 mod help;
 mod init;
 mod interrupt;
+mod job_output;
 mod json;
 mod local_files;
 mod login_values;

@@ -6,8 +6,8 @@ from typing import Any
 from .groups import Group, ReadMarathon, RefusedError, ReplyFilter, Request
 
 _PAGES = r"/slaves|/agent/[0-9]+(?:\.[0-9]+){3}/(?:users/\w[\w.-]*|(state|files/read|monitor/statistics))"
-# The end of the path of a task's output. The tasks of a pod have folders in the sandbox of their executor.
-_OUTPUT = r"frameworks/([\w-]+)/executors/([\w.-]+)/runs/[\w-]+/(?:tasks/[\w.-]+/)?std(?:out|err)(?:\.1)?"
+# The end of the path of a task's output. The tasks of a pod and the command of a job have folders in the sandbox.
+_OUTPUT = r"frameworks/([\w-]+)/executors/([\w.-]+)/runs/[\w-]+/(?:tasks/[\w.-]+/)?std(?:out|err)(?:\.1|\.offsets)?"
 # The flags that `mesostack apps deploy` compares with a definition. Other flags can have passwords, such as `docker_config`.
 _FLAGS = ("containerizers", "frameworks_home", "image_providers", "isolation", "network_cni_config_dir")
 

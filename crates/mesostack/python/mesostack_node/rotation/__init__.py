@@ -2,4 +2,5 @@
 
 Mesos' own module for logrotate is missing in some packages, and logrotate's `copytruncate` loses the lines that a task writes
 between the copy and the truncation. `sandboxes` finds the files, and `output` rotates one file without such a loss.
+`offsets` tells readers what a rotation has deleted, and `job_output` handles the files of jobs.
 """

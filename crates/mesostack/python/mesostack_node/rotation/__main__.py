@@ -12,8 +12,10 @@ from .settings import Settings
 
 settings = typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text()))
 sandboxes, failed = Sandboxes(Path(settings.work_directory)), set[Path]()
+files = sandboxes.outputs()
+for path in files:
+    output.end_interrupted_rotation(path)
 while True:
-    files = sandboxes.outputs()
     failed &= set(files)
     # The search for files takes longer than the check of their sizes.
     for _ in range(3):
@@ -25,3 +27,4 @@ while True:
                 if path not in failed:
                     print(f"could not rotate {str(path)!r}: {error}", flush=True)
                 failed.add(path)
+    files = sandboxes.outputs()

@@ -6,6 +6,8 @@ from pathlib import Path
 
 # A task can make any number of folders that look like the sandboxes of nested containers.
 _MAX_NESTED = 1000
+# The folder of a sandbox that has the output of a job's command.
+_JOB_FOLDER = "tasks/mesostack-job"
 
 
 class Sandboxes:
@@ -23,6 +25,7 @@ class Sandboxes:
         running = runs - self._ended
         self._ended |= {run for run in running if (work / "meta" / run.relative_to(work) / "executor.sentinel").exists()}
         folders = [folder for run in running for folder in (run, *_folders(run / "containers"))]
+        folders += filter(os.path.isdir, (run / _JOB_FOLDER for run in running))
         return [folder / name for folder in folders for name in ("stdout", "stderr")]
 
 

@@ -1,22 +1,27 @@
 //! `mesostack apps run`: a command that runs once.
 
 use std::{
-    io::{IsTerminal, Write},
+    io::{self, BufWriter, ErrorKind, IsTerminal, Write},
     time::Duration,
 };
 
-use mesostack::apps::{Client, Job, JobState, Line, Stream};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use mesostack::apps::{Client, Job, JobOutput, JobState, Line, Stream};
+use serde::Serialize;
 use serde_json::json;
-use tokio::time::{sleep, timeout};
+use tokio::{
+    task::spawn_blocking,
+    time::{sleep, timeout},
+};
 
 use super::{TIMEOUT, logs::printable};
 use crate::cli::{
     exit::Exit,
-    report::{Interrupted, UserError},
+    report::{Interrupted, UserError, print_error},
     run::Run,
 };
 
-/// Pause after a reading without new lines.
+/// Pause after a reading that has reached the end of the output.
 const INTERVAL: Duration = Duration::from_millis(500);
 
 /// Returns the time after which a job is ended.
@@ -41,47 +46,137 @@ pub(super) async fn run_job(run: &Run, client: &mut Client, mut job: Job) -> mie
         ));
     }
     let (reason, next) = match ended {
-        Some(Ok(Ok(code))) if run.options.json => {
+        Some(Ok(Ok((code, losses)))) if !losses.is_empty() => {
+            let message =
+                format!("the command has exited with {code}, but output is missing: {}", losses.join("; "));
+            let help = "do not rely on the output. The command has run to its end; check its effects before you repeat it";
+            print_error(&UserError::new(message, help).into(), run.options.json, None);
+            return Ok(if code == 0 { Exit::Failed } else { Exit::Command(code) });
+        }
+        Some(Ok(Ok((code, _)))) if run.options.json => {
             run.print_result(&json!({ "id": id, "exit_code": code }), String::new)?;
             return Ok(Exit::Command(code));
         }
-        Some(Ok(Ok(code))) => return Ok(Exit::Command(code)),
+        Some(Ok(Ok((code, _)))) => return Ok(Exit::Command(code)),
         None => return Err(Interrupted::with_advice("the job's task is ended").into()),
         Some(Err(_)) => ("its time limit has passed".to_owned(), "--deadline sets a longer limit"),
-        Some(Ok(Err(reason))) => {
-            (reason, "if the task could not connect to 127.0.0.1, the agent needs `mesostack apply`")
-        }
+        Some(Ok(Err(reason))) => (
+            reason,
+            "a full disk of the agent ends a job, and if the task could not connect to 127.0.0.1, the agent needs `mesostack apply`",
+        ),
     };
-    let help =
-        format!("the command has run once at most; check its effects before you repeat it. Besides, {next}");
+    let help = format!(
+        "output may be missing. The command has run once at most; check its effects before you repeat it. Besides, {next}"
+    );
     Err(UserError::new(format!("the job {id} has no exit code: {reason}"), help).into())
 }
 
-/// Prints the output. Returns the exit code, or the reason why there is none.
-async fn follow(run: &Run, client: &mut Client, job: &mut Job) -> Result<u8, String> {
-    let mut shown = None;
+/// Prints the output. Returns the exit code with a text for each loss of output, or the reason why there is no exit code.
+///
+/// An output that cannot be written does not end the job, which can be a migration.
+async fn follow(run: &Run, client: &mut Client, job: &mut Job) -> Result<(u8, Vec<String>), String> {
+    let format_of = |stream: Stream| match stream {
+        _ if run.options.json => Format::Json,
+        Stream::Stdout if io::stdout().is_terminal() => Format::Printable,
+        Stream::Stderr if io::stderr().is_terminal() => Format::Printable,
+        _ => Format::Unchanged,
+    };
+    let (mut shown, mut failed) = (None, Vec::<(Stream, String)>::new());
     loop {
-        let (lines, state) = job.observe(client).await;
-        lines.iter().for_each(|line| print(run, line));
+        let (mut parts, state) =
+            job.observe_output(client, |stream| format_of(stream) != Format::Unchanged).await;
+        parts.retain(|part| failed.iter().all(|(stream, _)| *stream != part.stream));
+        for part in parts {
+            // A slow reader blocks only that thread, so Ctrl-C and the time limit still work.
+            let (stream, format) = (part.stream, format_of(part.stream));
+            if let Err(error) =
+                spawn_blocking(move || print(&part, format)).await.unwrap_or_else(|error| Err(error.into()))
+            {
+                failed.push((stream, format!("this computer could not write it: {error}")));
+            }
+        }
         match state {
-            JobState::Exited(code) => return Ok(code),
+            JobState::Exited(code) => {
+                failed.extend(job.losses().into_iter().map(|(stream, reason)| (stream, reason.to_owned())));
+                let losses = failed
+                    .iter()
+                    .map(|(stream, reason)| format!("{} is incomplete, since {reason}", stream.name()));
+                return Ok((code, losses.collect()));
+            }
             JobState::Lost(reason) => return Err(reason),
             JobState::Waiting(Some(problem)) if shown.as_ref() != Some(&problem) => {
                 run.print_note(shown.insert(problem))
             }
-            _ if lines.is_empty() => sleep(INTERVAL).await,
-            _ => {}
+            _ if job.has_more() => {}
+            _ => sleep(INTERVAL).await,
         }
     }
 }
 
-/// Prints a line to the output to which the command has written it. A closed output does not end the job.
-fn print(run: &Run, line: &Line) {
-    let text = |is_terminal| if is_terminal { printable(&line.text) } else { line.text.clone() };
-    let (mut out, mut error) = (std::io::stdout(), std::io::stderr());
-    let _ = match line.stream {
-        _ if run.options.json => writeln!(out, "{}", json!(line)),
-        Stream::Stdout => writeln!(out, "{}", text(out.is_terminal())),
-        Stream::Stderr => writeln!(error, "{}", text(error.is_terminal())),
-    };
+/// The form in which an output is printed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Format {
+    Unchanged,
+    /// Lines without control characters, for a terminal.
+    Printable,
+    Json,
+}
+
+/// A line of `--json`.
+#[derive(Serialize)]
+struct JsonLine {
+    #[serde(flatten)]
+    line: Line,
+    /// The line's bytes, unless they are the text and a line feed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    base64: Option<String>,
+}
+
+/// Prints a part to the output to which the command has written that part. JSON goes to standard output.
+fn print(part: &JobOutput, format: Format) -> io::Result<()> {
+    let is_stdout = format == Format::Json || part.stream == Stream::Stdout;
+    let mut out = BufWriter::new(BlockingWriter(if is_stdout {
+        Box::new(io::stdout())
+    } else {
+        Box::new(io::stderr())
+    }));
+    match format {
+        Format::Unchanged => out.write_all(&part.bytes),
+        Format::Printable => {
+            part.lines().try_for_each(|(line, _)| writeln!(out, "{}", printable(&line.text)))
+        }
+        Format::Json => part.lines().try_for_each(|(line, bytes)| {
+            let is_text = bytes.strip_suffix(b"\n") == Some(line.text.as_bytes());
+            serde_json::to_writer(
+                &mut out,
+                &JsonLine { line, base64: (!is_text).then(|| BASE64_STANDARD.encode(bytes)) },
+            )?;
+            writeln!(out)
+        }),
+    }?;
+    out.flush()
+}
+
+/// A writer that waits for room also in a pipe that another program has made non-blocking.
+struct BlockingWriter(Box<dyn Write>);
+
+impl Write for BlockingWriter {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        when_ready(|| self.0.write(bytes))
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        when_ready(|| self.0.flush())
+    }
+}
+
+fn when_ready<T>(mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+    loop {
+        match attempt() {
+            Err(error) if error.kind() == ErrorKind::WouldBlock => {
+                std::thread::sleep(Duration::from_millis(5))
+            }
+            result => return result,
+        }
+    }
 }

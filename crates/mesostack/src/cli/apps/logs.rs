@@ -42,7 +42,7 @@ pub(super) async fn logs(
     }
     let mut readers = chosen
         .into_iter()
-        .flat_map(|task| readers_of(run, task, arguments, Some(arguments.lines)))
+        .flat_map(|task| readers_of(run, task, (of, arguments), Some(arguments.lines)))
         .collect::<Vec<_>>();
     if arguments.follow {
         let known = all.into_iter().map(|task| task.on_agent.id).collect();
@@ -61,6 +61,9 @@ pub(super) async fn logs(
             format!("could not read the output of task {} on {}", reader.task.name, reader.task.host);
         let (lines, _) =
             run.within(super::TIMEOUT, async { reader.read(client, true).await.context(failed) }).await?;
+        if reader.take_gap() {
+            mark_gap(run, reader, "the agent has deleted older lines, or they precede the last 4 MB");
+        }
         if !print(run, &lines) {
             break;
         }
@@ -68,12 +71,18 @@ pub(super) async fn logs(
     Ok(Exit::Done)
 }
 
-fn readers_of(run: &Run, task: &Task, arguments: &TaskLogs, last: Option<usize>) -> Vec<LogReader> {
+fn readers_of(
+    run: &Run,
+    task: &Task,
+    (of, arguments): (&RunSpec, &TaskLogs),
+    last: Option<usize>,
+) -> Vec<LogReader> {
     let streams = [(Stream::Stdout, !arguments.stderr), (Stream::Stderr, !arguments.stdout)];
     streams
         .into_iter()
         .filter(|(_, is_wanted)| *is_wanted)
         .map(|(stream, _)| LogReader::new(task.clone(), stream, last, run.options.verbose > 0))
+        .flat_map(|reader| reader.for_command_of_job(of).into_iter().chain([reader]))
         .collect()
 }
 
@@ -99,7 +108,7 @@ async fn follow(
                     {
                         if known.insert(task.on_agent.id.clone()) {
                             run.print_note(&format!("task {} has started on {}", task.name, task.host));
-                            readers_of(run, task, arguments, None)
+                            readers_of(run, task, (of, arguments), None)
                                 .into_iter()
                                 .for_each(|reader| readers.put(reader, true));
                         }
@@ -117,6 +126,9 @@ async fn follow(
             if answer.is_err() && has_ended {
                 sleep(TASKS_INTERVAL).await;
                 answer = reader.read(shared, true).await;
+                if answer.is_err() {
+                    mark_gap(run, &reader, "the agent does not answer");
+                }
             }
             let (lines, more) = answer.unwrap_or_default();
             (lines, more, reader)
@@ -125,10 +137,7 @@ async fn follow(
             stream::iter(readers.take_due()).map(read).buffered(MAX_READERS).collect::<Vec<_>>().await;
         for (lines, more, mut reader) in answers {
             if reader.take_gap() {
-                run.print_note(&format!(
-                    "lines of task {} are missing here: the agent has deleted them before they were read",
-                    reader.task.name
-                ));
+                mark_gap(run, &reader, "the agent or the task has deleted output before it was read");
             }
             if !print(run, &lines) {
                 return;
@@ -139,6 +148,17 @@ async fn follow(
         if !has_more {
             sleep(INTERVAL).await;
         }
+    }
+}
+
+/// Says that lines may be missing at this place, also with `--quiet`.
+fn mark_gap(run: &Run, reader: &LogReader, reason: &str) {
+    let (Task { name, host, .. }, stream) = (&reader.task, reader.stream().name());
+    if run.options.json {
+        let gap = json!({ "task": name, "host": host, "stream": stream, "reason": reason });
+        let _ = run.print_event("gap", &gap, String::new);
+    } else {
+        let _ = writeln!(std::io::stderr(), "lines of {stream} of task {name} may be missing here: {reason}");
     }
 }
 
