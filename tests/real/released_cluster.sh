@@ -51,7 +51,7 @@ takes_over_under_requests() {
     need "an application answers" soon_says_hello routed web.example
     # Released agents lack mesostack-launches, which starts for the first time.
     check "no request fails during the first apply of this program" \
-        restarts_only '(mesos-gateway|mesostack-(watch|follower|resolver|launches|encryption|encryption-rules)).service' \
+        restarts_only '(mesos-gateway|mesostack-(watch|follower|resolver|launches|rotation|group-filter|encryption|encryption-rules)).service' \
         fails_no_request "first apply" mesostack apply --yes
     check "status by the released program" "$RELEASED" status
     check "audit by the released program" "$RELEASED" audit
