@@ -7,7 +7,7 @@ use std::{
 };
 
 use mesostack::{
-    cluster::{LARGEST_SAVED_PLAN, SavedPlan},
+    cluster::{LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
     config::decode_text,
 };
 
@@ -40,6 +40,10 @@ pub(super) fn read(path: &Path) -> miette::Result<SavedPlan> {
     if text.len() as u64 > LARGEST_SAVED_PLAN {
         let message = format!("{} is too large to be a saved plan", path.display());
         return Err(UserError::new(message, "`mesostack plan --out FILE` writes one").into());
+    }
+    // The parser's error would quote the whole text, which can be a secret.
+    if text.trim_ascii_start().starts_with(b"\"") {
+        return Err(SavedPlanError::NotASavedPlan("it is a text in quotes".to_owned()).into());
     }
     Ok(SavedPlan::parse(&text)?)
 }

@@ -207,6 +207,8 @@ pub(crate) struct FakeMachines {
     pub(crate) calls: Arc<Mutex<Vec<String>>>,
     /// Scripts that contain this text fail.
     pub(crate) fail: Option<&'static str>,
+    /// The line that each script prints.
+    pub(crate) output: Option<&'static str>,
     /// True if no machine can be reached.
     pub(crate) unreachable: bool,
     /// True if simulated machines are refused, as over SSH.
@@ -257,7 +259,7 @@ impl Shell for FakeMachines {
         _: Instant,
         on_line: &mut OnLine<'_>,
     ) -> Result<ScriptOutcome, Failure> {
-        on_line("working");
+        on_line(self.output.unwrap_or("working"));
         tokio::time::sleep(Duration::from_secs(2)).await;
         let what = ["MANIFEST_HEAD=", "BUILD_KEY=", "EXPECTED_HOST=", "apt-get -q install", "policy-rc.d"]
             .into_iter()
@@ -270,7 +272,7 @@ impl Shell for FakeMachines {
             success: !failed,
             status: format!("exit status {}", i32::from(failed)),
             stdout,
-            last_lines: "fake failure".to_owned(),
+            last_lines: self.output.unwrap_or("fake failure").to_owned(),
         })
     }
 }

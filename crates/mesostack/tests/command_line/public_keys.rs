@@ -83,7 +83,8 @@ fn generated_lines(folder: &Path) -> Vec<String> {
         lines.extend([whole.replace('=', ""), line(kind, &[bytes, &[0_u8][..]].concat())]);
         // mesostack does not check the coordinates of a point of P-521.
         let checked = bytes.len() - if kind.ends_with("521") { 132 } else { 0 };
-        for at in (0..checked).step_by(step) {
+        // Byte 15 would give RSA's exponent leading zeros. RFC 4251 forbids them, so mesostack is stricter there.
+        for at in (0..checked).step_by(step).filter(|at| (kind.as_str(), *at) != ("ssh-rsa", 15)) {
             let mut changed = bytes.clone();
             changed[at] ^= 1;
             lines.extend([line(kind, &changed), line(kind, &bytes[..at])]);

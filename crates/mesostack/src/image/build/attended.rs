@@ -11,7 +11,7 @@ use super::{
     user_data,
 };
 use crate::{
-    config::BuildAccess,
+    config::{BuildAccess, without_passwords},
     counted,
     events::{Event, Work},
     image::{
@@ -154,17 +154,22 @@ impl Build<'_> {
 
     async fn run_step(&self, shell: &dyn Shell, step: &Step) -> Result<String> {
         let (run, work) = (&self.run, Work::new(step.name));
+        // The scripts name the addresses of packages that they cannot fetch.
         let mut report = |line: &str| {
             run.listener.on_event(match line.strip_prefix(WARNING) {
                 Some(message) => Event::Warning { message: message.to_owned() },
-                None => Event::Output { work: work.clone(), line: line.to_owned() },
+                None => Event::Output { work: work.clone(), line: without_passwords(line) },
             });
         };
         let ran = run.on_machine(step.name, shell.run(&step.script, run.deadline, &mut report)).await?;
         if ran.success {
             Ok(ran.stdout)
         } else {
-            Err(Error::Step { step: step.name.to_owned(), status: ran.status, said: ran.last_lines })
+            Err(Error::Step {
+                step: step.name.to_owned(),
+                status: ran.status,
+                said: without_passwords(&ran.last_lines),
+            })
         }
     }
 

@@ -451,3 +451,15 @@ async fn a_custom_offering_builds_with_the_size_in_the_file() {
     (spec.image.size.processors, spec.image.size.memory_mib) = (Some(2), Some(2048));
     cloud.builder(&machines).build(&spec, &recipe().await, &options()).await.unwrap();
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_output_of_a_build_lacks_the_passwords_of_addresses() {
+    let output = Some("http://ci:sesame@packages.invalid/a.deb could not be fetched");
+    let machines = FakeMachines { fail: Some("apt-get -q install"), output, ..FakeMachines::default() };
+    let (cloud, recorded) = (SimulatedCloud::start().await, Arc::new(RecordedEvents::default()));
+    let builder = Builder { listener: recorded.clone(), ..cloud.builder(&machines) };
+    let error = builder.build(&spec(), &recipe().await, &options()).await.unwrap_err();
+    for text in [error.to_string(), format!("{recorded:?}")] {
+        assert!(text.contains("http://packages.invalid/a.deb") && !text.contains("sesame"), "{text}");
+    }
+}
