@@ -18,13 +18,18 @@ DEPLOYED = 1_798_761_600
 class Jobs(unittest.TestCase):
     def test_a_job_is_left_behind_after_its_limit_or_after_ten_minutes_without_a_task(self) -> None:
         for limit, tasks, age, wanted in (
-            ("86400", 1, 86_399, False),
-            ("86400", 1, 86_401, True),
-            ("86400", 0, 599, False),
-            ("86400", 0, 601, True),
-            ("soon", 0, 10**6, False),
+            ("86400", ["RUNNING"], 86_399, False),
+            ("86400", ["RUNNING"], 86_401, True),
+            ("86400", [], 599, False),
+            ("86400", [], 601, True),
+            ("86400", ["FINISHED"], 601, True),
+            ("86400", ["GONE_BY_OPERATOR", "FAILED"], 601, True),
+            ("86400", ["UNREACHABLE", "FAILED"], 601, False),
+            ("86400", ["STAGING"], 601, False),
+            ("soon", [], 10**6, False),
         ):
-            job = {"labels": {"JOB": limit}, "tasks": [{}] * tasks, "version": "2027-01-01T00:00:00.5Z"}
+            listed = [{"state": f"TASK_{state}"} for state in tasks]
+            job = {"labels": {"JOB": limit}, "tasks": listed, "version": "2027-01-01T00:00:00.5Z"}
             self.assertEqual(is_left_behind(job, "JOB", DEPLOYED + age), wanted, (limit, tasks, age))
             self.assertFalse(is_left_behind(job, "OTHER", DEPLOYED + age))
 
