@@ -28,6 +28,7 @@ mod network;
 mod offerings;
 mod project;
 mod removed;
+mod replaced_machines;
 mod root_disks;
 pub(super) mod separated_machines;
 mod user_resources;
@@ -38,7 +39,6 @@ use cloudstack::{
 };
 use futures::{future, try_join};
 
-pub(super) use self::catalogue::read_for_validation;
 pub(crate) use self::{
     account::read_allowance,
     build_disk::BuildDisk,
@@ -46,6 +46,7 @@ pub(crate) use self::{
     offerings::{find_offering, fitting_offerings, offering_size},
 };
 pub use self::{adoption::NetworkChoice, catalogue::find_zone, project::in_project};
+pub(super) use self::{catalogue::read_for_validation, replaced_machines::MachineRows};
 use super::{
     convert,
     desired::Desired,
@@ -53,7 +54,7 @@ use super::{
     record::{self, templates::is_simulator},
     state::{
         AffinityGroup, Catalogue, LoadBalancerRule, Observed, OpenPortRange, RulesBeingRemoved, identity,
-        names::{find_newest, find_only, resource_ref, unsuitable},
+        names::{find_base, find_newest, find_only, resource_ref, unsuitable},
     },
 };
 use crate::config::{AntiAffinity, MESOS_PORT};
@@ -109,7 +110,7 @@ impl Observed {
         }
         observed.find_machines_without_record(client, desired).await?;
         observed.read_data_disks(client, desired).await?;
-        observed.given_address = given_address::read(client, desired, &observed).await?;
+        observed.given_address = given_address::read(client, desired, &mut observed).await?;
         Ok(observed)
     }
 
@@ -224,7 +225,7 @@ impl Observed {
             observed.find_machines_without_record(client, desired).await?;
         }
         observed.read_data_disks_and_offerings(client, desired).await?;
-        observed.given_address = given_address::read(client, desired, &observed).await?;
+        observed.given_address = given_address::read(client, desired, &mut observed).await?;
         Ok(observed)
     }
 
@@ -272,11 +273,7 @@ impl Observed {
             }
         }
         self.choose_rule_for_copy(ours.as_ref());
-        let denying = firewall.iter().filter(|rule| rule.denies_ssh && !desired.changes.prune);
-        self.changes_of_others.unresolved.extend(denying.map(|rule| {
-            let remedy = "mesostack cannot reach the nodes; `mesostack apply --prune` removes the rule";
-            (format!("ACL rule {} denies SSH", rule.text()), remedy.to_owned())
-        }));
+        self.changes_of_others.acl_rules = firewall.iter().filter_map(|rule| rule.acl.clone()).collect();
         let (going, firewall): (Vec<_>, Vec<_>) =
             firewall.into_iter().partition(|rule| rule.is_being_removed);
         let (going_forwards, forwards): (Vec<_>, Vec<_>) =
@@ -342,7 +339,8 @@ impl ClusterResources {
             user_resources::Vpcs::read(client, desired),
         )?;
         let copies = record::add_deleted_tags(&mut networks, &balancers);
-        let found = network::find(desired, &networks)?.with_surroundings(desired, &networks, &vpcs);
+        let found = network::find(desired, &networks, vpcs.named(desired))?
+            .with_surroundings(desired, &networks, &vpcs);
         let observed = found.with_key_pairs(desired, key_pairs).with_record_copy(copies);
         Ok(Self { observed, balancers })
     }

@@ -10,10 +10,11 @@ use mesos::FrameworkInfo;
 
 use super::{
     desired::{Desired, WantedMachine},
+    discovery::MachineRows,
     error::Error,
     instances::inspect_service,
     plan::Plan,
-    planner::{limits, new_id_reason},
+    planner::{limits, machine_differences, new_id_reason},
     state::{Observed, Obstacle},
     steps::Action,
     volumes::VolumeSearch,
@@ -60,7 +61,8 @@ pub async fn inspect(
     }
 }
 
-/// Adds the obstacles of the account's limits for a whole command, after [`inspect`] has chosen the extra agents.
+/// Adds the obstacles of the account's limits for a whole command, after [`inspect`] has chosen the extra agents. Without an
+/// obstacle, adds the ways in which the new machines differ from the machines that they replace.
 ///
 /// A plan knows neither the machines `later`, nor whether the account may expunge. Makes calls only if machines are created.
 pub(crate) async fn inspect_limits(
@@ -70,8 +72,8 @@ pub(crate) async fn inspect_limits(
     later: &[String],
 ) -> Result<(), Error> {
     let created = plan.steps.iter().filter(|step| step.action.creates_machine());
-    let mut created = created.filter_map(|step| step.action.host_name());
-    let replaces = !later.is_empty() || created.any(|name| observed.counted_machine(name).is_some());
+    let created = created.filter_map(|step| step.action.host_name()).map(str::to_owned).collect::<Vec<_>>();
+    let replaces = !later.is_empty() || created.iter().any(|name| observed.counted_machine(name).is_some());
     let is_refused = plan.obstacles.iter().any(|obstacle| obstacle.is_limit) && observed.network.is_some();
     if !replaces && !is_refused && plan.service.extra_agents.is_empty() {
         return Ok(());
@@ -101,6 +103,16 @@ pub(crate) async fn inspect_limits(
         plan.obstacles.retain(|obstacle| !obstacle.is_limit && !found.contains(obstacle));
         plan.obstacles.extend(found);
         plan.steps.clear();
+    }
+    if let Some(network) = observed.network.as_ref().filter(|_| replaces && plan.obstacles.is_empty()) {
+        let (rows, may_expunge) =
+            (MachineRows::read(client, network).await?, capabilities.allow_user_expunge_recover_vm);
+        plan.remarks.extend(machine_differences::remarks(
+            (desired, observed),
+            (&created, later),
+            &rows,
+            may_expunge,
+        ));
     }
     Ok(())
 }

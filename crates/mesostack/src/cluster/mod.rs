@@ -52,15 +52,15 @@ pub(crate) use self::networks::suitable::{
 };
 pub(crate) use self::planner::limits::{Needs, check as check_limits, shortage};
 pub(crate) use self::planner::{
-    encryption_obstacle, plan_spreading, plan_upgrade_tags, protection_obstacle, root_disk_obstacles,
-    spread_after_replacement, upgrade_target_remark,
+    encryption_obstacle, plan_spreading, plan_upgrade_tags, replacement_obstacles, spread_after_replacement,
+    upgrade_target_remark,
 };
 pub(crate) use self::record::{
     OperatorList, Record, Soak, add_deleted_tags, builds, data_disks, host_name_of, left_by, tags_of,
     templates,
 };
 pub(crate) use self::state::identity::node_of;
-pub(crate) use self::state::names::{find_newest, find_suitable, resource_ref};
+pub(crate) use self::state::names::{find_base, find_suitable, resource_ref};
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},

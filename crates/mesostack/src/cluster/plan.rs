@@ -11,6 +11,9 @@ use super::{
 };
 use crate::{config::Node, counted, node::RoleChange};
 
+/// The start of each remark that says how a new machine differs from a present machine.
+pub(super) const NEW_MACHINE: &str = "! new machine for";
+
 /// A graph of steps from the observed cluster to the wanted one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Plan {
@@ -196,6 +199,11 @@ impl Plan {
     pub(crate) fn effects(&self) -> String {
         let role = self.role_change.iter().map(|change| format!("  ~ {change}\n"));
         role.chain([self.service.to_string(), self.volume_loss.to_string()]).collect()
+    }
+
+    /// Returns the remarks on how new machines differ from present machines, for commands that do not show the whole plan.
+    pub(crate) fn machine_differences(&self) -> Vec<String> {
+        self.remarks.iter().filter(|remark| remark.starts_with(NEW_MACHINE)).cloned().collect()
     }
 
     /// Counts the resources that are added, changed and removed.

@@ -7,6 +7,7 @@
 //! machine starts as soon as it is ready.
 
 mod absent_masters;
+mod acl_denials;
 mod adopted_nodes;
 mod adopted_rules;
 mod adoption;
@@ -30,6 +31,7 @@ mod insertions;
 mod key_pairs;
 mod limited;
 pub(super) mod limits;
+pub(super) mod machine_differences;
 mod machine_sizes;
 mod machines;
 mod marathon;
@@ -41,6 +43,7 @@ mod reasons;
 mod record_repair;
 mod recovery;
 mod removal;
+mod replacement_advice;
 mod root_disks;
 mod rules;
 mod task_features;
@@ -53,12 +56,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Id;
 
-pub(crate) use self::delete_protection::protection_obstacle;
+use self::delete_protection::protection_obstacle;
 pub(crate) use self::encryption::encryption_obstacle;
 use self::ensemble::EnsembleState;
 pub(crate) use self::moves::{plan_spreading, spread_after_replacement};
 pub(super) use self::reasons::new_id_reason;
-pub(crate) use self::root_disks::root_disk_obstacles;
+pub(crate) use self::replacement_advice::replacement_obstacles;
 pub(crate) use self::upgrade_tags::{plan_upgrade_tags, upgrade_target_remark};
 pub use self::{
     adoption::{AdoptedNode, after_adoption, plan_adoption},
@@ -119,7 +122,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     rules::check(desired, observed, (&machines, &leftovers), &mut obstacles);
     client_addresses::check(desired, observed, &mut obstacles);
     adopted_nodes::check(desired, observed, &ensemble_state, &mut obstacles);
-    data_disks::check(desired, observed, &machines, &mut obstacles);
+    data_disks::check(desired, observed, &machines.to_create, &mut obstacles);
     obstacles.extend(encryption::check(desired, observed, &machines));
     plan.obstacles = obstacles;
     plan.remarks.clone_from(&observed.allowance.remarks);
@@ -128,6 +131,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
         plan.remarks.extend(observed.masters_on_one_host(desired.cluster()));
     }
     plan.remarks.extend(machine_sizes::remarks(desired, &observed.catalogue));
+    plan.remarks.extend(machine_sizes::unlike_other_nodes(desired, observed, &machines.to_create));
     plan.remarks.extend(same_cluster_remark(desired, observed));
     plan.remarks.extend(protection_remark(desired, observed));
     plan.remarks.extend(upgrade_target_remark(desired, observed));
@@ -147,6 +151,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
         }
         operators::add_step(desired, observed, &machines, &mut plan);
         plan.remarks.extend(rules::closed_for_a_moment(observed, &plan));
+        acl_denials::check(desired, observed, &mut plan);
         delete_protection::refuse(observed, &mut plan);
     }
     plan

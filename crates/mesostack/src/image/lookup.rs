@@ -11,7 +11,7 @@ use cloudstack::{
 use super::error::{Error, Result};
 use crate::{
     cluster::{
-        BuildDisk, Obstacle, OfferedSizes, ResourceRef, find_newest, find_offering, find_suitable,
+        BuildDisk, Obstacle, OfferedSizes, ResourceRef, find_base, find_offering, find_suitable,
         networks::image_build::{self, BuildNetwork},
         resource_ref,
         templates::{is_simulator, simulated_zone_help},
@@ -82,7 +82,7 @@ pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs>
         offering.as_ref().and_then(|it| obstacles.record(OfferedSizes::of(it).request("image.", image.size)));
     // The list also contains templates that are not ready.
     let ready = templates.iter().filter(|it| it.is_ready && in_zone(&it.zone_id));
-    let base = obstacles.record(find_newest("image.base", "ready template", &image.base, ready)).cloned();
+    let base = obstacles.record(find_base(&image.base, ready)).cloned();
     let build = offering.as_ref().zip(base.as_ref());
     let disk = build.and_then(|build| obstacles.record(BuildDisk::choose(spec, build, &offerings)));
     obstacles.0.extend(build.filter(|_| image.access == BuildAccess::None).and_then(restart_obstacle));

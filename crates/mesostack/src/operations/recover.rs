@@ -49,6 +49,8 @@ struct RecoverOverview {
     backup: Option<PathBuf>,
     /// True if an earlier recovery was interrupted.
     continues: bool,
+    /// The ways in which the new machines differ from the present machines.
+    differences: Vec<String>,
     #[serde(skip)]
     has_passwords: bool,
     /// The lines of the resources that are removed besides the masters, since the file does not have them.
@@ -80,6 +82,7 @@ impl RecoverOverview {
              \x20 tasks keep running, and the agents register again\n",
         );
         text.extend(self.removed.iter().map(|line| format!("  removed: {line}\n")));
+        text.extend(self.differences.iter().map(|line| format!("  {line}\n")));
         if self.has_passwords {
             text.push_str(
                 "  new: password and certificate for Mesos and Marathon. `mesostack credentials` prints them, and \
@@ -114,8 +117,14 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
         let has_passwords = is_lost && observed.protection().is_some_and(|now| !now.accepted.is_empty());
         let removed = planned.plan.lines().into_iter().filter(|(sign, _)| *sign == Sign::Remove);
         let removed = removed.map(|(_, line)| line).collect();
-        let overview =
-            RecoverOverview { remaining, backup, continues: interrupted.is_some(), has_passwords, removed };
+        let overview = RecoverOverview {
+            remaining,
+            backup,
+            continues: interrupted.is_some(),
+            has_passwords,
+            removed,
+            differences: planned.plan.machine_differences(),
+        };
         operation.show("recover", &overview, &overview.text())?;
         let question = if overview.continues { "Continue?" } else { "Create new masters?" };
         let names = observed.machines.iter().map(|machine| &machine.reference.name);

@@ -1,5 +1,7 @@
 //! Edits of `access.allow` in each kind of network: who is warned, and which commands leave them to `apply`.
 
+use std::net::Ipv4Addr;
+
 use cloudstack::resource::*;
 use mesostack::{
     cluster::RequestedChanges,
@@ -9,7 +11,7 @@ use mesostack::{
 use crate::{
     account::{ALLOW, Account, Place},
     command::TestCommand,
-    test_cluster::{TestCluster, stock_settings},
+    test_cluster::{Request, TestCluster, stock_settings},
 };
 
 /// Creates a cluster with one master and one agent. Returns its file too.
@@ -83,4 +85,58 @@ async fn a_repair_opens_nothing_for_an_edit_that_nobody_has_applied() {
         let has_open_rule = place.is_tier() && !plan.drift.is_empty();
         assert!(!plan.closes_ports() && !has_open_rule, "{place:?}: {plan}");
     }
+}
+
+/// Returns true if the simulated router of the cluster's tier lets this address use SSH.
+async fn admits(zone: &TestCluster, address: Ipv4Addr) -> bool {
+    let tier = zone.network().await.expect("a tier").id.as_str().parse().expect("an id");
+    let rules = zone.simulator.router(tier).and_then(|router| router.acl).expect("an ACL list").ingress;
+    let mut for_tcp = rules.iter().filter(|rule| rule.protocol.is_none_or(|number| number == 6));
+    for_tcp.find(|rule| rule.peers.iter().any(|peer| peer.contains(&address))).is_some_and(|rule| rule.allows)
+}
+
+#[tokio::test(start_paused = true)]
+async fn apply_says_when_a_denial_in_the_acl_list_keeps_ssh_closed_and_locks_nobody_out() {
+    let (finished, mut account, file) = cluster_in(Place::Vpc).await;
+    let list = finished.network().await.and_then(|tier| tier.acl_id).expect("an ACL list");
+    let (operator, newcomer) = (Ipv4Addr::new(198, 18, 0, 1), Ipv4Addr::new(198, 51, 100, 7));
+    let mut failures = Vec::new();
+    for (number, protocol, denied) in [
+        (2_u32, Protocol::All, "0.0.0.0/0"),
+        (2, Protocol::Tcp, "198.51.100.7/32"),
+        (2, Protocol::Tcp, "10.0.0.0/8"),
+        (2, Protocol::Udp, "0.0.0.0/0"),
+        (100, Protocol::All, "0.0.0.0/0"),
+    ] {
+        for allow in ["'192.0.2.0/24', '198.51.100.0/24'", "'198.51.100.0/24'", "'0.0.0.0/0'"] {
+            let zone = finished.fork().await;
+            account.client = zone.client();
+            account
+                .run(
+                    CreateNetworkAcl::new(&list, protocol.clone())
+                        .number(number)
+                        .action("deny")
+                        .cidr_list([denied]),
+                )
+                .await;
+            let file = file.replace("'192.0.2.0/24'", allow);
+            let (plan, ..) = zone.plan(&zone.client(), &file).await;
+            if plan.obstacles.is_empty() {
+                zone.apply(&file).await;
+            }
+            let (next, ..) = zone.plan(&zone.client(), &file).await;
+            let is_said = [plan, next].map(|plan| plan.to_string().contains("denies SSH"));
+            let is_closed =
+                !admits(&zone, newcomer).await || (denied, allow) == ("10.0.0.0/8", "'0.0.0.0/0'");
+            let is_locked_out = !admits(&zone, operator).await;
+            if is_said != [is_closed; 2] || is_locked_out {
+                failures.push(format!(
+                    "{number} {protocol} {denied}, {allow}: said: {is_said:?}, locked out: {is_locked_out}"
+                ));
+            }
+            zone.apply(Request::pruned(file)).await;
+            assert!(admits(&zone, newcomer).await && admits(&zone, operator).await, "{denied}, {allow}");
+        }
+    }
+    assert_eq!(failures, [""; 0]);
 }

@@ -59,6 +59,11 @@ impl AgentIds {
         format!("{}\nMESOS_WORK_DIR=/var/lib/mesos/agent\n{note}", agent.attributes)
     }
 
+    /// Notes that an agent has lost its root disk, with its configuration and its id.
+    pub(crate) fn lose_root_disk(&mut self, name: &str) {
+        self.0.remove(name);
+    }
+
     pub(crate) fn note(&mut self, name: &str) {
         self.0.entry(name.to_owned()).or_default().new_id_noted = true;
     }

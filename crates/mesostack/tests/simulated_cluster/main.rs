@@ -9,6 +9,7 @@ mod adoption;
 mod agent_groups;
 mod agent_ids;
 mod apply_and_destroy;
+mod architectures;
 mod bastion;
 mod call_limits;
 mod changes_of_others;

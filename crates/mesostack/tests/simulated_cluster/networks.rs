@@ -306,3 +306,47 @@ async fn a_recorded_address_that_serves_another_tier_is_not_the_clusters() {
         1
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_new_tier_may_have_the_name_of_a_network_outside_of_its_vpc() {
+    for place in [Place::ExistingTier, Place::ExistingNetwork] {
+        let (_zone, account) = prepared(ZoneConfig::simulated_time(), place).await;
+        let file = account.file(Place::Vpc, 0).replace("shop", account.create_vpc().await.as_str());
+        let before = account.resources().await;
+        account.apply(&file, RequestedChanges::default()).await;
+        account.destroy(&file).await;
+        assert_eq!(account.resources().await, before, "{place:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_refusal_of_a_tiers_name_names_its_vpc_and_advises_no_adoption() {
+    let (_zone, account) = prepared(stock_settings(), Place::ExistingTier).await;
+    for place in [Place::Vpc, Place::Isolated] {
+        let said = refusal(&account, &account.file(place, 0)).await;
+        assert!(said.contains("is a tier of the VPC shop") && !said.contains("adopt"), "{said}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_refusal_of_an_address_names_the_vpc_that_has_the_address() {
+    let (_zone, account) = prepared(stock_settings(), Place::Isolated).await;
+    let vpc = account.create_vpc().await;
+    let source_nat = account.client.list(&ListPublicIpAddresses::new()).await.expect("a list").remove(0);
+    let unused = account.run(AssociateIpAddress::new().vpc_id(vpc)).await;
+    let file = |place, address: &PublicIpAddress| {
+        let line = format!("[network]\npublic_address = '{}'", address.ip_address.expect("an address"));
+        account.file(place, 0).replace("[network]", &line)
+    };
+    for place in [Place::Vpc, Place::Isolated] {
+        for (address, advice) in [(&unused, "release the address"), (&source_nat, "source NAT")] {
+            assert_has(
+                &refusal(&account, &file(place, address)).await,
+                &["the VPC shop has the public address", advice],
+            );
+        }
+    }
+    account.run(DisassociateIpAddress::new(&unused.id)).await;
+    account.client.call(&ReserveIpAddress::new(&unused.id)).await.expect("reserved");
+    account.apply(&file(Place::Vpc, &unused), RequestedChanges::default()).await;
+}

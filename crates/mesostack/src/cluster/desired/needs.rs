@@ -57,9 +57,11 @@ impl Needs {
         for wanted in missing {
             let old = observed.counted_machine(&wanted.host_name);
             let old_size = old.map(|old| {
-                let known = catalogue.sizes.iter().find(|(offering, _)| old.offering.matches(offering));
+                // A provider can give the name of a machine's offering to a new offering.
+                let named = catalogue.offerings.iter().find(|(_, offering)| offering.id == old.offering.id);
+                let known = named.and_then(|(name, _)| catalogue.sizes.get(name));
                 // A custom offering has no size.
-                known.map(|(_, size)| *size).filter(|size| size.processors > 0).unwrap_or(old.size)
+                known.copied().filter(|size| size.processors > 0).unwrap_or(old.size)
             });
             let (size, old_size) = (wanted.new_size(catalogue), old_size.unwrap_or_default());
             let gib = wanted.new_root_disk_gib(catalogue).unwrap_or_default();

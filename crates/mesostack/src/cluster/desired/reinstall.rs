@@ -37,7 +37,7 @@ impl Desired {
     }
 
     /// Returns true if the steps will reinstall a node's machine, unless the cloud refuses the restore.
-    pub(super) fn expects_reinstall(
+    pub(in crate::cluster) fn expects_reinstall(
         &self,
         observed: &Observed,
         wanted: &WantedMachine,

@@ -8,8 +8,8 @@ use crate::{
     cluster::{
         desired::Desired,
         discovery::{
-            BuildDisk, ClusterResources, TemplatesAndOfferings, find_newest, find_offering, find_only,
-            list_all, resource_ref, unsuitable,
+            BuildDisk, ClusterResources, TemplatesAndOfferings, find_base, find_newest, find_offering,
+            find_only, list_all, resource_ref, unsuitable,
         },
         error::Error,
         networks::suitable::{self, cluster_services, network_offering_problem, zone_problem},
@@ -44,7 +44,7 @@ pub(in crate::cluster) async fn read_for_validation(
     catalogue.look_up_offering("image.offering", &spec.image.offering, offerings);
     // The plan checks whether the template is a mesostack image: it knows which templates are in use.
     catalogue.look_up_image(&spec.image.name, templates, |_| true);
-    let base = catalogue.look_up_template("image.base", &spec.image.base, templates);
+    let base = catalogue.look_up_base(&spec.image.base, templates);
     let build_offering = catalogue.offerings.get(&spec.image.offering);
     let build_offering =
         build_offering.and_then(|found| offerings.iter().find(|offering| offering.id == found.id));
@@ -271,15 +271,10 @@ impl Catalogue {
         }
     }
 
-    /// Looks up a template that mesostack did not build.
-    fn look_up_template<'a>(
-        &mut self,
-        path: &str,
-        wanted: &str,
-        templates: &'a [Template],
-    ) -> Option<&'a Template> {
+    /// Looks up the base of an image.
+    fn look_up_base<'a>(&mut self, wanted: &str, templates: &'a [Template]) -> Option<&'a Template> {
         let ready = templates.iter().filter(|template| template.is_ready && self.in_zone(template));
-        let found = find_newest(path, "ready template", wanted, ready);
+        let found = find_base(wanted, ready);
         found.map_err(|problem| self.problems.push(problem)).ok()
     }
 

@@ -2,20 +2,22 @@
 
 use cloudstack::{
     Client, Error,
-    resource::{ListNetworks, ListPublicIpAddresses, NetworkState},
+    resource::{ListNetworks, ListPublicIpAddresses, ListVpcs, NetworkState},
 };
 
 use crate::cluster::{
     desired::Desired,
     record::is_left_network,
-    state::{GivenAddress, Observed},
+    state::{GivenAddress, Observed, Obstacle},
 };
 
 /// Reads the state of the given address in up to two calls. Makes none if the file gives no address, or if the cluster has it.
+///
+/// An address of a VPC that no tier uses has no state: it is added to the problems of the surroundings.
 pub(super) async fn read(
     client: &Client,
     desired: &Desired,
-    observed: &Observed,
+    observed: &mut Observed,
 ) -> Result<Option<GivenAddress>, Error> {
     let is_missing = |given: &_| observed.public_addresses.iter().all(|own| own.address != *given);
     let zone = observed.network.as_ref().map(|network| &network.zone).or(observed.catalogue.zone.as_ref());
@@ -29,6 +31,23 @@ pub(super) async fn read(
         Some(id) => client.list(&ListNetworks::new().id(id)).await?.pop(),
         None => None,
     };
+    if let Some(id) =
+        address.vpc_id.as_ref().filter(|_| network.is_none() && observed.public_address().is_none())
+    {
+        // The role of a cluster without a VPC need not allow this call.
+        let vpc =
+            client.list(&ListVpcs::new()).await.unwrap_or_default().into_iter().find(|vpc| vpc.id == *id);
+        let vpc = vpc.map_or_else(|| id.to_string(), |vpc| vpc.name);
+        let help = match address.is_source_nat {
+            true => "choose another address: CloudStack does not release the source NAT address of a VPC",
+            false => {
+                "the cluster acquires its address itself: release the address in CloudStack and reserve it for this account, or choose another address"
+            }
+        };
+        let message = format!("the VPC {vpc} has the public address {given}");
+        observed.surroundings.problems.push(Obstacle::new("network.public_address", message).with_help(help));
+        return Ok(None);
+    }
     Ok(Some(match (network, address.state.as_str()) {
         (Some(network), _) if is_left_network(&network, desired.cluster()) => GivenAddress::InLeftNetwork {
             id: address.id,

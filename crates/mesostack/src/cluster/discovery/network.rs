@@ -16,12 +16,17 @@ use crate::cluster::{
 ///
 /// The network has the cluster's tag. A run that was interrupted before it wrote the tag leaves a network
 /// with the cluster's name and display text. Further networks of that kind are duplicates: something between
-/// client and server repeated the call.
-pub(super) fn find(desired: &Desired, networks: &[resource::Network]) -> Result<Observed, Error> {
+/// client and server repeated the call. A tier of the file's `vpc` may have the name of a network outside of that VPC.
+pub(super) fn find(
+    desired: &Desired,
+    networks: &[resource::Network],
+    vpc: Option<&Id>,
+) -> Result<Observed, Error> {
     let spec = &desired.spec;
     let mut found = Observed::default();
     let mut described = Vec::new();
     for network in networks {
+        let is_outside = vpc.is_some() && network.vpc_id.as_ref() != vpc;
         let is_left = is_left_network(network, desired.cluster());
         let (network, display_text) = (convert::network(network), network.display_text.as_str());
         if is_left {
@@ -58,9 +63,11 @@ pub(super) fn find(desired: &Desired, networks: &[resource::Network]) -> Result<
             (None, _) if same_name && display_text == identity::description(desired.cluster()) => {
                 described.push(network);
             }
-            (owner, _) if same_name && !spec.network.existing => {
+            (owner, _) if same_name && !spec.network.existing && !is_outside => {
                 if found.networks_of_same_name.is_empty() {
                     found.owner_of_same_name = owner.map(str::to_owned);
+                    found.changes_of_others.vpc_of_named_network =
+                        network.tier.as_ref().map(|tier| tier.vpc.name.clone());
                 }
                 found.networks_of_same_name.push(network.reference.id);
             }

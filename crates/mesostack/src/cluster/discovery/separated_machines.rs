@@ -70,7 +70,13 @@ impl Observed {
                     "somebody has deleted the cluster's tags from network {}",
                     network.reference.name
                 );
-                let help = format!("{NO_COPY_HELP}, run `mesostack destroy`");
+                let has_only_nodes = self.machines.iter().all(|machine| is_node(&machine.reference.name));
+                let help = match has_only_nodes && self.protected_machines.is_empty() {
+                    true => format!("{NO_COPY_HELP}, run `mesostack destroy`"),
+                    false => format!(
+                        "{NO_COPY_HELP}, first move other machines out of the network and turn off each delete protection"
+                    ),
+                };
                 self.changes_of_others.lost_record =
                     Some(Obstacle::new("network.name", message).with_help(help));
             }

@@ -1,7 +1,7 @@
 //! Finds the VPC and the existing network that the file names.
 
 use cloudstack::{
-    Client, Error,
+    Client, Error, Id,
     resource::{ListCapabilities, ListNetworkAclLists, ListVpcs, Network, NetworkAclList, Vpc},
 };
 use futures::try_join;
@@ -33,6 +33,11 @@ impl Vpcs {
         let (all, acl_lists) =
             try_join!(list_all(client, ListVpcs::new()), list_all(client, ListNetworkAclLists::new()))?;
         Ok(Self { all, acl_lists })
+    }
+
+    /// Returns the id of the VPC that the file names, if that VPC can be used.
+    pub(super) fn named(&self, desired: &Desired) -> Option<&Id> {
+        Some(&tier::find_vpc(&desired.spec, desired.spec.network.vpc.as_ref()?, &self.all).ok()?.id)
     }
 }
 

@@ -63,7 +63,7 @@ impl NetworkKind for Isolated {
                 rule: convert::firewall_rule(rule, address.as_ref()),
                 address,
                 is_being_removed,
-                denies_ssh: false,
+                acl: None,
             }
         };
         let rules = client.list(&ListFirewallRules::new().network_id(network)).await?;

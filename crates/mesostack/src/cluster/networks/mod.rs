@@ -27,7 +27,9 @@ use super::{
     convert::EVERYWHERE,
     desired::Desired,
     engine::Engine,
-    state::{EgressRule, FirewallRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources},
+    state::{
+        AclRule, EgressRule, FirewallRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources,
+    },
 };
 use crate::config::Spec;
 
@@ -121,16 +123,11 @@ pub(in crate::cluster) struct ListedRule {
     /// The public address; none for a rule that applies to all addresses.
     address: Option<Id>,
     pub(in crate::cluster) is_being_removed: bool,
-    /// True for an ACL rule that denies SSH, and that applies before every rule that allows SSH.
-    pub(in crate::cluster) denies_ssh: bool,
+    /// The place and the effect of an ACL rule.
+    pub(in crate::cluster) acl: Option<AclRule>,
 }
 
 impl ListedRule {
-    /// Returns the text that plans and messages show.
-    pub(in crate::cluster) fn text(&self) -> &str {
-        &self.rule.text
-    }
-
     /// Returns true if the rule applies to this public address.
     pub(in crate::cluster) fn is_for(&self, address: Option<&Id>) -> bool {
         self.address.is_none() || self.address.as_ref() == address

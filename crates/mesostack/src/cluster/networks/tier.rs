@@ -24,7 +24,7 @@ use crate::{
         desired::Desired,
         engine::Engine,
         state::{
-            EgressRule, FirewallRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources,
+            AclRule, EgressRule, FirewallRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources,
             names::{find_only, resource_ref},
             open_ports::join_ranges,
         },
@@ -86,14 +86,7 @@ impl NetworkKind for VpcTier {
 
     async fn firewall_rules(&self, client: &Client, _: &Id) -> Result<Vec<ListedRule>, Error> {
         let own = self.acl_list.as_ref().filter(|_| !self.is_existing);
-        let rules = acl_rules(client, own).await?;
-        let is_for_ssh =
-            |rule: &&NetworkAcl| matched(rule).is_some_and(|ports| (ports.first..=ports.last).contains(&SSH));
-        let denying = rules.iter().filter(is_for_ssh).take_while(|rule| !allows(rule)).collect::<Vec<_>>();
-        Ok(rules
-            .iter()
-            .map(|rule| ListedRule { denies_ssh: denying.contains(&rule), ..listed(rule) })
-            .collect())
+        Ok(acl_rules(client, own).await?.iter().map(listed).collect())
     }
 
     async fn egress_rules(&self, _: &Client, _: &Id, _: Ipv4Net) -> Result<Option<Vec<EgressRule>>, Error> {
@@ -197,11 +190,14 @@ fn listed(rule: &NetworkAcl) -> ListedRule {
         || format!("{} ({} {} {})", rule.number, rule.action, rule.traffic_type, rule.protocol),
         ToString::to_string,
     );
+    let for_ssh = matched(rule).filter(|ports| (ports.first..=ports.last).contains(&SSH));
+    let ssh_sources = for_ssh.map(|ports| ports.sources).unwrap_or_default();
+    let (id, number) = (rule.id.clone(), rule.number);
     ListedRule {
+        acl: Some(AclRule { id, number, allows: allows(rule), ssh_sources, text: text.clone() }),
         // ACL rules may overlap, so no source conflicts with a new rule.
         rule: FirewallRule { id: rule.id.clone(), open_ports, listed_sources: Vec::new(), text },
         address: None,
-        denies_ssh: false,
         is_being_removed: convert::is_being_removed(&rule.state),
     }
 }

@@ -5,6 +5,7 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
+use super::replacement_advice::checked;
 use crate::{
     cluster::{
         desired::{Desired, WantedMachine},
@@ -37,13 +38,15 @@ impl<'a> BlockedNodes<'a> {
         &mut self,
         wanted: &'a WantedMachine,
         machine: &VirtualMachine,
-        observed: &Observed,
+        (desired, observed): (&Desired, &Observed),
     ) -> bool {
         let (name, node) = (&wanted.host_name, wanted.node.name());
+        let advice =
+            || checked((desired, observed), &[wanted], &format!("or run `mesostack replace {node}`"));
         let mut fit = true;
         if let Some(address) = machine.address.filter(|address| *address != wanted.node.address) {
             fit = false;
-            self.add_other_address(wanted, address);
+            self.add_other_address(wanted, address, &advice());
         }
         // The host key is recorded before the machine is created. Without a record, anyone could have created
         // the machine.
@@ -52,19 +55,19 @@ impl<'a> BlockedNodes<'a> {
             fit = false;
             let what = format!("virtual machine {name}: host key unknown");
             let note = format!(
-                "not changed, because its identity cannot be verified. Run `mesostack replace {node}`, or \
-                 write the host key that its console shows into the network tag {tag}"
+                "not changed, because its identity cannot be verified. Write the host key that its console shows into the \
+                 network tag {tag}; {}",
+                advice()
             );
             self.add(wanted, Blocker { what, remedy: note });
         }
         fit
     }
 
-    fn add_other_address(&mut self, wanted: &'a WantedMachine, address: Ipv4Addr) {
-        let (name, node, right) = (&wanted.host_name, wanted.node.name(), wanted.node.address);
+    fn add_other_address(&mut self, wanted: &'a WantedMachine, address: Ipv4Addr, advice: &str) {
+        let (name, right) = (&wanted.host_name, wanted.node.address);
         let note = format!(
-            "not changed, because a machine keeps its address. Restore the address in the file or in CloudStack, or run \
-             `mesostack replace {node}`"
+            "not changed, because a machine keeps its address. Restore the address in the file or in CloudStack; {advice}"
         );
         self.add(
             wanted,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{insertions::Insertions, machines::MachineChanges};
+use super::{insertions::Insertions, machines::MachineChanges, replacement_advice};
 use crate::{
     cluster::{
         desired::{Desired, WantedMachine},
@@ -17,13 +17,13 @@ use crate::{
 pub(super) fn check(
     desired: &Desired,
     observed: &Observed,
-    machines: &MachineChanges<'_>,
+    new: &[&WantedMachine],
     obstacles: &mut Vec<Obstacle>,
 ) {
     let disks = &observed.data_disks;
     obstacles.extend(disks.conflicts.iter().cloned());
     let mut lacking = BTreeMap::new();
-    for wanted in machines.to_create.iter().filter(|wanted| desired.gets_data_disk(wanted, observed)) {
+    for wanted in new.iter().filter(|wanted| desired.gets_data_disk(wanted, observed)) {
         match (disks.by_agent.get(&wanted.host_name), desired.data_disk_gib(&wanted.node)) {
             (Some(disk), _) => obstacles.extend(in_use_elsewhere(&wanted.host_name, disk, observed)),
             (None, gib) => lacking.extend(gib.and_then(|gib| disks.offerings.get_key_value(&gib))),
@@ -85,10 +85,13 @@ pub(super) fn describe(
         let disk = if stays { mounted } else { mounted.or(gib.and(observed.data_disks.by_agent.get(name))) };
         let difference = match (disk, gib) {
             (None, _) if stays && observed.record().data_disk(name).is_some() => {
-                let note = format!(
-                    "the agent cannot start. CloudStack can recover a destroyed volume until it expunges the volume; otherwise \
-                     `mesostack replace {}` gives the agent an empty disk",
+                let advice = format!(
+                    "otherwise `mesostack replace {}` gives the agent an empty disk",
                     wanted.node.name()
+                );
+                let note = format!(
+                    "the agent cannot start. CloudStack can recover a destroyed volume until it expunges the volume; {}",
+                    replacement_advice::checked((desired, observed), &[wanted], &advice)
                 );
                 plan.add_unresolved(format!("the data disk of {name} is gone"), note);
                 continue;

@@ -25,7 +25,7 @@ pub(super) fn refuse(observed: &Observed, plan: &mut Plan) {
 }
 
 /// Returns an obstacle if one of these machines, which later plans replace, is protected.
-pub(crate) fn protection_obstacle(observed: &Observed, host_names: &[String]) -> Option<Obstacle> {
+pub(super) fn protection_obstacle(observed: &Observed, host_names: &[String]) -> Option<Obstacle> {
     let is_protected = |name: &&String| {
         observed.machine(name).is_some_and(|one| observed.protected_machines.contains(&one.reference.id))
     };

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use super::{
     image_builds::ImageBuilds,
+    machine_sizes::size_differences,
     machines::MachineChanges,
+    replacement_advice::checked,
     unmanaged::{Unmanaged, UnmanagedKind},
 };
 use crate::cluster::{
-    desired::Desired,
+    desired::{Desired, WantedMachine},
     plan::Plan,
     state::{MachineState, Observed, ResourceRef, VirtualMachine, identity},
 };
@@ -28,7 +30,9 @@ pub(super) fn describe_machines(
     let template = observed.catalogue.template.as_ref();
     let mut older = Vec::new();
     let mut outside = Vec::new();
-    let mut made_with = BTreeMap::<String, Vec<String>>::new();
+    let mut made_with = BTreeMap::<String, Vec<_>>::new();
+    let mut resized = BTreeMap::<_, Vec<_>>::new();
+    let hint = |nodes: &[&WantedMachine]| checked((desired, observed), nodes, &replace_hint(nodes)) + UNDO;
     let key_pair = &desired.spec.access.key_pair;
     for machine in &observed.machines {
         let name = &machine.reference.name;
@@ -44,63 +48,74 @@ pub(super) fn describe_machines(
         if !machine.offering.matches(&wanted.offering) {
             let what =
                 format!("virtual machine {name}: {} instead of {}", machine.offering.name, wanted.offering);
-            plan.add_changed(what, replace_hint(&wanted.node.name()));
+            plan.add_changed(what, hint(&[wanted]));
         } else if let Some(size) = machine.size.differing_from(wanted.size) {
             let what = format!("virtual machine {name}: {size} instead of {}", wanted.size);
-            plan.add_changed(what, replace_hint(&wanted.node.name()));
+            plan.add_changed(what, hint(&[wanted]));
+        } else if observed
+            .catalogue
+            .offerings
+            .get(&wanted.offering)
+            .is_some_and(|new| new.id != machine.offering.id)
+        {
+            let differences = size_differences(wanted, machine, &observed.catalogue).join(", ");
+            resized.entry((&wanted.offering, differences)).or_default().push(wanted);
         }
         let gib = machine.size.root_disk_gib;
         if let Some(size) = wanted.root_disk.filter(|size| gib > 0 && gib != size.gib()) {
             let what = format!("virtual machine {name}: root disk of {gib}GB instead of {size}");
-            plan.add_changed(what, replace_hint(&wanted.node.name()));
+            plan.add_changed(what, hint(&[wanted]));
         }
         // A new machine would change all of the rest too.
         if observed.is_adopted(machine) {
             continue;
         }
         if template.is_some_and(|template| template.id != machine.template.id) {
-            older.push(wanted.node.name());
+            older.push(wanted);
         }
         if desired.is_in_affinity_group(&wanted.node)
             && !machine.affinity_groups.contains(&desired.affinity_group)
         {
-            outside.push(wanted.node.name());
+            outside.push(wanted);
         }
         if desired.spec.access.used_key_pair().and_then(|name| machine.uses_key_pair(name)) == Some(false) {
-            made_with.entry(machine.key_pairs.join(", ")).or_default().push(wanted.node.name());
+            made_with.entry(machine.key_pairs.join(", ")).or_default().push(wanted);
         }
     }
-    if let (Some(template), false) = (template, older.is_empty()) {
-        let what = format!(
-            "{} created from another image than {} ({})",
-            older.join(", "),
-            template.name,
-            template.id
-        );
-        plan.add_changed(what, "`mesostack upgrade` replaces them one after another");
-    }
-    for (other, nodes) in made_with {
-        let what = format!("{} created with key pair {other} instead of {key_pair}", nodes.join(", "));
-        plan.add_changed(what, replace_one_hint(&nodes));
-    }
-    if !outside.is_empty() {
-        let what = format!("{} not in the affinity group {}", outside.join(", "), desired.affinity_group);
+    for ((offering, differences), nodes) in resized.into_iter().filter(|((_, text), _)| !text.is_empty()) {
+        let what = format!("{} created with an earlier service offering called {offering}", names(&nodes));
         plan.add_changed(
             what,
-            format!("may share a host with another master; {}", replace_one_hint(&outside)),
+            format!("new machines get {differences}; to keep the size, name another offering in the file"),
         );
     }
-}
-
-fn replace_one_hint(nodes: &[String]) -> String {
-    match nodes {
-        [one] => replace_hint(one),
-        _ => format!("`mesostack replace NODE` corrects one of them{UNDO}"),
+    if let (Some(template), false) = (template, older.is_empty()) {
+        let what =
+            format!("{} created from another image than {} ({})", names(&older), template.name, template.id);
+        plan.add_changed(
+            what,
+            checked((desired, observed), &older, "`mesostack upgrade` replaces them one after another"),
+        );
+    }
+    for (other, nodes) in made_with {
+        let what = format!("{} created with key pair {other} instead of {key_pair}", names(&nodes));
+        plan.add_changed(what, hint(&nodes));
+    }
+    if !outside.is_empty() {
+        let what = format!("{} not in the affinity group {}", names(&outside), desired.affinity_group);
+        plan.add_changed(what, format!("may share a host with another master; {}", hint(&outside)));
     }
 }
 
-fn replace_hint(name: &str) -> String {
-    format!("`mesostack replace {name}` corrects it{UNDO}")
+fn names(nodes: &[&WantedMachine]) -> String {
+    nodes.iter().map(|wanted| wanted.node.name()).collect::<Vec<_>>().join(", ")
+}
+
+fn replace_hint(nodes: &[&WantedMachine]) -> String {
+    match nodes {
+        [one] => format!("`mesostack replace {}` corrects it", one.node.name()),
+        _ => "`mesostack replace NODE` corrects one of them".to_owned(),
+    }
 }
 
 /// A machine that is in another network too is protected: somebody else may need it.

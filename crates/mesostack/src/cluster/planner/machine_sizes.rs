@@ -1,6 +1,10 @@
-//! Nodes with too little memory.
+//! Nodes with too little memory, and new machines with another size than present machines.
 
-use crate::cluster::{desired::Desired, state::Catalogue};
+use crate::cluster::{
+    desired::{Desired, WantedMachine},
+    plan::NEW_MACHINE,
+    state::{Catalogue, Observed, VirtualMachine, join_first_few},
+};
 
 /// The least memory of a master without a warning, in MiB.
 const MASTER_MIB: u64 = 1024;
@@ -45,4 +49,46 @@ pub(super) fn remarks(desired: &Desired, catalogue: &Catalogue) -> Vec<String> {
         }
     }
     remarks
+}
+
+/// Lists how the processors and the memory of a node's new machine differ from those of `old`. An unknown value does not differ.
+pub(super) fn size_differences(
+    wanted: &WantedMachine,
+    old: &VirtualMachine,
+    catalogue: &Catalogue,
+) -> Vec<String> {
+    let (new, old) =
+        (wanted.new_size(catalogue).with(wanted.requested_size(catalogue).unwrap_or_default()), old.size);
+    let values = [
+        ("memory", "MB", new.memory_mib, old.memory_mib),
+        ("processors", "", new.processors.into(), old.processors.into()),
+        ("clock rate", " MHz", new.processor_mhz.into(), old.processor_mhz.into()),
+    ];
+    let differing = values.into_iter().filter(|(.., new, old)| new != old && *new > 0 && *old > 0);
+    differing.map(|(name, unit, new, old)| format!("{name} {new}{unit} instead of {old}{unit}")).collect()
+}
+
+/// Compares the nodes that have no machine with another node of their role and group. The cloud does not show a lost machine's size.
+pub(super) fn unlike_other_nodes(
+    desired: &Desired,
+    observed: &Observed,
+    new: &[&WantedMachine],
+) -> Vec<String> {
+    let is_alike = |one: &WantedMachine, other: &WantedMachine| {
+        one.node.role == other.node.role && one.node.group == other.node.group
+    };
+    let lacking = new
+        .iter()
+        .copied()
+        .filter(|wanted| observed.counted_machine(&wanted.host_name).is_none())
+        .collect::<Vec<_>>();
+    let remarks = lacking.chunk_by(|one, other| is_alike(one, other)).filter_map(|nodes| {
+        let mut others = desired.machines.iter().filter(|other| is_alike(nodes[0], other));
+        let other = others.find_map(|other| observed.counted_machine(&other.host_name))?;
+        let differences = size_differences(nodes[0], other, &observed.catalogue).join(", ");
+        let names = join_first_few(nodes.iter().map(|wanted| wanted.node.name()));
+        (!differences.is_empty())
+            .then(|| format!("{NEW_MACHINE} {names}: {differences}, compared with {}", other.reference.name))
+    });
+    remarks.collect()
 }

@@ -92,7 +92,7 @@ pub(super) fn classify<'a>(
             sorted.replaced.insert(&wanted.host_name, machine);
             continue;
         }
-        let mut fit = || sorted.blocked.check(wanted, machine, observed);
+        let mut fit = || sorted.blocked.check(wanted, machine, (desired, observed));
         match machine.state {
             MachineState::Running => {
                 fit();

@@ -113,13 +113,17 @@ fn free_offset(desired: &Desired, observed: &Observed, is_master: bool) -> Optio
 
 /// Reports that a network of others has the name of the cluster's network.
 fn taken_name(desired: &Desired, observed: &Observed, network: &Id) -> Obstacle {
-    let (what, help) = match &observed.owner_of_same_name {
-        Some(owner) => (
+    let (what, help) = match (&observed.owner_of_same_name, &observed.changes_of_others.vpc_of_named_network) {
+        (Some(owner), _) => (
             format!("belongs to cluster {owner}"),
             format!("a cluster cannot be renamed: to manage the existing cluster, write `name = \"{owner}\"` in \
                 [cluster]. A second cluster needs another network.name"),
         ),
-        None => (
+        (None, Some(vpc)) => (
+            format!("is a tier of the VPC {vpc} that does not belong to this cluster"),
+            "choose another name, or use that tier with `existing = true`".to_owned(),
+        ),
+        (None, None) => (
             "does not belong to this cluster".to_owned(),
             "`mesostack adopt` takes over a cluster that Terraform or another tool made in that network. For a new \
              cluster, choose another name, or use that network with `existing = true`"

@@ -1,8 +1,8 @@
 //! Root disks that CloudStack would refuse, or would give another size than the file says.
 
 use crate::cluster::{
-    desired::{Desired, WantedMachine},
-    state::{Catalogue, Observed, Obstacle},
+    desired::WantedMachine,
+    state::{Catalogue, Obstacle},
 };
 
 /// Reports the root disks, processors and memory that new machines cannot get. Machines with the same problem share one obstacle.
@@ -14,19 +14,6 @@ pub(super) fn check(new: &[&WantedMachine], catalogue: &Catalogue, obstacles: &m
             obstacles.push(obstacle);
         }
     }
-}
-
-/// Lists the obstacles for the root disks of machines that later plans replace.
-pub(crate) fn root_disk_obstacles(
-    desired: &Desired,
-    observed: &Observed,
-    host_names: &[String],
-) -> Vec<Obstacle> {
-    let desired = desired.with_existing_agents(observed);
-    let replaced = host_names.iter().filter_map(|name| desired.machine(name)).collect::<Vec<_>>();
-    let mut obstacles = Vec::new();
-    check(&replaced, &observed.catalogue, &mut obstacles);
-    obstacles
 }
 
 fn obstacle(wanted: &WantedMachine, catalogue: &Catalogue) -> Option<Obstacle> {

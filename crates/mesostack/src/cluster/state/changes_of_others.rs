@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use cloudstack::Id;
+use ipnet::Ipv4Net;
 
 use super::Obstacle;
 
@@ -17,10 +18,27 @@ pub struct ChangesOfOthers {
     pub(in crate::cluster) untagged_networks: BTreeSet<Id>,
     /// The machines in such a network that has the name of the cluster's own network. They may be an adopted cluster's.
     pub(in crate::cluster) machines_in_named_network: Vec<String>,
+    /// The name of the VPC, if a tier of others has the name of the cluster's own network.
+    pub(in crate::cluster) vpc_of_named_network: Option<String>,
+    /// All rules of the cluster's own ACL list.
+    pub(in crate::cluster) acl_rules: Vec<AclRule>,
     /// Changes that keep the cluster from working and that no step undoes, each with its remedy.
     pub(in crate::cluster) unresolved: Vec<(String, String)>,
     /// Host names of the nodes whose root disks are newer than their set-up.
     pub(in crate::cluster) reinstalled: BTreeSet<String>,
     /// Host names of the agents whose data disks have lost their tag.
     pub(in crate::cluster) untagged_disks: Vec<String>,
+}
+
+/// A rule of an ACL list, reduced to its effect on SSH.
+#[derive(Clone, Debug)]
+pub(in crate::cluster) struct AclRule {
+    pub(in crate::cluster) id: Id,
+    /// The rule's place. Of the matching rules, the rule with the lowest number decides.
+    pub(in crate::cluster) number: u32,
+    pub(in crate::cluster) allows: bool,
+    /// The sources whose connections to SSH the rule matches.
+    pub(in crate::cluster) ssh_sources: Vec<Ipv4Net>,
+    /// Text that plans and messages show.
+    pub(in crate::cluster) text: String,
 }

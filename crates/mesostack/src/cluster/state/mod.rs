@@ -17,7 +17,6 @@ pub(in crate::cluster) mod removed;
 mod user_resources;
 mod volumes;
 
-pub(in crate::cluster) use self::first_few::join_first_few;
 pub use self::{
     allowance::{Allowance, LimitedResource, Quota, Size},
     changes_of_others::ChangesOfOthers,
@@ -37,3 +36,4 @@ pub use self::{
     user_resources::{Tier, UserResources},
     volumes::{PersistentVolume, VolumeLoss, VolumesAtRisk},
 };
+pub(in crate::cluster) use self::{changes_of_others::AclRule, first_few::join_first_few};

@@ -77,6 +77,30 @@ pub(crate) fn find_newest<'a>(
     Ok(newest)
 }
 
+/// Finds the base of an image. A template for another architecture than x86_64, CloudStack's default, is no newer version of a
+/// template for x86_64.
+pub(crate) fn find_base<'a>(
+    wanted: &str,
+    ready: impl Iterator<Item = &'a Template> + Clone,
+) -> Result<&'a Template, Obstacle> {
+    const USUAL: &str = "x86_64";
+    let find = |among: Vec<&'a Template>| find_newest("image.base", "ready template", wanted, among);
+    let newest = find(ready.clone().collect())?;
+    let usual =
+        find(ready.filter(|template| template.arch.as_deref().is_none_or(|arch| arch == USUAL)).collect());
+    let Some((usual, arch)) = usual.ok().filter(|usual| usual.id != newest.id).zip(newest.arch.as_ref())
+    else {
+        return Ok(newest);
+    };
+    let message =
+        format!("the newest template called {wanted} is for {arch}, and an earlier template is for {USUAL}");
+    let help = format!(
+        "use the id for the architecture of your packages: {} for {USUAL}, or {} for {arch}",
+        usual.id, newest.id
+    );
+    Err(Obstacle::new("image.base", message).with_help(help))
+}
+
 /// Reports a name that several resources have.
 fn ambiguous<'a>(path: &str, kind: &str, wanted: &str, ids: impl Iterator<Item = &'a Id>) -> Obstacle {
     let ids = ids.map(Id::as_str).collect::<Vec<_>>();

@@ -15,6 +15,8 @@ pub(super) enum HealEvent<'a> {
     Waiting { reason: &'a str },
     /// A repair begins.
     Repairing { repair: &'a Repair },
+    /// The new machines of a repair differ from the present machines.
+    Differing { repair: &'a Repair, differences: &'a [String] },
     /// A repair has ended. Its nodes get time to recover.
     Repaired { repair: &'a Repair },
     /// A repair is not needed any more.
@@ -34,6 +36,7 @@ impl HealEvent<'_> {
         match self {
             Self::Waiting { reason } => format!("waiting: {reason}"),
             Self::Repairing { repair } => repair.to_string(),
+            Self::Differing { differences, .. } => differences.join("\n"),
             Self::Repaired { repair } => format!("done: {repair}"),
             Self::Recovered { repair } => format!("not needed any more: {repair}"),
             Self::Refused { repair, reason } => format!("refused: {repair}\n  {reason}"),

@@ -9,13 +9,14 @@ use tokio::time::Instant;
 use super::{
     Case, Healer, Next, NodeFault, Repair,
     events::HealEvent,
-    repair::{Failed, limited_to},
+    repair::{Failed, limited_to, plan_repair},
     steps,
 };
 use crate::{
+    cluster::{Observed, inspect_limits},
     config::NodeName,
-    node::{Cause, Problem},
-    operations::{HEALTH_INTERVAL, Planned},
+    node::{Cause, Problem, Status, host_name_of},
+    operations::{HEALTH_INTERVAL, OBSERVE_TIMEOUT, Planned},
 };
 
 /// The repairs that are needed, as they are shown before they are made.
@@ -54,7 +55,11 @@ impl Healer<'_> {
     pub async fn overview(&mut self) -> Result<HealOverview> {
         let (found, _) = self.examine().await?;
         let (repairs, given_up) = steps(&Case { ailing: &found.faults, status: &found.status });
-        let differs_from_file = self.differs_from_file(&found.faults).await?;
+        let whole = self.operation.plan(&self.operation.desired, None).await?;
+        for repair in &repairs {
+            self.note_machine_differences(repair, &whole.observed, &found.status).await?;
+        }
+        let differs_from_file = Self::differs_from_file(whole, &found.faults);
         let (problems, healthy) = (found.status.problems, found.status.healthy);
         Ok(HealOverview { repairs, given_up, problems, differs_from_file, healthy })
     }
@@ -105,16 +110,33 @@ impl Healer<'_> {
         Ok(Healed { cluster, healthy: status.healthy, repairs, given_up, problems: status.problems })
     }
 
+    /// Tells the user how new machines would differ. Each node of a repair gets a new machine if the node stays broken.
+    async fn note_machine_differences(
+        &self,
+        repair: &Repair,
+        observed: &Observed,
+        status: &Status,
+    ) -> Result<()> {
+        let operation = &self.operation;
+        let Planned { desired, mut observed, mut plan, .. } =
+            plan_repair(&operation.desired, observed.clone(), repair, status);
+        let broken = repair.nodes().into_iter().map(|node| host_name_of(&desired.spec, node));
+        let broken = broken.filter(|name| observed.machine(name).is_some()).collect::<Vec<_>>();
+        let reading = inspect_limits(&operation.client, &mut plan, (&desired, &mut observed), &broken);
+        operation.cancellable(OBSERVE_TIMEOUT, async { Ok(reading.await?) }).await?;
+        plan.machine_differences().iter().for_each(|difference| operation.command.note(difference));
+        Ok(())
+    }
+
     /// Finds out whether `apply` would change more than machines that do not run.
-    async fn differs_from_file(&self, faults: &BTreeMap<NodeName, NodeFault>) -> Result<bool> {
-        let whole = self.operation.plan(&self.operation.desired, None).await?;
+    fn differs_from_file(whole: Planned, faults: &BTreeMap<NodeName, NodeFault>) -> bool {
         let nodes =
             faults.iter().filter(|(_, fault)| matches!(fault, NodeFault::Missing | NodeFault::Stopped));
         let nodes = nodes.map(|(name, _)| *name).collect();
         let limited = limited_to(&whole.desired, &whole.observed, nodes, None);
         let limited = Planned::with_image(&limited, whole.observed, None).plan;
         let names = limited.steps.iter().map(|step| step.action.name()).collect::<BTreeSet<_>>();
-        Ok(whole.plan.steps.iter().any(|step| !names.contains(&step.action.name())))
+        whole.plan.steps.iter().any(|step| !names.contains(&step.action.name()))
     }
 }
 

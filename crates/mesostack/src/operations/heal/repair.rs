@@ -14,7 +14,7 @@ use crate::{
     cluster::{Desired, Observed, Plan, RequestedChanges, Unfinished},
     config::NodeName,
     events::Steps,
-    node::Unit,
+    node::{Status, Unit},
     operations::{
         ErrorContext, Inventory, Operation, Planned, Refusal, UserError,
         change::{Confirmed, Proposal},
@@ -114,14 +114,22 @@ impl Healer<'_> {
             let observed = operation.observe_existing().await?;
             return Ok(Ok(Planned::new(&operation.desired.existing(&observed), observed, Plan::default())));
         }
-        let mut observed = operation.observe(&operation.desired).await?;
-        let replaced = if let Repair::Replace(node) = repair { Some(*node) } else { None };
-        let desired = limited_to(&operation.desired, &observed, repair.nodes(), replaced);
-        keep_running_image(&mut observed, &desired, repair, &found.status);
-        let mut planned = Planned::with_image(&desired, observed, None);
+        let mut planned = plan_repair(
+            &operation.desired,
+            operation.observe(&operation.desired).await?,
+            repair,
+            &found.status,
+        );
         Ok(match operation.refusal(&mut planned).await? {
-            None => Ok(planned),
+            None => {
+                let differences = &planned.plan.machine_differences();
+                if !differences.is_empty() {
+                    HealEvent::Differing { repair, differences }.show(operation)?;
+                }
+                Ok(planned)
+            }
             Some(Refusal::Volumes(at_risk)) => {
+                let replaced = planned.desired.changes.replace.first();
                 let command = replaced.map_or_else(|| "apply".to_owned(), |node| format!("replace {node}"));
                 Err(Ended::Refused(format!(
                     "{at_risk}. Next: save the data that you need, then run `mesostack {command} --destroy-volumes`"
@@ -177,6 +185,19 @@ impl Healer<'_> {
         });
         restarting.await
     }
+}
+
+/// Plans a repair that starts, creates, replaces or sets up machines.
+pub(super) fn plan_repair(
+    desired: &Desired,
+    mut observed: Observed,
+    repair: &Repair,
+    status: &Status,
+) -> Planned {
+    let replaced = if let Repair::Replace(node) = repair { Some(*node) } else { None };
+    let desired = limited_to(desired, &observed, repair.nodes(), replaced);
+    keep_running_image(&mut observed, &desired, repair, status);
+    Planned::with_image(&desired, observed, None)
 }
 
 /// Limits the changes to these nodes, in the cluster with the nodes that it had. `replace` gets a new virtual machine.

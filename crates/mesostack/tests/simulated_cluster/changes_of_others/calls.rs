@@ -1,9 +1,10 @@
-//! The calls of the user's API with which others can change a cluster's resources.
+//! The calls with which other users can change a cluster's resources, and the provider its offerings and templates.
 
 /// The changes: calls with their parameters, and words that a plan has to contain after the change.
 ///
 /// `;` separates the calls of a change. A word after `$` stands for the id of a resource that the seed chooses, and `$last` for the
 /// id in the previous reply. `+` stands for a space. `$stop` and `$start` are the calls that stop and start the chosen machine.
+/// The administrator makes a call that starts with `provider`. `$new_offering` deletes the nodes' offering, and creates it anew.
 pub(super) const CHANGES: &[(&str, &str)] = &[
     // Virtual machines.
     ("$stop", "it is stopped"),
@@ -196,6 +197,38 @@ pub(super) const CHANGES: &[(&str, &str)] = &[
     ("updateTemplate id=$template name=theirs", ""),
     ("updateTemplatePermissions id=$template ispublic=true", ""),
     ("deleteTemplate id=$template forced=true", ""),
+    // The provider's offerings.
+    ("$new_offering cpunumber=1 cpuspeed=500 memory=256", "memory 256MB instead of 512MB"),
+    ("$new_offering cpunumber=2 cpuspeed=500 memory=512", "processors 2 instead of 1"),
+    ("$new_offering cpunumber=1 cpuspeed=500 memory=512 rootdisksize=1", ""),
+    ("$new_offering customized=true", ""),
+    ("provider createServiceOffering name=$offering_name cpunumber=1 cpuspeed=500 memory=256", ""),
+    ("provider updateServiceOffering id=$offering name=earlier", "there is no service offering called"),
+    (
+        "provider createServiceOffering name=$offering_name cpunumber=1 cpuspeed=500 memory=256; \
+         provider updateServiceOffering id=$offering name=earlier",
+        "earlier instead of Small Instance",
+    ),
+    ("provider updateServiceOffering id=$offering state=Inactive", ""),
+    ("provider deleteServiceOffering id=$offering", ""),
+    ("provider updateDiskOffering id=$disk_offering name=earlier", ""),
+    ("provider deleteDiskOffering id=$disk_offering", ""),
+    (
+        "detachVolume id=$disk; deleteVolume id=$disk; provider deleteDiskOffering id=$disk_offering",
+        "is gone",
+    ),
+    ("provider updateNetworkOffering id=$network_offering name=earlier", ""),
+    ("provider updateNetworkOffering id=$network_offering state=Disabled", ""),
+    // The provider's templates. The base has the name of the image.
+    (
+        "provider registerTemplate name=Debian+12 url=http://images.invalid/a.qcow2 format=QCOW2 hypervisor=KVM zoneid=$zone \
+         ispublic=true isfeatured=true; $wait",
+        "no changes",
+    ),
+    ("provider updateTemplate id=$other_template name=earlier", "no changes"),
+    ("provider updateTemplatePermissions id=$other_template ispublic=false isfeatured=false", "no changes"),
+    ("provider deleteTemplate id=$other_template forced=true", "no changes"),
+    ("provider updateTemplate id=$template passwordenabled=true", "no changes"),
 ];
 
 /// The other commands of the user's API that change something. Each leaves the resources of an existing cluster as they are.

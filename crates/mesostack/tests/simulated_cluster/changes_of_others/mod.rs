@@ -1,16 +1,18 @@
 //! Changes that another user or tool makes to a finished cluster, with each call of the user's API, in each kind of network.
-//! `MESOSTACK_SEED` chooses the resources, and the sample of a short run.
+//! The provider changes offerings and templates. `MESOSTACK_SEED` chooses the resources, and the sample of a short run.
 
 #![expect(clippy::print_stdout, reason = "the test prints the number of cases")]
 
+mod advice;
 mod calls;
 mod host;
 mod other_user;
+mod replacements;
 
 use std::{collections::BTreeSet, time::Duration};
 
 use devcloud::ZoneConfig;
-use mesostack::cluster::{Action, Plan};
+use mesostack::cluster::{Action, Observed, Plan, plan_destruction};
 use rand::{SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use tokio::time::sleep;
 
@@ -24,6 +26,7 @@ use crate::{
     counts::note,
     sample::{sample, seed},
     test_cluster::{Request, TestCluster, stock_settings},
+    upgrade_model::UpgradeModel,
 };
 
 /// A cluster with data disks in a kind of network.
@@ -43,6 +46,10 @@ impl PlacedCluster {
         let (before, image) = file.split_once("[image]\nname = '").expect("an image");
         let file =
             format!("{before}[image]\nname = 'Debian 12'{}", image.split_once('\'').expect("a name").1);
+        let offering =
+            rows(&zone.client(), "listServiceOfferings", &[("name", "Small Instance")]).await.remove(0);
+        let file = file.replace(&text(&offering["id"]), "Small Instance");
+        *zone.nodes.upgrade.lock().expect("no panic") = Some(UpgradeModel::with_max_away(2));
         zone.apply(&file).await;
         let network = zone.network().await.expect("a network").id.as_str().parse().expect("an id");
         let mut cluster =
@@ -90,13 +97,28 @@ impl PlacedCluster {
         all.concat().iter().map(|row| text(&row["id"])).collect()
     }
 
-    /// Checks `plan`, `apply` and `destroy` after a change. The plan has to contain `words`.
+    /// Checks `plan`, `apply`, `destroy` and the advised commands after a change. The plan has to contain `words`.
     async fn check(mut self, words: &str) -> Result<(), String> {
+        let present = self.machines_and_volumes().await;
+        for (name, _) in
+            self.nodes.machines.iter().filter(|(_, old)| !present.contains(&old.volume.to_string()))
+        {
+            self.zone
+                .nodes
+                .agents
+                .lock()
+                .expect("no panic")
+                .lose_root_disk(name.trim_start_matches("mesos-"));
+        }
         let (faults, (plan, said)) = (self.faults(), self.plan().await);
         let fail = |what: &str| Err(format!("{what}\n  faults: {faults:?}\n{said}"));
         if !faults.is_empty() && said.contains("no changes") {
             return fail("the plan says no changes");
         }
+        self.check_advice(&plan).await?;
+        let desired = self.zone.desired(&self.file);
+        let existing = Observed::read_existing(&self.zone.client(), &desired).await.expect("lists");
+        self.check_advice(&plan_destruction(&desired, &existing)).await?;
         if !said.contains(words) {
             return fail(&format!("the plan does not say \"{words}\""));
         }
@@ -166,7 +188,7 @@ async fn check_changes(place: Place) {
         let second = CHANGES.choose(&mut random).filter(|_| is_pair).map(|(calls, _)| *calls);
         let cluster = finished.fork().await;
         let before = crate::zone_contents::resources_by_id(&cluster.zone).await;
-        let mut user = OtherUser::new(cluster.zone.client(), random);
+        let mut user = OtherUser::new(&cluster.zone, random);
         let mut made = user.change(calls).await;
         if let Some(second) = second {
             made = user.change(second).await;

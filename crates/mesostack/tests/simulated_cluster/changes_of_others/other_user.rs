@@ -1,15 +1,18 @@
-//! Another user of the account, who makes the changes of `calls.rs`.
+//! Another user of the account and the cloud's provider, who make the changes of `calls.rs`.
 
 use std::{collections::BTreeMap, time::Duration};
 
-use cloudstack::{Client, Effect, JobId, JobLength};
+use cloudstack::{Client, Effect, Id, JobId, JobLength};
 use rand::{RngExt, rngs::StdRng, seq::IndexedRandom};
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
+use crate::test_cluster::TestCluster;
+
 /// A user who has chosen some of the cluster's resources.
 pub(super) struct OtherUser {
     client: Client,
+    provider: Client,
     random: StdRng,
     /// The ids that the words after `$` stand for.
     chosen: BTreeMap<String, String>,
@@ -27,13 +30,26 @@ pub(super) fn text(value: &Value) -> String {
 }
 
 impl OtherUser {
-    pub(super) fn new(client: Client, random: StdRng) -> Self {
-        Self { client, random, chosen: BTreeMap::new() }
+    pub(super) fn new(zone: &TestCluster, random: StdRng) -> Self {
+        Self {
+            client: zone.client(),
+            provider: zone.client_for_account("admin"),
+            random,
+            chosen: BTreeMap::new(),
+        }
+    }
+
+    /// Lets `$machine` stand for this machine.
+    pub(super) fn with_machine(mut self, machine: &Id) -> Self {
+        self.chosen.insert("machine".to_owned(), machine.to_string());
+        self
     }
 
     /// Makes the calls of a change. Stops at a call that the zone refuses, or whose resource this kind of network lacks.
     pub(super) async fn change(&mut self, calls: &str) -> Result<(), String> {
-        for call in calls.split("; ") {
+        let anew =
+            "provider deleteServiceOffering id=$offering; provider createServiceOffering name=$offering_name";
+        for call in calls.replace("$new_offering", anew).split("; ") {
             let call = match call {
                 "$stop" => "stopVirtualMachine id=$machine",
                 "$start" => "startVirtualMachine id=$machine",
@@ -51,6 +67,10 @@ impl OtherUser {
     }
 
     async fn call(&mut self, call: &str) -> Result<(), String> {
+        let (client, call) = match call.strip_prefix("provider ") {
+            Some(call) => (self.provider.clone(), call),
+            None => (self.client.clone(), call),
+        };
         let (command, words) = call.split_once(' ').expect("parameters");
         let mut parameters = Vec::new();
         for (name, value) in words.split(' ').map(|word| word.split_once('=').expect("a value")) {
@@ -62,11 +82,11 @@ impl OtherUser {
         }
         let parameters = parameters.iter().map(|(name, value)| (*name, value.as_str())).collect::<Vec<_>>();
         let reply =
-            self.client.raw(command, Effect::Write, &parameters).await.map_err(|error| error.to_string())?;
+            client.raw(command, Effect::Write, &parameters).await.map_err(|error| error.to_string())?;
         self.chosen.extend(reply["id"].as_str().map(|id| ("last".to_owned(), id.to_owned())));
         if let Some(job) = reply["jobid"].as_str() {
             let deadline = Instant::now() + Duration::from_secs(900);
-            let ended = self.client.jobs().wait::<Value>(JobId::from(job), JobLength::Long, deadline).await;
+            let ended = client.jobs().wait::<Value>(JobId::from(job), JobLength::Long, deadline).await;
             ended.map_err(|error| format!("{command}: {error}"))?;
         }
         Ok(())
@@ -109,6 +129,12 @@ impl OtherUser {
                 let machine = self.any("listVirtualMachines", starts("mesos-")).await?;
                 return Some(text(&machine["templateid"]));
             }
+            "offering" | "offering_name" => {
+                let machine = self.any("listVirtualMachines", starts("mesos-master-")).await?;
+                return Some(text(
+                    &machine[if word == "offering" { "serviceofferingid" } else { "serviceofferingname" }],
+                ));
+            }
             "other_template" => self.any("listTemplates", |row| row["isfeatured"] == true).await?,
             "iso" => self.any("listIsos", starts("theirs")).await?,
             "snapshot" => self.any("listSnapshots", |_| true).await?,
@@ -125,6 +151,10 @@ impl OtherUser {
                 let call = format!("createNetwork name=elsewhere zoneid=$zone networkofferingid={offering}");
                 self.call(&call).await.expect("a network");
                 self.any("listNetworks", starts("elsewhere")).await?
+            }
+            "network_offering" => {
+                let is_ours = is("id", &self.id("network").await?);
+                return Some(text(&self.any("listNetworks", is_ours).await?["networkofferingid"]));
             }
             "other_network_offering" => {
                 let is_ours = is("id", &self.id("network").await?);

@@ -68,9 +68,9 @@ fn two_agents_with_wrong_addresses_are_replaced_one_after_another() {
         remaining(&plan(&desired(3, 2), &observed)),
         [
             "~ virtual machine mesos-agent-1: 172.16.0.7 instead of 172.16.0.100: not changed, because a \
-             machine keeps its address. Restore the address in the file or in CloudStack, or run `mesostack replace agent-1`",
+             machine keeps its address. Restore the address in the file or in CloudStack; or run `mesostack replace agent-1`",
             "~ virtual machine mesos-agent-2: 172.16.0.8 instead of 172.16.0.101: not changed, because a \
-             machine keeps its address. Restore the address in the file or in CloudStack, or run `mesostack replace agent-2`",
+             machine keeps its address. Restore the address in the file or in CloudStack; or run `mesostack replace agent-2`",
         ]
     );
     mended_one_after_the_other(&mut observed, (3, 2), &["agent-1", "agent-2"]);

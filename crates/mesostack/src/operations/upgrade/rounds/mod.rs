@@ -49,9 +49,11 @@ impl UpgradeOverview<'_> {
         }
         match self.plan.is_empty() {
             true => {
-                let remarks =
-                    self.plan.remarks.iter().filter(|_| !self.plan.volume_loss.unchecked_agents.is_empty());
-                let remarks = remarks.map(|remark| format!("  {remark}\n")).collect::<String>();
+                let remarks = match self.plan.volume_loss.unchecked_agents.is_empty() {
+                    true => self.plan.machine_differences(),
+                    false => self.plan.remarks.clone(),
+                };
+                let remarks = remarks.iter().map(|remark| format!("  {remark}\n")).collect::<String>();
                 format!("{}{remarks}{upgrade}", self.plan.effects())
             }
             false => format!("first, as `mesostack apply` would do:\n{}\n\n{upgrade}", self.plan),
@@ -125,8 +127,8 @@ impl<C: Command> Rounds<'_, C> {
         let replaced = upgrade.nodes();
         let later =
             replaced.iter().map(|name| node::host_name_of(&self.desired.spec, *name)).collect::<Vec<_>>();
-        plan.obstacles.extend(cluster::root_disk_obstacles(self.desired, &observed, &later));
-        plan.obstacles.extend(cluster::protection_obstacle(&observed, &later));
+        let existing = self.desired.with_existing_agents(&observed);
+        plan.obstacles.extend(cluster::replacement_obstacles(&existing, &observed, &later));
         let inspecting = self.command.inspect(&mut plan, (self.desired, &observed), &replaced);
         self.command.read(deadline, inspecting).await?;
         let limits = cluster::inspect_limits(self.client, &mut plan, (self.desired, &mut observed), &later);

@@ -1,0 +1,55 @@
+//! Rules of others in the cluster's ACL list that deny SSH. The first matching rule decides, and no plan moves a rule of others.
+
+use ipnet::Ipv4Net;
+
+use crate::cluster::{
+    desired::Desired,
+    plan::Plan,
+    state::{AclRule, Observed, Obstacle, open_ports::join_ranges},
+    steps::Action,
+};
+
+const REMEDY: &str = "in CloudStack, give the rule a number far above the other rules; or `mesostack apply --prune` removes the rule";
+
+/// Reports the parts of `access.allow` that SSH is closed for after the plan. Refuses a plan that would itself close such a part.
+pub(super) fn check(desired: &Desired, observed: &Observed, plan: &mut Plan) {
+    let (rules, mut removed, mut added) = (&observed.changes_of_others.acl_rules, Vec::new(), Vec::new());
+    // A new rule gets the lowest free number, before any rule is removed.
+    let mut free = (1..=u32::MAX).filter(|number| rules.iter().all(|rule| rule.number != *number));
+    for step in &plan.steps {
+        match &step.action {
+            Action::OpenPorts(step) => added.extend(free.next().zip(Some(step.opening.sources.clone()))),
+            Action::ClosePorts(step) => removed.push(step.rule.clone()),
+            Action::RemoveRule(step) => removed.push(step.id.clone()),
+            _ => {}
+        }
+    }
+    for denial in rules.iter().filter(|rule| !rule.allows && !removed.contains(&rule.id)) {
+        let earlier = rules.iter().filter(|rule| rule.allows && rule.number < denial.number);
+        let (going, staying): (Vec<&AclRule>, Vec<_>) = earlier.partition(|rule| removed.contains(&rule.id));
+        let new = added.iter().filter(|(number, _)| *number < denial.number).flat_map(|(_, sources)| sources);
+        let admitted = staying.iter().flat_map(|rule| &rule.ssh_sources).chain(new).copied().collect();
+        let admitted = Ipv4Net::aggregate(&admitted);
+        let is_closed = |range: &Ipv4Net| !admitted.iter().any(|open| open.contains(range));
+        let mut closed = shared(&desired.spec.access.allow, &denial.ssh_sources);
+        closed.retain(is_closed);
+        let what = format!("ACL rule {} denies SSH from {}", denial.text, join_ranges(&closed));
+        if going.iter().any(|rule| shared(&closed, &rule.ssh_sources).iter().any(is_closed)) {
+            let message =
+                format!("after this plan, {what}: the cluster's new rule would come after that rule");
+            plan.obstacles.push(Obstacle::new("access.allow", message).with_help(REMEDY));
+            plan.steps.clear();
+        } else if !closed.is_empty() {
+            plan.add_unresolved(what, format!("SSH stays closed; {REMEDY}"));
+        }
+    }
+}
+
+/// Returns the ranges that are in both lists.
+fn shared(ones: &[Ipv4Net], others: &[Ipv4Net]) -> Vec<Ipv4Net> {
+    let pairs =
+        ones.iter().flat_map(|one| others.iter().flat_map(move |other| [(*one, *other), (*other, *one)]));
+    Ipv4Net::aggregate(
+        &pairs.filter(|(outer, inner)| outer.contains(inner)).map(|(_, inner)| inner).collect(),
+    )
+}

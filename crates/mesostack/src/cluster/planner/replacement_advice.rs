@@ -1,0 +1,62 @@
+//! Advice to replace machines. A plan gives such advice only if it knows no reason for a refusal.
+
+use super::{data_disks, protection_obstacle, root_disks};
+use crate::{
+    cluster::{
+        desired::{Desired, WantedMachine},
+        state::{Observed, Obstacle},
+    },
+    config::majority,
+};
+
+/// Lists the reasons why the cloud cannot give these nodes new machines.
+pub(crate) fn replacement_obstacles(
+    desired: &Desired,
+    observed: &Observed,
+    host_names: &[String],
+) -> Vec<Obstacle> {
+    let replaced = host_names.iter().filter_map(|name| desired.machine(name)).collect::<Vec<_>>();
+    let is_needed = |problem: &&Obstacle| {
+        replaced
+            .iter()
+            .any(|wanted| problem.path == "image.name" || wanted.offering_path == problem.path.as_str())
+    };
+    let mut obstacles = observed.catalogue.problems.iter().filter(is_needed).cloned().collect::<Vec<_>>();
+    root_disks::check(&replaced, &observed.catalogue, &mut obstacles);
+    data_disks::check(desired, observed, &replaced, &mut obstacles);
+    obstacles.extend(protection_obstacle(observed, host_names));
+    obstacles
+}
+
+/// Returns `advice`, which names a command that replaces these nodes, or else the reason why that command would be refused.
+pub(super) fn checked(
+    (desired, observed): (&Desired, &Observed),
+    nodes: &[&WantedMachine],
+    advice: &str,
+) -> String {
+    let has_master = nodes.iter().any(|wanted| wanted.is_master());
+    let masters = desired.spec.cluster.masters;
+    if has_master && masters < 3 {
+        return "a master can be replaced only in a cluster with at least 3 masters".to_owned();
+    }
+    let host_names = nodes.iter().map(|wanted| wanted.host_name.clone()).collect::<Vec<_>>();
+    if let Some(Obstacle { message, help, .. }) =
+        replacement_obstacles(desired, observed, &host_names).first()
+    {
+        let help = help.as_ref().map(|help| format!(" ({help})")).unwrap_or_default();
+        return format!("no replacement is possible, since {message}{help}");
+    }
+    let is_needed = |master: &&WantedMachine| has_master && host_names != [master.host_name.as_str()];
+    let others = || desired.masters().filter(is_needed);
+    let is_blocked = |master: &&WantedMachine| {
+        let address = observed.machine(&master.host_name).and_then(|machine| machine.address);
+        address != Some(master.node.address) || observed.record().host_key(&master.host_name).is_none()
+    };
+    // The quorum has to do without the replaced master, and without the masters that cannot be configured.
+    let spare = usize::from(masters - majority(masters)).saturating_sub(1);
+    let stopped = others().find(|master| !observed.runs(&master.host_name));
+    match stopped.or_else(|| others().filter(is_blocked).nth(spare)) {
+        Some(master) => format!("no replacement is possible until {} works", master.node.name()),
+        None => advice.to_owned(),
+    }
+}
