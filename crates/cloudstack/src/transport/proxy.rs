@@ -113,6 +113,8 @@ fn matches(entry: &str, host: &str, address: Option<IpAddr>, port: Option<u16>) 
     if let Some(address) = address {
         return name.parse() == Ok(address);
     }
+    let name = Host::parse(name).map_or_else(|_| name.to_owned(), |ascii| ascii.to_string());
+    let name = name.trim_end_matches('.');
     let below = name.strip_prefix('*').filter(|rest| rest.starts_with('.')).unwrap_or(name);
     match below.strip_prefix('.') {
         Some("") => false,
@@ -169,6 +171,9 @@ mod tests {
             (".example.org", "https://example.org/", true),
             ("*.example.org", "https://Cloud.Example.org/", false),
             ("*.example.org", "https://example.org/", true),
+            ("cloud.example.org.", "https://cloud.example.org./", false),
+            (".example.org.:443", "https://cloud.example.org/", false),
+            ("*.Bücher.example", "https://cloud.bücher.example/", false),
             ("a.b , CLOUD.example.org ", "https://cloud.example.org/", false),
             ("cloud.example.org:8443", "https://cloud.example.org:8443/", false),
             ("cloud.example.org:8443", "https://cloud.example.org/", true),

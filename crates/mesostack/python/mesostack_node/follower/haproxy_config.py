@@ -20,7 +20,8 @@ _MAX_RESERVED = 16
 # Without `timeout check`, a check of a task that cannot be reached would wait for those five minutes too.
 # A request goes to another task if its connection fails. One that can be repeated also does if it gets no answer at all.
 # If there is no other task, each retry waits a second.
-# Most requests have a host name in lower case and without a port. Their rule takes half of the instructions of the general one.
+# Most requests have a host name in lower case, without a final dot and without a port.
+# Their rule takes half of the instructions of the general one.
 _HEAD = """\
 # Written by mesostack
 global
@@ -50,9 +51,10 @@ frontend hosts
 {binds}\
     option idle-close-on-response
 {rules}\
-    use_backend %[base,map_beg({map})] unless {{ req.fhdr(host) -m reg [^a-z0-9.-] }}
+    use_backend %[base,map_beg({map})] unless {{ req.fhdr(host) -m reg [^a-z0-9.-]|[.]$ }}
     use_backend invalid-host if {{ req.hdr(host) -m sub / }}
-    use_backend %[req.hdr(host),field(1,:),lower,concat(,txn.path),map_beg({map})] if {{ path,set-var(txn.path) -m found }}
+    use_backend %[req.hdr(host),field(1,:),rtrim(.),lower,concat(,txn.path),map_beg({map})] \
+if {{ path,set-var(txn.path) -m found }}
     default_backend no-route
 
 backend invalid-host
@@ -64,7 +66,8 @@ backend no-route
 _NO_ROUTE = 'http-request return status 404 content-type text/plain string "No application has this host name and path.\\n"'
 _LOCATION = """\
     http-request set-var(txn.path) path
-    http-request set-var(txn.location) req.hdr(host),field(1,:),lower,concat(,txn.path) unless { req.hdr(host) -m sub / }
+    http-request set-var(txn.location) req.hdr(host),field(1,:),rtrim(.),lower,concat(,txn.path) \
+unless { req.hdr(host) -m sub / }
 """
 
 # A proxy in front of the port 80 can say that its client has used HTTPS.
@@ -193,7 +196,7 @@ def _rewrites(route: Route) -> Iterator[str]:
         yield f"http-request redirect code 301 location {target} if {{ path / }} {{ fe_name -m str hosts }}"
     if prefix := route.added_prefix:
         for host in sorted({location.split("/")[0].replace(".", "[.]") for location in route.locations}):
-            yield f"http-response replace-header Location '^https?://{host}(:[0-9]+)?(/([^/].*)?)$' '\\2'"
+            yield f"http-response replace-header Location '(?i)^https?://{host}[.]?(:[0-9]*)?(/([^/].*)?)$' '\\2'"
         has_prefix = f"{{ res.fhdr(location) -m beg {prefix}/ }}"
         yield f"http-response replace-header Location '^(/([^/].*)?)$' '{prefix.replace('%', '%%')}\\1' unless {has_prefix}"
 

@@ -8,6 +8,7 @@ import re
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from ipaddress import IPv4Network
+from unicodedata import category, normalize
 
 from . import restrictions
 from .settings import Settings
@@ -20,6 +21,8 @@ _LABEL = re.compile(r"HAPROXY_(0|[1-9][0-9]{0,3})_([A-Z_]+)")
 # Any spelling of a label, in upper case. A label without a number counts for all ports.
 _ANY_LABEL = re.compile(r"HAPROXY_+(?:([0-9]{1,9})_+|\W*[0N]\W*_)?(.*)", re.DOTALL)
 _HOST = re.compile(r"(?=.{1,253}$)[a-z0-9_][a-z0-9_-]*(\.[a-z0-9_][a-z0-9_-]*)*")
+# Characters that browsers remove from a host name.
+_INVISIBLE = re.compile(r"[\xad\u034f\u180b-\u180f\ufe00-\ufe0f]")
 _PATH = re.compile(r"/[A-Za-z0-9/._~%@:+=-]{0,255}")
 # A path or a URL in a label that rewrites or redirects.
 _TARGET = re.compile(r"(https?://[A-Za-z0-9.:-]{1,253}|/)[A-Za-z0-9/._~%@:+=?&-]{0,255}")
@@ -242,8 +245,7 @@ def _allowed(prefix: str, text: str, settings: Settings) -> tuple[str, ...]:
 
 def _locations(prefix: str, labels: dict[str, str]) -> tuple[tuple[str, ...], bool]:
     """Returns the locations, and true if their paths match in any case."""
-    # The port in a request's host name does not count.
-    hosts = [re.sub(r":[1-9][0-9]*\Z", "", host.lower()) for host in re.findall(r"[^, ]+", labels.get("VHOST", ""))]
+    hosts = re.findall(r"[^, ]+", labels.get("VHOST", ""))
     # HAProxy's flags stand before the paths.
     paths = re.findall(r"[^ \t]+", labels.get("PATH") or "/")
     ignores_case = False
@@ -251,13 +253,24 @@ def _locations(prefix: str, labels: dict[str, str]) -> tuple[tuple[str, ...], bo
         ignores_case, paths = ignores_case or paths[0] == "-i", paths[1 + (paths[0] == "-m") :]
     if len(hosts) * len(paths) > _MAX_LOCATIONS:
         raise _RefusedError(f"it has more than {_MAX_LOCATIONS} pairs of a host name and a path")
-    for host in hosts:
-        if not _HOST.fullmatch(host):
-            raise _RefusedError(f"{prefix}VHOST has {_shown(host)}, which is no host name")
+    hosts = [_host(prefix, host) for host in hosts]
+    if hosts:
         for path in paths or [""]:
             if not _PATH.fullmatch(path):
                 raise _RefusedError(f"{prefix}PATH has {_shown(path)}, which is no path")
     return tuple(dict.fromkeys(host + (path.lower() if ignores_case else path) for host in hosts for path in paths)), ignores_case
+
+
+def _host(prefix: str, text: str) -> str:
+    """Returns a host name as a browser sends it, without a port and without a final dot."""
+    # Python's codec `idna` would turn straße into strasse, which is another name for browsers.
+    name = "".join(one if one in "ßς" else normalize("NFKC", one).casefold() for one in _INVISIBLE.sub("", text[:1000]))
+    name = re.sub(r"\.?(:[1-9][0-9]*)?\Z", "", normalize("NFC", name).replace("。", "."))
+    if len(name) < 254 and all(one.isascii() or category(one)[0] in "LMN" for one in name):
+        name = ".".join(one if one.isascii() else "xn--" + one.encode("punycode").decode() for one in name.split("."))
+    if len(text) > 1000 or not _HOST.fullmatch(name):
+        raise _RefusedError(f"{prefix}VHOST has {_shown(text)}, which is no host name")
+    return name
 
 
 def _target(key: str, text: str) -> str:
