@@ -1,12 +1,18 @@
 """The decisions about certificates: which names get one, when it is ordered, and when it is reported."""
 
 import itertools
+import os
+import shutil
+import socket
 import subprocess
+import tempfile
 import time
 import unittest
+from pathlib import Path
+from unittest import mock
 
 from mesostack_node import certificates
-from mesostack_node.acme import records
+from mesostack_node.acme import lego, records
 from mesostack_node.acme.records import Record
 from mesostack_node.certificates import Certificate
 
@@ -32,14 +38,30 @@ class Certificates(unittest.TestCase):
         states = [(record.is_due(now + days * DAY), record.can_be_deleted(now + days * DAY)) for days in (59, 61, 76)]
         self.assertEqual(states, [(False, False), (True, False), (True, True)])
 
-    def test_a_failing_name_is_ordered_four_times_in_the_first_hour_and_then_at_least_every_hour(self) -> None:
+    def test_a_failing_name_is_ordered_four_times_in_the_first_hour_then_hourly_for_a_day_and_then_daily(self) -> None:
         record, times = Record(), []
-        for now in range(0, 3 * DAY, 60):
+        for now in range(0, 60 * DAY, 60):
             if record.is_due(now):
                 record = record.claimed(now)
                 times.append(now)
         self.assertEqual([one // 60 for one in times if one <= 3600], [0, 2, 8, 26])
-        self.assertEqual(max(later - earlier for earlier, later in itertools.pairwise(times)), 3600)
+        pauses = {earlier: later - earlier for earlier, later in itertools.pairwise(times)}
+        self.assertEqual(max(pause for at, pause in pauses.items() if at < DAY), 3600)
+        self.assertEqual({pause for at, pause in pauses.items() if at > DAY}, {DAY})
+
+    def test_a_failed_order_has_the_reason_from_either_stream_of_lego(self) -> None:
+        # lego 4.1 logs to the standard output, and lego 4.9 to the standard error.
+        for redirection in ("2>&1", ">&2"):
+            with tempfile.TemporaryDirectory() as folder, socket.socket() as refusing:
+                refusing.bind(("127.0.0.1", 0))
+                Path(folder, "lego").write_text(f'#!/bin/sh\nexec {shutil.which("lego")} "$@" {redirection}\n')
+                Path(folder, "lego").chmod(0o700)
+                settings = mock.Mock(directory=f"https://127.0.0.1:{refusing.getsockname()[1]}/dir", mail="a@a.example")
+                with (
+                    mock.patch.dict(os.environ, PATH=f"{folder}:{os.environ['PATH']}"),
+                    self.assertRaisesRegex(lego.OrderError, "connection refused"),
+                ):
+                    lego.order(settings, lego.new_account_key(), "a.example")
 
     def test_a_master_keeps_its_valid_certificate_until_zookeeper_has_a_valid_one(self) -> None:
         short, long, other = (self_signed(days, "DNS:a.example") for days in (1, 90, 30))

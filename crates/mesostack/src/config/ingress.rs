@@ -59,7 +59,7 @@ impl Ingress {
     /// Reads the section. Returns `None` if the file has none.
     pub(super) fn read(mut keys: Section<'_, '_>, base_path: &BasePath) -> Option<Self> {
         let is_group = |text: &str| !text.contains(',') && text.trim() == text;
-        let is_name = |text: &str| is_host(text.strip_prefix("*.").unwrap_or(text));
+        let is_name = |text: &str| certificate_name(text).is_some();
         keys.set_default("groups", format!("[\"{DEFAULT_GROUP}\"]"));
         keys.set_default("internal_groups", format!("[\"{INTERNAL_GROUP}\"]"));
         let mut ingress = Self {
@@ -73,7 +73,10 @@ impl Ingress {
                 "names",
                 is_name,
                 "a host name such as shop.example.org or *.example.org",
-            ),
+            )
+            .iter()
+            .filter_map(|name| certificate_name(name))
+            .collect(),
             certificates: read_certificates(&mut keys, base_path),
             acme: Acme::read(&mut keys),
         };
@@ -156,6 +159,9 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
             ),
         );
     }
+    if let Some(acme) = &ingress.acme {
+        acme.check(&ingress.allow, found);
+    }
     if ingress.acme.is_some() && !ingress.names.is_empty() {
         found.warn("ingress.names", "the names in `ingress.names` get no certificate from the ACME authority; remove public names from the key");
     }
@@ -163,6 +169,15 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
         let message = "`ingress.names` has no effect in a cluster without protection, which has no authority";
         found.warn("ingress.names", message);
     }
+}
+
+/// Returns a host name or a wildcard as a certificate has it: in ASCII, and without a final dot.
+fn certificate_name(text: &str) -> Option<String> {
+    let (wildcard, name) = text.strip_prefix("*.").map_or(("", text), |name| ("*.", name));
+    // Capitals stay, since clients ignore them and saved plans have a digest of the names.
+    let name = if name.is_ascii() { name.to_owned() } else { url::Host::parse(name).ok()?.to_string() };
+    let name = name.strip_suffix('.').unwrap_or(&name);
+    is_host(name).then(|| format!("{wildcard}{name}"))
 }
 
 fn read_allow(keys: &mut Section<'_, '_>) -> Vec<Ipv4Net> {

@@ -54,11 +54,12 @@ def order(settings: Settings, key: bytes, name: str) -> str:
         options = {"server": settings.directory, "email": settings.mail, "domains": name, "path": folder, "http.webroot": folder}
         command = ["lego", *(f"--{option}={value}" for option, value in options.items()), "--accept-tos", "--http", "run"]
         try:
-            ended = subprocess.run(command, capture_output=True, text=True, errors="replace", timeout=_TIMEOUT, check=False)
+            # The stream to which lego logs depends on its version.
+            ended = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=_TIMEOUT, check=False)
         except subprocess.TimeoutExpired:
             raise OrderError(f"the order has not ended within {_TIMEOUT} s") from None
         pem = "".join(path.read_text() for end in ("crt", "key") for path in Path(folder).glob(f"certificates/{name}.{end}"))
         if ended.returncode or not certificates.parse(pem):
-            lines = ended.stderr.strip().splitlines() or ["lego has made no certificate"]
+            lines = ended.stdout.decode(errors="replace").strip().splitlines() or ["lego has made no certificate"]
             raise OrderError(re.sub(r"^[0-9/]+ [0-9:]+ ", "", lines[-1])[:500])
         return pem

@@ -10,7 +10,9 @@ from ..certificates import Certificate
 
 MAX_NAMES = 100
 # The pause after a failed order grows threefold. Let's Encrypt allows five failures of a name in an hour.
-_FIRST_PAUSE_SECONDS, _LONGEST_PAUSE_SECONDS = 120, 3600
+_FIRST_PAUSE_SECONDS, _HOUR, _DAY = 120, 3600, 86_400
+# After these orders, each pause is a day. Let's Encrypt blocks a name after 1,152 failures in a row.
+_ORDERS_OF_FIRST_DAY = 27
 
 
 @dataclass(frozen=True)
@@ -35,7 +37,7 @@ class Record:
 
     def claimed(self, now: float) -> "Record":
         """Returns the record during an order. It has the pause already, in case the ordering master is lost."""
-        pause = min(_FIRST_PAUSE_SECONDS * 3 ** min(self.attempts, 10), _LONGEST_PAUSE_SECONDS)
+        pause = min(_FIRST_PAUSE_SECONDS * 3**self.attempts, _HOUR) if self.attempts < _ORDERS_OF_FIRST_DAY else _DAY
         return replace(self, attempts=self.attempts + 1, next_attempt=now + pause)
 
 

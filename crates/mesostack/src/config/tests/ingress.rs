@@ -103,3 +103,53 @@ fn the_router_of_a_vpc_takes_sixty_ranges() {
     accepted(&with(60, "vpc = 'shop'"));
     refused(&with(61, "vpc = 'shop'"), "more than 60 ranges", "allow");
 }
+
+#[test]
+fn names_get_the_form_in_which_browsers_look_for_them_in_a_certificate() {
+    for (written, name) in [
+        ("Shop.example", "Shop.example"),
+        ("shop.example.", "shop.example"),
+        ("*.Bücher.example.", "*.xn--bcher-kva.example"),
+        ("straße.example", "xn--strae-oqa.example"),
+        ("例え。テスト", "xn--r8jz45g.xn--zckzah"),
+    ] {
+        assert_eq!(
+            accepted(&with_ingress(&format!("names = ['{written}']"))).spec.ingress.unwrap().names,
+            [name]
+        );
+    }
+    for wrong in [".", "*.", "a.example..", "a.*.example", "ü/.example"] {
+        refused(&with_ingress(&format!("names = ['{wrong}']")), "not a host name", "names");
+    }
+}
+
+#[test]
+fn settings_with_which_an_authority_issues_nothing_get_a_warning_with_the_cause() {
+    let (open, own, usual) = ("'0.0.0.0/0'", "team@apache.org", "acme-v02.api.letsencrypt.org/directory");
+    for (allow, mail, directory, cause) in [
+        (open, own, usual, None),
+        (open, own, "ACME-staging-v02.api.letsencrypt.org.:443/directory", None),
+        ("'0.0.0.0/1', '128.0.0.0/1'", own, usual, None),
+        ("'198.18.0.1'", "team@example.org", "notletsencrypt.org/dir", None),
+        ("'198.18.0.1'", own, usual, Some("addresses that it does not publish")),
+        (open, "team@example.org", usual, Some("refuses mail addresses at example.org")),
+        (open, "team@Example.COM", usual, Some("refuses mail addresses at example.com")),
+        (open, "team@shop.internal", usual, Some("refuses mail")),
+        (open, "root@mesos", usual, Some("refuses mail")),
+        (open, "root@192.0.2.1", usual, Some("refuses mail")),
+        (open, own, "acme-v02.api.letsencrypt.org", Some(usual)),
+        (open, own, "acme-v02.api.letsencrypt.org/directory/", Some(usual)),
+        (open, own, "acme-v01.api.letsencrypt.org/directory", Some(usual)),
+        (open, own, "LetsEncrypt.org.", Some(usual)),
+        (open, own, "acme-staging.api.letsencrypt.org/directory", Some("acme-staging-v02")),
+        (open, own, "acme.zerossl.com/v2/DV90", Some("external account binding")),
+        (open, own, "dv.acme-v02.api.pki.goog/directory", Some("external account binding")),
+        (open, own, "acme.sectigo.com/v2/DV", Some("external account binding")),
+    ] {
+        let lines =
+            format!("allow = [{allow}]\nacme_mail = '{mail}'\nacme_directory = 'https://{directory}'");
+        let warnings = accepted(&format!("{MINIMAL}[ingress]\n{lines}")).warnings;
+        assert_eq!(warnings.len(), usize::from(cause.is_some()), "{lines}: {warnings:?}");
+        assert!(cause.is_none_or(|cause| warnings[0].message.contains(cause)), "{lines}: {warnings:?}");
+    }
+}
