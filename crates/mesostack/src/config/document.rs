@@ -218,6 +218,7 @@ pub(super) fn read_spec(table: &DeTable<'_>, found: &mut Findings, base_path: &B
     let spec = read_sections(table, found, base_path);
     spec.cluster.check(&spec.network, &spec.access, found);
     task_checks::check(&spec, found);
+    super::task_users::check(&spec, found);
     ingress::check(&spec, found);
     super::network::check(&spec, found);
     // A flag that was refused would be missing in these checks.

@@ -5,14 +5,25 @@ use std::{collections::BTreeMap, ops::Range};
 use sha2::{Digest, Sha256};
 
 use super::{
+    Spec,
     mistake::Mistake,
-    section::{Located, Section},
+    section::{Findings, Located, Section},
     tasks::check_user,
 };
 
 const MAX_USERS: usize = 200;
-/// Ids that the file can name. The users of an image have lower ones.
-const IDS: Range<u32> = 2_000..60_000;
+/// Ids that the file can name. The system's users and the login have lower ids, and Docker accepts no higher ids.
+const IDS: Range<u32> = 1_001..1 << 31;
+/// The id of `nobody`, and an id that systemd-sysusers refuses.
+const RESERVED_IDS: [u32; 2] = [65_534, 65_535];
+/// Users of Debian, of Ubuntu and of the packages in an image. systemd-sysusers leaves an existing user as it is.
+const SYSTEM_USERS: &str = "backup bin daemon dnsmasq games haproxy irc list lp mail man marathon mesos-master messagebus \
+                            news nsd polkitd prometheus proxy sshd sync sys syslog systemd-network systemd-resolve \
+                            systemd-timesync uucp uuidd www-data zookeeper";
+/// Their groups without a user. systemd-sysusers puts a new user into the existing group of the same name.
+const SYSTEM_GROUPS: &str = "adm admin audio cdrom crontab dialout dip disk docker fax floppy input kmem kvm lxd netdev \
+                             nogroup operator plugdev render sasl sgx shadow src ssl-cert staff sudo systemd-journal tape \
+                             tty users utmp video voice";
 
 /// Reads the users with their ids. An id follows from the name alone, so that no other change of the list changes the id.
 pub(super) fn read(keys: &mut Section<'_, '_>) -> BTreeMap<String, u32> {
@@ -22,11 +33,19 @@ pub(super) fn read(keys: &mut Section<'_, '_>) -> BTreeMap<String, u32> {
             .split_once(':')
             .map_or((&*value, Some(id_of(&value))), |(name, id)| (name, id.parse().ok()));
         let other = users.iter().find(|(other, other_id)| *other == name || Some(**other_id) == id);
-        let help = match (check_user(name), id.filter(|id| IDS.contains(id)), other) {
+        let help = match (
+            check_user(name),
+            id.filter(|id| IDS.contains(id) && !RESERVED_IDS.contains(id)),
+            other,
+        ) {
             (Err(rule), ..) => rule.to_owned(),
             _ if matches!(name, "root" | "nobody") => "every agent has this user already".to_owned(),
             (_, None, _) => {
-                format!("an id after the colon is a number from {} to {}", IDS.start, IDS.end - 1)
+                format!(
+                    "an id after the colon is a number from {} to {}, except 65534 and 65535; the agents' own users have the lower ids",
+                    IDS.start,
+                    IDS.end - 1
+                )
             }
             (.., Some((other, _))) if other == name => "the list has this user twice".to_owned(),
             (.., Some((other, _))) => {
@@ -42,6 +61,27 @@ pub(super) fn read(keys: &mut Section<'_, '_>) -> BTreeMap<String, u32> {
         break;
     }
     users
+}
+
+/// Warns of names that the agents have already, as a login, a user or a group.
+pub(super) fn check(spec: &Spec, found: &mut Findings) {
+    let Some(tasks) = &spec.tasks else { return };
+    let listed = tasks.users.iter().map(|(name, id)| ("tasks.users", name.as_str(), Some(id)));
+    for (path, name, id) in listed.chain(tasks.user_to_create().map(|name| ("tasks.user", name, None))) {
+        let is_in = |names: &str| names.split(' ').any(|known| known == name);
+        let effect = if name == spec.access.user || is_in("debian ubuntu") {
+            "a login of the nodes or of their base: that user keeps its id, and its tasks can become root with sudo".to_owned()
+        } else if is_in(SYSTEM_GROUPS) {
+            format!("a group of the system: the user's tasks get the rights of the group `{name}`")
+        } else if let Some(id) = id.filter(|_| is_in(SYSTEM_USERS)) {
+            format!(
+                "a user of the system: that user keeps its id, so a container with the id {id} cannot read the user's secrets"
+            )
+        } else {
+            continue;
+        };
+        found.warn(path, format!("`{name}` in `{path}` is also the name of {effect}. Choose another name"));
+    }
 }
 
 fn id_of(name: &str) -> u32 {

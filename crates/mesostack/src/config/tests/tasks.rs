@@ -149,9 +149,44 @@ fn a_user_needs_a_name_and_an_id_of_its_own() {
         ("['root']", "root"),
         ("['a', 'a:2001']", "a:2001"),
         ("['a:1000']", "a:1000"),
+        ("['a:65534']", "a:65534"),
+        ("['a:65535']", "a:65535"),
+        ("['a:2147483648']", "a:2147483648"),
         ("['a:x']", "a:x"),
         ("['shop', 'a:35107']", "a:35107"),
     ] {
         refused(&file(&format!("[tasks]\nusers = {list}\n")), &format!("cannot have `{wrong}`"), "users");
     }
+}
+
+fn warnings_about_users(line: &str) -> Vec<String> {
+    let warnings = accepted(&file(&format!("[tasks]\n{line}\n"))).warnings.into_iter();
+    warnings.map(|warning| warning.message).filter(|message| message.contains("tasks.user")).collect()
+}
+
+#[test]
+fn the_ids_of_common_images_are_accepted() {
+    for id in [1001, 1337, 10001, 65532, 65533, 1_000_680_000] {
+        assert!(warnings_about_users(&format!("users = ['shop:{id}']")).is_empty(), "{id}");
+    }
+}
+
+#[test]
+fn a_name_that_the_agents_have_already_gets_a_warning_with_its_effect() {
+    for (line, effect) in [
+        ("users = ['www-data:2033']", "a container with the id 2033 cannot read"),
+        ("users = ['backup:2001']", "keeps its id"),
+        ("users = ['shop', 'prometheus']", "keeps its id"),
+        ("users = ['zookeeper']", "keeps its id"),
+        ("users = ['debian']", "sudo"),
+        ("users = ['ubuntu:2001']", "sudo"),
+        ("users = ['docker']", "the rights of the group `docker`"),
+        ("users = ['disk']", "the rights of the group `disk`"),
+        ("user = 'docker'", "the rights of the group `docker`"),
+        ("user = 'debian'", "sudo"),
+    ] {
+        let warnings = warnings_about_users(line);
+        assert!(matches!(&*warnings, [only] if only.contains(effect)), "{line}: {warnings:?}");
+    }
+    assert!(warnings_about_users("user = 'www-data'").is_empty());
 }
