@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-last_release=94ed5e00
+last_release=77f7ed69
 
 command=${1:-check}
 commit=${2:-$last_release}

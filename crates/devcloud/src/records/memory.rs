@@ -1,9 +1,10 @@
 //! Records in memory, which end with the process. Tests keep them as the disk of a crashed zone.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::{Row, StoredRow};
+use super::{Records, RecordsError, Row, StoredRow};
 
 /// Rows in memory. Clones share the rows, so that a second zone can be opened with the records of a first
 /// one.
@@ -13,6 +14,16 @@ pub struct MemoryRecords {
 }
 
 impl MemoryRecords {
+    /// Copies the records of a file. A zone on a paused clock cannot use the file, since the clock would jump during each write.
+    ///
+    /// # Errors
+    /// Returns an error if the file cannot be read or has a newer format.
+    #[doc(hidden)]
+    pub fn from_file(path: &Path) -> Result<Self, RecordsError> {
+        let rows = Records::file(path)?.load()?.into_iter().map(|row| ((row.kind, row.number), row.json));
+        Ok(Self { rows: Arc::new(Mutex::new(rows.collect())) })
+    }
+
     /// Returns a copy that later changes do not affect.
     #[must_use]
     pub fn snapshot(&self) -> Self {

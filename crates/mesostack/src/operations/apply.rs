@@ -82,7 +82,10 @@ pub async fn preview(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Re
     if request.only_infrastructure {
         planned.plan = planned.plan.infrastructure_only();
     }
-    if request.saved.is_none() {
+    if let Some(saved) = request.saved {
+        let remark = saved.remark_on_updates(&saved_plan(operation, &planned)?);
+        planned.plan.remarks.extend(remark);
+    } else {
         operation.inspect(&mut planned, request.destroy_volumes).await?;
     }
     Ok(planned)

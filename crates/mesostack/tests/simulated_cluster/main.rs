@@ -55,6 +55,7 @@ mod random_damage;
 mod recover;
 mod redundant_routers;
 mod refusals;
+mod releases;
 mod removal_and_replacement;
 mod repeated_calls;
 mod restore;

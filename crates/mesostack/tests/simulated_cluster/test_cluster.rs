@@ -49,6 +49,8 @@ pub(crate) struct TestCluster {
     pub(crate) simulator: Arc<Simulator>,
     pub(crate) nodes: Arc<FakeNodes>,
     pub(crate) key: OperatorKey,
+    /// The address that clients and saved plans name. Nothing connects to it.
+    pub(crate) api_url: String,
     records: MemoryRecords,
     /// The seed of the next lease.
     next_lease_seed: AtomicU64,
@@ -191,12 +193,27 @@ impl TestCluster {
     }
 
     async fn open(config: ZoneConfig, simulator: Simulator) -> Self {
+        Self::with_records(config, simulator, MemoryRecords::default()).await
+    }
+
+    pub(crate) async fn with_records(
+        config: ZoneConfig,
+        simulator: Simulator,
+        records: MemoryRecords,
+    ) -> Self {
         let simulator = Arc::new(simulator);
-        let records = MemoryRecords::default();
         let zone = Zone::open(config, simulator.clone(), Records::memory(records.clone())).await;
         let zone = zone.expect("a zone");
         let key = OPERATOR.get_or_init(|| OperatorKey::of(&Identity::generate())).clone();
-        Self { zone, simulator, nodes: Arc::default(), key, records, next_lease_seed: AtomicU64::new(1) }
+        Self {
+            zone,
+            simulator,
+            nodes: Arc::default(),
+            key,
+            api_url: "http://zone.invalid/client/api".to_owned(),
+            records,
+            next_lease_seed: AtomicU64::new(1),
+        }
     }
 
     /// Copies the zone with its virtual machines and nodes.
@@ -215,6 +232,7 @@ impl TestCluster {
             simulator,
             nodes,
             key: self.key.clone(),
+            api_url: self.api_url.clone(),
             records,
             next_lease_seed,
         }
@@ -262,7 +280,7 @@ impl TestCluster {
     fn builder(&self, account: &str, transport: Arc<dyn Transport>, ahead: SignedDuration) -> ClientBuilder {
         let keys = self.zone.credentials(account).expect("an account");
         let credentials = Credentials { api_key: keys.api_key.into(), secret_key: keys.secret_key };
-        let endpoint = "http://zone.invalid/client/api".parse().expect("an address");
+        let endpoint = self.api_url.parse().expect("an address");
         let zone = Arc::clone(&self.zone);
         Client::builder(endpoint, credentials)
             .transport(transport)

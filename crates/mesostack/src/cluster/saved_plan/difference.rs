@@ -4,7 +4,11 @@ use std::{collections::BTreeMap, fmt};
 
 use serde_json::Value;
 
-use super::{Facts, SavedPlan, facts::with_current_states};
+use super::{
+    Facts, SavedPlan,
+    facts::with_current_states,
+    updates::{Updates, is_bookkeeping},
+};
 
 /// Maximum number of lines in each section.
 const MAX_SHOWN: usize = 12;
@@ -49,12 +53,14 @@ pub struct Difference {
 
 impl Difference {
     pub(super) fn between(then: &SavedPlan, now: &SavedPlan) -> Self {
-        let (before, after) = (steps(&then.plan), steps(&now.plan));
-        let lacks = |steps: &BTreeMap<&str, Value>, others: &BTreeMap<&str, Value>| {
+        let (before, after) = (steps(then), steps(now));
+        let lacks = |steps: &BTreeMap<&str, &Value>, others: &BTreeMap<&str, &Value>| {
             let lacking = steps.keys().filter(|name| !others.contains_key(*name));
             lacking.map(|name| (*name).to_owned()).collect::<Vec<_>>()
         };
-        let changed = after.iter().filter(|(name, step)| before.get(*name).is_some_and(|then| then != *step));
+        let changed = after
+            .iter()
+            .filter(|(name, step)| before.get(*name).is_some_and(|then| action(then) != action(step)));
         let mut difference = Self {
             file: changed_facts(&then.wanted, &now.wanted),
             cloud: changed_facts(&with_current_states(&then.seen), &now.seen),
@@ -64,8 +70,14 @@ impl Difference {
             versions: None,
         };
         difference.cloud.extend(new_volumes(&then.plan, &now.plan));
-        if order(&then.plan) != order(&now.plan) && difference.is_empty() {
-            difference.changed_steps.push("the order of the steps".to_owned());
+        if difference.file.is_empty() && difference.cloud.is_empty() {
+            let updates = Updates::between(then, now);
+            for names in [&mut difference.new_steps, &mut difference.changed_steps] {
+                names.retain(|name| {
+                    !updates.may_add(after[name.as_str()], before.get(name.as_str()).copied())
+                });
+            }
+            difference.dropped_steps.retain(|name| !updates.may_drop(before[name.as_str()]));
         }
         // Another version that makes the same plan is no difference.
         if !difference.is_empty() && then.mesostack != now.mesostack {
@@ -84,10 +96,18 @@ impl Difference {
     }
 }
 
-/// Returns the steps of a document by name, with their data. Malformed steps share the empty name.
-fn steps(plan: &Value) -> BTreeMap<&str, Value> {
-    let steps = plan["steps"].as_array().into_iter().flatten();
-    steps.map(|step| (step["name"].as_str().unwrap_or_default(), action(step))).collect()
+/// Returns the steps of a plan by name. Malformed steps share the empty name.
+fn steps(plan: &SavedPlan) -> BTreeMap<&str, &Value> {
+    plan.steps().map(|step| (step["name"].as_str().unwrap_or_default(), step)).collect()
+}
+
+/// Lists the names of the current plan's steps that have a line, and that the saved plan does not have with the same data.
+pub(super) fn added_lines<'a>(then: &SavedPlan, now: &'a SavedPlan) -> Vec<&'a str> {
+    let (before, mut after) = (steps(then), steps(now));
+    after.retain(|name, step| {
+        !is_bookkeeping(step) && before.get(*name).is_none_or(|then| action(then) != action(step))
+    });
+    after.into_keys().collect()
 }
 
 /// Lists the persistent volumes that only the current plan destroys, and the agents that only it could not check.
@@ -101,12 +121,6 @@ fn new_volumes(then: &Value, now: &Value) -> Vec<ChangedFact> {
     let agents =
         added("unchecked_agents").map(|agent| format!("{agent} cannot be checked for persistent volumes"));
     volumes.chain(agents).map(|what| ChangedFact { what, then: None, now: None }).collect()
-}
-
-/// Returns the fields that define the order of the steps.
-fn order(plan: &Value) -> Vec<(Value, [&Value; 3])> {
-    let steps = plan["steps"].as_array().into_iter().flatten();
-    steps.map(|step| (action(step), ["name", "after", "once_over"].map(|field| &step[field]))).collect()
 }
 
 /// Returns a step's data without its reason, whose wording can change between releases.

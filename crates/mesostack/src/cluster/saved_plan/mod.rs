@@ -1,13 +1,14 @@
 //! Saved plans: a plan that is reviewed now and applied later, with the facts that it was made from.
 //!
 //! No step is run because the file contains it. An apply reads the cloud, makes a new plan and compares the
-//! two; the file only shows what was approved. A file that was changed by hand can therefore only be refused.
+//! two; the file only shows what was approved. A file that was changed by hand can therefore add no step.
 //! A saved plan contains no secrets. docs/guides/plan.md describes the format.
 
 mod difference;
 mod facts;
+mod updates;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use miette::Diagnostic;
 use serde::{Deserialize, Serialize};
@@ -15,7 +16,11 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 pub use self::difference::{ChangedFact, Difference};
-use crate::cluster::{desired::Desired, plan::Plan, state::Observed};
+use crate::cluster::{
+    desired::Desired,
+    plan::Plan,
+    state::{Observed, join_first_few},
+};
 
 /// Version of the document. Other versions are refused.
 const VERSION: u64 = 1;
@@ -44,6 +49,9 @@ pub struct SavedPlan {
     seen: Facts,
     /// The document that `plan --json` prints.
     plan: Value,
+    /// The nodes whose machines others have reinstalled. The file shows that only through the nodes' steps.
+    #[serde(skip)]
+    reinstalled: BTreeSet<String>,
 }
 
 /// The file's structure.
@@ -126,6 +134,7 @@ impl SavedPlan {
             wanted: facts::wanted_facts(desired),
             seen: facts::observed_facts(observed),
             plan: serde_json::to_value(plan)?,
+            reinstalled: observed.changes_of_others.reinstalled.clone(),
         })
     }
 
@@ -183,6 +192,18 @@ impl SavedPlan {
         }
         let difference = Difference::between(self, now);
         if difference.is_empty() { Ok(()) } else { Err(SavedPlanError::OutOfDate(difference.into())) }
+    }
+
+    /// Returns the remark that names the steps which this version adds to a valid saved plan, if it adds any.
+    pub(crate) fn remark_on_updates(&self, now: &Self) -> Option<String> {
+        let names = join_first_few(difference::added_lines(self, now));
+        (!names.is_empty()).then(|| {
+            format!("this version of mesostack updates the cluster, and adds these steps to the saved plan: {names}")
+        })
+    }
+
+    fn steps(&self) -> impl Iterator<Item = &Value> {
+        self.plan["steps"].as_array().into_iter().flatten()
     }
 
     fn digest(&self) -> Result<String, serde_json::Error> {

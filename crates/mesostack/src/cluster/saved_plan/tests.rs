@@ -319,6 +319,47 @@ fn plans_with_the_words_of_earlier_releases_stay_valid() {
     then.check_current(&now).expect("the same plan");
 }
 
+#[test]
+fn further_steps_are_accepted_only_if_a_later_version_can_be_their_cause() {
+    use serde_json::json;
+    let desired = desired(3, 1);
+    let mut observed = complete_cluster(&desired);
+    observed.changes_of_others.reinstalled.insert("reinstalled".to_owned());
+    let unchanged = saved(&desired, &observed);
+    let with = |action: &Value| {
+        let step =
+            action.is_object().then(|| json!({ "name": action["kind"], "sign": "~", "action": action }));
+        SavedPlan { plan: json!({ "steps": Vec::from_iter(step) }), ..unchanged.clone() }
+    };
+    let set_up = |node: &str| json!({ "kind": "set_up", "host_name": node });
+    let roll_out = |nodes: &[&str]| json!({ "kind": "roll_out", "host_names": nodes });
+    let repair = |deleted: &[&str]| json!({ "kind": "repair_record", "deleted": deleted, "data_disks": [] });
+    let admit = |added: &[&str], nodes: &[&str]| json!({ "kind": "admit_operators", "added": added, "removed": [], "host_names": nodes });
+    let rule = |public: u16, private: u16| json!({ "kind": "create_balancer", "public_port": public, "private_port": private });
+    for (then, now, is_accepted) in [
+        (rule(80, 80), rule(80, 18407), true),
+        (rule(80, 18407), rule(80, 80), false),
+        (rule(80, 80), rule(443, 18408), false),
+        (Value::Null, rule(80, 18407), false),
+        (Value::Null, set_up("a"), true),
+        (Value::Null, set_up("reinstalled"), false),
+        (set_up("a"), Value::Null, false),
+        (set_up("reinstalled"), roll_out(&["reinstalled", "a"]), true),
+        (roll_out(&["a"]), roll_out(&["a", "b"]), true),
+        (roll_out(&["a"]), roll_out(&["a", "reinstalled"]), false),
+        (roll_out(&["a", "b"]), roll_out(&["a"]), false),
+        (Value::Null, repair(&[]), true),
+        (Value::Null, repair(&["a tag"]), false),
+        (Value::Null, admit(&[], &["a"]), true),
+        (Value::Null, admit(&["eve"], &["a"]), false),
+        (admit(&["bob"], &["a"]), admit(&["bob"], &["a", "b"]), true),
+        (Value::Null, json!({ "kind": "discard", "host_name": "a" }), false),
+        (Value::Null, json!({ "kind": "open_ports" }), false),
+    ] {
+        assert_eq!(with(&then).check_current(&with(&now)).is_ok(), is_accepted, "{then}, {now}");
+    }
+}
+
 proptest! {
     #[test]
     fn truncated_files_are_refused(cut in any::<prop::sample::Index>()) {
