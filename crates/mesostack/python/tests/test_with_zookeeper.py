@@ -122,6 +122,7 @@ class WithZooKeeper(unittest.TestCase):
                 files = [state / certificates.ACME_FOLDER / "shop.example.pem" for state in states]
                 until("both masters have the same certificate", lambda: rounds() and files[0].read_text() == files[1].read_text())
                 until("HAProxy serves the certificate", lambda: served() in files[0].read_text())
+                until("the report has the certificate", lambda: len(json.loads(report.read_text())["certificates"]) > 1)
                 until("the report has the failure", lambda: rounds() and json.loads(report.read_text())["failed_orders"])
         self.assertEqual(sorted(call.args[2] for call in order.call_args_list), ["broken.example", "shop.example"])
         reported = json.loads(report.read_text())
