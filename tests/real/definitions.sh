@@ -4,8 +4,8 @@
 # write_app NAME CHANGE: writes NAME.json, with a change in the language of jq.
 write_app() { jq -n --arg id "$1" '{id: $id, cmd: "exec sleep 3600", cpus: 0.1, mem: 32} | '"$2" >"$1.json"; }
 
-# is_refused TEXT CHANGE: succeeds if the dry run refuses an application with this text.
-is_refused() { write_app refused "$2" && ends_with 1 "$1" mesostack apps deploy refused.json --dry-run; }
+# deploy_refuses TEXT CHANGE: succeeds if the dry run refuses an application with this text.
+deploy_refuses() { write_app refused "$2" && ends_with 1 "$1" mesostack apps deploy refused.json --dry-run; }
 
 # Runs the seeded test through a tunnel to the gateway.
 compare_with_marathon() {
@@ -60,15 +60,15 @@ part_definitions() {
     log_in
     check "plans say what Marathon does" compare_with_marathon
 
-    check "a Docker container without Docker is refused" is_refused containerizers '.container.docker.image = "busybox"'
-    check "an image without Docker is refused" is_refused image_providers '.container = {type: "MESOS", docker: {image: "busybox"}}'
-    check "a bridge without Docker is refused" is_refused "network other than" '.networks = [{mode: "container/bridge"}]'
-    check "a host's folder without Docker is refused" is_refused hostPath \
+    check "a Docker container without Docker is refused" deploy_refuses containerizers '.container.docker.image = "busybox"'
+    check "an image without Docker is refused" deploy_refuses image_providers '.container = {type: "MESOS", docker: {image: "busybox"}}'
+    check "a bridge without Docker is refused" deploy_refuses "network other than" '.networks = [{mode: "container/bridge"}]'
+    check "a host's folder without Docker is refused" deploy_refuses hostPath \
         '.container = {type: "MESOS", volumes: [{containerPath: "/mnt", hostPath: "/tmp", mode: "RO"}]}'
-    check "resourceLimits without limits are refused" is_refused resourceLimits.cpus '.resourceLimits.cpus = 2'
-    check "a relative URI is refused" is_refused "relative path app.tar.gz" '.fetch = [{uri: "app.tar.gz"}]'
-    check "a port that no agent offers is refused" is_refused "ports 31000 to 32000" '.requirePorts = true | .ports = [5432]'
-    check "a list with a refused definition" is_refused "refuses /second" '[., .id = "second" | .env.A = (if .id == "second" then 1 else "1" end)]'
+    check "resourceLimits without limits are refused" deploy_refuses resourceLimits.cpus '.resourceLimits.cpus = 2'
+    check "a relative URI is refused" deploy_refuses "relative path app.tar.gz" '.fetch = [{uri: "app.tar.gz"}]'
+    check "a port that no agent offers is refused" deploy_refuses "ports 31000 to 32000" '.requirePorts = true | .ports = [5432]'
+    check "a list with a refused definition" deploy_refuses "refuses /second" '[., .id = "second" | .env.A = (if .id == "second" then 1 else "1" end)]'
     check "nothing of that list is sent" ends_with 1 "refuses /second" mesostack apps deploy refused.json
     check "Marathon has no application" ends_with 0 "no applications" mesostack apps
 
