@@ -19,14 +19,17 @@ const MAX_LENGTH: usize = 24_300;
 /// Rule that lets a login use sudo without a password.
 pub(crate) const SUDO_RULE: &str = "ALL=(ALL) NOPASSWD:ALL";
 
-/// Returns the key and value of user-data with which `user` can log in and become root, whichever user the template has.
+/// Returns the keys and values of user-data with which `user` can log in and become root, whichever user the template has.
 ///
 /// cloud-init gives the key pair's key only to its default user. `user` replaces that user's name and sudo rule, and keeps
-/// the template's other settings for it.
-pub(crate) fn login(user: &str, sudo_rule: &str) -> (&'static str, Value) {
+/// the template's other settings for it. The user's group is named, since `useradd` fails if it finds the group that it would make.
+pub(crate) fn login(user: &str, sudo_rule: &str) -> Vec<(&'static str, Value)> {
     match user {
-        "root" => ("disable_root", json!(false)),
-        _ => ("user", json!({ "name": user, "sudo": sudo_rule })),
+        "root" => vec![("disable_root", json!(false))],
+        _ => vec![
+            ("groups", json!([user])),
+            ("user", json!({ "name": user, "primary_group": user, "sudo": sudo_rule })),
+        ],
     }
 }
 
@@ -59,11 +62,12 @@ pub(crate) fn user_data_with_disk(
     // template.
     config.insert("ssh_deletekeys".to_owned(), json!(true));
     config.insert("ssh_pwauth".to_owned(), json!(false));
-    let (key, value) = login(&spec.access.user, SUDO_RULE);
-    config.insert(key.to_owned(), value);
+    config
+        .extend(login(&spec.access.user, SUDO_RULE).into_iter().map(|(key, value)| (key.to_owned(), value)));
     if !operators.is_empty() {
         let lines = operators.iter().filter_map(|one| one.line());
         config.insert("ssh_authorized_keys".to_owned(), lines.collect());
+        config.entry("disable_root").or_insert(json!(true));
         // A reinstalled machine still has the key pair that it was created with.
         config.insert("allow_public_ssh_keys".to_owned(), json!(false));
     }

@@ -63,8 +63,9 @@ pub(super) fn attended(
 
 /// Defines the build's login. Sealing finds the login by the mark on its sudo rule.
 fn with_login(mut config: Value, user: &str) -> Value {
-    let (key, value) = node::login(user, &format!("{} {SUDO_MARK}", node::SUDO_RULE));
-    config[key] = value;
+    for (key, value) in node::login(user, &format!("{} {SUDO_MARK}", node::SUDO_RULE)) {
+        config[key] = value;
+    }
     config
 }
 
@@ -193,7 +194,7 @@ mod tests {
     #[test]
     fn a_build_defines_its_login_with_a_sudo_rule_that_sealing_finds() {
         let (pair, lifetime) = (HostKeyPair::generate(), Duration::from_secs(60));
-        let login = json!({ "name": "ops", "sudo": "ALL=(ALL) NOPASSWD:ALL # mesostack-build" });
+        let login = json!({ "name": "ops", "primary_group": "ops", "sudo": "ALL=(ALL) NOPASSWD:ALL # mesostack-build" });
         assert_eq!(read(&attended(&pair, "key", "ops", lifetime).unwrap())["user"], login);
         assert_eq!(read(&unattended(&[], &[], "ops", lifetime).unwrap())["user"], login);
         let of_root = read(&attended(&pair, "key", "root", lifetime).unwrap());

@@ -48,7 +48,11 @@ fn a_machine_defines_its_login_and_the_login_is_no_part_of_the_digest() {
         (parsed(text.expose_secret()), render(&spec, node, &facts()).digest)
     };
     let ((named, digest), (root, digest_of_root)) = (for_login("ops"), for_login("root"));
-    assert_eq!(named["user"], serde_json::json!({ "name": "ops", "sudo": "ALL=(ALL) NOPASSWD:ALL" }));
+    assert_eq!(
+        named["user"],
+        serde_json::json!({ "name": "ops", "primary_group": "ops", "sudo": "ALL=(ALL) NOPASSWD:ALL" })
+    );
+    assert_eq!(named["groups"], serde_json::json!(["ops"]));
     assert!(named.get("disable_root").is_none() && root.get("user").is_none());
     assert_eq!(root["disable_root"], false);
     assert_eq!(digest, digest_of_root);
