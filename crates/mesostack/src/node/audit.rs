@@ -51,7 +51,8 @@ impl AuditFacts {
             .then_some(AuditProblem { message, cure })
     }
 
-    /// Names the keys in any account's `authorized_keys` that belong to none of these operators. Names none without operators.
+    /// Names the keys in any account's `authorized_keys` that belong to none of these operators, and an sshd that is not limited to
+    /// their keys. Names nothing without operators.
     pub fn judge_keys(&self, operators: &[Operator]) -> Vec<AuditProblem> {
         let listed = operators.iter().filter_map(|one| Some(one.key()?.fingerprint())).collect::<Vec<_>>();
         let cure =
@@ -63,7 +64,12 @@ impl AuditFacts {
             ));
             (!listed.iter().any(|one| one == key)).then_some(AuditProblem { message, cure })
         });
-        unlisted.collect()
+        let source = self.0.get("authorizedkeyscommand").filter(|_| !operators.is_empty());
+        let unlimited = source.filter(|command| !command.ends_with(super::operators::LIST)).map(|_| AuditProblem {
+            message: "sshd is not limited to the keys of `access.operators`".to_owned(),
+            cure: "run `mesostack apply`. If its plan has no changes, somebody has changed sshd's settings: replace the node",
+        });
+        unlisted.chain(unlimited).collect()
     }
 
     fn get(&self, name: &str) -> &str {
@@ -105,6 +111,7 @@ pub fn audit_script(node: &Node, masters: &[Node]) -> String {
         (Role::Master, _) | (Role::Agent, None) => {}
     }
     script
+        .variable("OPERATORS", super::operators::LIST)
         .variable("MESOS_ADDRESS", own)
         .variable("MESOS_PORT", if node.role == Role::Master { MASTER_PORT } else { AGENT_PORT })
         .variable("OPERATOR_FILE", OPERATOR_FILE)

@@ -36,6 +36,7 @@ mod new_id;
 mod nodes;
 mod nodes_over_ssh;
 mod operator_password;
+pub(crate) mod operators;
 mod ports;
 mod programs;
 mod quorum;

@@ -158,6 +158,7 @@ impl Nodes for SshNodes {
         });
         let output =
             session.run_checked("reading the cluster's secrets", &command, deadline, |_, _| ()).await;
+        self.release(at).await;
         let text = SecretString::from(output.map_err(at.error())?.stdout_text());
         Ok(Some(text).filter(|text| !text.expose_secret().trim().is_empty()))
     }
@@ -206,11 +207,8 @@ impl Nodes for SshNodes {
         lines: &[String],
         deadline: Instant,
     ) -> Result<(), Error> {
-        let script = Script::default()
-            .variables(&[("LOGIN", &self.user), ("LIST", "/etc/ssh/mesostack-operators")])
-            .array("KEYS", lines)
-            .text(include_str!("scripts/admit-operators.sh"));
-        self.run_as_root(at, "writing the operators' keys", script.into_text(), deadline).await?;
+        let script = super::operators::admission_script(&self.user, lines);
+        self.run_as_root(at, "writing the operators' keys", script, deadline).await?;
         self.release(at).await;
         Ok(())
     }

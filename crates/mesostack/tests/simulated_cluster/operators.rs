@@ -21,19 +21,19 @@ use crate::{
     test_cluster::{Request, TestCluster, file},
 };
 
-fn new_key() -> OperatorKey {
+pub(crate) fn new_key() -> OperatorKey {
     OperatorKey::of(&Identity::generate())
 }
 
 /// Returns the file of 3 masters and some agents, with these operators.
-fn file_with(agents: u16, operators: &[(&str, &OperatorKey)]) -> String {
+pub(crate) fn file_with(agents: u16, operators: &[(&str, &OperatorKey)]) -> String {
     let lines = operators.iter().map(|(name, key)| format!("operators.{name} = '{}'\n", key.public));
     file(3, agents).replace("[image]", &format!("{}[image]", lines.collect::<String>()))
 }
 
 impl TestCluster {
     /// Returns true if a node's present machine has got this key at its first boot.
-    async fn boots_with(&self, host_name: &str, key: &OperatorKey) -> bool {
+    pub(crate) async fn boots_with(&self, host_name: &str, key: &OperatorKey) -> bool {
         let data = self.client().call(&GetVirtualMachineUserData::new(self.machine(host_name).await)).await;
         let data = data.expect("an answer").user_data.expect("user-data").0;
         let data =
@@ -62,13 +62,13 @@ impl TestCluster {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_new_cluster_of_operators_needs_no_key_pair_and_no_further_login() {
+async fn a_new_cluster_of_operators_needs_no_key_pair_and_limits_sshd_of_each_new_machine() {
     let (cluster, bob) = (TestCluster::new().await, new_key());
     let file = file_with(1, &[("ada", &cluster.key), ("bob", &bob)]);
     cluster.apply(&file).await;
     cluster.assert_complete(&file).await;
     assert!(cluster.boots_with("mesos-agent-1", &bob).await);
-    assert!(cluster.nodes.operators.lock().unwrap().is_empty());
+    assert_eq!(cluster.nodes.operators.lock().unwrap().len(), 4);
     assert!(cluster.client().list(&ListSshKeyPairs::new()).await.unwrap().is_empty());
     cluster.destroy(&file).await;
     cluster.assert_empty().await;
@@ -130,6 +130,20 @@ async fn a_node_that_has_missed_a_removal_is_named_and_only_apply_brings_an_oper
     let command = TestCommand::of(&cluster);
     let refused = Box::pin(renew(&command.operation(&cluster, cluster.client(), &both))).await.unwrap_err();
     assert!(refused.to_string().contains("in its operators: add eve"), "{refused}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_addition_that_was_killed_can_be_undone() {
+    let (cluster, bob) = (TestCluster::running(&file(3, 2)).await, new_key());
+    let alone = file_with(2, &[("ada", &cluster.key)]);
+    cluster.apply(&alone).await;
+    cluster.nodes.unreachable.lock().unwrap().insert("agent-2".to_owned());
+    let adding = Box::pin(cluster.apply(file_with(2, &[("ada", &cluster.key), ("bob", &bob)])));
+    tokio::time::timeout(std::time::Duration::from_secs(20), adding).await.unwrap_err();
+    assert_eq!(cluster.nodes.operators.lock().unwrap()["agent-1"].len(), 2);
+    cluster.nodes.unreachable.lock().unwrap().clear();
+    cluster.apply(&alone).await;
+    assert_eq!(cluster.nodes.operators.lock().unwrap()["agent-1"].len(), 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -14,6 +14,9 @@ use crate::{cluster::state::Observed, config::Operator};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct OperatorList(BTreeMap<String, String>);
 
+/// Part of the digest in a node's tag. Another text makes the next plan admit the operators on all nodes again.
+const NODE_TAG_VERSION: &str = "2";
+
 fn digest(text: &str) -> String {
     hex::encode(&Sha256::digest(text)[..8])
 }
@@ -58,11 +61,16 @@ impl OperatorList {
     /// Returns the tag of a node that admits these operators.
     pub(crate) fn node_tag(&self, host_name: &str) -> Tag {
         let text = self.0.iter().map(|(key, name)| format!("{key} {name}\n")).collect::<String>();
-        (TagKind::AdmittedOperators.key_for(host_name), digest(&text))
+        (TagKind::AdmittedOperators.key_for(host_name), digest(&(text + NODE_TAG_VERSION)))
     }
 }
 
 impl Record<'_> {
+    /// Returns true if a node's machine has got the keys of any operators.
+    pub(crate) fn admits_operators(self, host_name: &str) -> bool {
+        self.value(TagKind::AdmittedOperators, host_name).is_some()
+    }
+
     pub(crate) fn operators(self) -> OperatorList {
         OperatorList(
             self.all(TagKind::Operator).map(|(key, name)| (key.to_owned(), name.to_owned())).collect(),

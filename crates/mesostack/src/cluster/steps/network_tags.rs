@@ -146,8 +146,9 @@ impl RunContext<'_> {
         let disks = host_keys
             .iter()
             .filter_map(|name| Some(Entry::DataDisk(name, &self.next_data_disk(name)?).tag()));
-        let old_disks = host_keys.iter().map(|name| TagKind::DataDisk.key_for(name));
-        let drop = old_disks.chain(drop.iter().cloned()).collect::<Vec<_>>();
+        let kinds = [TagKind::DataDisk, TagKind::AdmittedOperators];
+        let of_old_machines = host_keys.iter().flat_map(|name| kinds.map(|kind| kind.key_for(name)));
+        let drop = of_old_machines.chain(drop.iter().cloned()).collect::<Vec<_>>();
         let operators = OperatorList::of(self.desired.operators(self.observed));
         let admitted =
             host_keys.iter().filter(|_| !operators.is_empty()).map(|name| operators.node_tag(name));

@@ -10,6 +10,7 @@ mod clusterd;
 mod ingress;
 mod sandbox;
 mod seal;
+mod sshd;
 mod tasks;
 mod web_interface;
 

@@ -16,10 +16,11 @@ use crate::{
     config::Operator,
     counted,
     events::Work,
+    node::NodeEndpoint,
 };
 
 /// Time limit for one node.
-const NODE_TIMEOUT: Duration = Duration::from_secs(30);
+const NODE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Records the operators, and makes their keys the only keys of the nodes' login. No service restarts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -56,8 +57,10 @@ impl StepKind for AdmitOperators {
             (OperatorList::of(operators.clone()), operators.into_iter().filter_map(Operator::line));
         let lines = lines.collect::<Vec<_>>();
         // The operators are recorded first, so that `status` names each node that an interrupted run has not reached.
+        // The nodes' tags go too: they would be valid again if the file's change were undone after an interruption.
+        let of_nodes = self.host_names.iter().map(|name| TagKind::AdmittedOperators.key_for(name));
         let tags = list.tags();
-        run.update_tags(work, &tags, &[]).await?;
+        run.update_tags(work, &tags, &of_nodes.collect::<Vec<_>>()).await?;
         run.update_tags(work, &tags, &run.record.keys(TagKind::Operator)).await?;
         // Agents are first, since the way to an agent can lead through a master that is about to refuse the key in use.
         let wanted = self.host_names.iter().filter_map(|name| run.desired.machine(name));
@@ -80,6 +83,19 @@ impl StepKind for AdmitOperators {
 }
 
 impl RunContext<'_> {
+    /// Limits sshd of a new machine to the operators of its user-data, before the machine gets any secret.
+    pub(super) async fn admit_on_new_machine(&self, at: &NodeEndpoint) -> Result<(), StepError> {
+        let (name, operators) = (self.host_name(&at.node), self.desired.operators(self.observed));
+        let is_new = self.state_before(&name).is_none() || !self.observed.was_set_up(&name);
+        let tag = OperatorList::of(operators.clone()).node_tag(&name);
+        if is_new && self.record.read(|record| record.has_tag(&tag)) {
+            let lines = operators.into_iter().filter_map(Operator::line).collect::<Vec<_>>();
+            self.nodes()?.wait_until_reachable(at, Instant::now() + self.engine.limits.set_up).await?;
+            self.nodes()?.admit_operators(at, &lines, Instant::now() + self.engine.limits.set_up).await?;
+        }
+        Ok(())
+    }
+
     async fn admit(&self, wanted: &WantedMachine, lines: &[String]) -> Result<(), StepError> {
         let at = self.endpoint(&wanted.node)?;
         Ok(self.nodes()?.admit_operators(&at, lines, Instant::now() + NODE_TIMEOUT).await?)

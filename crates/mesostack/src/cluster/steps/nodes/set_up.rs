@@ -78,6 +78,7 @@ impl RunContext<'_> {
         }
         let began = Instant::now();
         let done = async {
+            self.admit_on_new_machine(at).await?;
             self.exchange_keys(work, at).await?;
             Ok(self.nodes()?.set_up(at, configuration, Instant::now() + self.engine.limits.set_up).await?)
         };

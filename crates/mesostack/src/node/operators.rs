@@ -1,0 +1,18 @@
+//! The operators' keys on a node. sshd takes them from a list that only mesostack writes.
+
+use super::Script;
+
+/// File with the operators' keys, in the format of `authorized_keys`.
+pub(super) const LIST: &str = "/etc/ssh/mesostack-operators";
+/// File with sshd's settings. sshd reads the files of its folder in the order of their names.
+const SETTINGS: &str = "/etc/ssh/sshd_config.d/00-mesostack.conf";
+
+/// Returns the script that admits only these lines of keys, and ends the connections of other keys. It needs root.
+pub(crate) fn admission_script(login: &str, lines: &[String]) -> String {
+    Script::default()
+        .variables(&[("LOGIN", login), ("LIST", LIST), ("SETTINGS", SETTINGS)])
+        .array("KEYS", lines)
+        .text(include_str!("scripts/admit-operators.sh"))
+        .text(include_str!("scripts/end-connections.sh"))
+        .into_text()
+}
