@@ -77,7 +77,9 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
     if let Some(refused) = run.logins.refusal_of_cluster() {
         return Err(refused.into());
     }
-    let outdated = cluster.inventory(&observed).outdated_operators().into_iter();
+    let inventory = cluster.inventory(&observed);
+    let outdated =
+        inventory.outdated_operators().into_iter().chain(inventory.outdated_secrets(&nodes, deadline).await);
     let outdated = outdated.map(|problem| Weakness {
         message: problem.to_string(),
         cure: problem.next_step(),

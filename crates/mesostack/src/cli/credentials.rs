@@ -42,10 +42,7 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
             print_hint(run, &output, protection, &arguments.files);
         }
         Some(Logins::List) => {
-            let (_, protection, secrets) = read(run).await?;
-            if secrets.logins.changes() != protection.logins {
-                run.print_note("a change of the logins was interrupted, and the earlier ones still apply: run that command again");
-            }
+            let secrets = read_for_list(run).await?;
             let logins = secrets
                 .logins
                 .iter()
@@ -189,21 +186,42 @@ fn write_curl_config(path: &Path, login: &str, certificate: &str) -> std::io::Re
     write_whole(&path, &format!("user = \"{login}\"\ncacert = \"{quoted}\"\n"), 0o600)
 }
 
-pub(super) async fn read(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
-    run.within(TIMEOUT, read_from_masters(run)).await
+async fn read(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
+    let reading = async {
+        let (cluster, observed) = Cluster::open_existing(run).await?;
+        read_from_masters(&cluster, &observed).await
+    };
+    run.within(TIMEOUT, reading).await
+}
+
+/// Reads the cluster's secrets, and names the nodes that may have other logins or secrets.
+pub(super) async fn read_for_list(run: &Run) -> miette::Result<Secrets> {
+    let reading = async {
+        let (cluster, observed) = Cluster::open_existing(run).await?;
+        let (.., secrets) = read_from_masters(&cluster, &observed).await?;
+        for problem in
+            cluster.inventory(&observed).outdated_secrets(&cluster.nodes()?, run.deadline(TIMEOUT)).await
+        {
+            run.warn(format!("{problem}: {}", problem.next_step()));
+        }
+        Ok(secrets)
+    };
+    run.within(TIMEOUT, reading).await
 }
 
 /// Reads the cluster's secrets from the first master that answers and has the present logins.
-async fn read_from_masters(run: &Run) -> miette::Result<(Output, Protection, Secrets)> {
-    let (cluster, observed) = Cluster::open_existing(run).await?;
+async fn read_from_masters(
+    cluster: &Cluster,
+    observed: &cluster::Observed,
+) -> miette::Result<(Output, Protection, Secrets)> {
     let Some(protection) = observed.protection() else {
         let message =
             format!("Mesos and Marathon in cluster {} have no password", cluster.spec().cluster.name);
         return Err(UserError::new(message, "`mesostack apply --secure` protects them").into());
     };
-    let output = cluster::output(&cluster.desired, &observed).ok_or_else(|| cluster.no_address())?;
+    let output = cluster::output(&cluster.desired, observed).ok_or_else(|| cluster.no_address())?;
     let nodes = cluster.nodes()?;
-    let mut masters = cluster.inventory(&observed).masters()?;
+    let mut masters = cluster.inventory(observed).masters()?;
     masters.retain(|at| {
         !observed.has_outdated_logins(&format!("{}-{}", cluster.spec().cluster.name, at.node.name()))
     });

@@ -10,7 +10,7 @@ use mesostack::{
         self, ApplicationProblem, Cause, Condition, FailingService, NodeEndpoint, Problem, RefusedLogin,
         SshNodes, Status, Usage, condition_problems, image_problem,
     },
-    operations::KnownCloud,
+    operations::{Inventory, KnownCloud},
     transfer::NodeSelection,
 };
 use serde::Serialize;
@@ -69,6 +69,8 @@ struct KnownConditions {
     silent: Vec<String>,
     /// Services that are no daemons, and do not run.
     stopped: Vec<Problem>,
+    /// Nodes that lack a change of the logins or secrets.
+    missed: Vec<Problem>,
     read_at: Instant,
 }
 
@@ -131,7 +133,7 @@ impl<'a> HealthReader<'a> {
                 Some(known) => known,
                 None => {
                     let endpoints = cluster.inventory(observed).condition_endpoints(&status, self.deep);
-                    read_conditions(&self.nodes, &endpoints, deadline).await
+                    read_conditions(&self.nodes, cluster.inventory(observed), &endpoints, deadline).await
                 }
             }
         };
@@ -159,6 +161,7 @@ impl<'a> HealthReader<'a> {
         silent.retain(|name| refusing.iter().all(|problem| problem.node.as_ref() != Some(name)));
         let warnings =
             warnings.chain(inventory.outdated_logins()).chain(inventory.outdated_operators()).chain(refusing);
+        let warnings = warnings.chain(inventory.unapplied_operators()).chain(conditions.missed.clone());
         let warnings = warnings.chain(node::certificate_problems(&ingress, jiff::Timestamp::now()));
         let warnings = warnings.chain(image_problem(name, observed)).chain(unexpected).collect();
         let mut notes = observed.masters_on_one_host(name);
@@ -195,12 +198,18 @@ async fn read_ingress(
 }
 
 /// Reads the disks and clocks of nodes.
-async fn read_conditions(nodes: &SshNodes, endpoints: &[NodeEndpoint], deadline: Instant) -> KnownConditions {
-    let (all, stopped) = tokio::join!(
+async fn read_conditions(
+    nodes: &SshNodes,
+    inventory: Inventory<'_>,
+    endpoints: &[NodeEndpoint],
+    deadline: Instant,
+) -> KnownConditions {
+    let (all, stopped, missed) = tokio::join!(
         node::conditions(nodes, endpoints, deadline),
-        node::stopped_services(nodes, endpoints, deadline)
+        node::stopped_services(nodes, endpoints, deadline),
+        inventory.outdated_secrets(nodes, deadline)
     );
     let is_silent = |at: &&NodeEndpoint| !all.iter().any(|one| one.node == at.node.name());
     let silent = endpoints.iter().filter(is_silent).map(|at| at.node.name()).collect();
-    KnownConditions { all, silent, stopped, read_at: Instant::now() }
+    KnownConditions { all, silent, stopped, missed, read_at: Instant::now() }
 }

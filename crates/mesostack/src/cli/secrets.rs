@@ -55,7 +55,7 @@ pub(super) async fn secrets(run: &Run, command: Secrets) -> miette::Result<Exit>
 }
 
 async fn list(run: &Run) -> miette::Result<Exit> {
-    let secrets = credentials::read(run).await?.2.of_tasks;
+    let secrets = credentials::read_for_list(run).await?.of_tasks;
     let row = |(name, secret): (&SecretName, &TaskSecret)| {
         [name.to_string(), secret.size().to_string(), paths(name, secret).join(" ")]
     };

@@ -61,6 +61,7 @@ pub(crate) use self::record::{
 };
 pub(crate) use self::state::identity::node_of;
 pub(crate) use self::state::names::{find_base, find_suitable, resource_ref};
+pub(crate) use self::state::open_ports::missing as missing_ports;
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},

@@ -1,14 +1,17 @@
 //! The secrets of applications on an agent. The program `secret_files` of the Python package gives each user the user's files.
 
 use serde_json::json;
+use tokio::time::Instant;
 
-use super::{File, Script, SecretPart, programs::Program};
+use super::{File, NodeEndpoint, Script, SecretPart, SshNodes, programs::Program};
 use crate::protection::Protection;
 
 /// Folder on each agent that has the file `USER/NAME` for each secret.
 pub const TASK_SECRETS_FOLDER: &str = "/etc/task-secrets";
 /// File with all secrets of applications, on each agent. Only root can read it. New masters take the secrets from this file.
 pub(super) const AGENTS_COPY: &str = "/etc/mesostack/task-secrets.json";
+/// File with the number of the last change whose files the users have.
+const CHANGE_FILE: &str = "/etc/mesostack/task-secrets.change";
 const PROGRAM: Program =
     Program { name: "secret_files", folder: "/etc/mesostack/secret-files", shared: &["typed_json"] };
 
@@ -17,7 +20,9 @@ pub(super) fn files(Protection { task_secrets: changes, .. }: Protection) -> Vec
     if changes == 0 {
         return Vec::new();
     }
-    let mut files = PROGRAM.files(&json!({ "secrets_file": AGENTS_COPY, "folder": TASK_SECRETS_FOLDER }));
+    let settings =
+        json!({ "secrets_file": AGENTS_COPY, "folder": TASK_SECRETS_FOLDER, "change_file": CHANGE_FILE });
+    let mut files = PROGRAM.files(&settings);
     files.push(File::secret(AGENTS_COPY, "root:root", SecretPart::TaskSecrets { changes }, &[]));
     files
 }
@@ -25,6 +30,20 @@ pub(super) fn files(Protection { task_secrets: changes, .. }: Protection) -> Vec
 /// Part of the set-up script that runs the program. The users have to exist.
 pub(super) fn script() -> Script {
     Script::default().text(&format!("(cd {} && {})\n", PROGRAM.folder, PROGRAM.command("settings.json")))
+}
+
+impl SshNodes {
+    pub(crate) async fn read_last_change_of_secrets(
+        &self,
+        agent: &NodeEndpoint,
+        deadline: Instant,
+    ) -> Option<u32> {
+        let script = Script::default().command(["cat", CHANGE_FILE]).into_text();
+        let text =
+            self.output_as_root(agent, "reading the last change of the secrets", &script, deadline).await;
+        self.release(agent).await;
+        text.ok()?.trim().parse().ok()
+    }
 }
 
 #[cfg(test)]
@@ -70,5 +89,6 @@ mod tests {
         secrets.put(&"a".parse().unwrap(), &TaskSecret::default(), 0);
         run(&secrets);
         assert!(!path("a").exists() && path("b").exists());
+        assert_eq!(fs::read_to_string(below_root(CHANGE_FILE)).unwrap(), "3");
     }
 }

@@ -7,9 +7,9 @@ use tokio::time::Instant;
 
 use super::{ErrorContext, Services, UserError, check_machines_are_real};
 use crate::{
-    cluster::{Desired, MachineState, Observed, VirtualMachine, has_lost_masters, node_of},
+    cluster::{Desired, MachineState, Observed, VirtualMachine, has_lost_masters},
     config::{Node, Role},
-    node::{self, Absence, Cause, Members, NodeEndpoint, Problem, RefusedLogin, Status},
+    node::{self, Absence, Members, NodeEndpoint, RefusedLogin, Status},
 };
 
 /// Largest number of agents whose conditions are always read.
@@ -103,27 +103,6 @@ impl<'a> Inventory<'a> {
             Some((node.name(), absence))
         });
         absent.collect()
-    }
-
-    /// Lists the masters that have missed the removal of a login. They do not make the cluster unhealthy.
-    pub fn outdated_logins(self) -> Vec<Problem> {
-        let spec = &self.desired.spec;
-        let masters = spec
-            .masters()
-            .into_iter()
-            .filter(|one| self.observed.has_outdated_logins(&node::host_name(spec, one)));
-        masters.map(|master| Problem::of(&master.name(), Cause::LoginsOutdated)).collect()
-    }
-
-    /// Lists the nodes that have missed a change of the operators. They do not make the cluster unhealthy.
-    pub fn outdated_operators(self) -> Vec<Problem> {
-        let operators = self.observed.record().operators();
-        let machines = self.observed.machines.iter().filter(|machine| machine.state.is_usable());
-        let names = machines.map(|machine| &machine.reference.name);
-        let outdated =
-            names.filter(|name| !operators.is_empty() && !self.observed.admits_only(name, &operators));
-        let nodes = outdated.filter_map(|name| node_of(self.desired.cluster(), name));
-        nodes.map(|node| Problem::of(&node.to_string(), Cause::OperatorsOutdated)).collect()
     }
 
     /// Reads the health of the cluster from the masters.

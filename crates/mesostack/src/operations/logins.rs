@@ -238,9 +238,8 @@ pub(super) async fn read_secrets(operation: &Operation<'_>, planned: &Planned) -
         )?;
         let all = texts.iter().flatten().map(Secrets::parse).collect::<Result<Vec<_>, _>>();
         let all = all.context("the secrets of a master cannot be used")?;
-        let newest = all.into_iter().max_by_key(|one| {
-            (one.newest().map(|(generation, _)| generation), one.logins.changes(), one.of_tasks.changes)
-        });
+        let newest =
+            all.into_iter().max_by_key(|one| (one.newest().map(|(generation, _)| generation), one.changes()));
         let help = "`mesostack apply` finishes the set-up of the masters";
         Ok(newest.ok_or_else(|| UserError::new("no master has the passwords", help))?)
     };

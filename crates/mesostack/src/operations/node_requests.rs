@@ -25,10 +25,19 @@ pub trait Services: Masters {
         access: DataAccess,
         deadline: Instant,
     ) -> Result<(), Error>;
+
+    /// Returns the number of the last change of secrets whose files an agent has given to its users, if the agent tells it.
+    async fn last_change_of_secrets(&self, _agent: &NodeEndpoint, _deadline: Instant) -> Option<u32> {
+        None
+    }
 }
 
 #[async_trait(?Send)]
 impl Services for SshNodes {
+    async fn last_change_of_secrets(&self, agent: &NodeEndpoint, deadline: Instant) -> Option<u32> {
+        self.read_last_change_of_secrets(agent, deadline).await
+    }
+
     async fn conditions(&self, endpoints: &[NodeEndpoint], deadline: Instant) -> Vec<Condition> {
         node::conditions(self, endpoints, deadline).await
     }

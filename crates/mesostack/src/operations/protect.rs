@@ -10,7 +10,7 @@ use serde_json::json;
 use super::{
     DeadlinePassed, Interrupted, OBSERVE_TIMEOUT, Operation, Planned, Repairs, UserError,
     change::{Confirmed, Proposal},
-    check_machines_are_real, check_obstacles, tunnels,
+    check_machines_are_real, check_obstacles, side_effects, tunnels,
 };
 use crate::{
     cluster::{Action, Observed, Plan, RequestedChanges, encryption_obstacle, node_of},
@@ -172,6 +172,9 @@ pub(super) async fn checked(
         return Err(UserError::new(message, "`mesostack apply` creates a protected cluster").into());
     }
     change.check(protection_of(&planned), planned.observed.is_marathon_stopped())?;
+    if change != Change::ToFile {
+        side_effects::check(&planned)?;
+    }
     Ok(planned)
 }
 

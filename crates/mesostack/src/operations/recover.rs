@@ -1,5 +1,7 @@
 //! New masters for a cluster that has lost most of them, with the data that is left; and the tags of a network that has lost them.
 
+mod kept_secrets;
+
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
@@ -9,7 +11,7 @@ use serde::Serialize;
 #[doc(hidden)]
 pub use self::RecoverRequest as Request;
 use super::{
-    OBSERVE_TIMEOUT, Operation, Planned, UserError,
+    ErrorContext, OBSERVE_TIMEOUT, Operation, Planned, UserError,
     apply::{ApplyOutcome, apply_plan},
     change::{Confirmed, Proposal, running_image},
     check_machines_are_real, check_obstacles,
@@ -22,6 +24,8 @@ use crate::{
         plan_masters_removal, plan_record_repair,
     },
     config::Role,
+    counted,
+    protection::Secrets,
 };
 
 /// The request for a recovery.
@@ -51,8 +55,9 @@ struct RecoverOverview {
     continues: bool,
     /// The ways in which the new machines differ from the present machines.
     differences: Vec<String>,
+    /// The lines about passwords, named logins and secrets.
     #[serde(skip)]
-    has_passwords: bool,
+    secrets: String,
     /// The lines of the resources that are removed besides the masters, since the file does not have them.
     #[serde(skip)]
     removed: Vec<String>,
@@ -83,14 +88,35 @@ impl RecoverOverview {
         );
         text.extend(self.removed.iter().map(|line| format!("  removed: {line}\n")));
         text.extend(self.differences.iter().map(|line| format!("  {line}\n")));
-        if self.has_passwords {
-            text.push_str(
-                "  new: password and certificate for Mesos and Marathon. `mesostack credentials` prints them, and \
-                 `mesostack export` the files for Prometheus\n",
-            );
-        }
-        text
+        text + &self.secrets
     }
+}
+
+/// Describes what becomes of the passwords, of the named logins and of the secrets of applications.
+fn secrets_text(observed: &Observed, kept: Option<&Secrets>, is_lost: bool) -> String {
+    let Some(recorded) = observed.protection().filter(|now| !now.accepted.is_empty()) else {
+        return String::new();
+    };
+    let mut text = String::new();
+    if let Some(kept) = kept {
+        let (logins, secrets) = (kept.logins.iter().count(), kept.of_tasks.iter().count());
+        let (logins, secrets) = (counted(logins, "named login"), counted(secrets, "secret"));
+        text +=
+            &format!("  comes back: {logins}, {secrets} of applications, and the certificate authority\n");
+    } else if recorded.task_secrets > 0 {
+        text += "  comes back: the secrets of applications, if an agent is left that has them\n";
+    }
+    if recorded.logins.all > 0 && kept.is_none_or(|kept| kept.logins.iter().next().is_none()) {
+        text += "  lost: any named logins, since no master with their last change is left. `mesostack credentials add` makes new logins\n";
+    }
+    if is_lost {
+        let new = if kept.is_some() { "password" } else { "password and certificate" };
+        text += &format!(
+            "  new: {new} for Mesos and Marathon. `mesostack credentials` prints the login, and `mesostack export` the files for \
+             Prometheus\n"
+        );
+    }
+    text
 }
 
 /// Gives all masters new virtual machines, and restores the remaining data. Returns `None` if the user does not want that.
@@ -114,14 +140,27 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
             None if remaining.is_empty() => None,
             None => Some(save(operation, &observed, request.folder).await?),
         };
-        let has_passwords = is_lost && observed.protection().is_some_and(|now| !now.accepted.is_empty());
+        let kept = match backup.as_deref().map(kept_secrets::load).transpose()?.flatten() {
+            None => kept_secrets::read(operation, &observed, request.without_data).await?,
+            saved => saved,
+        };
+        let secrets = secrets_text(&observed, kept.as_ref(), is_lost);
+        if let Some(file) = backup.as_deref().filter(|_| interrupted.is_some() && kept.is_none())
+            && observed.protection().is_some_and(|recorded| recorded.logins.all > 0)
+        {
+            let file = kept_secrets::path(file);
+            operation.command.note(&format!(
+                "{} is missing. If another computer has that file, copy it here to keep the named logins",
+                file.display()
+            ));
+        }
         let removed = planned.plan.lines().into_iter().filter(|(sign, _)| *sign == Sign::Remove);
         let removed = removed.map(|(_, line)| line).collect();
         let overview = RecoverOverview {
             remaining,
             backup,
             continues: interrupted.is_some(),
-            has_passwords,
+            secrets,
             removed,
             differences: planned.plan.machine_differences(),
         };
@@ -132,12 +171,21 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
         let masters = nodes.filter(|node| node.role == Role::Master).collect();
         Ok(Proposal::replacing(masters, Some(question), planned, async move |confirmed, expected| {
             let (desired, backup) = (&expected.desired, overview.backup.as_deref());
+            kept.iter().zip(backup).try_for_each(|(secrets, backup)| kept_secrets::save(secrets, backup))?;
             if is_lost {
                 let removal = plan_masters_removal(desired, &observed, backup.map(noted_path).as_deref());
                 confirmed.apply(Planned::new(desired, observed, removal)).await?;
             }
             let planned = confirmed.operation.plan(desired, expected.observed.catalogue.template).await?;
-            create_masters(confirmed, planned, backup, request.folder).await
+            let recovered =
+                create_masters(confirmed, planned, (backup, kept.as_ref()), request.folder).await?;
+            if let Some(file) = kept.and(backup).map(kept_secrets::path) {
+                std::fs::remove_file(&file).context(format!(
+                    "the cluster is recovered, but {} could not be deleted",
+                    file.display()
+                ))?;
+            }
+            Ok(recovered)
         }))
     });
     recovering.await
@@ -162,15 +210,27 @@ pub async fn recover_tags(operation: &Operation<'_>) -> Result<Option<ApplyOutco
     .await
 }
 
-/// Applies the plan that creates the new masters, and gives them the data of `backup`.
+/// Applies the plan that creates the new masters, and gives them the `kept` secrets and the data of `backup`.
 async fn create_masters(
     confirmed: &Confirmed<'_>,
-    planned: Planned,
-    backup: Option<&Path>,
+    mut planned: Planned,
+    (backup, kept): (Option<&Path>, Option<&Secrets>),
     folder: &Path,
 ) -> Result<Recovered> {
     let (operation, observed) = (confirmed.operation, planned.observed.clone());
-    let created = confirmed.apply(planned).await;
+    let creating = async {
+        if let Some(secrets) = kept {
+            // A set-up makes new secrets unless a master has some. So the machines start first, and are set up afterwards.
+            let (desired, image) = (planned.desired.clone(), observed.catalogue.template.clone());
+            planned.plan = planned.plan.infrastructure_only();
+            confirmed.apply(planned).await?;
+            planned = operation.plan(&desired, image).await?;
+            let delivering = async |_| kept_secrets::deliver(operation, &planned.observed, secrets).await;
+            confirmed.with_journal(delivering).await?;
+        }
+        confirmed.apply(planned).await
+    };
+    let created = Box::pin(creating).await;
     let Some(file) = backup else {
         created?;
         end_recovery(confirmed, observed).await?;

@@ -70,7 +70,9 @@ impl Renewal {
             ),
             (
                 spec.ingress.iter().any(|it| it.acme.is_some()),
-                "the keys of the ACME account and of its certificates: change `ingress.acme_mail`, and run `mesostack apply`",
+                "the keys of the ACME account and of its certificates: save the certificates, change `ingress.acme_mail`, run \
+                 `mesostack apply`, and revoke the saved certificates, whose copies stay valid until then. The old account can order \
+                 more as long as the authority remembers its challenges",
             ),
             (true, "passwords in the definitions of applications, in flags and in backups"),
             (

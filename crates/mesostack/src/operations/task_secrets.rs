@@ -4,12 +4,15 @@ use miette::Result;
 use serde_json::json;
 
 use super::{
-    Operation, Planned, UserError,
+    OBSERVE_TIMEOUT, Operation, Planned, UserError,
     change::Proposal,
     logins::{carry_out, plan, read_secrets},
     protect::{APPLY_FIRST, after_plan, protection_of},
 };
-use crate::protection::{SecretName, Secrets, TaskSecret, TaskSecrets};
+use crate::{
+    node::Cause,
+    protection::{SecretName, Secrets, TaskSecret, TaskSecrets},
+};
 
 /// Sets a secret, or removes it if `secret` has no users. Returns false if nothing had to change, and `None` if the user declines.
 ///
@@ -61,12 +64,35 @@ pub async fn put_secret(
                 &effects,
             )?;
         }
+        // The plan leaves out the nodes that others have made unreachable.
+        let leaves_out = plan.drift.iter().any(|drift| drift.holds_up);
         if plan.is_empty() && !changes {
+            if leaves_out {
+                check_agents(operation).await?;
+            }
             return Ok(Proposal::Done(false));
         }
         Ok(Proposal::ask(format!("{effects}\nContinue?"), planned, async move |confirmed, planned| {
-            carry_out(confirmed, planned, change).await.map(|()| true)
+            carry_out(confirmed, planned, change).await?;
+            if leaves_out {
+                check_agents(confirmed.operation).await?;
+            }
+            Ok(true)
         }))
     });
     changing.await
+}
+
+/// Checks that each agent has the last change.
+async fn check_agents(operation: &Operation<'_>) -> Result<()> {
+    let (observed, nodes) = (operation.observe(&operation.desired).await?, operation.nodes()?);
+    let deadline = operation.time_budget.step_deadline(OBSERVE_TIMEOUT);
+    let asking = async { Ok(operation.inventory(&observed).outdated_secrets(&*nodes, deadline).await) };
+    let problems = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
+    match problems.iter().find(|problem| problem.cause == Cause::ChangeMissed("secrets")) {
+        Some(problem) => {
+            Err(UserError::new(problem.to_string(), "`mesostack plan` says what prevents the set-up").into())
+        }
+        None => Ok(()),
+    }
 }

@@ -13,7 +13,7 @@ const MAX_NAME_LENGTH: usize = 30;
 /// Name of a login. It is safe in the configurations of HAProxy and Mesos, and is none of the cluster's own names.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(try_from = "String")]
-pub struct LoginName(String);
+pub struct LoginName(pub(super) String);
 
 /// A text that is no name of a login.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -166,6 +166,11 @@ pub struct Logins {
 }
 
 impl Logins {
+    /// Returns no logins, with the numbers of changes that the tags have. A later change then gets a number that no node knows.
+    pub(crate) fn lost_after(changes: LoginChanges) -> Self {
+        Self { changes, ..Self::default() }
+    }
+
     pub fn changes(&self) -> LoginChanges {
         self.changes
     }

@@ -18,7 +18,7 @@ pub use self::{
         InvalidLoginGroup, InvalidLoginName, Login, LoginChanges, LoginGroup, LoginKind, LoginName, Logins,
     },
     secrets::{Passwords, Secrets, UnreadableSecrets},
-    task_secrets::{SecretName, TaskSecret, TaskSecrets},
+    task_secrets::{InvalidSecretName, SecretName, TaskSecret, TaskSecrets},
 };
 use crate::config::Measures;
 
@@ -149,12 +149,11 @@ impl Protection {
         Some((transition, next))
     }
 
-    /// Returns the state after all masters were lost with the passwords: the next generation is the only one, and no login is left.
+    /// Returns the state after all masters were lost with the passwords: the next generation is the only one.
     #[must_use]
     pub(crate) fn with_lost_secrets(self) -> Self {
         let generation = self.newest_generation() + 1;
-        let logins = LoginChanges::default();
-        Self { revision: self.revision + 1, generation, other_generation: None, logins, ..self }
+        Self { revision: self.revision + 1, generation, other_generation: None, ..self }
     }
 
     /// Returns the newest generation that servers accept.

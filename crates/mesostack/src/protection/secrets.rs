@@ -7,7 +7,7 @@ use rand::{RngExt, distr::Alphanumeric};
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 
-use super::{Logins, Protection, TaskSecrets, authority::Authority};
+use super::{LoginChanges, LoginName, Logins, Protection, TaskSecrets, authority::Authority};
 
 mod format_1;
 
@@ -19,6 +19,8 @@ const VERSION_WITH_LOGINS: u32 = 3;
 const VERSION_WITH_GROUPS: u32 = 4;
 /// Version of a file with secrets of applications.
 const VERSION_WITH_TASK_SECRETS: u32 = 5;
+/// Version of a file with a secret whose name no login could have. Earlier releases would call the file damaged.
+const VERSION_WITH_ANY_NAMES: u32 = 6;
 /// Length of a password. ZooKeeper's and Mesos' formats allow letters and digits everywhere.
 const PASSWORD_LENGTH: usize = 32;
 
@@ -117,6 +119,19 @@ impl Secrets {
         Self { generations, ..self }
     }
 
+    /// Returns the numbers of the changes to the logins and to the secrets of applications. Newer secrets have higher numbers.
+    pub(crate) fn changes(&self) -> (LoginChanges, u32) {
+        (self.logins.changes(), self.of_tasks.changes)
+    }
+
+    /// Forgets the cluster's own passwords. Also forgets logins that lack a recorded change, since one of them was removed.
+    pub(crate) fn for_new_masters(mut self, recorded: Protection) -> Self {
+        if self.logins.changes() < recorded.logins {
+            self.logins = Logins::lost_after(recorded.logins);
+        }
+        Self { generations: BTreeMap::new(), ..self }
+    }
+
     /// Replaces the authority, and the passwords of the named logins.
     pub(crate) fn renewed(mut self, cluster: &str, today: Date) -> Result<Self, rcgen::Error> {
         self.logins.renew();
@@ -166,6 +181,9 @@ impl Secrets {
             secrets: &'a Secrets,
         }
         let version = match &self.logins {
+            _ if self.of_tasks.by_name.keys().any(|name| name.0.parse::<LoginName>().is_err()) => {
+                VERSION_WITH_ANY_NAMES
+            }
             _ if !self.of_tasks.is_unused() => VERSION_WITH_TASK_SECRETS,
             logins if logins.is_unused() => VERSION,
             logins if logins.groups().is_empty() => VERSION_WITH_LOGINS,
@@ -191,7 +209,7 @@ impl Secrets {
         let Head { version } = serde_json::from_str(text).map_err(damaged)?;
         match version {
             0 | 1 => serde_json::from_str::<format_1::Secrets>(text).map(Self::from).map_err(damaged),
-            VERSION..=VERSION_WITH_TASK_SECRETS => serde_json::from_str(text).map_err(damaged),
+            VERSION..=VERSION_WITH_ANY_NAMES => serde_json::from_str(text).map_err(damaged),
             later => Err(UnreadableSecrets::Newer(later)),
         }
     }
@@ -309,6 +327,23 @@ mod tests {
         assert_eq!(read.logins.groups()[&name].to_string(), "/shop");
         read.logins.remove(&name);
         assert!(read.to_text().expose_secret().contains("\"version\": 3"));
+    }
+
+    #[test]
+    fn a_secret_can_have_the_name_of_a_variable_and_only_then_the_file_has_the_format_6() {
+        use crate::protection::{SecretName, TaskSecret};
+        let long = "SPRING_SECURITY_OAUTH2_CLIENT_SECRET";
+        for (name, version) in
+            [("tls.key", 5), ("DATABASE_URL", 6), ("2FA", 6), ("_a", 6), ("marathon", 6), (long, 6)]
+        {
+            let (mut secrets, name) = (secrets(), SecretName::of_secret(name).unwrap());
+            secrets.of_tasks.put(&name, &TaskSecret::new(["root".to_owned()].into(), b"value"), 0);
+            assert!(secrets.to_text().expose_secret().contains(&format!("\"version\": {version}")), "{name}");
+            assert!(Secrets::parse(&secrets.to_text()).unwrap().of_tasks.by_name.contains_key(&name));
+        }
+        for name in ["", ".new", "..", "-a", "a/b", "a*", "A=b", "ä", &"a".repeat(31), &"a_".repeat(33)] {
+            assert!(SecretName::of_secret(name).is_err(), "{name}");
+        }
     }
 
     #[test]

@@ -4,12 +4,40 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use secrecy::{ExposeSecret, SecretString};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 
 use super::LoginName;
 
-/// Name of a secret, and of its files. It has the form of a login's name.
+/// Name of a secret, and of its files. [`SecretName::of_secret`] accepts more names than logins can have.
 pub type SecretName = LoginName;
+
+/// A text that is no name of a secret.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "a secret's name has up to 64 of A-Z, a-z, 0-9, `.`, `_` and `-`, with at most 30 letters and digits in a row. It does not begin \
+     with `.` or `-`"
+)]
+pub struct InvalidSecretName;
+
+impl SecretName {
+    /// Reads the name of a secret, such as `DATABASE_URL` or `tls.key`.
+    ///
+    /// # Errors
+    /// The text is no plain name of a file, or has a word that `audit` would take for a password.
+    pub fn of_secret(text: &str) -> Result<Self, InvalidSecretName> {
+        let is_word =
+            |word: &str| word.len() <= 30 && word.chars().all(|letter| letter.is_ascii_alphanumeric());
+        let is_name = (1..=64).contains(&text.len())
+            && !text.starts_with(['.', '-'])
+            && text.split(['.', '_', '-']).all(is_word);
+        is_name.then(|| Self(text.to_owned())).ok_or(InvalidSecretName)
+    }
+}
+
+fn read_by_name<'a, D: Deserializer<'a>>(source: D) -> Result<BTreeMap<SecretName, TaskSecret>, D::Error> {
+    let all = BTreeMap::<String, TaskSecret>::deserialize(source)?.into_iter();
+    all.map(|(name, secret)| Ok((SecretName::of_secret(&name).map_err(D::Error::custom)?, secret))).collect()
+}
 
 /// The secrets of applications.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -18,6 +46,7 @@ pub struct TaskSecrets {
     pub(crate) changes: u32,
     /// A removed secret stays without users and without a value, so that agents delete its files.
     /// Agents keep the files of unknown names, which are the last copies if new masters have reached no agent.
+    #[serde(deserialize_with = "read_by_name")]
     pub(crate) by_name: BTreeMap<SecretName, TaskSecret>,
 }
 

@@ -22,10 +22,10 @@ async fn with_login(kind: LoginKind) -> TestCluster {
     cluster
 }
 
-/// Lets only these masters neither answer nor vote.
-fn cut_off(cluster: &TestCluster, masters: &[&str]) {
+/// Lets only these nodes neither answer nor vote.
+pub(crate) fn cut_off(cluster: &TestCluster, nodes: &[&str]) {
     for names in [&cluster.nodes.unreachable, &cluster.nodes.silent] {
-        *names.lock().expect("no panic") = masters.iter().map(ToString::to_string).collect();
+        *names.lock().expect("no panic") = nodes.iter().map(ToString::to_string).collect();
     }
 }
 

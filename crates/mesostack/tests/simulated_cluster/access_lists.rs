@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// Creates a cluster with one master and one agent. Returns its file too.
-async fn cluster_in(place: Place) -> (TestCluster, Account, String) {
+pub(crate) async fn cluster_in(place: Place) -> (TestCluster, Account, String) {
     let zone = TestCluster::for_operations(stock_settings()).await;
     let mut account = Account::open(zone.client(), zone.key.clone(), |_| None).await;
     account.nodes = zone.nodes.clone();

@@ -1,6 +1,7 @@
 //! Complete clusters on devcloud's simulator and on simulated time, with faults, killed runs and several operators.
 
 mod absent_masters;
+mod access_at_random;
 mod access_lists;
 mod account;
 mod address_lock;
@@ -53,6 +54,7 @@ mod protect;
 mod quorum;
 mod random_damage;
 mod recover;
+mod recovered_secrets;
 mod redundant_routers;
 mod refusals;
 mod releases;
@@ -69,6 +71,7 @@ mod scheduler;
 #[cfg(test)]
 #[path = "../../src/scripted_http.rs"]
 mod scripted_http;
+mod side_effects;
 mod speed;
 mod spread;
 mod stock_accounts;

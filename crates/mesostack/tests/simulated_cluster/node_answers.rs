@@ -215,6 +215,11 @@ impl Masters for FakeNodes {
 
 #[async_trait(?Send)]
 impl Services for FakeNodes {
+    async fn last_change_of_secrets(&self, agent: &NodeEndpoint, deadline: Instant) -> Option<u32> {
+        self.wait_until_reachable(agent, deadline).await.ok()?;
+        self.passwords.lock().expect("no panic").access.get(&agent.host_key.to_string())?.last_change
+    }
+
     async fn conditions(&self, _: &[NodeEndpoint], _: Instant) -> Vec<Condition> {
         Vec::new()
     }

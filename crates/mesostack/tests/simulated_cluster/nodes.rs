@@ -298,6 +298,8 @@ impl Nodes for FakeNodes {
     ) -> Result<(), node::Error> {
         self.wait_until_reachable(at, deadline).await?;
         self.operators.lock().expect("no panic").insert(at.node.name(), lines.to_vec());
+        let mut passwords = self.passwords.lock().expect("no panic");
+        passwords.access.entry(at.host_key.to_string()).or_default().operators = Some(lines.concat());
         Ok(())
     }
 
@@ -356,6 +358,8 @@ impl Nodes for FakeNodes {
         deadline: Instant,
     ) -> Result<(), node::Error> {
         self.wait_until_reachable(at, deadline).await?;
+        // The masters save one after another, so that a run can be killed in between.
+        sleep(Duration::from_millis(500) * u32::from(at.node.number - 1)).await;
         self.passwords.lock().expect("no panic").keep(at, secrets);
         Ok(())
     }

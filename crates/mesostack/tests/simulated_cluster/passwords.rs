@@ -21,9 +21,22 @@ pub(crate) struct Passwords {
     /// Host keys of the machines that were set up.
     set_up: BTreeSet<String>,
     /// Secrets that a master got last.
-    newest: Option<SecretString>,
+    pub(crate) newest: Option<SecretString>,
     /// The file with the secrets of applications, by agent.
     pub(crate) task_secrets: BTreeMap<String, String>,
+    pub(crate) access: BTreeMap<String, Access>,
+}
+
+/// The keys, logins and secrets that are in force on a machine.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Access {
+    /// The operators' keys, unless they are still those of the first boot.
+    pub(crate) operators: Option<String>,
+    /// The users of a master's gateway.
+    pub(crate) logins: BTreeSet<String>,
+    /// The secrets of an agent. Like a real agent, it keeps those that a later list lacks.
+    pub(crate) secrets: serde_json::Map<String, serde_json::Value>,
+    pub(crate) last_change: Option<u32>,
 }
 
 impl Passwords {
@@ -54,6 +67,20 @@ impl Passwords {
         }
         let copy = configuration.files.iter().find(|file| file.path.ends_with("/task-secrets.json"));
         self.task_secrets.extend(copy.map(|file| (at.node.name(), file.contents.clone())));
+        let access = self.access.entry(at.host_key.to_string()).or_default();
+        let lines = configuration
+            .files
+            .iter()
+            .filter(|file| file.mode != 0o644)
+            .flat_map(|file| file.contents.lines());
+        access.logins = lines
+            .filter_map(|line| Some(line.strip_prefix("    user ")?.split_once(' ')?.0.to_owned()))
+            .collect();
+        if let Some(file) = copy {
+            let copy = serde_json::from_str::<serde_json::Value>(&file.contents).expect("JSON");
+            access.secrets.extend(copy["by_name"].as_object().expect("secrets").clone());
+            access.last_change = copy["changes"].as_u64().and_then(|number| number.try_into().ok());
+        }
         if let Some(file) = configuration.files.iter().find(|file| file.path.ends_with(name)) {
             let text = SecretString::from(file.contents.clone());
             nodes.insert(at.host_key.to_string(), text.clone());

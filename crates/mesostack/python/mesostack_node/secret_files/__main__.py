@@ -29,9 +29,11 @@ os.umask(0)
 settings = typed_json.read(Settings, json.loads(Path(sys.argv[1]).read_text()))
 # mesostack.toml can have lost a user since a secret was set.
 ids = {user.pw_name: user.pw_uid for user in pwd.getpwall()}
-for name, secret in typed_json.read(Secrets, json.loads(Path(settings.secrets_file).read_text())).by_name.items():
+secrets = typed_json.read(Secrets, json.loads(Path(settings.secrets_file).read_text()))
+for name, secret in secrets.by_name.items():
     for user in ids.keys() & secret.users:
         write(Path(settings.folder, user, name), base64.b64decode(secret.base64), ids[user])
     for path in Path(settings.folder).glob(f"*/{name}"):
         if path.parent.name not in secret.users:
             path.unlink()
+write(Path(settings.change_file), str(secrets.changes).encode(), os.getuid())

@@ -9,6 +9,8 @@ class Settings:
     secrets_file: str
     # Folder with the file USER/NAME for each secret.
     folder: str
+    # File that gets the number of the last change, when all users have their files.
+    change_file: str
 
 
 @dataclass(frozen=True, repr=False)
@@ -20,4 +22,5 @@ class Secret:
 
 @dataclass(frozen=True)
 class Secrets:
+    changes: int
     by_name: dict[str, Secret]

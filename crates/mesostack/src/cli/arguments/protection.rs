@@ -59,6 +59,7 @@ pub(crate) enum Secrets {
     /// The value comes from standard input or from a file, byte for byte. No task restarts.
     Set {
         /// Name of the secret, and of its file
+        #[arg(value_parser = SecretName::of_secret)]
         name: SecretName,
         /// A user whose tasks get the secret: one of [tasks], nobody or root. Repeat the option for several users
         #[arg(long, required = true)]
@@ -72,6 +73,7 @@ pub(crate) enum Secrets {
     /// Remove a secret from the masters and from every agent
     Remove {
         /// Name of the secret
+        #[arg(value_parser = SecretName::of_secret)]
         name: SecretName,
         #[command(flatten)]
         options: OperationOptions,

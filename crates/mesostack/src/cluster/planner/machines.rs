@@ -19,6 +19,7 @@ use crate::{
     },
     config::{Bootstrap, Role},
     node::{self, Ensemble},
+    protection::Protection,
 };
 
 /// Wanted and existing machines by what has to happen to them.
@@ -439,7 +440,11 @@ pub(super) fn reconfiguration_marks(
 ) -> Vec<Tag> {
     let ensemble = Ensemble::of(desired.spec.cluster.masters);
     let to_configure = to_configure.all().filter(|wanted| !is_set_up(desired, wanted, observed, ensemble));
-    let marks = to_configure.filter_map(|wanted| {
+    // An agent that this plan leaves out misses a change of the secrets, and `status` finds it by its mark.
+    let changes = |protection: Option<Protection>| protection.map_or(0, |it| it.task_secrets);
+    let changes_secrets = changes(desired.protection(observed)) != changes(observed.protection());
+    let agents = desired.machines.iter().filter(|wanted| changes_secrets && !wanted.is_master());
+    let marks = to_configure.chain(agents).filter_map(|wanted| {
         let name = &wanted.host_name;
         let mark = observed.record().set_up_mark(name).filter(|_| observed.was_set_up(name))?;
         Some(match wanted.is_master() {

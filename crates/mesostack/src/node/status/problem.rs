@@ -84,6 +84,12 @@ pub enum Cause {
     LoginsOutdated,
     /// The node has missed a change of `access.operators`.
     OperatorsOutdated,
+    /// With the names of the operators in whom the file and the cluster differ.
+    OperatorsUnapplied(String),
+    /// With the command `secrets` or `credentials`. The node's set-up after a change of that command has not finished.
+    ChangeMissed(&'static str),
+    /// With the same commands. A master has saved a change, and no node's set-up has begun.
+    ChangeInterrupted(&'static str),
     /// The node does not accept the SSH key in use.
     KeyRefused,
     /// The node has shown another SSH host key than the network's tags have.
@@ -169,7 +175,8 @@ impl Cause {
             GatewaySilent(_) | GatewayWithout(_) | LoginsOutdated => "gateway",
             IngressSilent | RoutesUnreachable(_) | Refusing { service: "applications", .. } => "ingress",
             LosesPackets(_) | Refusing { .. } => "gateway",
-            OperatorsOutdated | KeyRefused | HostKeyChanged => "access",
+            OperatorsOutdated | OperatorsUnapplied(_) | KeyRefused | HostKeyChanged => "access",
+            ChangeMissed(_) | ChangeInterrupted(_) => "access",
             ServiceStopped(_) => "service",
             DiskNearlyFull { .. } => "disk",
             ClockDiffers { .. } => "clock",
@@ -279,6 +286,13 @@ impl Problem {
                  `mesostack logs {node}`"
             ),
             Cause::LoginsOutdated => "`mesostack heal` or `mesostack apply` sets it up again".to_owned(),
+            Cause::OperatorsUnapplied(_) => {
+                "if your file is outdated, get the team's present mesostack.toml. Otherwise run `mesostack apply`".to_owned()
+            }
+            Cause::ChangeMissed(_) => "run `mesostack apply` when the node answers".to_owned(),
+            Cause::ChangeInterrupted(command) => format!(
+                "run the interrupted command again. Any other change with `mesostack {command}` finishes the interrupted change too"
+            ),
             Cause::OperatorsOutdated | Cause::KeyRefused => format!(
                 "`mesostack apply` gives the node the keys of `access.operators`. If the node admits no present operator, \
                  `mesostack replace {node}` gives it a new machine"
@@ -391,10 +405,22 @@ impl fmt::Display for Problem {
                     "{node} has missed the removal of a login, and gets no public requests for Mesos and Marathon"
                 )
             }
+            Cause::OperatorsUnapplied(names) => {
+                write!(f, "all nodes differ from mesostack.toml in these operators: {names}")
+            }
+            Cause::ChangeMissed(command) => {
+                write!(
+                    f,
+                    "{node} may lack the last change of `mesostack {command}`, since its set-up has not finished"
+                )
+            }
+            Cause::ChangeInterrupted(command) => {
+                write!(f, "{node} may lack the last change of `mesostack {command}`, which was interrupted")
+            }
             Cause::OperatorsOutdated => {
                 write!(
                     f,
-                    "{node} has missed a change of the operators, so a removed operator may still log in there"
+                    "{node} has missed a change of the operators or of sshd's settings, so a removed operator may still log in there"
                 )
             }
             Cause::KeyRefused => write!(f, "{node} refuses your SSH key"),

@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
-use futures::{FutureExt, StreamExt, future::select_ok, stream::FuturesUnordered};
+use futures::{
+    FutureExt, StreamExt,
+    future::select_ok,
+    stream::{self, FuturesUnordered},
+};
 use jiff::Zoned;
 use secrecy::{ExposeSecret, SecretString};
 use tokio::time::{Instant, timeout_at};
@@ -18,8 +22,6 @@ use crate::{
 
 /// Time for the other masters to answer after the first one did.
 const SLOW_MASTER_TIMEOUT: Duration = Duration::from_secs(10);
-/// Largest number of agents that are asked for their copy of the secrets of applications.
-const MAX_ASKED_AGENTS: usize = 20;
 /// Time after which new secrets are sent to the masters that exist by then.
 const SAVING_INTERVAL: Duration = Duration::from_secs(20);
 /// Time before another try, or before looking whether a master exists by now.
@@ -51,7 +53,7 @@ impl RunContext<'_> {
             // After a failure, the next step that waits here tries again.
             let secrets = self.secrets.get_or_try_init(|| async {
                 if self.known().is_silent {
-                    let why = "no master has answered over SSH; apply again when a master does";
+                    let why = "no node that has the secrets has answered over SSH; run the command again when such a node answers";
                     return Err(StepError::Secrets(why.to_owned()));
                 }
                 let began = Instant::now();
@@ -70,28 +72,34 @@ impl RunContext<'_> {
     /// Reads the secrets from the masters that existed before this run. If none has any, makes them.
     async fn find_or_make_secrets(&self, work: &Work, protection: Protection) -> Result<Secrets, StepError> {
         let generations = protection.generations();
-        let found = self.read_secrets().await?.into_iter();
+        let found = self.read_secrets().await?;
         // An interrupted run may have given a new generation to a few masters only.
         let known =
             |secrets: &Secrets| generations.iter().filter(|one| secrets.passwords(**one).is_some()).count();
-        let newest = found.max_by_key(|(number, secrets)| {
-            (known(secrets), secrets.logins.changes(), secrets.of_tasks.changes, std::cmp::Reverse(*number))
-        });
+        let newest = found
+            .iter()
+            .max_by_key(|(number, secrets)| (known(secrets), secrets.changes(), std::cmp::Reverse(*number)));
         let mut secrets = match newest {
-            Some((_, secrets)) => secrets,
+            Some((_, secrets)) => secrets.clone(),
             None => Secrets::new(self.desired.cluster(), Zoned::now().date())
-                .map_err(|error| StepError::Secrets(error.to_string()))?,
+                .map_err(|error| StepError::Secrets(error.to_string()))?
+                .for_new_masters(protection),
         };
         let mut is_complete = generations.iter().all(|one| secrets.passwords(*one).is_some());
         if secrets.of_tasks.changes < protection.task_secrets {
-            let copy = self.read_agents_copy().await?;
-            if copy.changes > secrets.of_tasks.changes {
-                (secrets.of_tasks, is_complete) = (copy, false);
-            }
+            secrets.of_tasks = self.read_agents_copy(secrets.of_tasks, protection.task_secrets).await?;
+            is_complete = false;
         }
         let secrets = secrets.for_protection(protection);
         if !is_complete {
             self.save_secrets(work, &secrets.to_text()).await?;
+        }
+        // An interrupted change can be on one master only. Once a node has got that change, it must not vanish with that master.
+        let behind = found.iter().filter(|(_, theirs)| theirs.changes() < secrets.changes());
+        let behind = behind.filter_map(|(number, _)| self.desired.spec.node(Role::Master, *number));
+        for master in behind.collect::<Vec<_>>() {
+            let (at, deadline) = (self.endpoint(&master)?, Instant::now() + SAVING_INTERVAL);
+            self.nodes()?.save_secrets(&at, &secrets.to_text(), deadline).await?;
         }
         Ok(secrets)
     }
@@ -155,27 +163,44 @@ impl RunContext<'_> {
         }
     }
 
-    /// Returns the newest secrets of applications that an agent has. They are the only ones after the loss of all masters.
-    async fn read_agents_copy(&self) -> Result<TaskSecrets, StepError> {
-        let (nodes, mut deadline) = (self.nodes()?, Instant::now() + self.engine.limits.set_up / 2);
-        let agents = self
-            .desired
-            .machines
-            .iter()
-            .filter(|one| one.node.role == Role::Agent && self.must_have_secrets(one));
-        let agents =
-            agents.filter_map(|one| self.state_before(&one.host_name).and(self.endpoint(&one.node).ok()));
-        let agents = agents.take(MAX_ASKED_AGENTS).collect::<Vec<_>>();
+    /// Returns the secrets of applications with the `recorded` change from an agent. Agents have the only copies after the loss of
+    /// all masters.
+    ///
+    /// An earlier copy, or the masters' `newest` one, counts only if every agent has answered.
+    async fn read_agents_copy(
+        &self,
+        mut newest: TaskSecrets,
+        recorded: u32,
+    ) -> Result<TaskSecrets, StepError> {
+        let (nodes, deadline) = (self.nodes()?, Instant::now() + self.engine.limits.set_up);
+        let agents = self.desired.machines.iter().filter(|one| !one.is_master());
+        let agents = agents.filter(|one| self.state_before(&one.host_name).is_some());
+        let reading = agents.map(|agent| async move {
+            let copy = async {
+                match nodes.read_secrets(&self.endpoint(&agent.node).ok()?, deadline).await.ok()? {
+                    Some(text) => serde_json::from_str(text.expose_secret()).ok(),
+                    None => Some(TaskSecrets::default()),
+                }
+            };
+            timeout_at(deadline, copy).await.ok().flatten().ok_or_else(|| agent.node.name())
+        });
         let mut answers =
-            agents.iter().map(|at| nodes.read_secrets(at, deadline)).collect::<FuturesUnordered<_>>();
-        let mut copies = Vec::<TaskSecrets>::new();
-        while let Ok(Some(answer)) = timeout_at(deadline, answers.next()).await {
-            if let Ok(text) = answer {
-                copies.extend(text.and_then(|text| serde_json::from_str(text.expose_secret()).ok()));
-                deadline = deadline.min(Instant::now() + SLOW_MASTER_TIMEOUT);
+            stream::iter(reading.collect::<Vec<_>>()).buffer_unordered(self.engine.limits.nodes.max(1));
+        let mut silent = None;
+        while let Some(answer) = answers.next().await {
+            match answer {
+                Ok(copy) if copy.changes >= recorded => return Ok(copy),
+                Ok(copy) => newest = std::cmp::max_by_key(copy, newest, |one| one.changes),
+                Err(agent) => silent = Some(agent),
             }
         }
-        Ok(copies.into_iter().max_by_key(|copy| copy.changes).unwrap_or_default())
+        match silent {
+            None => Ok(TaskSecrets { changes: recorded, ..newest }),
+            Some(agent) => Err(StepError::Secrets(format!(
+                "{agent} may have the only copy of the secrets of applications, and the copy cannot be read over SSH; run the command \
+                 again when that agent answers. To give the secrets up, destroy the agent's machine in CloudStack"
+            ))),
+        }
     }
 
     fn must_have_secrets(&self, master: &WantedMachine) -> bool {

@@ -1,0 +1,97 @@
+//! The named logins and the secrets of applications that a recovery takes from a remaining master to the new masters.
+//!
+//! No master exists in between. So they are also in a file beside the backup, until the recovery has finished.
+
+use std::{
+    fs,
+    io::{self, Write},
+    path::{Path, PathBuf},
+};
+
+use futures::future::{join_all, try_join_all};
+use miette::Result;
+use secrecy::ExposeSecret;
+use tempfile::NamedTempFile;
+
+use crate::{
+    cluster::Observed,
+    node,
+    operations::{ErrorContext, HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, UserError},
+    parent_folder,
+    protection::{Logins, Protection, Secrets},
+};
+
+/// Returns the path of the file that belongs to a backup.
+pub(super) fn path(backup: &Path) -> PathBuf {
+    backup.with_extension("").with_extension("secrets")
+}
+
+/// Reads the secrets of the remaining masters. Returns `None` if the cluster has never had a named login or a secret.
+///
+/// Fails if a master does not answer that may be the only one with the present secrets, unless the user `gives_up` its data.
+pub(super) async fn read(
+    operation: &Operation<'_>,
+    observed: &Observed,
+    gives_up: bool,
+) -> Result<Option<Secrets>> {
+    let has_any = |recorded: &Protection| recorded.logins.all > 0 || recorded.task_secrets > 0;
+    let Some(recorded) = observed.protection().filter(has_any) else { return Ok(None) };
+    let (nodes, deadline) = (operation.nodes()?, operation.time_budget.step_deadline(HEALTH_TIMEOUT));
+    let (spec, inventory) = (&operation.desired.spec, operation.inventory(observed));
+    let masters = spec.masters().into_iter().filter(|master| observed.runs(&node::host_name(spec, master)));
+    let reading = masters.map(async |master| {
+        let failure = format!("the named logins and the secrets of {} could not be read", master.name());
+        let help = "nothing was changed. Run the command again when that master answers, or give up all of its data with --without-data";
+        let Ok(at) = inventory.endpoint(master) else { return Err(UserError::new(failure, help)) };
+        let text = nodes.read_secrets(&at, deadline).await;
+        let text = text.map_err(|error| UserError::new(failure.clone(), help).caused_by(error))?;
+        let secrets = text.as_ref().map(Secrets::parse).transpose();
+        let mut secrets = secrets.map_err(|error| UserError::new(failure, help).caused_by(error))?;
+        if let Some(secrets) = secrets.as_mut().filter(|_| observed.has_outdated_logins(&node::host_name(spec, &at.node))) {
+            secrets.logins = Logins::default();
+        }
+        Ok(secrets)
+    });
+    let answers = operation.cancellable(OBSERVE_TIMEOUT, async { Ok(join_all(reading).await) }).await?;
+    let newest = answers.iter().flatten().flatten().max_by_key(|one| one.changes()).cloned();
+    let is_current =
+        newest.as_ref().is_some_and(|one| one.changes() >= (recorded.logins, recorded.task_secrets));
+    if let Some(error) = answers.into_iter().find_map(Result::err).filter(|_| !is_current && !gives_up) {
+        return Err(error.into());
+    }
+    Ok(newest.map(|secrets| secrets.for_new_masters(recorded)))
+}
+
+/// Writes the file, which only its owner can read.
+pub(super) fn save(secrets: &Secrets, backup: &Path) -> Result<()> {
+    let path = path(backup);
+    let write = || {
+        let mut file = NamedTempFile::new_in(parent_folder(&path))?;
+        file.write_all(secrets.to_text().expose_secret().as_bytes())?;
+        file.persist(&path)?.sync_all()
+    };
+    write().context(format!("could not write {}, so nothing was changed", path.display()))
+}
+
+/// Reads the file of an interrupted recovery, if the file exists.
+pub(super) fn load(backup: &Path) -> Result<Option<Secrets>> {
+    let failure = format!("could not read {}", path(backup).display());
+    match fs::read_to_string(path(backup)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        text => Secrets::parse(&text.context(failure.clone())?.into()).map(Some).context(failure),
+    }
+}
+
+/// Gives the secrets to each new master that has none yet.
+pub(super) async fn deliver(operation: &Operation<'_>, observed: &Observed, secrets: &Secrets) -> Result<()> {
+    let (masters, nodes) = (operation.inventory(observed).masters()?, operation.nodes()?);
+    let limit = operation.desired.spec.deadlines.set_up;
+    let (text, deadline) = (secrets.to_text(), operation.time_budget.step_deadline(limit));
+    let saving = masters.iter().map(async |at| match nodes.read_secrets(at, deadline).await? {
+        Some(_) => Ok(()),
+        None => nodes.save_secrets(at, &text, deadline).await,
+    });
+    let saving =
+        async { try_join_all(saving).await.map(drop).context("a new master could not get the secrets") };
+    operation.cancellable(limit + OBSERVE_TIMEOUT, saving).await
+}

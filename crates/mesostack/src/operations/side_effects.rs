@@ -1,0 +1,88 @@
+//! The steps that only `apply` may take.
+//!
+//! The commands that change secrets, logins and passwords first do what `apply` would do. Their file can be outdated, and often
+//! nobody reads their plan. So they remove no node, and let nobody reach a service that was closed to them.
+
+use super::{Planned, UserError};
+use crate::{
+    cluster::{Action, OpenPortRange, missing_ports},
+    config::Role,
+};
+
+/// Largest number of steps that the error lists.
+const MAX_LINES: usize = 5;
+
+/// Checks that a plan removes no node and widens no access.
+pub(super) fn check(planned: &Planned) -> Result<(), UserError> {
+    let steps = planned.plan.steps.iter();
+    let refused =
+        steps.filter(|step| removes_node(planned, &step.action) || widens_access(planned, &step.action));
+    let lines = refused.map(|step| match step.line() {
+        Some((sign, line)) => format!("\n  {} {line}", sign.as_char()),
+        None => format!("\n  {}", step.action.name()),
+    });
+    let lines = lines.take(MAX_LINES).collect::<String>();
+    if lines.is_empty() {
+        return Ok(());
+    }
+    Err(UserError::new(
+        format!(
+            "mesostack.toml differs from the cluster, and this command removes no node and widens no access:{lines}"
+        ),
+        "if your file is outdated, get the team's present mesostack.toml. Otherwise run `mesostack apply` first, which shows all differences",
+    ))
+}
+
+fn gets_new_machine(planned: &Planned, host_name: Option<&str>) -> bool {
+    let mut actions = planned.plan.steps.iter().map(|step| &step.action);
+    actions.any(|action| {
+        matches!(action, Action::Deploy(_) | Action::Launch(_)) && action.host_name() == host_name
+    })
+}
+
+fn removes_node(planned: &Planned, action: &Action) -> bool {
+    match action {
+        Action::Discard(_) | Action::Destroy(_) => !gets_new_machine(planned, action.host_name()),
+        Action::RemoveMaster(_) => true,
+        _ => false,
+    }
+}
+
+fn widens_access(planned: &Planned, action: &Action) -> bool {
+    let Planned { desired, observed, .. } = planned;
+    let is_open = |ports: OpenPortRange| {
+        let open = observed.firewall_rules.iter().filter_map(|rule| rule.open_ports.clone());
+        missing_ports(&[ports], &open.collect::<Vec<_>>()).is_empty()
+    };
+    let ssh_ports = |role| {
+        let nodes = [desired.spec.masters(), desired.agents(observed)].concat().into_iter();
+        nodes.filter(move |node| node.role == role).filter_map(|node| node.ssh_port)
+    };
+    match action {
+        // A narrower rule can replace another rule. A further node gets its SSH port for those who reach the first master.
+        Action::OpenPorts(step) => {
+            let (opening, port) = (&step.opening, desired.spec.access.first_master_port);
+            let is_ssh =
+                ssh_ports(Role::Master).chain(ssh_ports(Role::Agent)).any(|port| port == opening.last);
+            let of_master = OpenPortRange { first: port, last: port, ..opening.clone() };
+            !(is_open(opening.clone()) || is_ssh && is_open(of_master))
+        }
+        // In a VPC, the rule itself has the sources.
+        Action::CreateLoadBalancerRule(step) => {
+            let earlier =
+                observed.load_balancer_rules.iter().filter(|rule| Some(&rule.id) == step.replaces.as_ref());
+            let earlier = earlier.flat_map(|rule| &rule.sources);
+            step.sources.iter().any(|source| !earlier.clone().any(|open| open.contains(source)))
+        }
+        // The agents were reached only through the masters so far.
+        Action::CreatePortForwardingRule(step) => {
+            let is_of_agent = |public_port| ssh_ports(Role::Agent).any(|port| port == public_port);
+            observed.was_set_up(&step.host_name)
+                && !gets_new_machine(planned, Some(&step.host_name))
+                && is_of_agent(step.public_port)
+                && !observed.port_forwarding_rules.iter().any(|rule| is_of_agent(rule.public_ports.0))
+        }
+        Action::OpenEgress(_) | Action::ProvideAclList(_) => true,
+        _ => false,
+    }
+}

@@ -1,0 +1,78 @@
+//! The commands that change secrets, logins and passwords, with a file that differs from the cluster.
+
+use futures::FutureExt;
+use mesostack::{
+    operations::{
+        logins::{LoginChange, change_logins},
+        protect::{Change, protect},
+        renew::renew,
+        task_secrets::put_secret,
+    },
+    protection::{LoginKind, TaskSecret},
+};
+
+use crate::{
+    access_lists::cluster_in,
+    account::{ALLOW, Place},
+    command::TestCommand,
+    test_cluster::{TestCluster, file, file_with_bastion},
+};
+
+async fn run(cluster: &TestCluster, command: &str, file: &str) -> miette::Result<()> {
+    let user = TestCommand::of(cluster);
+    let (operation, name) = (&user.operation(cluster, cluster.client(), file), "a".parse().expect("a name"));
+    let secret = TaskSecret::new(["root".to_owned()].into(), b"value");
+    match command {
+        "secrets" => put_secret(operation, &name, &secret).boxed_local().await.map(drop),
+        "credentials" => {
+            change_logins(operation, &LoginChange::Add(name, LoginKind::Full)).boxed_local().await.map(drop)
+        }
+        "rotate" => protect(operation, Change::NewPasswords { all: false }).boxed_local().await.map(drop),
+        _ => renew(operation).boxed_local().await.map(drop),
+    }
+}
+
+async fn assert_refused(cluster: &TestCluster, file: &str) {
+    let before = (cluster.inventory().await, cluster.secrets());
+    for command in ["secrets", "credentials", "rotate", "renew"] {
+        let refused = run(cluster, command, file).await.expect_err(file).to_string();
+        assert!(refused.contains("removes no node and widens no access"), "{command}: {refused}\n{file}");
+    }
+    assert!((cluster.inventory().await, cluster.secrets()) == before, "{file}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_access_is_widened_in_any_kind_of_network_and_harmless_changes_are_made() {
+    for place in Place::ALL {
+        let (cluster, _account, file) = cluster_in(place).await;
+        for (old, new) in [
+            (ALLOW, "allow = ['0.0.0.0/0']"),
+            ("198.18.0.1", "198.18.0.2"),
+            ("'203.0.113.0/24'", "'203.0.113.0/24', '198.18.0.1'"),
+            ("[ingress]", "[ingress]\nports = [10000]"),
+            ("agents = 1", "agents = 0"),
+        ] {
+            assert_refused(&cluster, &file.replace(old, new)).await;
+        }
+        let harmless = file.replace(ALLOW, "allow = ['198.18.0.1']").replace("agents = 1", "agents = 2");
+        run(&cluster, "secrets", &harmless).await.unwrap();
+        let (plan, ..) = cluster.plan(&cluster.client(), harmless).await;
+        assert!(plan.is_empty(), "{place:?}: {plan}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_master_is_removed_and_no_agent_gets_a_public_port() {
+    let cluster = TestCluster::running(&file_with_bastion(5, 1)).await;
+    assert_refused(&cluster, &file_with_bastion(3, 1)).await;
+    assert_refused(&cluster, &file(5, 1)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn stopped_and_lost_agents_still_come_back() {
+    let cluster = TestCluster::running(&file(1, 2)).await;
+    cluster.stop_machine("mesos-agent-1").await;
+    cluster.destroy_machine("mesos-agent-2").await;
+    run(&cluster, "secrets", &file(1, 2)).await.unwrap();
+    cluster.assert_complete(file(1, 2)).await;
+}
