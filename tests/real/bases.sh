@@ -46,6 +46,24 @@ END
 # CloudStack's manual has the makers of templates turn cloud-init's configuration of the network off, and keep the file that it wrote.
 base_saved_network() { echo 'mv /etc/systemd/network/10-eth0.network /etc/systemd/network/10-cloud-init-eth0.network'; }
 
+# All settings of that manual: modules of cloud-init that run at each boot, and the user and the network of the two bases above.
+# Root has a password too, which sshd accepts.
+base_template_guide() {
+    base_cloud_user && base_saved_network && cat <<'END'
+sed -i -E 's/^( *- )(ssh|set.passwords|runcmd|scripts.user)$/\1[\2, always]/' /etc/cloud/cloud.cfg
+[ "$(grep -c ', always]' /etc/cloud/cloud.cfg)" = 4 ]
+cat >/etc/cloud/cloud.cfg.d/99_guide.cfg <<SETTINGS
+datasource_list: [ConfigDrive, CloudStack, None]
+ssh_deletekeys: false
+growpart: { mode: auto, devices: [/] }
+SETTINGS
+# A container has no firmware by which cloud-init could recognise CloudStack.
+echo 'datasource: CloudStack' >/etc/cloud/ds-identify.cfg
+echo root:password | chpasswd
+printf '%s\n' 'PermitRootLogin yes' 'PasswordAuthentication yes' >/etc/ssh/sshd_config.d/10-provider.conf
+END
+}
+
 # first_id FILTER COMMAND [NAME=VALUE…]: prints the id of the first listed resource that passes a filter of jq.
 first_id() { cloud "${@:2}" | jq -er "first(.[] | .[] | arrays[] | select($1)) | .id"; }
 
