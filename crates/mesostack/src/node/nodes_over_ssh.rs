@@ -208,7 +208,13 @@ impl Nodes for SshNodes {
         deadline: Instant,
     ) -> Result<(), Error> {
         let script = super::operators::admission_script(&self.user, lines);
-        self.run_as_root(at, "writing the operators' keys", script, deadline).await?;
+        loop {
+            match self.run_as_root(at, "writing the operators' keys", script.clone(), deadline).await {
+                Err(Error::Remote { source, .. })
+                    if self.prepares_reconnection(at, &source, deadline).await => {}
+                written => break written?,
+            }
+        }
         self.release(at).await;
         Ok(())
     }

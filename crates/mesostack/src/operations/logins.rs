@@ -171,11 +171,28 @@ pub(super) async fn carry_out(
     let (logins, task_secrets) =
         (secrets.logins.changes(), secrets.of_tasks.changes.max(current.task_secrets));
     let next = Protection { revision: current.revision + 1, logins, task_secrets, ..current };
+    if logins != current.logins && current.required.password {
+        check_reaches_masters(&protect::plan_state(planned.clone(), next))?;
+    }
     if (logins, task_secrets) != (current.logins, current.task_secrets) {
         save_secrets(operation, &planned, &secrets).await?;
         change_state(confirmed, planned, next).await?;
     }
     Ok(())
+}
+
+/// Checks that a plan sets masters up. The planner postpones their restarts while another master cannot be created.
+fn check_reaches_masters(Planned { plan, .. }: &Planned) -> Result<(), UserError> {
+    match plan.drift.iter().find(|drift| drift.holds_up).filter(|_| !plan.has_steps_on_nodes()) {
+        Some(drift) => Err(UserError::new(
+            format!(
+                "the logins were not changed, since the masters cannot restart now: {}: {}",
+                drift.what, drift.note
+            ),
+            "`mesostack plan` says what the masters need. Run the command again when `mesostack apply` has succeeded",
+        )),
+        None => Ok(()),
+    }
 }
 
 /// Returns the plan that `apply` would make. Logins need what new passwords need: passwords, and no interrupted change of the

@@ -30,10 +30,19 @@ pub trait Services: Masters {
     async fn last_change_of_secrets(&self, _agent: &NodeEndpoint, _deadline: Instant) -> Option<u32> {
         None
     }
+
+    /// Returns the values of `HAPROXY_GROUP` whose routes a master's ingress publishes, if the master tells them.
+    async fn public_groups(&self, _master: &NodeEndpoint, _deadline: Instant) -> Option<Vec<String>> {
+        None
+    }
 }
 
 #[async_trait(?Send)]
 impl Services for SshNodes {
+    async fn public_groups(&self, master: &NodeEndpoint, deadline: Instant) -> Option<Vec<String>> {
+        self.read_public_groups(master, deadline).await
+    }
+
     async fn last_change_of_secrets(&self, agent: &NodeEndpoint, deadline: Instant) -> Option<u32> {
         self.read_last_change_of_secrets(agent, deadline).await
     }

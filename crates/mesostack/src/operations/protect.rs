@@ -173,7 +173,7 @@ pub(super) async fn checked(
     }
     change.check(protection_of(&planned), planned.observed.is_marathon_stopped())?;
     if change != Change::ToFile {
-        side_effects::check(&planned)?;
+        side_effects::check(operation, &planned).await?;
     }
     Ok(planned)
 }
@@ -183,6 +183,14 @@ pub(super) fn protection_of(planned: &Planned) -> Protection {
     planned.observed.protection().unwrap_or_else(Protection::none)
 }
 
+/// Returns the plan that brings a cluster into the next state.
+pub(super) fn plan_state(unchanged: Planned, next: Protection) -> Planned {
+    let RequestedChanges { only, absent_masters, .. } = unchanged.desired.changes.clone();
+    let changes =
+        RequestedChanges { protection: Some(next), only, absent_masters, ..RequestedChanges::default() };
+    Planned::with_image(&unchanged.desired.with_changes(changes), unchanged.observed, None)
+}
+
 /// Brings a cluster into the next state. `unchanged` is its plan, which has no steps.
 pub(super) async fn change_state(
     confirmed: &Confirmed<'_>,
@@ -190,10 +198,7 @@ pub(super) async fn change_state(
     next: Protection,
 ) -> Result<()> {
     let (operation, current) = (confirmed.operation, protection_of(&unchanged));
-    let RequestedChanges { only, absent_masters, .. } = unchanged.desired.changes.clone();
-    let changes =
-        RequestedChanges { protection: Some(next), only, absent_masters, ..RequestedChanges::default() };
-    let planned = Planned::with_image(&unchanged.desired.with_changes(changes), unchanged.observed, None);
+    let planned = plan_state(unchanged, next);
     check_obstacles(&planned.plan.obstacles, &operation.source)?;
     if planned.plan.is_empty() {
         let message = "the change of the protection has no steps";

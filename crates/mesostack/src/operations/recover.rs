@@ -140,7 +140,9 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
             None if remaining.is_empty() => None,
             None => Some(save(operation, &observed, request.folder).await?),
         };
-        let kept = match backup.as_deref().map(kept_secrets::load).transpose()?.flatten() {
+        // The secrets that an interrupted recovery has saved count even if the user now gives the data up.
+        let beside = backup.clone().or_else(|| saved_earlier(interrupted?, request.folder).ok());
+        let kept = match beside.as_deref().map(kept_secrets::load).transpose()?.flatten() {
             None => kept_secrets::read(operation, &observed, request.without_data).await?,
             saved => saved,
         };
@@ -171,7 +173,7 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
         let masters = nodes.filter(|node| node.role == Role::Master).collect();
         Ok(Proposal::replacing(masters, Some(question), planned, async move |confirmed, expected| {
             let (desired, backup) = (&expected.desired, overview.backup.as_deref());
-            kept.iter().zip(backup).try_for_each(|(secrets, backup)| kept_secrets::save(secrets, backup))?;
+            kept.iter().zip(&beside).try_for_each(|(secrets, backup)| kept_secrets::save(secrets, backup))?;
             if is_lost {
                 let removal = plan_masters_removal(desired, &observed, backup.map(noted_path).as_deref());
                 confirmed.apply(Planned::new(desired, observed, removal)).await?;
@@ -179,7 +181,7 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
             let planned = confirmed.operation.plan(desired, expected.observed.catalogue.template).await?;
             let recovered =
                 create_masters(confirmed, planned, (backup, kept.as_ref()), request.folder).await?;
-            if let Some(file) = kept.and(backup).map(kept_secrets::path) {
+            if let Some(file) = kept.and(beside.as_deref()).map(kept_secrets::path) {
                 std::fs::remove_file(&file).context(format!(
                     "the cluster is recovered, but {} could not be deleted",
                     file.display()
@@ -223,7 +225,8 @@ async fn create_masters(
             // A set-up makes new secrets unless a master has some. So the machines start first, and are set up afterwards.
             let (desired, image) = (planned.desired.clone(), observed.catalogue.template.clone());
             planned.plan = planned.plan.infrastructure_only();
-            confirmed.apply(planned).await?;
+            // The next plan has the steps that have failed, and reports their errors.
+            confirmed.apply(planned).await.ok();
             planned = operation.plan(&desired, image).await?;
             let delivering = async |_| kept_secrets::deliver(operation, &planned.observed, secrets).await;
             confirmed.with_journal(delivering).await?;

@@ -3,7 +3,10 @@
 //! The commands that change secrets, logins and passwords first do what `apply` would do. Their file can be outdated, and often
 //! nobody reads their plan. So they remove no node, and let nobody reach a service that was closed to them.
 
-use super::{Planned, UserError};
+use futures::future::select_ok;
+use miette::Result;
+
+use super::{HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, Planned, UserError};
 use crate::{
     cluster::{Action, OpenPortRange, missing_ports},
     config::Role,
@@ -13,7 +16,7 @@ use crate::{
 const MAX_LINES: usize = 5;
 
 /// Checks that a plan removes no node and widens no access.
-pub(super) fn check(planned: &Planned) -> Result<(), UserError> {
+pub(super) async fn check(operation: &Operation<'_>, planned: &Planned) -> Result<()> {
     let steps = planned.plan.steps.iter();
     let refused =
         steps.filter(|step| removes_node(planned, &step.action) || widens_access(planned, &step.action));
@@ -21,6 +24,8 @@ pub(super) fn check(planned: &Planned) -> Result<(), UserError> {
         Some((sign, line)) => format!("\n  {} {line}", sign.as_char()),
         None => format!("\n  {}", step.action.name()),
     });
+    let groups = newly_public_groups(operation, planned).await?;
+    let lines = lines.chain(groups.iter().map(|group| format!("\n  + public routes for the group {group}")));
     let lines = lines.take(MAX_LINES).collect::<String>();
     if lines.is_empty() {
         return Ok(());
@@ -30,7 +35,28 @@ pub(super) fn check(planned: &Planned) -> Result<(), UserError> {
             "mesostack.toml differs from the cluster, and this command removes no node and widens no access:{lines}"
         ),
         "if your file is outdated, get the team's present mesostack.toml. Otherwise run `mesostack apply` first, which shows all differences",
-    ))
+    ).into())
+}
+
+/// Lists the groups of `ingress.groups` that the first master to answer does not publish. The cloud does not know the groups.
+async fn newly_public_groups(operation: &Operation<'_>, planned: &Planned) -> Result<Vec<String>> {
+    let masters = operation.inventory(&planned.observed).masters_in_service();
+    let can_change = planned.plan.has_steps_on_nodes() && !masters.is_empty();
+    let Some(ingress) = planned.desired.spec.ingress.as_ref().filter(|_| can_change) else {
+        return Ok(Vec::new());
+    };
+    let (nodes, deadline) = (operation.nodes()?, operation.time_budget.step_deadline(HEALTH_TIMEOUT));
+    let asking = select_ok(
+        masters.iter().map(|at| Box::pin(async { nodes.public_groups(at, deadline).await.ok_or(()) })),
+    );
+    let public =
+        operation.cancellable(OBSERVE_TIMEOUT, async { Ok(asking.await.ok().map(|first| first.0)) }).await?;
+    Ok(ingress
+        .groups
+        .iter()
+        .filter(|group| public.as_ref().is_some_and(|all| !all.contains(group)))
+        .cloned()
+        .collect())
 }
 
 fn gets_new_machine(planned: &Planned, host_name: Option<&str>) -> bool {
@@ -41,8 +67,18 @@ fn gets_new_machine(planned: &Planned, host_name: Option<&str>) -> bool {
 }
 
 fn removes_node(planned: &Planned, action: &Action) -> bool {
+    let Planned { desired, observed, .. } = planned;
     match action {
-        Action::Discard(_) | Action::Destroy(_) => !gets_new_machine(planned, action.host_name()),
+        // A retired machine is no node any more.
+        Action::Discard(_) | Action::Destroy(_) => {
+            let name = action.host_name();
+            name.and_then(|name| observed.machine(name)).is_some() && !gets_new_machine(planned, name)
+        }
+        // A lost agent would return with its data disk.
+        Action::RemoveNodeTags(step) => {
+            let mut nodes = step.host_names.iter().filter_map(|name| observed.node(desired.cluster(), name));
+            nodes.any(|node| node.is_missing() && node.data_disk.is_some())
+        }
         Action::RemoveMaster(_) => true,
         _ => false,
     }
@@ -82,7 +118,7 @@ fn widens_access(planned: &Planned, action: &Action) -> bool {
                 && is_of_agent(step.public_port)
                 && !observed.port_forwarding_rules.iter().any(|rule| is_of_agent(rule.public_ports.0))
         }
-        Action::OpenEgress(_) | Action::ProvideAclList(_) => true,
+        Action::ProvideAclList(_) => true,
         _ => false,
     }
 }

@@ -79,3 +79,13 @@ async fn the_removal_of_an_unknown_login_changes_nothing_although_the_file_has_c
     }
     assert_eq!(logins(&cluster).len(), 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn no_login_is_added_while_the_masters_cannot_restart() {
+    let cluster = TestCluster::running(&file(3, 1)).await;
+    cluster.destroy_without_expunge(&cluster.machine("mesos-master-3").await).await;
+    let refused =
+        change(&cluster, &LoginChange::Add("ci".parse().unwrap(), LoginKind::Full)).await.unwrap_err();
+    assert!(refused.to_string().contains("the masters cannot restart now"), "{refused:?}");
+    assert!(logins(&cluster).is_empty());
+}

@@ -215,6 +215,16 @@ impl Masters for FakeNodes {
 
 #[async_trait(?Send)]
 impl Services for FakeNodes {
+    async fn public_groups(&self, master: &NodeEndpoint, _: Instant) -> Option<Vec<String>> {
+        self.passwords
+            .lock()
+            .expect("no panic")
+            .access
+            .get(&master.host_key.to_string())?
+            .public_groups
+            .clone()
+    }
+
     async fn last_change_of_secrets(&self, agent: &NodeEndpoint, deadline: Instant) -> Option<u32> {
         self.wait_until_reachable(agent, deadline).await.ok()?;
         self.passwords.lock().expect("no panic").access.get(&agent.host_key.to_string())?.last_change

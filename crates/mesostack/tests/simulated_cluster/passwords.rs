@@ -36,6 +36,7 @@ pub(crate) struct Access {
     pub(crate) logins: BTreeSet<String>,
     /// The secrets of an agent. Like a real agent, it keeps those that a later list lacks.
     pub(crate) secrets: serde_json::Map<String, serde_json::Value>,
+    pub(crate) public_groups: Option<Vec<String>>,
     pub(crate) last_change: Option<u32>,
 }
 
@@ -76,6 +77,12 @@ impl Passwords {
         access.logins = lines
             .filter_map(|line| Some(line.strip_prefix("    user ")?.split_once(' ')?.0.to_owned()))
             .collect();
+        let ingress =
+            configuration.files.iter().find(|file| file.path == "/etc/mesostack/ingress/settings.json");
+        let ingress =
+            ingress.map(|file| serde_json::from_str::<serde_json::Value>(&file.contents).expect("JSON"));
+        access.public_groups =
+            ingress.map(|mut all| serde_json::from_value(all["groups"].take()).expect("groups"));
         if let Some(file) = copy {
             let copy = serde_json::from_str::<serde_json::Value>(&file.contents).expect("JSON");
             access.secrets.extend(copy["by_name"].as_object().expect("secrets").clone());

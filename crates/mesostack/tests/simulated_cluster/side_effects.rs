@@ -50,6 +50,7 @@ async fn no_access_is_widened_in_any_kind_of_network_and_harmless_changes_are_ma
             ("198.18.0.1", "198.18.0.2"),
             ("'203.0.113.0/24'", "'203.0.113.0/24', '198.18.0.1'"),
             ("[ingress]", "[ingress]\nports = [10000]"),
+            ("[ingress]", "[ingress]\ngroups = ['external', 'staff']"),
             ("agents = 1", "agents = 0"),
         ] {
             assert_refused(&cluster, &file.replace(old, new)).await;

@@ -446,7 +446,10 @@ pub(super) fn reconfiguration_marks(
     let agents = desired.machines.iter().filter(|wanted| changes_secrets && !wanted.is_master());
     let marks = to_configure.chain(agents).filter_map(|wanted| {
         let name = &wanted.host_name;
-        let mark = observed.record().set_up_mark(name).filter(|_| observed.was_set_up(name))?;
+        let mark = observed
+            .record()
+            .set_up_mark(name)
+            .filter(|mark| observed.was_set_up(name) && !mark.is_adopted())?;
         Some(match wanted.is_master() {
             true => Entry::ReconfiguringMasters.tag(),
             false => Entry::SetUp(name, &mark.reconfiguring()).tag(),

@@ -5,8 +5,8 @@ use std::time::Duration;
 use remote::Command;
 use tokio::time::Instant;
 
-use super::{IngressReport, unit_variables};
-use crate::node::{Error, NodeEndpoint, SshNodes};
+use super::{DIRECTORY, IngressReport, unit_variables};
+use crate::node::{Error, NodeEndpoint, Script, SshNodes};
 
 /// Longest wait for the end of connections. The unit of HAProxy has the same limit for its stop.
 pub(in crate::node) const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -23,6 +23,20 @@ impl SshNodes {
         let command = Command::new(unit_variables().text(include_str!("read-report.sh")).into_text());
         let output = self.reach(at, deadline).await?.run(&command, deadline, |_, _| ()).await;
         Ok(IngressReport::parse(at.node.name(), &output.map_err(at.error())?.stdout_text()))
+    }
+
+    pub(crate) async fn read_public_groups(
+        &self,
+        at: &NodeEndpoint,
+        deadline: Instant,
+    ) -> Option<Vec<String>> {
+        let script = Script::default().command(["cat", &format!("{DIRECTORY}/settings.json")]).into_text();
+        let text =
+            self.output_as_root(at, "reading the settings of the ingress", &script, deadline).await.ok()?;
+        serde_json::from_value(
+            serde_json::from_str::<serde_json::Value>(&text).ok()?.get_mut("groups")?.take(),
+        )
+        .ok()
     }
 
     /// Runs a script that drains. Neither a broken master nor a connection that never ends may hold up a change.

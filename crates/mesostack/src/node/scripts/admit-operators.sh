@@ -58,8 +58,11 @@ settings() {
 
 rules_apply() {
     local account
+    # sshd cannot be asked about all clients, and another Match block can apply to some of them only.
+    [ "$(head -n 1 "$main")" = "Include $SETTINGS" ] ||
+        ! grep -qisE --exclude "${SETTINGS##*/}" '^\s*Match\s' "$main" "${SETTINGS%/*}"/*.conf || return
     for account in "${accounts[@]}"; do
-        sshd -T -C "user=$account,host=,addr=" >"$work/effective" || return
+        sshd -T -C "user=$account,host=,addr=,laddr=,lport=22" >"$work/effective" || return
         ! grep -qvxFf "$work/effective" <<<"$(rules "$LIST")" || return
     done
 }
@@ -76,8 +79,12 @@ try_settings() {
 # A template's own Match block can come earlier, and its main file can lack the line that includes the folder.
 include_first() { { echo "Include $SETTINGS" && cat "$work/main"; } | replace "$main" && rules_apply; }
 
-# sshd reads its settings and listens again only after the reload has returned.
-reload() { systemctl try-reload-or-restart ssh.service && sleep 1 && ! systemctl is-failed --quiet ssh.service; }
+# An sshd whose port belongs to ssh.socket can fail to listen after a reload. sshd listens again only after a reload has returned.
+reload() {
+    local verb=try-reload-or-restart
+    [ "$(systemctl is-active ssh.socket)" != active ] || verb=try-restart
+    systemctl "$verb" ssh.service && sleep 1 && ! systemctl is-failed --quiet ssh.service
+}
 
 install_settings() {
     try_settings && cp "$main" "$work/main" && mkdir -p "${SETTINGS%/*}" && touch "$unfinished" || return
@@ -92,6 +99,6 @@ install_settings() {
 main=/etc/ssh/sshd_config unfinished=/run/mesostack-operators.unfinished status=0
 if { [ -e "$unfinished" ] || ! rules_apply; } && ! install_settings; then
     echo "sshd could not be limited to the operators' keys, and keeps its earlier settings." \
-        "Correct $main on this node and run \`mesostack apply\` again, or replace the node" >&2
+        "Correct sshd's settings on this node, and in the image if they come from there. Then run \`mesostack apply\`" >&2
     status=1
 fi

@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use futures::future::{join_all, try_join_all};
+use futures::future::join_all;
 use miette::Result;
 use secrecy::ExposeSecret;
 use tempfile::NamedTempFile;
@@ -82,7 +82,7 @@ pub(super) fn load(backup: &Path) -> Result<Option<Secrets>> {
     }
 }
 
-/// Gives the secrets to each new master that has none yet.
+/// Gives the secrets to each new master that has none yet. One master is enough, since each set-up passes them on.
 pub(super) async fn deliver(operation: &Operation<'_>, observed: &Observed, secrets: &Secrets) -> Result<()> {
     let (masters, nodes) = (operation.inventory(observed).masters()?, operation.nodes()?);
     let limit = operation.desired.spec.deadlines.set_up;
@@ -91,7 +91,6 @@ pub(super) async fn deliver(operation: &Operation<'_>, observed: &Observed, secr
         Some(_) => Ok(()),
         None => nodes.save_secrets(at, &text, deadline).await,
     });
-    let saving =
-        async { try_join_all(saving).await.map(drop).context("a new master could not get the secrets") };
-    operation.cancellable(limit + OBSERVE_TIMEOUT, saving).await
+    let saved = operation.cancellable(limit + OBSERVE_TIMEOUT, async { Ok(join_all(saving).await) }).await?;
+    saved.into_iter().reduce(Result::or).unwrap_or(Ok(())).context("no new master could get the secrets")
 }

@@ -83,12 +83,16 @@ impl StepKind for AdmitOperators {
 }
 
 impl RunContext<'_> {
-    /// Limits sshd of a new machine to the operators of its user-data, before the machine gets any secret.
+    /// Limits sshd of a new or reinstalled machine to the operators, before the machine gets any secret.
     pub(super) async fn admit_on_new_machine(&self, at: &NodeEndpoint) -> Result<(), StepError> {
         let (name, operators) = (self.host_name(&at.node), self.desired.operators(self.observed));
         let is_new = self.state_before(&name).is_none() || !self.observed.was_set_up(&name);
-        let tag = OperatorList::of(operators.clone()).node_tag(&name);
-        if is_new && self.record.read(|record| record.has_tag(&tag)) {
+        let list = OperatorList::of(operators.clone());
+        let is_reinstalled = self.observed.changes_of_others.reinstalled.contains(&name)
+            && !list.is_empty()
+            && !self.desired.lacks_key_in_use(self.observed);
+        // A machine whose tag names other operators is left to the step above, which keeps the tag true.
+        if is_reinstalled || is_new && self.record.read(|record| record.has_tag(&list.node_tag(&name))) {
             let lines = operators.into_iter().filter_map(Operator::line).collect::<Vec<_>>();
             self.nodes()?.wait_until_reachable(at, Instant::now() + self.engine.limits.set_up).await?;
             self.nodes()?.admit_operators(at, &lines, Instant::now() + self.engine.limits.set_up).await?;

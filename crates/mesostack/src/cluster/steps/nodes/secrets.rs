@@ -15,7 +15,7 @@ use super::{Check, Deadline, RunContext};
 use crate::{
     cluster::{desired::WantedMachine, engine::StepError, state::MachineState},
     config::{Node, Role},
-    events::Work,
+    events::{Event, Work},
     node::{self, Configuration, Ensemble},
     protection::{Protection, Secrets, TaskSecrets},
 };
@@ -186,16 +186,25 @@ impl RunContext<'_> {
         });
         let mut answers =
             stream::iter(reading.collect::<Vec<_>>()).buffer_unordered(self.engine.limits.nodes.max(1));
-        let mut silent = None;
-        while let Some(answer) = answers.next().await {
+        let (mut silent, mut until) = (None, deadline + SLOW_MASTER_TIMEOUT);
+        while let Ok(Some(answer)) = timeout_at(until, answers.next()).await {
             match answer {
-                Ok(copy) if copy.changes >= recorded => return Ok(copy),
                 Ok(copy) => newest = std::cmp::max_by_key(copy, newest, |one| one.changes),
                 Err(agent) => silent = Some(agent),
             }
+            // Another agent can have a later change, which was interrupted.
+            if newest.changes >= recorded {
+                until = until.min(Instant::now() + SLOW_MASTER_TIMEOUT);
+            }
         }
         match silent {
-            None => Ok(TaskSecrets { changes: recorded, ..newest }),
+            _ if newest.changes >= recorded => Ok(newest),
+            None => {
+                let message = "no remaining node has the last change of the secrets of applications, so a secret can be missing, have an \
+                               earlier value, or exist after its removal. Check `mesostack secrets list`, and repeat the last changes";
+                self.engine.emit(Event::Warning { message: message.to_owned() });
+                Ok(TaskSecrets { changes: recorded, ..newest })
+            }
             Some(agent) => Err(StepError::Secrets(format!(
                 "{agent} may have the only copy of the secrets of applications, and the copy cannot be read over SSH; run the command \
                  again when that agent answers. To give the secrets up, destroy the agent's machine in CloudStack"

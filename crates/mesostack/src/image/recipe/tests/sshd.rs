@@ -46,7 +46,9 @@ fn only_an_operator_logs_in_whatever_the_base_allows_and_cloud_init_writes() {
         &format!(
             "{INCLUDE}\nTrustedUserCAKeys /etc/ssh/authority.pub\nAuthorizedKeysCommand /usr/bin/cat /etc/ssh/eve.pub\nAuthorizedKeysCommandUser root"
         ),
-        &format!("Match User ops,root\nAuthenticationMethods password publickey\nMatch all\n{INCLUDE}"),
+        &format!(
+            "Match Host ?*\nAuthenticationMethods password publickey\nMatch LocalPort 2\nMatch all\n{INCLUDE}"
+        ),
     ] {
         assert_eq!(admit(settings, "", "boot"), "eve:ops eve:root \n0\nada:ops ada:root \n", "{settings}");
     }
