@@ -70,6 +70,14 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
                     return Err(UserError::new(message, "add --kind deploy, or leave out --group").into());
                 }
             };
+            // A wrong address is refused before the login exists.
+            if let Some(address) = &files.address {
+                GatewayLogin::new(
+                    address,
+                    BasicCredentials { user: name.to_string(), password: "".into() },
+                    None,
+                )?;
+            }
             let terminal = Terminal::open(run, options).await?;
             let Some(changed) = change_logins(&terminal.operation("credentials"), &change).await? else {
                 return Ok(run.unconfirmed());

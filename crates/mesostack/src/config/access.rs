@@ -114,6 +114,12 @@ pub(super) fn read_login(keys: &mut Section<'_, '_>, default: &str) -> String {
     let Some(user) = keys.optional_text("user") else { return default.to_owned() };
     if let Err(message) = check_login(&user.value) {
         keys.found.add_problem(Mistake::new(user.span, message));
+    } else if super::task_users::SYSTEM_USERS.split(' ').chain(["nobody"]).any(|name| name == user.value) {
+        let message = format!(
+            "`{}` is a user of the system without a shell, so mesostack could not log in; choose another name",
+            user.value
+        );
+        keys.found.warn_at(user.span, message);
     }
     user.value
 }

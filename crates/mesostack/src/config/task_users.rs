@@ -17,7 +17,7 @@ const IDS: Range<u32> = 1_001..1 << 31;
 /// The id of `nobody`, and an id that systemd-sysusers refuses.
 const RESERVED_IDS: [u32; 2] = [65_534, 65_535];
 /// Users of Debian, of Ubuntu and of the packages in an image. systemd-sysusers leaves an existing user as it is.
-const SYSTEM_USERS: &str = "backup bin daemon dnsmasq games haproxy irc list lp mail man marathon mesos-master messagebus \
+pub(super) const SYSTEM_USERS: &str = "backup bin daemon dnsmasq games haproxy irc list lp mail man marathon mesos-master messagebus \
                             news nsd polkitd prometheus proxy sshd sync sys syslog systemd-network systemd-resolve \
                             systemd-timesync uucp uuidd www-data zookeeper";
 /// Their groups without a user. systemd-sysusers puts a new user into the existing group of the same name.

@@ -101,7 +101,9 @@ fn widens_access(planned: &Planned, action: &Action) -> bool {
             let is_ssh =
                 ssh_ports(Role::Master).chain(ssh_ports(Role::Agent)).any(|port| port == opening.last);
             let of_master = OpenPortRange { first: port, last: port, ..opening.clone() };
-            !(is_open(opening.clone()) || is_ssh && is_open(of_master))
+            // A new rule of an ACL list can come before a denial.
+            opening.sources.iter().any(|range| observed.changes_of_others.denies_ssh(range))
+                || !(is_open(opening.clone()) || is_ssh && is_open(of_master))
         }
         // In a VPC, the rule itself has the sources.
         Action::CreateLoadBalancerRule(step) => {

@@ -24,7 +24,7 @@ pub(super) fn find(
 ) -> Result<Observed, Error> {
     let spec = &desired.spec;
     let mut found = Observed::default();
-    let mut described = Vec::new();
+    let (mut described, mut outside) = (Vec::new(), Vec::new());
     for network in networks {
         let is_outside = vpc.is_some() && network.vpc_id.as_ref() != vpc;
         let is_left = is_left_network(network, desired.cluster());
@@ -63,7 +63,8 @@ pub(super) fn find(
             (None, _) if same_name && display_text == identity::description(desired.cluster()) => {
                 described.push(network);
             }
-            (owner, _) if same_name && !spec.network.existing && !is_outside => {
+            _ if same_name && !spec.network.existing && is_outside => outside.push(network.reference.id),
+            (owner, _) if same_name && !spec.network.existing => {
                 if found.networks_of_same_name.is_empty() {
                     found.owner_of_same_name = owner.map(str::to_owned);
                     found.changes_of_others.vpc_of_named_network =
@@ -79,6 +80,10 @@ pub(super) fn find(
     let mut described = described.into_iter();
     found.network = found.network.or_else(|| described.next());
     found.duplicate_networks = described.map(|network| network.reference.id).collect();
+    // They prevent no new tier. The plans of an existing cluster name them, and so do its saved plans.
+    if found.network.is_some() {
+        found.networks_of_same_name.extend(outside);
+    }
     Ok(found)
 }
 

@@ -87,7 +87,7 @@ impl<'a> BlockedNodes<'a> {
     /// Any other machine is an obstacle. So is each machine if the command asks to replace just this node.
     pub(super) fn add_taken_address(
         &mut self,
-        desired: &Desired,
+        (desired, observed): (&Desired, &Observed),
         wanted: &'a WantedMachine,
         holder: &VirtualMachine,
         obstacles: &mut Vec<Obstacle>,
@@ -107,9 +107,11 @@ impl<'a> BlockedNodes<'a> {
             return;
         };
         let frees = match desired.machine(taken_by) {
-            Some(_) if wanted_address(desired, node) != Some(address) => {
-                format!("run `mesostack replace {node}` to free the address")
-            }
+            Some(other) if wanted_address(desired, node) != Some(address) => checked(
+                (desired, observed),
+                &[other],
+                &format!("run `mesostack replace {node}` to free the address"),
+            ),
             _ => "run `mesostack apply` again when that machine is gone".to_owned(),
         };
         let what = format!("virtual machine {name}: {taken_by} has its address {address}");

@@ -69,7 +69,7 @@ pub(super) fn describe(
     machines: &MachineChanges<'_>,
     plan: &mut Plan,
 ) {
-    let mut differences = BTreeMap::<(String, &str), Vec<String>>::new();
+    let mut differences = BTreeMap::<(String, String), Vec<String>>::new();
     for wanted in &desired.machines {
         let (name, gib) = (&wanted.host_name, desired.data_disk_gib(&wanted.node));
         let stays = observed.machine(name).is_some() && !machines.destroys(name);
@@ -98,15 +98,15 @@ pub(super) fn describe(
             }
             (None, Some(_)) if stays => (
                 "without a data disk".to_owned(),
-                "`mesostack replace NODE` gives an agent a new machine with a data disk",
+                replacement_advice::checked((desired, observed), &[wanted], "`mesostack replace NODE` gives an agent a new machine with a data disk"),
             ),
             (Some(_), None) => (
                 "with a data disk that the file does not ask for".to_owned(),
-                "an agent keeps its disk until it is removed",
+                "an agent keeps its disk until it is removed".to_owned(),
             ),
             (Some(disk), Some(gib)) if disk.size_gib != gib => (
                 format!("with a data disk of {}GB instead of {gib}GB", disk.size_gib),
-                "not changed; after a volume is enlarged in the cloud, its file system grows at the next boot",
+                "not changed; after a volume is enlarged in the cloud, its file system grows at the next boot".to_owned(),
             ),
             _ => continue,
         };

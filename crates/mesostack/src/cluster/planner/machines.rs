@@ -73,7 +73,7 @@ pub(super) fn classify<'a>(
         });
         let made = matches!(state, None | Some(MachineState::Failed)) || replaced.is_some();
         if made && let Some(holder) = blocked_nodes::holder_of_address(wanted, observed) {
-            sorted.blocked.add_taken_address(desired, wanted, holder, obstacles);
+            sorted.blocked.add_taken_address((desired, observed), wanted, holder, obstacles);
             continue;
         }
         // An agent gets another address instead.

@@ -30,6 +30,14 @@ pub struct ChangesOfOthers {
     pub(in crate::cluster) untagged_disks: Vec<String>,
 }
 
+impl ChangesOfOthers {
+    /// Returns true if a rule of the cluster's ACL list denies SSH to any part of this range.
+    pub(crate) fn denies_ssh(&self, range: &Ipv4Net) -> bool {
+        let mut denied = self.acl_rules.iter().filter(|rule| !rule.allows).flat_map(|rule| &rule.ssh_sources);
+        denied.any(|denied| denied.contains(range) || range.contains(denied))
+    }
+}
+
 /// A rule of an ACL list, reduced to its effect on SSH.
 #[derive(Clone, Debug)]
 pub(in crate::cluster) struct AclRule {

@@ -190,3 +190,15 @@ fn a_name_that_the_agents_have_already_gets_a_warning_with_its_effect() {
     }
     assert!(warnings_about_users("user = 'www-data'").is_empty());
 }
+
+#[test]
+fn a_user_of_the_system_gets_a_warning_as_the_login_too() {
+    for (user, warns) in [("backup", true), ("nobody", true), ("operator", false)] {
+        let text = format!("cloud.zone = 'z'\n[access]\nallow = ['192.0.2.1']\nuser = '{user}'");
+        assert_eq!(
+            accepted(&text).warnings.iter().any(|one| one.message.contains("without a shell")),
+            warns,
+            "{user}"
+        );
+    }
+}

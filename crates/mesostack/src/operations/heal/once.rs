@@ -123,7 +123,10 @@ impl Healer<'_> {
         let broken = repair.nodes().into_iter().map(|node| host_name_of(&desired.spec, node));
         let broken = broken.filter(|name| observed.machine(name).is_some()).collect::<Vec<_>>();
         let reading = inspect_limits(&operation.client, &mut plan, (&desired, &mut observed), &broken);
-        operation.cancellable(OBSERVE_TIMEOUT, async { Ok(reading.await?) }).await?;
+        // The repair may need no new machine, so a failed call does not prevent it.
+        if let Err(error) = operation.cancellable(OBSERVE_TIMEOUT, async { Ok(reading.await) }).await? {
+            operation.command.note(&format!("it is not known how new machines would differ: {error}"));
+        }
         plan.machine_differences().iter().for_each(|difference| operation.command.note(difference));
         Ok(())
     }
