@@ -95,9 +95,10 @@ impl Sequence {
                 change_logins(&operation, &change).boxed_local().await.map(drop)
             }
             Command::Put(Item::Secret(name), value) => {
-                let secret = (value > 0)
-                    .then(|| TaskSecret::new(["nobody".to_owned()].into(), &[value]))
-                    .unwrap_or_default();
+                let secret = match value {
+                    0 => TaskSecret::default(),
+                    _ => TaskSecret::new(["nobody".to_owned()].into(), &[value]),
+                };
                 put_secret(&operation, &name.parse().expect("a name"), &secret).boxed_local().await.map(drop)
             }
         }

@@ -40,5 +40,5 @@ fn agents_whose_image_lacks_limits_and_docker_are_named_with_the_next_command() 
 
     observed.catalogue.template = Some(ResourceRef { id: "new".into(), ..image });
     observed.catalogue.task_features.insert("new".into(), both);
-    assert!(remarks(&observed).contains(&format!("{lacks}. `mesostack upgrade` replaces")));
+    assert!(remarks(&observed).contains(&format!("{lacks}. `mesostack upgrade --only agents` replaces")));
 }

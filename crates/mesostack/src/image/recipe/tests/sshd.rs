@@ -29,7 +29,7 @@ boot
 
 /// Admits ada, and runs a command afterwards. Returns the logins before, the script's result, and the logins at the end.
 fn admit(settings: &str, before: &str, afterwards: &str) -> String {
-    let admission = crate::node::operators::admission_script("ops", &["ADA".to_owned()]);
+    let admission = node::operators::admission_script("ops", &["ADA".to_owned()]);
     let admission = admission.replacen("(ADA)", "(\"$(cat /etc/ssh/ada.pub)\")", 1);
     let script = format!("logins\n{before}\n(\n{admission}\n)\necho $?\n{afterwards}\nlogins");
     let machine = format!("{MACHINE}printf 'PermitRootLogin yes\\n{settings}\\n' >sshd_config");
