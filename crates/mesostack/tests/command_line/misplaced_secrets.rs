@@ -135,6 +135,7 @@ impl Runs {
         code
     }
 
+    #[expect(clippy::print_stdout, reason = "the test reports its number of cases")]
     fn assert_no_leak(&self, places: usize) {
         println!(
             "{places} places, {} forms, {} runs, {} leaks",

@@ -33,6 +33,10 @@ struct SuccessfulNodes;
 
 #[async_trait]
 impl Nodes for SuccessfulNodes {
+    async fn admit_operators(&self, _: &NodeEndpoint, _: &[String], _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
     async fn set_substitutes(&self, _: &NodeEndpoint, _: &str, _: Instant) -> Result<(), node::Error> {
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! What commands say about a new machine, after a user or the provider has changed the present machine or its offering.
+//! The remarks of commands about a new machine, after a user or the provider has changed the present machine or its offering.
 
 use std::sync::Arc;
 
