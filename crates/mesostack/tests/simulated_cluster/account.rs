@@ -218,7 +218,7 @@ impl Account {
         (plan_destruction(&desired, &observed), desired, observed)
     }
 
-    async fn carry_out(&self, (plan, desired, observed): (Plan, Desired, Observed)) {
+    pub(crate) async fn carry_out(&self, (plan, desired, observed): (Plan, Desired, Observed)) {
         assert!(plan.obstacles.is_empty(), "{plan}");
         let context = Context {
             client: self.client.clone(),
