@@ -20,7 +20,7 @@ const RESERVED_IDS: [u32; 2] = [65_534, 65_535];
 pub(super) const SYSTEM_USERS: &str = "backup bin daemon dnsmasq games haproxy irc list lp mail man marathon mesos-master messagebus \
                             news nsd polkitd prometheus proxy sshd sync sys syslog systemd-network systemd-resolve \
                             systemd-timesync uucp uuidd www-data zookeeper";
-/// Their groups without a user. systemd-sysusers puts a new user into the existing group of the same name.
+/// System groups without a user. systemd-sysusers puts a new user into the existing group of the same name.
 const SYSTEM_GROUPS: &str = "adm admin audio cdrom crontab dialout dip disk docker fax floppy input kmem kvm lxd netdev \
                              nogroup operator plugdev render sasl sgx shadow src ssl-cert staff sudo systemd-journal tape \
                              tty users utmp video voice";

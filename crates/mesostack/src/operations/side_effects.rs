@@ -3,6 +3,8 @@
 //! The commands that change secrets, logins and passwords first do what `apply` would do. Their file can be outdated, and often
 //! nobody reads their plan. So they remove no node, and let nobody reach a service that was closed to them.
 
+use std::collections::BTreeMap;
+
 use futures::future::select_ok;
 use miette::Result;
 
@@ -17,9 +19,13 @@ const MAX_LINES: usize = 5;
 
 /// Checks that a plan removes no node and widens no access.
 pub(super) async fn check(operation: &Operation<'_>, planned: &Planned) -> Result<()> {
+    let nodes = [planned.desired.spec.masters(), planned.desired.agents(&planned.observed)].concat();
+    let ssh_ports =
+        nodes.iter().filter_map(|node| Some((node.ssh_port?, node.role))).collect::<BTreeMap<_, _>>();
     let steps = planned.plan.steps.iter();
-    let refused =
-        steps.filter(|step| removes_node(planned, &step.action) || widens_access(planned, &step.action));
+    let refused = steps.filter(|step| {
+        removes_node(planned, &step.action) || widens_access(planned, &ssh_ports, &step.action)
+    });
     let lines = refused.map(|step| match step.line() {
         Some((sign, line)) => format!("\n  {} {line}", sign.as_char()),
         None => format!("\n  {}", step.action.name()),
@@ -61,9 +67,7 @@ async fn newly_public_groups(operation: &Operation<'_>, planned: &Planned) -> Re
 
 fn gets_new_machine(planned: &Planned, host_name: Option<&str>) -> bool {
     let mut actions = planned.plan.steps.iter().map(|step| &step.action);
-    actions.any(|action| {
-        matches!(action, Action::Deploy(_) | Action::Launch(_)) && action.host_name() == host_name
-    })
+    actions.any(|action| action.creates_machine() && action.host_name() == host_name)
 }
 
 fn removes_node(planned: &Planned, action: &Action) -> bool {
@@ -84,22 +88,17 @@ fn removes_node(planned: &Planned, action: &Action) -> bool {
     }
 }
 
-fn widens_access(planned: &Planned, action: &Action) -> bool {
+fn widens_access(planned: &Planned, ssh_ports: &BTreeMap<u16, Role>, action: &Action) -> bool {
     let Planned { desired, observed, .. } = planned;
     let is_open = |ports: OpenPortRange| {
         let open = observed.firewall_rules.iter().filter_map(|rule| rule.open_ports.clone());
         missing_ports(&[ports], &open.collect::<Vec<_>>()).is_empty()
     };
-    let ssh_ports = |role| {
-        let nodes = [desired.spec.masters(), desired.agents(observed)].concat().into_iter();
-        nodes.filter(move |node| node.role == role).filter_map(|node| node.ssh_port)
-    };
     match action {
         // A narrower rule can replace another rule. A further node gets its SSH port for those who reach the first master.
         Action::OpenPorts(step) => {
             let (opening, port) = (&step.opening, desired.spec.access.first_master_port);
-            let is_ssh =
-                ssh_ports(Role::Master).chain(ssh_ports(Role::Agent)).any(|port| port == opening.last);
+            let is_ssh = ssh_ports.contains_key(&opening.last);
             let of_master = OpenPortRange { first: port, last: port, ..opening.clone() };
             // A new rule of an ACL list can come before a denial.
             opening.sources.iter().any(|range| observed.changes_of_others.denies_ssh(range))
@@ -114,7 +113,7 @@ fn widens_access(planned: &Planned, action: &Action) -> bool {
         }
         // The agents were reached only through the masters so far.
         Action::CreatePortForwardingRule(step) => {
-            let is_of_agent = |public_port| ssh_ports(Role::Agent).any(|port| port == public_port);
+            let is_of_agent = |port| ssh_ports.get(&port) == Some(&Role::Agent);
             observed.was_set_up(&step.host_name)
                 && !gets_new_machine(planned, Some(&step.host_name))
                 && is_of_agent(step.public_port)

@@ -220,7 +220,7 @@ macro_rules! steps {
             }
 
             /// Returns whether the step creates a machine.
-            pub(super) fn creates_machine(&self) -> bool {
+            pub(crate) fn creates_machine(&self) -> bool {
                 match self { $(Self::$step(_) => $step::CREATES_MACHINE,)* }
             }
         }

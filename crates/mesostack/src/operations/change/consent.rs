@@ -25,7 +25,7 @@ impl Consent {
     /// Returns the consent to a plan. It includes the machines that the command creates, such as those of extra agents.
     pub(super) fn to(plan: &Plan) -> Self {
         let actions = || plan.steps.iter().map(|step| &step.action);
-        let created = actions().filter(|action| matches!(action, Action::Deploy(_) | Action::Launch(_)));
+        let created = actions().filter(|action| action.creates_machine());
         let extra_agents = plan.service.extra_agents.iter();
         let consent = Self {
             removals: actions().filter_map(removal).collect(),
