@@ -355,6 +355,7 @@ mod tests {
             umask 077; echo '{}' >"${agent_file##*/}"
             echo "operator:$password" >operator; chmod 644 operator
             nft() { :; }
+            /usr/sbin/sshd() { printf '%s\n' 'authorizedkeyscommand none' 'authorizedkeyscommanduser none'; }
             timeout() {
                 case $* in
                     *journalctl*) echo "$password" ;;
@@ -380,12 +381,12 @@ mod tests {
         };
         assert_eq!(
             facts_of(&spec.masters()[0]),
-            "arguments clean, firewall 0, journal exposed, marathon-gateway 200, master 200, \
+            "arguments clean, authorizedkeyscommand none, firewall 0, journal exposed, marathon-gateway 200, master 200, \
              mesos-gateway 200, pages /flags /state, readable ./operator"
         );
         assert_eq!(
             facts_of(&spec.agents()[0]),
-            "agent 200, agent-login 200, arguments clean, firewall 0, journal exposed, marathon-port open, \
+            "agent 200, agent-login 200, arguments clean, authorizedkeyscommand none, firewall 0, journal exposed, marathon-port open, \
              pages /flags /state, readable ./operator"
         );
     }
