@@ -25,6 +25,7 @@ pub mod protection;
 mod scripted_http;
 pub mod timeline;
 pub mod transfer;
+mod user_error;
 pub mod verify;
 
 pub use self::{

@@ -23,6 +23,12 @@ pub struct CustomSize {
 }
 
 impl CustomSize {
+    /// Returns the `details` of a deployment.
+    pub(crate) fn details(self) -> cloudstack::Details {
+        let named = ["cpuNumber", "memory", "cpuSpeed"].into_iter().zip(self.values());
+        named.filter_map(|(name, value)| Some((name, value?.to_string()))).collect()
+    }
+
     /// The keys in a group and in `[image]`. Those in `[cluster]` start with the role.
     pub const KEYS: [&str; 3] = ["processors", "memory", "processor_mhz"];
 

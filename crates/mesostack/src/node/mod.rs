@@ -114,7 +114,7 @@ pub use status::{
     Absence, AgentState, AgentStatus, AgentUse, ApplicationCause, ApplicationProblem, Cause, Condition,
     DisconnectedFramework, GatewayStatus, MarathonStatus, MasterStatus, Members, Problem, ResourceUse,
     Status, Usage, ZooKeeperRole, ZooKeeperStatus, application_problems, condition_problems, conditions,
-    image_problem, registry, status, usage,
+    registry, status, usage,
 };
 pub(crate) use status::{LOST_MASTERS_HELP, one_line, read_applications, read_problems};
 pub use task_secrets::TASK_SECRETS_FOLDER;
@@ -130,3 +130,5 @@ pub use zookeeper_data::{AccessError, ZooKeeperData};
 
 #[cfg(test)]
 mod tests;
+
+pub use crate::operations::image_problem;

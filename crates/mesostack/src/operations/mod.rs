@@ -13,6 +13,7 @@ mod inventory;
 mod journal;
 pub mod logins;
 mod missed_changes;
+mod mixed_images;
 mod node_requests;
 pub mod protect;
 pub mod recover;
@@ -38,15 +39,15 @@ use tokio_util::sync::CancellationToken;
 pub(crate) use self::repairs::Repairs;
 pub use self::{
     change::{Planned, Refusal, allowed_networks_hint, check_obstacles, release_lease},
-    error::{
-        DeadlinePassed, ErrorContext, Interrupted, SimulatedMachines, UserError, check_machines_are_real,
-    },
+    error::{DeadlinePassed, Interrupted, SimulatedMachines, check_machines_are_real},
     health::{HEALTH_INTERVAL, HEALTH_TIMEOUT, KnownCloud},
     inventory::Inventory,
     journal::Journal,
+    mixed_images::image_problem,
     node_requests::Services,
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},
 };
+pub use crate::user_error::{ErrorContext, UserError};
 use crate::{
     cluster::{Desired, Observed, OperatorKey, Plan, lease::Lease},
     config::{Source, Spec},

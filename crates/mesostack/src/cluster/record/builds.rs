@@ -5,7 +5,13 @@
 //! are part of the create call. They record the operator, the longest duration and the ports that were opened
 //! on a shared address. The server records the creation time.
 
-use std::{fmt, net::Ipv4Addr, str::FromStr, time::Duration};
+use std::{
+    fmt, fs, io,
+    net::Ipv4Addr,
+    path::{Path, PathBuf},
+    str::FromStr,
+    time::Duration,
+};
 
 use serde::Serialize;
 use uuid::Uuid;
@@ -39,6 +45,23 @@ impl BuildId {
     /// Name of the build's network, machine and unfinished template.
     pub fn name(&self) -> String {
         format!("{PREFIX}{}", self.0)
+    }
+
+    /// Path of the SSH key of a kept build machine.
+    pub(crate) fn key_file(&self, directory: &Path) -> PathBuf {
+        directory.join(format!("{}.key", self.name()))
+    }
+
+    /// Removes the SSH key of a kept build from `directory`, if it exists. Without the machine the key is
+    /// useless.
+    ///
+    /// # Errors
+    /// Fails if the file exists and cannot be removed.
+    pub fn forget_key(&self, directory: &Path) -> io::Result<()> {
+        match fs::remove_file(self.key_file(directory)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            outcome => outcome,
+        }
     }
 
     /// Name of the test machine.

@@ -1,6 +1,6 @@
 //! Processors and memory that a service offering fixes, or leaves to the deployment.
 
-use cloudstack::{Details, resource::ServiceOffering};
+use cloudstack::resource::ServiceOffering;
 
 use super::{Obstacle, Size};
 use crate::config::CustomSize;
@@ -82,14 +82,6 @@ impl OfferedSizes {
             memory_mib: value(1, "MB", None)?,
             processor_mhz: value(2, " MHz", Some(DEFAULT_MHZ))?,
         })
-    }
-}
-
-impl CustomSize {
-    /// Returns the `details` of a deployment.
-    pub(crate) fn details(self) -> Details {
-        let named = ["cpuNumber", "memory", "cpuSpeed"].into_iter().zip(self.values());
-        named.filter_map(|(name, value)| Some((name, value?.to_string()))).collect()
     }
 }
 

@@ -1,20 +1,11 @@
 //! Groups of agents in the file.
 
 use super::*;
-use crate::node::{self, Facts};
 
 const GPU: &str = "[[cluster.group]]\nname = \"gpu\"\nagents = 2\n";
 
 fn group(lines: &str) -> String {
     format!("{MINIMAL}[cluster]\nagents = 1\n{lines}")
-}
-
-/// Returns the attributes that an agent reports.
-fn attributes(spec: &Spec, number: usize) -> String {
-    let facts = Facts { public_address: [192, 0, 2, 1].into(), template: None, protection: None };
-    let configuration = node::render(spec, &spec.agents()[number - 1], &facts);
-    let lines = configuration.files.iter().flat_map(|file| file.contents.lines());
-    lines.filter_map(|line| line.strip_prefix("MESOS_ATTRIBUTES=")).collect()
 }
 
 #[test]
@@ -25,29 +16,6 @@ fn groups_follow_the_agents_without_a_group() {
     assert_eq!(groups, [(1, None), (2, of("gpu")), (3, of("gpu")), (4, of("ssd")), (5, of("ssd"))]);
     assert_eq!(spec.cluster.agent_offering_of(Some("gpu")), ("cluster.group.gpu.offering".into(), "g1"));
     assert_eq!(spec.cluster.agent_offering_of(Some("ssd")), ("cluster.agent_offering".into(), "t1.medium"));
-}
-
-#[test]
-fn flags_of_a_group_add_to_those_of_all_agents_or_replace_them() {
-    let spec = accepted(&group(&format!(
-        "{GPU}[cluster.group.mesos]\nattributes = {{ ssd = true, rack = \"r2\" }}\ngc_delay = \"1days\"\n\
-         [mesos.agent]\nattributes = {{ rack = \"r1\", row = 7 }}\ngc_delay = \"2days\"\ndefault_role = \"web\"\n"
-    )))
-    .spec;
-    assert_eq!(attributes(&spec, 1), "rack:r1;row:7");
-    assert_eq!(attributes(&spec, 2), "group:gpu;row:7;rack:r2;ssd:true");
-    let flags = spec.agent_flags(&spec.agents()[1]).into_owned();
-    assert_eq!((flags.text("gc_delay"), flags.text("default_role")), (Some("1days"), Some("web")));
-}
-
-#[test]
-fn a_group_has_its_name_as_an_attribute() {
-    assert_eq!(attributes(&accepted(&group(GPU)).spec, 2), "group:gpu");
-    let spec = accepted(&group(&format!("{GPU}[mesos.agent]\nattributes = {{ group = \"any\" }}\n"))).spec;
-    assert_eq!(
-        (attributes(&spec, 1), attributes(&spec, 2)),
-        ("group:any".to_owned(), "group:gpu".to_owned())
-    );
 }
 
 #[test]

@@ -3,7 +3,6 @@
 use secrecy::ExposeSecret;
 
 use super::*;
-use crate::node::replaced_flags;
 
 fn file(text: &str) -> String {
     format!("{MINIMAL}{text}")
@@ -70,32 +69,6 @@ fn registry_logins_lose_the_settings_of_the_users_machine() {
     let mut warnings = read(helpers).expect("a valid file").warnings;
     warnings.retain(|warning| warning.message.contains("credential helper"));
     assert!(matches!(&*warnings, [only] if only.message.contains("no login for \"gcr.io\"")), "{warnings:?}");
-}
-
-#[test]
-fn time_limits_of_authentication_leave_it_on() {
-    for flag in [
-        "[mesos.agent]\nauthentication_timeout_max = '2mins'",
-        "[mesos.agent]\nauthentication_backoff_factor = '2secs'",
-        "[mesos.master]\nauthentication_v0_timeout = '1mins'",
-    ] {
-        let spec = accepted(&file(flag)).spec;
-        assert!(spec.security.measures.authentication, "{flag}");
-        assert_eq!(replaced_flags(&spec), [""; 0]);
-    }
-}
-
-#[test]
-fn flags_that_replace_those_of_mesostack_are_named() {
-    let flags = "[tasks]\n[mesos.master]\nacls = { permissive = true }\noffer_timeout = '1mins'\n[mesos.agent]\n\
-                 work_dir = '/data'\nlauncher = 'linux'\ncgroups_enable_cfs = false\nattributes = { a = 'b' }\n";
-    let remarks = replaced_flags(&accepted(&file(flags)).spec);
-    assert!(remarks[0].starts_with("`mesos.master.acls` replaces mesostack's authentication"));
-    let others = [
-        "`mesos.agent.cgroups_enable_cfs` replaces mesostack's value, true",
-        "`mesos.agent.work_dir` replaces mesostack's value, /var/lib/mesos/agent",
-    ];
-    assert_eq!(remarks[1..], others);
 }
 
 #[test]

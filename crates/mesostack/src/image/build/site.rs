@@ -29,7 +29,7 @@ use tokio::time::sleep;
 
 use super::{
     run::Run,
-    temporary::{BuildId, Purpose},
+    temporary::{BuildId, Purpose, first_port},
 };
 use crate::{
     cluster::{
@@ -220,18 +220,13 @@ async fn choose_address(
     let command = ListPublicIpAddresses::new().allocated_only(false).state("Free").zone_id(&place.zone.id);
     let mut free = run.list("find a free public address", &command).await?;
     free.retain(|address| address.ip_address != spec.network.public_address);
-    let address = free.get(usize::from(build.first_port() / 2) % free.len().max(1)).ok_or_else(|| {
+    let address = free.get(usize::from(first_port(build) / 2) % free.len().max(1)).ok_or_else(|| {
         Error::invalid(
             "the zone has no free public address for the build; ask the cloud's administrator for more",
         )
     })?;
     let (own_address, sources) = (Some(acquisition), cidr_list(&spec.access.allow));
-    Ok(PublicPorts {
-        id: OnceLock::new(),
-        own_address,
-        sources,
-        ..public_ports(address, build.first_port())?
-    })
+    Ok(PublicPorts { id: OnceLock::new(), own_address, sources, ..public_ports(address, first_port(build))? })
 }
 
 /// Finds free ports on the existing network's source NAT address. A network that was never implemented has no
@@ -252,7 +247,7 @@ async fn find_public_ports(run: &Run<'_>, network: &Id, build: &BuildId) -> Resu
         .chain(openings?.iter().filter_map(|rule| Some((rule.start_port?, rule.end_port?))))
         .filter(|(first, last)| *first > 1 || *last < u16::MAX)
         .collect();
-    let port = free_port_pair(build.first_port(), &taken).ok_or_else(|| {
+    let port = free_port_pair(first_port(build), &taken).ok_or_else(|| {
         Error::invalid("the network's address has no two free adjacent ports from 50000 to 59999")
     })?;
     public_ports(&address, port)

@@ -20,40 +20,36 @@ use crate::{
     },
 };
 
-impl Role {
-    /// Returns the words for the role in names of machines and resources.
-    fn words(self) -> &'static [&'static str] {
-        match self {
-            Self::Master => &["master"],
-            Self::Agent => &["slave", "agent", "worker", "minion", "node"],
-        }
+/// Returns the words for the role in names of machines and resources.
+fn words_for(role: Role) -> &'static [&'static str] {
+    match role {
+        Role::Master => &["master"],
+        Role::Agent => &["slave", "agent", "worker", "minion", "node"],
     }
+}
 
-    /// Returns the role that a name of a machine or resource has in it. `master-node` is a master.
-    fn in_name(name: &str) -> Option<Self> {
-        let name = name.to_lowercase();
-        Self::ALL.into_iter().find(|role| role.words().iter().any(|word| name.contains(word)))
-    }
+/// Returns the role that a name of a machine or resource has in it. `master-node` is a master.
+fn role_in_name(name: &str) -> Option<Role> {
+    let name = name.to_lowercase();
+    Role::ALL.into_iter().find(|role| words_for(*role).iter().any(|word| name.contains(word)))
+}
 
-    /// Returns the role of a name that has words for only one. `node` does not count, since masters are nodes too.
-    fn only_one_in(name: &str) -> Option<Self> {
-        let name = name.to_lowercase();
-        let mut roles = Self::ALL.into_iter();
-        let has_word = |role: &Self| role.words().iter().any(|word| *word != "node" && name.contains(word));
-        roles.find(has_word).filter(|_| !roles.any(|other| has_word(&other)))
-    }
+/// Returns the role of a name that has words for only one. `node` does not count, since masters are nodes too.
+fn only_role_in(name: &str) -> Option<Role> {
+    let name = name.to_lowercase();
+    let mut roles = Role::ALL.into_iter();
+    let has_word = |role: &Role| words_for(*role).iter().any(|word| *word != "node" && name.contains(word));
+    roles.find(has_word).filter(|_| !roles.any(|other| has_word(&other)))
+}
 
-    /// Returns the role of a machine whose name or resource has a word for one. Where the name is unclear, the key of `for_each`,
-    /// the resource or the modules around it decide.
-    fn of_machine(machine: &Record) -> Option<Self> {
-        let name = machine.text(&["name"]).unwrap_or_default();
-        let possible = Self::in_name(&name).or_else(|| Self::in_name(machine.labels.get(1)?))?;
-        // The id has the modules, the resource and the key, with dots between them.
-        let id = machine.reference(&["id"]).unwrap_or_default();
-        Some(
-            [name.as_str()].into_iter().chain(id.rsplit('.')).find_map(Self::only_one_in).unwrap_or(possible),
-        )
-    }
+/// Returns the role of a machine whose name or resource has a word for one. Where the name is unclear, the key of `for_each`,
+/// the resource or the modules around it decide.
+fn role_of_machine(machine: &Record) -> Option<Role> {
+    let name = machine.text(&["name"]).unwrap_or_default();
+    let possible = role_in_name(&name).or_else(|| role_in_name(machine.labels.get(1)?))?;
+    // The id has the modules, the resource and the key, with dots between them.
+    let id = machine.reference(&["id"]).unwrap_or_default();
+    Some([name.as_str()].into_iter().chain(id.rsplit('.')).find_map(only_role_in).unwrap_or(possible))
 }
 
 /// The machines with a role.
@@ -73,7 +69,7 @@ impl<'a> Machines<'a> {
         let mut found = Self::default();
         for record in evaluated.records_of("cloudstack_instance") {
             let label = record.labels.get(1).map(String::as_str).unwrap_or_default();
-            match Role::of_machine(record) {
+            match role_of_machine(record) {
                 Some(role) => found.machines.push((role, record)),
                 None => {
                     let text = format!(
@@ -127,7 +123,7 @@ impl<'a> Machines<'a> {
         self.counted.extend(here.map(|(role, record)| (*role, *record, usize::from(resource.count.is_ok()))));
         // A resource without instances still says of what there is none.
         let is_off = resource.kind == "cloudstack_instance" && resource.instances.is_empty();
-        let Some(last) = roles.last().copied().or_else(|| Role::in_name(&resource.name).filter(|_| is_off))
+        let Some(last) = roles.last().copied().or_else(|| role_in_name(&resource.name).filter(|_| is_off))
         else {
             return;
         };
@@ -185,7 +181,7 @@ impl<'a> Machines<'a> {
                 })
             };
             let (role, _) = self.machines.iter().find(|(_, record)| is_of_resource(record))?;
-            Some(Role::only_one_in(key).unwrap_or(*role))
+            Some(only_role_in(key).unwrap_or(*role))
         })
     }
 

@@ -9,7 +9,6 @@ mod applications;
 mod ask;
 mod condition;
 mod evaluate;
-mod images;
 mod problem;
 mod usage;
 mod wait;
@@ -22,7 +21,6 @@ pub use self::{
     applications::{ApplicationCause, ApplicationProblem, application_problems},
     ask::{registry, status},
     condition::{Condition, condition_problems, conditions},
-    images::image_problem,
     problem::{Cause, Problem},
     usage::{AgentUse, DisconnectedFramework, ResourceUse, Usage, usage},
 };

@@ -6,6 +6,7 @@ mod defaults;
 mod digests;
 mod draining;
 mod ingress;
+mod own_flags;
 mod protection;
 mod reaching;
 mod removing_agents;
@@ -31,6 +32,11 @@ pub(super) fn spec(masters: u16, agents: u16) -> Spec {
     let (mut spec, _) = Spec::parse(text, "mesostack.toml", Path::new("/")).unwrap();
     (spec.cluster.masters, spec.cluster.agents) = (masters, agents);
     spec
+}
+
+fn with_sections(sections: &str) -> Spec {
+    let text = format!("cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\n{sections}");
+    Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap().0
 }
 
 pub(super) fn facts() -> Facts {

@@ -7,8 +7,7 @@ use crate::{
 };
 
 fn nodes(sections: &str) -> [Configuration; 2] {
-    let text = format!("cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\n{sections}");
-    let (spec, _) = Spec::parse(&text, "mesostack.toml", Path::new("/")).unwrap();
+    let spec = with_sections(sections);
     let facts = Facts { protection: Protection::of_new_cluster(Measures::ALL), ..facts() };
     [&spec.masters()[0], &spec.agents()[0]].map(|node| render(&spec, node, &facts))
 }

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::{Cause, Problem};
-use crate::cluster::Observed;
+use crate::{
+    cluster::Observed,
+    node::{Cause, Problem},
+};
 
 /// Finds out whether the cluster's nodes come from different images. Nodes that others set up do not count.
 pub fn image_problem(cluster: &str, observed: &Observed) -> Option<Problem> {
