@@ -10,9 +10,14 @@ use crate::killed::hosted::this_host;
 
 const FORMAT: &str = "mkfs.ext4 -q /dev/vdb && mount /dev/vdb /mnt && echo kept > /mnt/mark && umount /mnt";
 
-/// Shell command that succeeds if a file on the device's file system has this text.
+/// Shell command that waits for the end of the boot. A machine accepts commands before that.
+///
+/// A service with `ProtectSystem=strict` opens its copy of each mount while the service starts, and `umount` fails at that moment.
+const BOOTED: &str = "timeout 300 systemctl is-system-running --wait | grep -qxE 'running|degraded'";
+
+/// Shell command that succeeds if a file on the device's file system has this text, and the device is unmounted again.
 fn has(device: &str, mark: &str) -> String {
-    format!("mount {device} /mnt && test \"$(cat /mnt/mark)\" = {mark}; held=$?; umount /mnt; exit $held")
+    format!("{BOOTED} && mount {device} /mnt && test \"$(cat /mnt/mark)\" = {mark} && umount /mnt")
 }
 
 /// Files of the zone that are attached to loop devices of the host.
@@ -48,6 +53,7 @@ async fn a_data_disk_is_a_persistent_block_device() {
     let over = "dd if=/dev/zero of=/dev/vdb bs=1M seek=1020 count=8 2>/dev/null; written=$?; \
                 dd if=/dev/vdb of=/dev/null bs=1M skip=1020 2>&1 | grep -q '^4194304 bytes' && test $written -ne 0";
     assert!(world.holds("first", over).await);
+    assert!(world.holds("first", BOOTED).await);
     assert!(world.holds("first", FORMAT).await);
     assert!(world.holds("second", "test ! -e /dev/vdb").await);
     let serial = disk.replace('-', "")[..20].to_owned();
@@ -127,8 +133,8 @@ async fn a_data_disk_is_a_persistent_block_device() {
     let files =
         text(&world.run("createVolume", &[("name", "files"), ("snapshotid", &root)]).await["volume"]["id"]);
     world.run("attachVolume", &[("id", &files), ("virtualmachineid", &second)]).await;
-    let rooted = "mount -o ro /dev/vdc /mnt && test \"$(cat /mnt/root/mark)\" = rooted && test -x /mnt/usr/bin/apt; \
-                  held=$?; umount /mnt; exit $held";
+    let rooted = "mount -o ro /dev/vdc /mnt && test \"$(cat /mnt/root/mark)\" = rooted && test -x /mnt/usr/bin/apt && \
+                  umount /mnt";
     assert!(world.holds("second", rooted).await);
 
     // A machine that shut itself down releases its disks.
