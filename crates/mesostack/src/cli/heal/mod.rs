@@ -25,12 +25,13 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
         healer.watch(&|| Ok(Document::read_with(&run.options.file, run.local_files)?)).await?;
         return Ok(Exit::Done);
     }
-    let overview = healer.overview().await?;
+    let preview = healer.preview().await?;
+    let overview = &preview.overview;
     if run.is_dry_run {
-        run.print_answer(&overview, || text(&overview))?;
+        run.print_answer(&preview, || text(overview))?;
         return Ok(if overview.repairs.is_empty() { exit(overview.healthy) } else { Exit::Changes });
     }
-    run.print_event("repairs", &overview, || text(&overview))?;
+    run.print_event("repairs", &preview, || text(overview))?;
     if !overview.repairs.is_empty() && !operation.confirm("Repair the cluster?").await? {
         return Ok(Exit::Failed);
     }

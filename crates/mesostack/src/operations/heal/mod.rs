@@ -34,7 +34,7 @@ pub use self::{
     history::History,
     image::keep_running_image,
     node_faults::{NodeFault, node_faults},
-    once::{HealOverview, Healed},
+    once::{HealOverview, HealPreview, Healed},
 };
 use crate::{config::NodeName, node::Unit};
 

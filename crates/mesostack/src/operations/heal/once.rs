@@ -33,6 +33,16 @@ pub struct HealOverview {
     pub healthy: bool,
 }
 
+/// The repairs that are needed, with their effects on machines. Its JSON is that of `mesostack heal --dry-run`.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct HealPreview {
+    #[serde(flatten)]
+    pub overview: HealOverview,
+    /// Texts on how new machines would differ from the present machines; `None` if the cloud has not answered.
+    pub differences: Option<Vec<String>>,
+}
+
 /// The end of a run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Healed {
@@ -53,15 +63,26 @@ impl Healer<'_> {
     /// # Errors
     /// The cloud or the nodes cannot be asked.
     pub async fn overview(&mut self) -> Result<HealOverview> {
+        Ok(Box::pin(self.preview()).await?.overview)
+    }
+
+    /// Finds the repairs that are needed, and how new machines would differ. Changes nothing.
+    ///
+    /// # Errors
+    /// The cloud or the nodes cannot be asked.
+    pub async fn preview(&mut self) -> Result<HealPreview> {
         let (found, _) = self.examine().await?;
         let (repairs, given_up) = steps(&Case { ailing: &found.faults, status: &found.status });
         let whole = self.operation.plan(&self.operation.desired, None).await?;
+        let mut differences = Vec::new();
         for repair in &repairs {
-            self.note_machine_differences(repair, &whole.observed, &found.status).await?;
+            differences.push(self.note_machine_differences(repair, &whole.observed, &found.status).await?);
         }
+        let differences = differences.into_iter().collect::<Option<Vec<_>>>().map(|texts| texts.concat());
         let differs_from_file = Self::differs_from_file(whole, &found.faults);
         let (problems, healthy) = (found.status.problems, found.status.healthy);
-        Ok(HealOverview { repairs, given_up, problems, differs_from_file, healthy })
+        let overview = HealOverview { repairs, given_up, problems, differs_from_file, healthy };
+        Ok(HealPreview { overview, differences })
     }
 
     /// Makes repairs until the cluster is healthy or nothing more can be done.
@@ -111,12 +132,14 @@ impl Healer<'_> {
     }
 
     /// Tells the user how new machines would differ. Each node of a repair gets a new machine if the node stays broken.
+    ///
+    /// Returns the differences, or `None` if they are not known.
     async fn note_machine_differences(
         &self,
         repair: &Repair,
         observed: &Observed,
         status: &Status,
-    ) -> Result<()> {
+    ) -> Result<Option<Vec<String>>> {
         let operation = &self.operation;
         let Planned { desired, mut observed, mut plan, .. } =
             plan_repair(&operation.desired, observed.clone(), repair, status);
@@ -124,11 +147,15 @@ impl Healer<'_> {
         let broken = broken.filter(|name| observed.machine(name).is_some()).collect::<Vec<_>>();
         let reading = inspect_limits(&operation.client, &mut plan, (&desired, &mut observed), &broken);
         // The repair may need no new machine, so a failed call does not prevent it.
-        if let Err(error) = operation.cancellable(OBSERVE_TIMEOUT, async { Ok(reading.await) }).await? {
+        let read = operation.cancellable(OBSERVE_TIMEOUT, async { Ok(reading.await) }).await?;
+        if let Err(error) = &read {
             operation.command.note(&format!("it is not known how new machines would differ: {error}"));
         }
-        plan.machine_differences().iter().for_each(|difference| operation.command.note(difference));
-        Ok(())
+        let differences = plan.machine_differences();
+        for difference in &differences {
+            operation.command.note(difference);
+        }
+        Ok(read.is_ok().then_some(differences))
     }
 
     /// Finds out whether `apply` would change more than machines that do not run.

@@ -209,7 +209,10 @@ async fn each_command_names_a_smaller_machine_before_it_creates_the_machine() {
             }
             "heal's question" => {
                 zone.break_agent("agent-1");
-                Box::pin(Healer::new(operation).expect("a key").overview()).await.expect("an overview");
+                let preview = Box::pin(Healer::new(operation).expect("a key").preview()).await;
+                let json = serde_json::to_value(preview.expect("a preview")).expect("JSON");
+                assert!(json["differences"].to_string().contains(LESS_MEMORY), "{json}");
+                assert_eq!(json["repairs"][0]["action"], "restart", "{json}");
             }
             _ => {
                 if command == "heal" {
