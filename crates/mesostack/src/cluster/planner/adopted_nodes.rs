@@ -1,6 +1,6 @@
 //! Nodes that others set up, in an adopted cluster. A plan leaves them as they are, and says so.
 
-use super::ensemble::EnsembleState;
+use super::{ensemble::EnsembleState, replacement_advice::checked};
 use crate::cluster::{
     desired::{Desired, WantedMachine, adopted},
     plan::Plan,
@@ -9,7 +9,9 @@ use crate::cluster::{
 
 /// Note for a rule that leads to the user interface of a master that others set up.
 pub(super) const INTERFACE_NOTE: &str =
-    "leads to masters without a gateway; kept until you replace those masters with `mesostack replace`";
+    "leads to masters without a gateway; kept until those masters are replaced";
+/// Advice for several nodes that can be replaced.
+const REPLACE_ANY: &str = "after `mesostack replace NODE`, mesostack manages that node";
 
 /// Lists the nodes that others set up, with their machines.
 pub(super) fn nodes<'a>(
@@ -29,13 +31,13 @@ pub(super) fn check(
 ) {
     let masters = nodes(desired, observed).filter(|(wanted, _)| wanted.is_master());
     let masters = masters.map(|(wanted, _)| wanted.node.name()).collect::<Vec<_>>();
-    if let Some(first) = masters.first().filter(|_| ensemble_state.grows(desired.spec.cluster.masters)) {
+    if !masters.is_empty() && ensemble_state.grows(desired.spec.cluster.masters) {
         let message = format!(
             "{} set up by other means: masters can be added only when mesostack has set up all existing ones",
             were(&masters)
         );
         let help = format!(
-            "set `masters = {}`, and run `mesostack replace {first}`; then replace the other masters one at a time",
+            "set `masters = {}`: `mesostack plan` then shows how to replace those masters, or what prevents their replacement",
             ensemble_state.masters
         );
         obstacles.push(Obstacle::new("cluster.masters", message).with_help(help));
@@ -48,24 +50,23 @@ pub(super) fn describe(desired: &Desired, observed: &Observed, plan: &mut Plan) 
         nodes(desired, observed).partition(|(_, machine)| machine.state == MachineState::Stopped);
     for (wanted, _) in stopped {
         let node = wanted.node.name();
-        let note = format!(
-            "set up by other means, so not started; start it in the cloud, or run `mesostack replace {node}`"
-        );
+        let advice = checked((desired, observed), &[wanted], &format!("or run `mesostack replace {node}`"));
+        let note = format!("set up by other means, so not started; start it in the cloud; {advice}");
         plan.add_changed(format!("{node} is stopped"), note);
     }
-    let names = running.iter().map(|(wanted, _)| wanted.node.name()).collect::<Vec<_>>();
-    match names.as_slice() {
-        [] => {}
-        [one] => plan.add_changed(
-            one,
-            format!(
-                "set up by other means, so not changed; after `mesostack replace {one}`, mesostack manages the node"
-            ),
-        ),
-        _ => plan.add_changed(
-            names.join(", "),
-            "set up by other means, so not changed; after `mesostack replace NODE`, mesostack manages that node",
-        ),
+    let advised = running
+        .into_iter()
+        .map(|(wanted, _)| (wanted.node.name(), checked((desired, observed), &[wanted], REPLACE_ANY)));
+    let advised = advised.collect::<Vec<_>>();
+    for same in advised.chunk_by(|one, other| one.1 == other.1) {
+        let advice = match same {
+            [(node, advice)] if advice == REPLACE_ANY => {
+                format!("after `mesostack replace {node}`, mesostack manages the node")
+            }
+            _ => same[0].1.clone(),
+        };
+        let names = same.iter().map(|(node, _)| node.as_str()).collect::<Vec<_>>();
+        plan.add_changed(names.join(", "), format!("set up by other means, so not changed; {advice}"));
     }
 }
 

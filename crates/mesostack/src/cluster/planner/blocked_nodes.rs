@@ -98,11 +98,15 @@ impl<'a> BlockedNodes<'a> {
             let path = if wanted.is_master() { "cluster.first_master" } else { "cluster.first_agent" };
             let obstacle =
                 Obstacle::new(path, format!("{taken_by} has the address {address}, which {name} needs"));
-            obstacles.push(match ours {
-                Some(node) => {
-                    obstacle.with_help(format!("run `mesostack replace {node}` first to free the address"))
+            obstacles.push(match (ours, desired.machine(taken_by)) {
+                (Some(node), Some(other)) => {
+                    let advice = format!("run `mesostack replace {node}` first to free the address");
+                    obstacle.with_help(checked((desired, observed), &[other], &advice))
                 }
-                None => obstacle,
+                (Some(node), None) => obstacle.with_help(format!(
+                    "the file has no place for {node}: run `mesostack apply` first to remove that node"
+                )),
+                (None, _) => obstacle,
             });
             return;
         };

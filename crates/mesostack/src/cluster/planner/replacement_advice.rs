@@ -46,6 +46,12 @@ pub(super) fn checked(
         let help = help.as_ref().map(|help| format!(" ({help})")).unwrap_or_default();
         return format!("no replacement is possible, since {message}{help}");
     }
+    if let [wanted] = nodes
+        && let Some(holder) = holder_of_new_address(desired, observed, wanted)
+    {
+        let node = wanted.node.name();
+        return format!("no replacement is possible while {holder} has the address that {node} needs");
+    }
     let is_needed = |master: &&WantedMachine| has_master && host_names != [master.host_name.as_str()];
     let others = || desired.masters().filter(is_needed);
     let is_blocked = |master: &&WantedMachine| {
@@ -59,4 +65,20 @@ pub(super) fn checked(
         Some(master) => format!("no replacement is possible until {} works", master.node.name()),
         None => advice.to_owned(),
     }
+}
+
+/// Returns the name of another machine that has the address of a node's next machine.
+fn holder_of_new_address<'a>(
+    desired: &Desired,
+    observed: &'a Observed,
+    wanted: &WantedMachine,
+) -> Option<&'a str> {
+    let name = &wanted.host_name;
+    // An adopted agent keeps its own address only until it is replaced.
+    let address = match observed.machine(name).is_some_and(|machine| observed.is_adopted(machine)) {
+        true => desired.spec.node(wanted.node.role, wanted.node.number)?.address,
+        false => wanted.node.address,
+    };
+    let holders = observed.machines.iter().filter(|machine| machine.address == Some(address));
+    holders.map(|machine| machine.reference.name.as_str()).find(|holder| *holder != name.as_str())
 }

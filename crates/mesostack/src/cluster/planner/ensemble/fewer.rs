@@ -92,16 +92,13 @@ pub(in crate::cluster::planner) fn check_fewer(
     };
     let unmanageable = (1..=from).filter(is_unmanageable).map(|number| master(number).to_string());
     let unmanageable = unmanageable.collect::<Vec<_>>();
-    if let Some(first) = unmanageable.first() {
+    if !unmanageable.is_empty() {
         refuse(
             format!(
                 "{}: masters can be removed only while mesostack manages all of them",
                 not_manageable(&unmanageable)
             ),
-            format!(
-                "set `masters = {from}`: `mesostack plan` then shows the reason, and `mesostack replace {first}` \
-                 a way out"
-            ),
+            format!("set `masters = {from}`: `mesostack plan` then shows the reason and the remedy"),
         );
     }
 }

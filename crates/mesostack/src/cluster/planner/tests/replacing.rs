@@ -1,7 +1,10 @@
 //! Replacement of a node.
 
 use super::*;
-use crate::cluster::steps::{Destroy, Drain, RollOut};
+use crate::cluster::{
+    record::{Entry, SetUpMark},
+    steps::{Destroy, Drain, RollOut},
+};
 
 #[test]
 fn replaced_agent_is_drained_and_keeps_name_address_and_port() {
@@ -140,9 +143,10 @@ fn agent_waits_while_another_machine_has_its_address() {
     assert_eq!(notes.len(), 3, "{now}");
     assert_eq!(
         notes[0],
-        "~ virtual machine mesos-agent-1: mesos-agent-2 has its address 172.16.0.101: not created; run \
-         `mesostack replace agent-2` to free the address"
+        "~ virtual machine mesos-agent-1: mesos-agent-2 has its address 172.16.0.101: not created; no \
+         replacement is possible while mesos-agent-3 has the address that agent-2 needs"
     );
+    assert!(notes[2].ends_with("or run `mesostack replace agent-3`"), "{now}");
     let replacing = |node: &str| {
         moved(3).with_changes(RequestedChanges {
             replace: [node.parse().expect("a name")].into(),
@@ -154,6 +158,14 @@ fn agent_waits_while_another_machine_has_its_address() {
     assert!(
         refused.obstacles[0].help.as_ref().is_some_and(|help| help.contains("mesostack replace agent-3"))
     );
+    let mut protected = observed.clone();
+    protected.protected_machines =
+        observed.machines.iter().map(|machine| machine.reference.id.clone()).collect();
+    let help = plan(&replacing("agent-2"), &protected).obstacles.remove(0).help.expect("help");
+    assert!(
+        help.contains("delete protection: mesos-agent-3") && !help.contains("mesostack replace"),
+        "{help}"
+    );
     for node in ["agent-3", "agent-2"] {
         let next = plan(&replacing(node), &observed);
         assert!(next.obstacles.is_empty(), "{next}");
@@ -163,6 +175,41 @@ fn agent_waits_while_another_machine_has_its_address() {
     simulate_plan(&moved(3), &mut observed, &last);
     let after = plan(&moved(3), &observed);
     assert!(after.is_empty() && after.drift.is_empty(), "{after}");
+}
+
+#[test]
+fn an_adopted_node_is_advised_to_be_replaced_exactly_if_that_is_not_refused() {
+    type Change = fn(&mut Observed);
+    let changes: [(u16, Change); 6] = [
+        (3, |_| {}),
+        (1, |_| {}),
+        (1, |observed| observed.machines[0].state = MachineState::Stopped),
+        (3, |observed| observed.machines[1].state = MachineState::Stopped),
+        (3, |observed| observed.protected_machines = [observed.machines[3].reference.id.clone()].into()),
+        (3, |observed| {
+            observed.machines[4].address = observed.machines[3].address;
+            observed.machines[3].address = "172.16.0.7".parse().ok();
+        }),
+    ];
+    for (masters, change) in changes {
+        let wanted = desired(masters, 2);
+        let mut observed = complete_cluster(&wanted);
+        for machine in &wanted.machines {
+            let id = &observed.machine(&machine.host_name).expect("a machine").reference.id;
+            let mark = SetUpMark::adopted(id, machine.node.role, masters);
+            let (key, value) = Entry::SetUp(&machine.host_name, &mark).tag();
+            network(&mut observed).tags.insert(key, value);
+        }
+        change(&mut observed);
+        let now = plan(&wanted, &observed);
+        for node in wanted.machines.iter().map(|machine| machine.node.name()) {
+            let drift =
+                now.drift.iter().find(|one| one.what.contains(&node) && one.note.contains("other means"));
+            let is_advised = drift.expect("an adopted node").note.contains("`mesostack replace");
+            let next = plan(&replacing(masters, 2, &node), &observed);
+            assert_eq!(is_advised, next.obstacles.is_empty(), "{node}:\n{now}\n{next}");
+        }
+    }
 }
 
 #[test]
