@@ -174,7 +174,9 @@ impl<'a> HealthReader<'a> {
             notes.push(format!("the cloud could not be asked again, so machines may have changed: {error}"));
         }
         self.conditions = Some(conditions);
-        Ok(HealthReport::new(status, failing, warnings, notes))
+        let mut report = HealthReport::new(status, failing, warnings, notes);
+        inventory.explain_refused_remedies(&mut report.advice);
+        Ok(report)
     }
 }
 

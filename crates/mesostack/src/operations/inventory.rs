@@ -7,9 +7,9 @@ use tokio::time::Instant;
 
 use super::{ErrorContext, Services, UserError, check_machines_are_real};
 use crate::{
-    cluster::{Desired, MachineState, Observed, VirtualMachine, has_lost_masters},
+    cluster::{Desired, MachineState, Observed, Obstacle, VirtualMachine, has_lost_masters},
     config::{Node, Role},
-    node::{self, Absence, Members, NodeEndpoint, RefusedLogin, Status},
+    node::{self, Absence, Cause, Members, NodeEndpoint, Problem, RefusedLogin, Status},
 };
 
 /// Largest number of agents whose conditions are always read.
@@ -43,7 +43,11 @@ impl<'a> Inventory<'a> {
         let (spec, observed) = (&self.desired.spec, self.observed);
         let missing = |what: &str| {
             let message = format!("cluster {} has no {what}", spec.cluster.name);
-            UserError::new(message, "`mesostack apply` creates missing resources")
+            let obstacle = self.obstacle_to_changes();
+            UserError::new(
+                message,
+                obstacle.as_deref().unwrap_or("`mesostack apply` creates missing resources"),
+            )
         };
         let public_address = observed.public_address().ok_or_else(|| missing("public address"))?.address;
         let host_name = node::host_name(spec, &node);
@@ -111,6 +115,24 @@ impl<'a> Inventory<'a> {
     /// The endpoint of a master is not known, or no master lets mesostack in.
     pub async fn status(self, nodes: &dyn Services, deadline: Instant) -> Result<Status> {
         self.status_without(&[], nodes, deadline).await
+    }
+
+    /// Names an obstacle in place of each next step that the obstacle prevents. Only the obstacles of the record count,
+    /// since `status` reads no rules, offerings or limits.
+    pub fn explain_refused_remedies(self, problems: &mut [Problem]) {
+        let Some(obstacle) = self.obstacle_to_changes() else { return };
+        for problem in problems.iter_mut().filter(|problem| problem.advises_change()) {
+            let cause = Box::new(problem.cause.clone());
+            problem.cause = Cause::RemedyRefused { cause, obstacle: obstacle.clone() };
+        }
+    }
+
+    /// Describes the first obstacle to every change, and how to remove that obstacle.
+    fn obstacle_to_changes(self) -> Option<String> {
+        let lost = self.observed.changes_of_others.lost_record.clone();
+        let Obstacle { message, help, .. } = self.observed.record_obstacles().into_iter().next().or(lost)?;
+        let help = help.map(|help| format!("; {help}")).unwrap_or_default();
+        Some(format!("no repair is possible, since {message}{help}"))
     }
 
     /// Lists the masters that have neither a machine nor a host key, while others have one.

@@ -85,7 +85,7 @@ mod tests {
         assert_eq!(
             text(&overview),
             "! master-2 has no virtual machine\n! master-3 has no virtual machine\n  \
-             next: `mesostack heal` creates it again"
+             next: `mesostack heal` creates it again once the cloud has expunged its earlier machine"
         );
     }
 }

@@ -13,7 +13,7 @@ pub struct ChangesOfOthers {
     /// Reports of the cluster's machines that its network or its record no longer leads to. They prevent every change.
     pub(in crate::cluster) separated_machines: Vec<Obstacle>,
     /// The report that the cluster's own network has lost its tags, and that there is no copy. Only a destruction is possible.
-    pub(in crate::cluster) lost_record: Option<Obstacle>,
+    pub(crate) lost_record: Option<Obstacle>,
     /// The zone's networks that no cluster is in by their tags. Others may have deleted the tags of one of them.
     pub(in crate::cluster) untagged_networks: BTreeSet<Id>,
     /// The machines in such a network that has the name of the cluster's own network. They may be an adopted cluster's.

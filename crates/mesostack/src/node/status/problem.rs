@@ -8,6 +8,8 @@ use crate::counted::first_few;
 
 /// Largest number of nodes that a text names for an image.
 const MAX_NAMES: usize = 5;
+/// The commands in next steps that only read the cloud, so that no obstacle stops them.
+const READING_COMMANDS: [&str; 4] = ["logs", "plan", "ssh", "status"];
 /// Next step after the loss of most masters with their data.
 pub(crate) const LOST_MASTERS_HELP: &str = "restore the masters' machines in the cloud if the cloud still has them. \
     Otherwise `mesostack recover` creates new masters, and says first what is lost";
@@ -124,6 +126,11 @@ pub enum Cause {
     DifferentImages(Vec<(String, Vec<String>)>),
     /// Problem of a cluster that has lost most masters with their data. Only new masters end it.
     MastersLost(Box<Cause>),
+    /// Problem whose remedy is refused at present, with the obstacle and the way to remove the obstacle.
+    RemedyRefused {
+        cause: Box<Cause>,
+        obstacle: String,
+    },
 }
 
 impl Cause {
@@ -183,7 +190,7 @@ impl Cause {
             CertificateExpires { .. } | IngressCertificateExpires { .. } | OrderFails { .. } => "certificate",
             TunnelBroken(_) => "encryption",
             DifferentImages(_) => "image",
-            MastersLost(cause) => cause.about(),
+            MastersLost(cause) | RemedyRefused { cause, .. } => cause.about(),
         }
     }
 }
@@ -198,11 +205,23 @@ impl Problem {
         self.node.as_deref().unwrap_or("the cluster")
     }
 
+    /// Returns true if the next step names a command that changes the cluster.
+    pub(crate) fn advises_change(&self) -> bool {
+        let next_step = self.next_step();
+        let mut commands = next_step.split("`mesostack ").skip(1);
+        commands.any(|command| !READING_COMMANDS.iter().any(|name| command.starts_with(name)))
+    }
+
     /// Returns what to do about the problem.
     pub fn next_step(&self) -> String {
         let node = self.node();
         match &self.cause {
             Cause::MachineStopped => "`mesostack heal` starts it".to_owned(),
+            Cause::RemedyRefused { obstacle, .. } => obstacle.clone(),
+            // A master needs its earlier address. Users do not see a destroyed machine that keeps the address.
+            Cause::MachineMissing if node.starts_with("master-") => {
+                "`mesostack heal` creates it again once the cloud has expunged its earlier machine".to_owned()
+            }
             Cause::MachineMissing => "`mesostack heal` creates it again".to_owned(),
             Cause::SetUpUnfinished => "`mesostack apply` continues the set-up".to_owned(),
             Cause::MastersLost(cause) if **cause == Cause::MachineStopped => {
@@ -328,7 +347,9 @@ impl Problem {
                 "`mesostack heal` starts the tunnel, and gives a node that was away the present keys; `mesostack logs {node} \
                  --service encryption` shows other causes"
             ),
-            Cause::DifferentImages(_) => "`mesostack upgrade` gives all nodes the newest image".to_owned(),
+            Cause::DifferentImages(_) => {
+                "`mesostack plan` shows which nodes lack the newest image, and how to upgrade them".to_owned()
+            }
         }
     }
 }
@@ -340,7 +361,7 @@ impl fmt::Display for Problem {
             Cause::MachineStopped => write!(f, "{node} is stopped"),
             Cause::MachineMissing => write!(f, "{node} has no virtual machine"),
             Cause::SetUpUnfinished => write!(f, "{node} was not set up completely"),
-            Cause::MastersLost(cause) => {
+            Cause::MastersLost(cause) | Cause::RemedyRefused { cause, .. } => {
                 write!(f, "{}", Self { node: self.node.clone(), cause: (**cause).clone() })
             }
             Cause::ZooKeeperSilent(reason) => write!(f, "ZooKeeper of {node} does not answer: {reason}"),

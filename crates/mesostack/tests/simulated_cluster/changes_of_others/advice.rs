@@ -3,9 +3,12 @@
 use std::collections::BTreeSet;
 
 use mesostack::{
-    cluster::{Plan, validate},
-    operations::recover::recover_tags,
+    cluster::{Observed, Plan, validate},
+    heal::Healer,
+    node::{Problem, image_problem},
+    operations::{HEALTH_TIMEOUT, Inventory, recover::recover_tags},
 };
+use tokio::time::Instant;
 
 use super::PlacedCluster;
 use crate::{command::TestCommand, counts::note, test_cluster::Request, upgrade::OPTIONS};
@@ -16,6 +19,10 @@ pub(super) fn advised_commands(plan: &Plan) -> BTreeSet<String> {
         true => plan.to_string(),
         false => plan.obstacles.iter().filter_map(|one| one.help.clone()).collect::<Vec<_>>().join("\n"),
     };
+    commands_in(&text)
+}
+
+fn commands_in(text: &str) -> BTreeSet<String> {
     let mut commands = BTreeSet::new();
     for line in text.lines() {
         let node =
@@ -41,6 +48,70 @@ impl PlacedCluster {
         Ok(())
     }
 
+    /// Returns the next steps that `status` prints, or the help of its error.
+    pub(super) async fn status_advice(&self, observed: &Observed) -> String {
+        let desired = self.zone.desired(&self.file);
+        let (inventory, nodes) = (Inventory { desired: &desired, observed }, &*self.zone.nodes);
+        let deadline = Instant::now() + HEALTH_TIMEOUT;
+        let mut problems = match inventory.status(nodes, deadline).await {
+            Ok(status) => status.problems,
+            Err(error) => return error.help().map(|help| help.to_string()).unwrap_or_default(),
+        };
+        problems.extend(inventory.outdated_logins());
+        problems.extend(inventory.outdated_operators());
+        problems.extend(inventory.unapplied_operators());
+        problems.extend(inventory.outdated_secrets(nodes, deadline).await);
+        problems.extend(image_problem(desired.cluster(), observed));
+        inventory.explain_refused_remedies(&mut problems);
+        problems.iter().map(Problem::next_step).collect::<Vec<_>>().join("\n")
+    }
+
+    /// Checks the commands that `status` advises, apart from the commands that the plan advises too.
+    ///
+    /// `status` makes no plan. So a command may be refused with an obstacle of the plan, unless `status` has read that obstacle.
+    pub(super) async fn check_status_advice(&self, plan: &Plan, existing: &Observed) -> Result<(), String> {
+        // Without a network, `status` ends before it asks the nodes.
+        if existing.network.is_none() {
+            return Ok(());
+        }
+        let advice = Box::pin(self.status_advice(existing)).await;
+        let mut commands = &commands_in(&advice) - &advised_commands(plan);
+        commands.retain(|command| command != "plan" && !command.starts_with("logs "));
+        for command in commands {
+            println!("advised by status: {command}");
+            let cluster = self.fork().await;
+            if advice.contains("once the cloud has expunged") {
+                cluster.zone.expunge_destroyed_machines().await;
+            }
+            let Err(error) = Box::pin(cluster.run(&command)).await else {
+                note("advised commands", 1);
+                continue;
+            };
+            let has_record =
+                existing.record_obstacles().is_empty() && !error.contains("deleted the cluster's tags");
+            if !(has_record && plan.obstacles.iter().any(|obstacle| error.contains(&obstacle.message))) {
+                return Err(format!("`mesostack {command}` failed: {error}\nstatus: {advice}\n{plan}"));
+            }
+            note("commands that status advises, refused with an obstacle that only a plan finds", 1);
+        }
+        Ok(())
+    }
+
+    /// Runs `heal`. Returns the reason of the first repair that is refused or fails.
+    async fn heal(&self) -> Result<(), String> {
+        let user = TestCommand::of(&self.zone);
+        let mut healer =
+            Healer::new(user.operation(&self.zone, self.zone.client(), &self.file)).expect("a key");
+        Box::pin(healer.repair_all()).await.map_err(|error| error.to_string())?;
+        let events = user.events.take();
+        let reason = events.iter().find_map(|(_, fields)| match fields["state"].as_str()? {
+            "refused" => fields["reason"].as_str(),
+            "failed" => fields["error"].as_str(),
+            _ => None,
+        });
+        reason.map_or(Ok(()), |reason| Err(reason.to_owned()))
+    }
+
     async fn run(&self, command: &str) -> Result<(), String> {
         let (zone, client, file) = (&self.zone, self.zone.client(), &self.file);
         let request = match command.split(' ').collect::<Vec<_>>()[..] {
@@ -48,6 +119,7 @@ impl PlacedCluster {
             ["apply", "--prune"] => Some(Request::pruned(file.clone())),
             ["replace", node] => Some(Request::replacing(file.clone(), node)),
             ["destroy"] => None,
+            ["heal"] => return self.heal().await,
             ["upgrade"] => {
                 return zone
                     .try_upgrade(client, file, &OPTIONS)

@@ -119,6 +119,7 @@ impl PlacedCluster {
         let desired = self.zone.desired(&self.file);
         let existing = Observed::read_existing(&self.zone.client(), &desired).await.expect("lists");
         self.check_advice(&plan_destruction(&desired, &existing)).await?;
+        Box::pin(self.check_status_advice(&plan, &existing)).await?;
         if !said.contains(words) {
             return fail(&format!("the plan does not say \"{words}\""));
         }

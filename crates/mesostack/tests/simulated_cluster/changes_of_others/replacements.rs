@@ -5,6 +5,7 @@ use std::sync::Arc;
 use cloudstack::Client;
 use devcloud::{InProcess, Limits, ZoneConfig};
 use mesostack::{
+    cluster::Observed,
     heal::Healer,
     operations::{
         Operation,
@@ -250,6 +251,28 @@ async fn an_upgrade_replaces_no_agent_if_the_offering_of_the_masters_is_gone() {
     let refusal = zone.try_upgrade(zone.client(), &file, &OPTIONS).await.expect_err("no offering");
     assert!(refusal.to_string().contains("no service offering called Medium Instance"), "{refusal}");
     assert_eq!(zone.root_disk("mesos-agent-1").await, before, "agent-1 was replaced");
+}
+
+#[tokio::test(start_paused = true)]
+async fn status_advises_no_repair_that_is_refused() {
+    let finished = PlacedCluster::new(stock_settings(), Place::Isolated).await;
+    for (calls, words) in [
+        ("$stop", "`mesostack heal` starts it"),
+        ("destroyVirtualMachine id=$master", "`mesostack heal` creates it again"),
+        ("$stop; deleteTags resourceids=$network resourcetype=Network", "`mesostack recover --tags`"),
+        (
+            "deleteTags resourceids=$mesos_rule resourcetype=LoadBalancer; deleteTags resourceids=$network resourcetype=Network",
+            "Write the tags back",
+        ),
+    ] {
+        let cluster = finished.fork().await;
+        change(&cluster.zone, calls).await;
+        let desired = cluster.zone.desired(&cluster.file);
+        let existing = Observed::read_existing(&cluster.zone.client(), &desired).await.expect("lists");
+        let (advice, (plan, _)) = (cluster.status_advice(&existing).await, cluster.plan().await);
+        assert!(advice.contains(words), "{calls}: {advice}");
+        assert_eq!(Box::pin(cluster.check_status_advice(&plan, &existing)).await, Ok(()), "{calls}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
