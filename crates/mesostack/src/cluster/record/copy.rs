@@ -21,6 +21,11 @@ use crate::cluster::state::{Observed, Obstacle, RecordCopy, removed::is_being_re
 /// before the creation of a root disk that the run knows, even if the operator's clock is behind the server's.
 pub(super) const LAST_SET_UP: &str = "mesostack.set-up";
 
+/// Returns the time in the copy's tag [`LAST_SET_UP`].
+pub(super) fn last_set_up_in(copy: &RecordCopy) -> Option<Timestamp> {
+    copy.tags.get(LAST_SET_UP)?.parse().ok()
+}
+
 /// Returns the tags of mesostack among the tags of a resource.
 pub(super) fn own_tags(tags: &[Tag]) -> Tags {
     let own = tags.iter().filter(|tag| tag.key.starts_with(PREFIX));
@@ -85,7 +90,7 @@ impl Observed {
     /// Returns the time at which a run last marked a node as set up. Returns `None` if the copy may have missed such a run.
     pub(in crate::cluster) fn last_set_up(&self) -> Option<Timestamp> {
         let copy = &self.record_copy;
-        copy.tags.get(LAST_SET_UP).filter(|_| copy.is_current || !copy.deleted.is_empty())?.parse().ok()
+        last_set_up_in(copy).filter(|_| copy.is_current || !copy.deleted.is_empty())
     }
 }
 

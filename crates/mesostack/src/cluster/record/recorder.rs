@@ -15,7 +15,7 @@ use tokio::{sync::Mutex as AsyncMutex, time::timeout};
 
 use super::{
     Record, Tag, TagKind, Tags,
-    copy::{LAST_SET_UP, own_tags},
+    copy::{LAST_SET_UP, last_set_up_in, own_tags},
     kind::PREFIX,
     queue::TagQueue,
 };
@@ -71,8 +71,7 @@ impl Recorder {
         let mut tags = observed.network.as_ref().map(|network| network.tags.clone()).unwrap_or_default();
         tags.retain(|key, _| key.starts_with(PREFIX));
         let copy = observed.record_copy.clone();
-        let last_set_up = copy.tags.get(LAST_SET_UP).and_then(|time| time.parse().ok());
-        let earliest_set_up = Mutex::new(last_set_up.max(copy.newest_root_disk));
+        let earliest_set_up = Mutex::new(last_set_up_in(&copy).max(copy.newest_root_disk));
         let network = copy.on_network.unwrap_or_else(|| tags.clone());
         let stored =
             AsyncMutex::new(StoredTags { network, rule: copy.rule, copy: copy.tags, keeps_copy: true });
