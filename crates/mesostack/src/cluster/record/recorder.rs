@@ -215,8 +215,12 @@ impl TagCall {
             Self::Delete => (&*present, wanted),
             Self::Create => (wanted, &*present),
         };
-        let differing = from.clone().into_iter().filter(|(key, value)| other.get(key) != Some(value));
-        for tags in differing.collect::<Vec<_>>().chunks(TAGS_PER_CALL) {
+        let differing = from
+            .iter()
+            .filter(|(key, value)| other.get(*key) != Some(*value))
+            .map(|(key, value)| (key.clone(), value.clone()))
+            .collect::<Vec<_>>();
+        for tags in differing.chunks(TAGS_PER_CALL) {
             let (ids, list) = (vec![id.clone()], tags.iter().cloned().collect::<TagList>());
             match self {
                 Self::Delete => {
