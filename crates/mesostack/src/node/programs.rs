@@ -58,19 +58,12 @@ pub(super) struct Program {
 impl Program {
     /// Creates the program's files.
     pub(super) fn files(&self, settings: &impl Serialize) -> Vec<File> {
-        let Self { name, folder, shared } = self;
-        let is_needed =
-            |path: &str| path == "__init__" || shared.contains(&path) || path.split('/').next() == Some(name);
-        let modules = CODE.iter().filter(|(path, _)| is_needed(path));
-        let modules = modules.map(|(path, code)| (format!("mesostack_node/{path}.py"), code.clone()));
+        let modules = self.modules().map(|(path, code)| (path, code.to_owned()));
         let others = [
-            (format!("{name}/__main__.py"), format!("import mesostack_node.{name}.__main__\n")),
-            ("settings.json".to_owned(), format!("{}\n", serde_json::json!(settings))),
+            (self.main_path(), format!("import mesostack_node.{}.__main__\n", self.name)),
+            (self.settings_path(), format!("{}\n", serde_json::json!(settings))),
         ];
-        modules
-            .chain(others)
-            .map(|(path, text)| File::public(format!("{folder}/{path}"), text, &[]))
-            .collect()
+        modules.chain(others).map(|(path, text)| File::public(path, text, &[])).collect()
     }
 
     /// Creates the program's files, and a unit in which the program always runs. `lines` are further lines of `[Service]`.
@@ -122,7 +115,25 @@ impl Program {
 
     fn paths(&self, units: &[&str]) -> Vec<String> {
         let of_units = units.iter().map(|unit| format!("/etc/systemd/system/{unit}"));
-        self.files(&()).into_iter().map(|file| file.path).chain(of_units).collect()
+        let of_modules = self.modules().map(|(path, _)| path);
+        of_modules.chain([self.main_path(), self.settings_path()]).chain(of_units).collect()
+    }
+
+    /// Lists the path on the node and the code of each module that the program needs.
+    fn modules(&self) -> impl Iterator<Item = (String, &'static str)> {
+        let Self { name, folder, shared } = *self;
+        let needed = CODE.iter().filter(move |(path, _)| {
+            *path == "__init__" || shared.contains(path) || path.split('/').next() == Some(name)
+        });
+        needed.map(move |(path, code)| (format!("{folder}/mesostack_node/{path}.py"), code.as_str()))
+    }
+
+    fn main_path(&self) -> String {
+        format!("{}/{}/__main__.py", self.folder, self.name)
+    }
+
+    fn settings_path(&self) -> String {
+        format!("{}/settings.json", self.folder)
     }
 }
 
