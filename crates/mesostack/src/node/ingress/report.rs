@@ -10,8 +10,6 @@ use crate::node::{Cause, Problem, one_line};
 
 /// Largest number of remarks about applications in a status.
 const MAX_REMARKS: usize = 10;
-/// Service that does not run on a master whose image has no NSD.
-const NAMES_SERVICE: &str = NAMES.split_at(NAMES.len() - ".service".len()).0;
 /// Name of the masters for clients of internal routes.
 const INTERNAL_NAME: &str = "marathon-lb-internal.marathon.mesos";
 
@@ -87,13 +85,18 @@ impl IngressReport {
 
     /// Returns true if HAProxy and the follower run, and Marathon was read.
     pub(in crate::node) fn serves_routes(&self) -> bool {
-        self.applications.is_some() && self.stopped.iter().all(|service| service == NAMES_SERVICE)
+        self.applications.is_some() && self.stopped.iter().all(|service| is_name_server(service))
     }
 
     /// Returns the applications and pods. Returns `None` if the follower has not read Marathon yet.
     pub fn applications(&self) -> Option<&[ApplicationRoutes]> {
         self.applications.as_deref()
     }
+}
+
+/// Returns true for the service that does not run on a master whose image has no NSD.
+fn is_name_server(service: &str) -> bool {
+    NAMES.strip_suffix(".service") == Some(service)
 }
 
 impl ApplicationRoutes {
@@ -141,7 +144,7 @@ pub fn ingress_remarks(reports: &[IngressReport]) -> Vec<String> {
         match (stopped.as_slice(), applications) {
             ([], Some(_)) => None,
             ([], None) => Some(format!("the ingress of {node} has not read Marathon yet: {logs}")),
-            ([only], _) if only == NAMES_SERVICE => Some(format!(
+            ([only], _) if is_name_server(only) => Some(format!(
                 "{node} serves no names of applications: they need an image that was built with [ingress], and `mesostack upgrade`"
             )),
             _ => Some(format!("the ingress of {node} does not run: `mesostack plan` shows whether it is set up, and {logs}")),

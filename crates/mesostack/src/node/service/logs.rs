@@ -6,7 +6,14 @@
 use super::{Inputs, Service, Start};
 use crate::{config::SyslogServer, node::File};
 
-const UNIT_PATH: &str = "/etc/systemd/system/mesostack-logs.service";
+/// Name of the unit. `concat!` accepts a macro, but no constant.
+macro_rules! unit_name {
+    () => {
+        "mesostack-logs.service"
+    };
+}
+
+const UNIT_PATH: &str = concat!("/etc/systemd/system/", unit_name!());
 const CONFIGURATION_PATH: &str = "/etc/mesostack/logs.conf";
 /// Folder in which rsyslog keeps its place in the journal, and its queue.
 const STATE_DIRECTORY: &str = "/var/lib/mesostack-logs";
@@ -16,7 +23,7 @@ const APPARMOR_RULES_PATH: &str = "/etc/apparmor.d/rsyslog.d/mesostack-logs";
 pub(super) const SERVICE: Service = Service {
     name: "logs",
     about: Some("Sends the journal to a syslog server"),
-    units: &[UNIT_PATH.split_at("/etc/systemd/system/".len()).1],
+    units: &[unit_name!()],
     role: None,
     files,
     start: Start::WhenChanged {
