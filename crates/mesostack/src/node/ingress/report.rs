@@ -72,14 +72,10 @@ struct Route {
 impl IngressReport {
     /// Parses the output of `read-report.sh`.
     pub(super) fn parse(node: String, output: &str) -> Self {
-        #[derive(Deserialize)]
-        struct Document {
-            applications: Vec<ApplicationRoutes>,
-        }
         let (stopped, document) = output.split_once('\n').unwrap_or_default();
-        let applications =
-            serde_json::from_str::<Document>(document).ok().map(|document| document.applications);
-        let tls = serde_json::from_str(document).unwrap_or_default();
+        let document = serde_json::from_str::<serde_json::Value>(document).unwrap_or_default();
+        let applications = Vec::<ApplicationRoutes>::deserialize(&document["applications"]).ok();
+        let tls = Tls::deserialize(&document).unwrap_or_default();
         Self { node, stopped: stopped.split_whitespace().map(str::to_owned).collect(), applications, tls }
     }
 
