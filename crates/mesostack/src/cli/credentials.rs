@@ -6,6 +6,7 @@ use mesos::BasicCredentials;
 use mesostack::{
     apps::GatewayLogin,
     cluster::{self, Output},
+    config::write_whole,
     node::{GATEWAY_USER, Nodes as _},
     operations::logins::{LoginChange, change_logins},
     protection::{LoginKind, LoginName, Protection, Secrets},
@@ -17,7 +18,6 @@ use super::{
     arguments::{Credentials, LoginFiles, Logins},
     cluster::Cluster,
     exit::Exit,
-    file::write_whole,
     report::{ErrorContext, UserError},
     run::Run,
     table::table,

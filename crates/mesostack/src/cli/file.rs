@@ -1,15 +1,12 @@
-//! Finds and reads `mesostack.toml` for a command, and writes files.
+//! Finds and reads `mesostack.toml` for a command.
 
 use std::{
-    fs::Permissions,
-    io::Write,
-    os::unix::fs::{MetadataExt, PermissionsExt},
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
 
-use mesostack::{config::Document, export::shell_quote, parent_folder};
+use mesostack::{config::Document, export::shell_quote};
 use miette::MietteDiagnostic;
-use tempfile::NamedTempFile;
 
 use super::{environment, private_key, run::Run};
 
@@ -68,17 +65,4 @@ impl Run {
         let _ = self.document.set(document.clone());
         Ok(document)
     }
-}
-
-/// Writes a file completely or not at all. The umask can take permissions of `mode` away.
-pub(super) fn write_whole(path: &Path, text: &str, mode: u32) -> std::io::Result<()> {
-    Ok(write_beside(path, text, mode)?.persist(path).map(drop)?)
-}
-
-/// Writes a temporary file in the folder of `path`, so that it can take that name at once.
-pub(super) fn write_beside(path: &Path, text: &str, mode: u32) -> std::io::Result<NamedTempFile> {
-    let permissions = Permissions::from_mode(mode);
-    let mut file = tempfile::Builder::new().permissions(permissions).tempfile_in(parent_folder(path))?;
-    file.write_all(text.as_bytes())?;
-    file.as_file().sync_all().map(|()| file)
 }

@@ -8,13 +8,10 @@ use std::{
 
 use mesostack::{
     cluster::{LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
-    config::decode_text,
+    config::{decode_text, write_whole},
 };
 
-use super::{
-    file::write_whole,
-    report::{ErrorContext, UserError},
-};
+use super::report::{ErrorContext, UserError};
 
 /// Writes a plan to a file, completely or not at all. It can replace only another saved plan.
 ///

@@ -49,12 +49,16 @@ mod tasks;
 #[cfg(test)]
 mod tests;
 mod text_file;
+mod whole_file;
 
 #[doc(hidden)]
 pub use self::Mistake as Problem;
 // For the program only.
 #[doc(hidden)]
 pub use self::misplaced_secrets::{HIDDEN_SECRET, MISPLACED_SECRET_HELP, hide_secrets, looks_like_secret};
+// For the program and the operations only.
+#[doc(hidden)]
+pub use self::whole_file::{write_beside, write_whole};
 pub use self::{
     access::{Access, AgentAccess, Bootstrap},
     acme::Acme,

@@ -11,7 +11,7 @@ mod profile;
 use std::path::Path;
 
 use mesostack::{
-    config::{Document, Spec},
+    config::{Document, Spec, write_beside},
     import::{Proposal, Sources, import, import_cmk, to_toml},
     parent_folder,
 };
@@ -130,7 +130,7 @@ fn parse(text: &str, path: &Path) -> miette::Result<Document> {
 fn write(path: &Path, text: &str, force: bool) -> std::io::Result<()> {
     std::fs::create_dir_all(parent_folder(path))?;
     // The file has no secrets. The user's umask applies.
-    let file = super::file::write_beside(path, text, 0o666)?;
+    let file = write_beside(path, text, 0o666)?;
     let written = if force { file.persist(path) } else { file.persist_noclobber(path) };
     written.map(drop).map_err(|error| error.error)
 }

@@ -2,12 +2,10 @@
 
 use std::{io::ErrorKind, path::Path};
 
+use mesostack::config::write_whole;
 use secrecy::{ExposeSecret, SecretString};
 
-use crate::cli::{
-    file::write_whole,
-    report::{ErrorContext, UserError},
-};
+use crate::cli::report::{ErrorContext, UserError};
 
 /// Settings that cloudmonkey writes into a new configuration.
 const CLOUDMONKEY_SETTINGS: &str = "asyncblock   = true\ntimeout      = 1800\noutput       = json\nverifycert   = true\n\

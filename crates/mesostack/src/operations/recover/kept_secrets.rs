@@ -3,21 +3,19 @@
 //! No master exists in between. So they are also in a file beside the backup, until the recovery has finished.
 
 use std::{
-    fs,
-    io::{self, Write},
+    fs, io,
     path::{Path, PathBuf},
 };
 
 use futures::future::join_all;
 use miette::Result;
 use secrecy::ExposeSecret;
-use tempfile::NamedTempFile;
 
 use crate::{
     cluster::Observed,
+    config::write_whole,
     node,
     operations::{ErrorContext, HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, UserError},
-    parent_folder,
     protection::{Logins, Protection, Secrets},
 };
 
@@ -65,12 +63,8 @@ pub(super) async fn read(
 /// Writes the file, which only its owner can read.
 pub(super) fn save(secrets: &Secrets, backup: &Path) -> Result<()> {
     let path = path(backup);
-    let write = || {
-        let mut file = NamedTempFile::new_in(parent_folder(&path))?;
-        file.write_all(secrets.to_text().expose_secret().as_bytes())?;
-        file.persist(&path)?.sync_all()
-    };
-    write().context(format!("could not write {}, so nothing was changed", path.display()))
+    write_whole(&path, secrets.to_text().expose_secret(), 0o600)
+        .context(format!("could not write {}, so nothing was changed", path.display()))
 }
 
 /// Reads the file of an interrupted recovery, if the file exists.
