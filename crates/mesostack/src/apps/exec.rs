@@ -3,7 +3,7 @@
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
 use super::Task;
-use crate::node::{enter_task_code, quote};
+use crate::node::{enter_task_code, quote_all};
 
 /// Returns the command line for the agent's login shell. Each word of `command` stays one argument.
 pub fn exec_command(task: &Task, command: &[String], has_terminal: bool) -> String {
@@ -16,6 +16,6 @@ pub fn exec_command(task: &Task, command: &[String], has_terminal: bool) -> Stri
         }
         None => vec!["python3", "-I", "-c", &program, &task.on_agent.id],
     };
-    let words = start.into_iter().chain(command.iter().map(String::as_str)).map(quote);
-    format!("exec sudo -n {}", words.collect::<Vec<_>>().join(" "))
+    let words = start.into_iter().chain(command.iter().map(String::as_str));
+    format!("exec sudo -n {}", quote_all(words))
 }

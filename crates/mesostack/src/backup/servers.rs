@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     config::{NodeName, Role},
-    node::{NodeEndpoint, daemon_variables, quote},
+    node::{NodeEndpoint, daemon_variables, quote_all},
     transfer,
 };
 
@@ -146,7 +146,7 @@ pub(super) async fn fetch(
     folder: &Path,
 ) -> Result<(Vec<NewFile>, Contents), Error> {
     let deadline = Instant::now() + SCRIPT_TIMEOUT;
-    let names = names.iter().map(|name| quote(name)).collect::<Vec<_>>().join(" ");
+    let names = quote_all(names);
     let text = with_prelude(&format!("names=({names})\n{}", include_str!("scripts/send.sh")));
     let (reader, writer) = io::pipe().map_err(local(folder))?;
     let target = folder.to_owned();

@@ -107,8 +107,8 @@ pub use secret_part::{GATEWAY_USER, SecretPart};
 pub(crate) use service::{Fault, MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES};
 pub use service::{Service, stopped_services};
 pub use set_up::{SetUp, set_up};
-pub(crate) use shell::Script;
 pub use shell::quote;
+pub(crate) use shell::{Script, quote_all};
 pub use simulated::SimulatedNodes;
 pub use status::{
     Absence, AgentState, AgentStatus, AgentUse, ApplicationCause, ApplicationProblem, Cause, Condition,

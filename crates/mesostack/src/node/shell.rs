@@ -59,7 +59,8 @@ impl Script {
     }
 }
 
-fn quote_all(words: impl IntoIterator<Item = impl Display>) -> String {
+/// Quotes each word, and joins the words with spaces.
+pub(crate) fn quote_all(words: impl IntoIterator<Item = impl Display>) -> String {
     words.into_iter().map(|word| quote(&word.to_string())).collect::<Vec<_>>().join(" ")
 }
 
