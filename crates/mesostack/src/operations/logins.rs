@@ -170,15 +170,17 @@ pub(super) async fn carry_out(
     let current = protection_of(&planned);
     let (logins, task_secrets) =
         (secrets.logins.changes(), secrets.of_tasks.changes.max(current.task_secrets));
+    if (logins, task_secrets) == (current.logins, current.task_secrets) {
+        return Ok(());
+    }
     let next = Protection { revision: current.revision + 1, logins, task_secrets, ..current };
+    let masters = masters(operation, &planned)?;
+    planned = protect::plan_state(planned, next);
     if logins != current.logins && current.required.password {
-        check_reaches_masters(&protect::plan_state(planned.clone(), next))?;
+        check_reaches_masters(&planned)?;
     }
-    if (logins, task_secrets) != (current.logins, current.task_secrets) {
-        save_secrets(operation, &planned, &secrets).await?;
-        change_state(confirmed, planned, next).await?;
-    }
-    Ok(())
+    save_secrets(operation, &masters, &secrets).await?;
+    change_state(confirmed, planned, current, next).await
 }
 
 /// Checks that a plan sets masters up. The planner postpones their restarts while another master cannot be created.
@@ -263,8 +265,8 @@ pub(super) async fn read_secrets(operation: &Operation<'_>, planned: &Planned) -
     operation.cancellable(2 * OBSERVE_TIMEOUT, reading).await
 }
 
-async fn save_secrets(operation: &Operation<'_>, planned: &Planned, secrets: &Secrets) -> Result<()> {
-    let (masters, nodes) = (masters(operation, planned)?, operation.nodes()?);
+async fn save_secrets(operation: &Operation<'_>, masters: &[NodeEndpoint], secrets: &Secrets) -> Result<()> {
+    let nodes = operation.nodes()?;
     let (text, deadline) = (secrets.to_text(), operation.time_budget.step_deadline(OBSERVE_TIMEOUT));
     let saving = async {
         let saved =

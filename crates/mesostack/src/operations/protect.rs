@@ -124,7 +124,7 @@ pub(super) async fn reach_goal(
     loop {
         let current = protection_of(&planned);
         if let Some(next) = tunnels::abandoned(&planned, current).filter(|_| !goal.measures.encryption) {
-            change_state(confirmed, planned, next).await?;
+            change_state(confirmed, plan_state(planned, next), current, next).await?;
         } else if repairs.needs(&planned.plan)? {
             if current.may_have_mixed_clients() && !current.used.authentication {
                 // An earlier release stopped in this state: servers that were not configured yet refused Mesos and Marathon.
@@ -134,7 +134,7 @@ pub(super) async fn reach_goal(
         } else if let Some((transition, next)) = current.next(goal) {
             tunnels::check(confirmed.operation, &planned, current, next).await?;
             confirmed.operation.command.note(describe(transition));
-            change_state(confirmed, planned, next).await?;
+            change_state(confirmed, plan_state(planned, next), current, next).await?;
         } else {
             return Ok(());
         }
@@ -183,7 +183,7 @@ pub(super) fn protection_of(planned: &Planned) -> Protection {
     planned.observed.protection().unwrap_or_else(Protection::none)
 }
 
-/// Returns the plan that brings a cluster into the next state.
+/// Returns the plan that brings a cluster into the next state. `unchanged` is its plan, which has no steps.
 pub(super) fn plan_state(unchanged: Planned, next: Protection) -> Planned {
     let RequestedChanges { only, absent_masters, .. } = unchanged.desired.changes.clone();
     let changes =
@@ -191,14 +191,14 @@ pub(super) fn plan_state(unchanged: Planned, next: Protection) -> Planned {
     Planned::with_image(&unchanged.desired.with_changes(changes), unchanged.observed, None)
 }
 
-/// Brings a cluster into the next state. `unchanged` is its plan, which has no steps.
+/// Carries out the plan that [`plan_state`] has made for the state `next`.
 pub(super) async fn change_state(
     confirmed: &Confirmed<'_>,
-    unchanged: Planned,
+    planned: Planned,
+    current: Protection,
     next: Protection,
 ) -> Result<()> {
-    let (operation, current) = (confirmed.operation, protection_of(&unchanged));
-    let planned = plan_state(unchanged, next);
+    let operation = confirmed.operation;
     check_obstacles(&planned.plan.obstacles, &operation.source)?;
     if planned.plan.is_empty() {
         let message = "the change of the protection has no steps";
