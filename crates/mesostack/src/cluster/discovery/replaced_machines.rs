@@ -1,7 +1,9 @@
 //! Reads all that the cloud says about machines which are about to be replaced, and about what new machines are created from.
 
+use std::collections::BTreeMap;
+
 use cloudstack::{
-    Client, Command, Effect, Error, ListCommand, Parameters,
+    Client, Command, Effect, Error, Id, ListCommand, Parameters,
     resource::{ListServiceOfferings, ListTemplates, ListVirtualMachines, ListVolumes, TemplateFilter},
 };
 use futures::try_join;
@@ -13,11 +15,12 @@ use crate::cluster::state::Network;
 /// Rows of lists with all their fields, also with those that a later CloudStack adds.
 #[derive(Debug)]
 pub(in crate::cluster) struct MachineRows {
-    pub(in crate::cluster) machines: Vec<Value>,
-    pub(in crate::cluster) volumes: Vec<Value>,
+    pub(in crate::cluster) machines: RowsById,
+    /// Volumes by the ids of their machines.
+    pub(in crate::cluster) volumes: RowsById,
     /// Active and inactive service offerings. Before 4.19, CloudStack lists only the active ones.
-    pub(in crate::cluster) offerings: Vec<Value>,
-    pub(in crate::cluster) templates: Vec<Value>,
+    pub(in crate::cluster) offerings: RowsById,
+    pub(in crate::cluster) templates: RowsById,
 }
 
 impl MachineRows {
@@ -29,7 +32,38 @@ impl MachineRows {
             list_all(client, AllFields(ListServiceOfferings::new(), Some("all"))),
             list_all(client, AllFields(ListTemplates::new(TemplateFilter::Executable), None)),
         )?;
-        Ok(Self { machines, volumes, offerings, templates })
+        Ok(Self {
+            machines: RowsById::new(machines, "id"),
+            volumes: RowsById::new(volumes, "virtualmachineid"),
+            offerings: RowsById::new(offerings, "id"),
+            templates: RowsById::new(templates, "id"),
+        })
+    }
+}
+
+/// The rows of a list, by the id in one of their fields.
+#[derive(Debug)]
+pub(in crate::cluster) struct RowsById(BTreeMap<String, Vec<Value>>);
+
+impl RowsById {
+    fn new(rows: Vec<Value>, field: &str) -> Self {
+        let mut by_id = BTreeMap::<String, Vec<Value>>::new();
+        for row in rows {
+            if let Some(id) = row[field].as_str().map(str::to_owned) {
+                by_id.entry(id).or_default().push(row);
+            }
+        }
+        Self(by_id)
+    }
+
+    /// Returns the rows with this id, in the order of the list.
+    pub(in crate::cluster) fn all(&self, id: &Id) -> &[Value] {
+        self.0.get(id.as_str()).map(Vec::as_slice).unwrap_or_default()
+    }
+
+    /// Returns the first row with this id, or null.
+    pub(in crate::cluster) fn row(&self, id: &Id) -> &Value {
+        self.all(id).first().unwrap_or(&Value::Null)
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cloudstack::Id;
 use serde_json::Value;
 
 use super::machine_sizes::size_differences;
@@ -37,7 +36,7 @@ pub(in crate::cluster) fn remarks(
         else {
             continue;
         };
-        let machine = row(&rows.machines, &old.reference.id);
+        let machine = rows.machines.row(&old.reference.id);
         let replacement = Replacement { desired, observed, rows, wanted, old, machine, offering, image };
         let is_reinstalled = !may_expunge && desired.expects_reinstall(observed, wanted, old);
         let other_image =
@@ -75,7 +74,7 @@ struct Replacement<'a> {
 
 impl Replacement<'_> {
     fn of_image(&self) -> Vec<String> {
-        let [new, old] = [self.image, &self.old.template].map(|image| row(&self.rows.templates, &image.id));
+        let [new, old] = [self.image, &self.old.template].map(|image| self.rows.templates.row(&image.id));
         let of_template = ["arch", "templatetag"].map(|field| (field, old));
         let of_machine = ["hypervisor", "passwordenabled"].map(|field| (field, self.machine));
         let known = of_template.into_iter().chain(of_machine).filter(|(_, old)| !old.is_null());
@@ -86,7 +85,7 @@ impl Replacement<'_> {
     }
 
     fn of_offering(&self) -> Vec<String> {
-        let [new, old] = [self.offering, &self.old.offering].map(|one| row(&self.rows.offerings, &one.id));
+        let [new, old] = [self.offering, &self.old.offering].map(|one| self.rows.offerings.row(&one.id));
         let mut found = size_differences(self.wanted, self.old, &self.observed.catalogue);
         let unlisted =
             if old.is_null() { ", whose storage and limits the cloud no longer shows" } else { "" };
@@ -116,12 +115,12 @@ impl Replacement<'_> {
 
     /// Compares what a user can change on a machine or its root disk, and what a new machine gets from its image or its offering.
     fn settings(&self) -> Vec<String> {
-        let (new, old) = (&row(&self.rows.templates, &self.image.id)["details"], &self.machine["details"]);
+        let (new, old) = (&self.rows.templates.row(&self.image.id)["details"], &self.machine["details"]);
         let details =
             fields(new, old).filter(|name| HARDWARE_DETAILS.split(' ').any(|start| name.starts_with(start)));
         let mut found =
             details.filter_map(|name| difference(name, &new[name], &old[name])).collect::<Vec<_>>();
-        let offering = row(&self.rows.offerings, &self.offering.id);
+        let offering = self.rows.offerings.row(&self.offering.id);
         for field in ["diskofferingname", "miniops", "maxiops"] {
             let own = self.volumes("ROOT").find_map(|root| root.get(field));
             found.extend(
@@ -170,17 +169,8 @@ impl Replacement<'_> {
     }
 
     fn volumes(&self, kind: &'static str) -> impl Iterator<Item = &Value> {
-        let id = self.old.reference.id.as_str();
-        self.rows
-            .volumes
-            .iter()
-            .filter(move |volume| volume["virtualmachineid"] == id && volume["type"] == kind)
+        self.rows.volumes.all(&self.old.reference.id).iter().filter(move |volume| volume["type"] == kind)
     }
-}
-
-/// Returns the row with this id, or null.
-fn row<'a>(rows: &'a [Value], id: &Id) -> &'a Value {
-    rows.iter().find(|row| row["id"] == id.as_str()).unwrap_or(&Value::Null)
 }
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {
