@@ -1,14 +1,14 @@
 //! No start of a machine waits for the lock of the network, which the first start holds until the router runs.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use cloudstack::resource::{ListVirtualMachines, VirtualMachineState};
 use devcloud::{
     ZoneConfig,
-    faults::{Faults, JobFault, MachineFault, When},
+    faults::{CallFault, EffectTiming, Faults, FaultyTransport, JobFault, MachineFault, When},
     simulator::{Capacity, Latencies},
 };
-use mesostack::cluster::RequestedChanges;
+use mesostack::cluster::{RequestedChanges, apply};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
@@ -49,6 +49,14 @@ async fn the_other_machines_start_when_the_router_runs_and_before_the_first_mach
     for file in [file(3, 3), file_with_bastion(3, 3)] {
         assert_one_round(time_of(zone(Faults::default()).await.apply(file)).await);
     }
+    // A poll fails while the router starts, and after the time in which the first start has to reach the router.
+    let cluster = zone(Faults::default()).await;
+    let faults =
+        Faults::seeded(1).call("listNetworks", When::nth(40), CallFault::Reset(EffectTiming::Before));
+    let transport = Arc::new(FaultyTransport::with_faults(&cluster.zone, &faults));
+    assert_one_round(time_of(cluster.apply_over(cluster.client_over(transport.clone()), file(1, 2))).await);
+    assert_eq!(transport.injected_faults().len(), 1);
+    cluster.assert_complete(file(1, 2)).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -87,6 +95,19 @@ async fn a_run_that_is_killed_while_the_router_starts_is_continued_without_a_wai
     let took = time_of(cluster.apply(file(3, 3))).await;
     assert!(took < LOCK_RETRY - ROUTER, "{took:?}");
     cluster.assert_complete(file(3, 3)).await;
+
+    // After Ctrl-C, the waiting starts are not sent into the locked network.
+    let cluster = zone(Faults::default()).await;
+    let client = cluster.client();
+    let (plan, desired, observed) = cluster.plan(&client, file(1, 2)).await;
+    let context = cluster.context(client.clone(), desired, observed);
+    let stopper = async {
+        sleep(ROUTER / 2).await;
+        context.stop.cancel();
+    };
+    let (result, ()) = tokio::join!(Box::pin(apply(&plan, &context)), stopper);
+    assert!(result.expect_err("the run was stopped").interrupted);
+    assert_eq!(client.counts().by_command.get("startVirtualMachine"), Some(&1));
 }
 
 #[tokio::test(start_paused = true)]

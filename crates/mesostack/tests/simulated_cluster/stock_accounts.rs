@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use cloudstack::{Effect, JobLength, resource::*};
 use devcloud::faults::{Faults, JobFault, When};
-use mesostack::cluster::Obstacle;
-use tokio::time::{Instant, sleep};
+use mesostack::cluster::{Obstacle, apply};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
     data_disks::file_with_disks,
@@ -60,6 +60,22 @@ async fn a_replacement_reinstalls_the_machine_and_keeps_its_rules() {
         }
         assert_eq!(cluster.inventory().await["volumes"], before["volumes"]);
     }
+    // After Ctrl-C during the reinstall, the step still starts the machine.
+    let (cluster, file) = (TestCluster::new().await, file_with_bastion(1, 1));
+    cluster.apply(&file).await;
+    let client = cluster.client();
+    let (plan, desired, observed) = cluster.plan(&client, Request::replacing(file, "agent-1")).await;
+    let context = cluster.context(client.clone(), desired, observed);
+    let stopper = timeout(Duration::from_secs(600), async {
+        while !client.counts().by_command.contains_key("restoreVirtualMachine") {
+            sleep(Duration::from_millis(10)).await;
+        }
+        context.stop.cancel();
+    });
+    let (result, stopped) = tokio::join!(Box::pin(apply(&plan, &context)), stopper);
+    stopped.expect("a reinstall");
+    assert!(result.expect_err("the run was stopped").interrupted);
+    assert_eq!(client.counts().by_command.get("startVirtualMachine"), Some(&1));
 }
 
 #[tokio::test(start_paused = true)]
