@@ -33,7 +33,7 @@
 //! | `driver`, `simulator`, `machines`, `base` | the interface to machines and networks, and its two drivers |
 
 #[macro_use]
-mod old_names;
+mod released_names;
 
 #[cfg(target_os = "linux")]
 pub mod base;
