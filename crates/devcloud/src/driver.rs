@@ -22,7 +22,7 @@ pub use self::acl::{Acl, AclRule};
 pub use self::checked_text::{CookieName, HostName, InvalidText, MacAddress, NetworkDomain};
 pub use self::tuning::{Capacity, Latencies};
 
-old_names!(driver);
+released_names!(driver);
 
 /// Size of the largest packet in an ordinary network, in bytes.
 pub(crate) const ETHERNET_MTU: u32 = 1500;

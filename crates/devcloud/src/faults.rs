@@ -62,4 +62,4 @@ pub use crate::fault_rules::{
 pub use crate::faults_file::{FaultsFile, FileProblem};
 pub use crate::transport::{FaultyTransport, InjectedFault};
 
-old_names!(faults);
+released_names!(faults);

@@ -80,4 +80,4 @@ pub use self::transport::InProcess;
 pub use self::version::{CloudStackVersion, UnknownCloudStackVersion};
 pub use self::zone::{Keys, Zone, ZoneError};
 
-old_names!(root);
+released_names!(root);

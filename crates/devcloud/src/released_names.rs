@@ -1,8 +1,8 @@
 //! Deprecated names of public items, by the module that contains them.
 //!
-//! Each module invokes `old_names!` with its own name, so this file imports nothing.
+//! Each module invokes `released_names!` with its own name, so this file imports nothing.
 
-macro_rules! old_names {
+macro_rules! released_names {
     (driver) => {
         #[deprecated(note = "renamed to `PortForwardingRule`")]
         pub type Forward = PortForwardingRule;

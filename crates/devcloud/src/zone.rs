@@ -236,4 +236,4 @@ impl Drop for Zone {
     }
 }
 
-old_names!(zone);
+released_names!(zone);

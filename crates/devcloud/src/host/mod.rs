@@ -42,7 +42,7 @@ pub use self::stock_settings::{use_external_dns, use_stock_settings};
 pub use self::up::{up, up_as};
 pub use crate::zone_name::{InvalidZoneName, ZoneName};
 
-old_names!(host);
+released_names!(host);
 
 /// Options for creating a zone.
 #[derive(Clone, Debug, PartialEq)]

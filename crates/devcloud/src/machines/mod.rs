@@ -51,7 +51,7 @@ pub use self::error::HostError;
 use self::uplink::Uplink;
 use crate::zone_name::ZoneName;
 
-old_names!(machines);
+released_names!(machines);
 
 /// Adds this process to the zone's control group, so that removing the zone ends it and every program it
 /// runs.

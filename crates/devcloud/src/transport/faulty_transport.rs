@@ -143,4 +143,4 @@ impl Transport for FaultyTransport {
     }
 }
 
-old_names!(faulty_transport);
+released_names!(faulty_transport);
