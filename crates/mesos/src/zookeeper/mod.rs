@@ -9,10 +9,11 @@ use std::sync::Arc;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, timeout_at};
+pub use zookeeper_connection::Acl;
 
 pub use self::four_letter_words::{MntrReply, Mode, SrvrReply};
 pub use self::node_counts::NodeCounts;
-pub use self::session::{Acl, Session, SessionError};
+pub use self::session::{Session, SessionError};
 #[allow(deprecated, reason = "programs written for earlier releases use them")]
 pub use crate::released_names::{Monitor, Srvr};
 

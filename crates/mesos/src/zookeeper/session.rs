@@ -1,37 +1,22 @@
 //! A short session with a server: the requests that read a tree, delete nodes and change access rights.
 //!
-//! The records are those of `zookeeper.jute`, which servers from 3.4 to 3.9 share. Numbers are big-endian, and texts and lists
-//! follow their length. The session has no watches and sends no pings, so it ends after a pause of some seconds.
-//!
-//! The published clients open their own TCP connections. This one works over any [`Connect`](crate::Connect), such as SSH.
+//! The session has no watches and sends no pings, so it ends after a pause of some seconds.
 
-use std::{fmt, io};
+use std::{fmt, io, time::Duration};
 
 use secrecy::ExposeSecret;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, timeout_at};
+use zookeeper_connection::{Acl, Connection, NO_NODE, Reply, Request, SessionInfo};
 
 use super::Server;
 use crate::{BasicCredentials, Error, Peer, Stream};
 
-/// Time without a request after which the server ends the session, in milliseconds.
-const SESSION_TIMEOUT: i32 = 10_000;
+/// Time without a request after which the server ends the session.
+const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 /// Largest reply. A node has at most 1 MiB of data, and a list of children can be longer.
 const LARGEST_RECORD: usize = 16 << 20;
 /// Number of requests that are sent before their replies are read.
 const MAX_PENDING: usize = 200;
-/// Error code for a node that does not exist.
-const NO_NODE: i32 = -101;
-
-/// Type of a request: its code, its name, and the number that its reply has.
-type Operation = (i32, &'static str, i32);
-const DELETE: Operation = (2, "delete", 1);
-const GET_DATA: Operation = (4, "getData", 1);
-const GET_ACL: Operation = (6, "getACL", 1);
-const SET_ACL: Operation = (7, "setACL", 1);
-const GET_CHILDREN: Operation = (8, "getChildren", 1);
-const AUTH: Operation = (100, "auth", -4);
-const CLOSE_SESSION: Operation = (-11, "closeSession", 1);
 
 /// Error of a request in a session.
 #[derive(Debug, thiserror::Error)]
@@ -61,32 +46,9 @@ fn describe(code: i32) -> String {
     }
 }
 
-/// An entry of a node's access control list.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Acl {
-    /// Sum of the rights: read 1, write 2, create 4, delete 8, admin 16.
-    pub permissions: i32,
-    /// Kind of the identity, such as `world` or `digest`.
-    pub scheme: String,
-    /// The identity, such as `anyone`, or a user with the digest of the password.
-    pub id: String,
-}
-
-impl Acl {
-    /// The right to read a node and to list its children.
-    pub const READ: i32 = 1;
-    /// All rights.
-    pub const ALL: i32 = 31;
-
-    /// Creates an entry for every client.
-    pub fn anyone(permissions: i32) -> Self {
-        Self { permissions, scheme: "world".to_owned(), id: "anyone".to_owned() }
-    }
-}
-
 /// A session with one server. All its requests end by the deadline with which it was opened.
 pub struct Session {
-    stream: Box<dyn Stream>,
+    connection: Connection<Box<dyn Stream>>,
     peer: Peer,
     deadline: Instant,
 }
@@ -114,16 +76,14 @@ impl Server {
                 Ok(Err(source)) => return Err(Error::Connect { peer, question, source }.into()),
                 Err(_) => return Err(Error::Deadline { peer, question }.into()),
             };
-        let mut session = Session { stream, peer, deadline };
-        // The protocol's version, the last transaction, the timeout, and the id and the password of no earlier session.
-        let request =
-            Writer::default().int(0).long(0).int(SESSION_TIMEOUT).long(0).bytes(&[0; 16]).boolean(false);
-        session.exchange(&question, vec![request]).await?;
+        let (mut connection, new_session) = (Connection::new(stream, LARGEST_RECORD), SessionInfo::default());
+        let opened = timeout_at(deadline, connection.open(&new_session, SESSION_TIMEOUT, 0)).await;
+        let mut session = Session { connection, peer, deadline };
+        session.answered(&question, opened.ok())?;
         if let Some(BasicCredentials { user, password }) = login {
-            let secret = format!("{user}:{}", password.expose_secret());
-            let request = Writer::request(AUTH).int(0).text("digest").text(&secret);
-            for reply in session.exchange(AUTH.1, vec![request]).await? {
-                session.decode(AUTH, user, &reply, |_| Some(()))?;
+            let requests = [Request::auth(&format!("{user}:{}", password.expose_secret()))];
+            for reply in session.exchange(&requests).await? {
+                session.decode(&requests[0], user, reply, |_| Some(()))?;
             }
         }
         Ok(session)
@@ -136,8 +96,7 @@ impl Session {
     /// # Errors
     /// The server does not answer, or refuses.
     pub async fn children(&mut self, paths: &[String]) -> Result<Vec<String>, SessionError> {
-        let names = |reply: &mut Reader<'_>| reply.list(Reader::text);
-        let found = self.for_each(GET_CHILDREN, paths, |request| request.boolean(false), names).await?;
+        let found = self.for_each(paths, |path| Request::get_children(path, false), Reply::children).await?;
         let children = found.into_iter().flat_map(|(parent, names)| {
             names.into_iter().map(move |name| format!("{}/{name}", parent.trim_end_matches('/')))
         });
@@ -149,13 +108,7 @@ impl Session {
     /// # Errors
     /// The server does not answer, or refuses.
     pub async fn data(&mut self, paths: &[String]) -> Result<Vec<(String, Vec<u8>)>, SessionError> {
-        self.for_each(
-            GET_DATA,
-            paths,
-            |request| request.boolean(false),
-            |reply| Some(reply.bytes()?.to_vec()),
-        )
-        .await
+        self.for_each(paths, Request::get_data, Reply::data).await
     }
 
     /// Deletes those of these nodes that exist.
@@ -163,7 +116,7 @@ impl Session {
     /// # Errors
     /// The server does not answer, or refuses.
     pub async fn delete(&mut self, paths: &[String]) -> Result<(), SessionError> {
-        self.for_each(DELETE, paths, Writer::any_version, |_| Some(())).await.map(drop)
+        self.for_each(paths, Request::delete, |_| Some(())).await.map(drop)
     }
 
     /// Returns the access control list of a node.
@@ -171,12 +124,8 @@ impl Session {
     /// # Errors
     /// The server does not answer or refuses, or the node does not exist.
     pub async fn acl(&mut self, path: &str) -> Result<Vec<Acl>, SessionError> {
-        let entry = |reply: &mut Reader<'_>| {
-            Some(Acl { permissions: reply.int()?, scheme: reply.text()?, id: reply.text()? })
-        };
-        let mut found =
-            self.for_each(GET_ACL, &[path.to_owned()], |request| request, |reply| reply.list(entry)).await?;
-        found.pop().map(|(_, acl)| acl).ok_or_else(|| self.refused(GET_ACL, path, NO_NODE))
+        let mut found = self.for_each(&[path.to_owned()], Request::get_acl, Reply::acl).await?;
+        found.pop().map(|(_, acl)| acl).ok_or_else(|| self.refused(&Request::get_acl(path), path, NO_NODE))
     }
 
     /// Sets the access control list of those of these nodes that exist.
@@ -184,31 +133,27 @@ impl Session {
     /// # Errors
     /// The server does not answer, or refuses.
     pub async fn set_acl(&mut self, paths: &[String], acl: &[Acl]) -> Result<(), SessionError> {
-        let entry =
-            |request: Writer, entry: &Acl| request.int(entry.permissions).text(&entry.scheme).text(&entry.id);
-        let fields = |request: Writer| acl.iter().fold(request.length(acl.len()), entry).any_version();
-        self.for_each(SET_ACL, paths, fields, |_| Some(())).await.map(drop)
+        self.for_each(paths, |path| Request::set_acl(path, acl), |_| Some(())).await.map(drop)
     }
 
     /// Ends the session. If that fails, the server ends it after its timeout.
     pub async fn close(mut self) {
-        drop(self.exchange(CLOSE_SESSION.1, vec![Writer::request(CLOSE_SESSION)]).await);
+        drop(self.exchange(&[Request::close_session()]).await);
     }
 
     /// Sends a request for each path, many in one round trip. Returns the results for the nodes that exist.
     async fn for_each<T>(
         &mut self,
-        operation: Operation,
         paths: &[String],
-        fields: impl Fn(Writer) -> Writer,
-        result: impl Fn(&mut Reader<'_>) -> Option<T>,
+        request_for: impl Fn(&str) -> Request,
+        result: fn(&Reply) -> Option<T>,
     ) -> Result<Vec<(String, T)>, SessionError> {
         let mut results = Vec::new();
         for paths in paths.chunks(MAX_PENDING) {
-            let requests = paths.iter().map(|path| fields(Writer::request(operation).text(path))).collect();
-            // A server answers in the order of the requests.
-            for (path, reply) in paths.iter().zip(self.exchange(operation.1, requests).await?) {
-                match self.decode(operation, path, &reply, &result) {
+            let requests: Vec<Request> = paths.iter().map(|path| request_for(path)).collect();
+            let replies = self.exchange(&requests).await?;
+            for ((path, request), reply) in paths.iter().zip(&requests).zip(replies) {
+                match self.decode(request, path, reply, result) {
                     Err(SessionError::Refused { code: NO_NODE, .. }) => {}
                     decoded => results.push((path.clone(), decoded?)),
                 }
@@ -217,141 +162,57 @@ impl Session {
         Ok(results)
     }
 
-    /// Sends records, and reads as many.
-    async fn exchange(&mut self, question: &str, requests: Vec<Writer>) -> Result<Vec<Vec<u8>>, Error> {
-        let stream = &mut self.stream;
+    /// Sends requests of one type, and reads as many replies.
+    async fn exchange(&mut self, requests: &[Request]) -> Result<Vec<Option<Reply>>, Error> {
+        let connection = &mut self.connection;
         let exchanging = async {
-            let frames = requests.iter().fold(Writer::default(), |frames, request| frames.bytes(&request.0));
-            stream.write_all(&frames.0).await?;
-            stream.flush().await?;
+            connection.send(requests).await?;
             let mut replies = Vec::new();
             for _ in 0..requests.len() {
-                let length =
-                    usize::try_from(stream.read_i32().await?).ok().filter(|length| *length <= LARGEST_RECORD);
-                let mut reply = vec![0; length.ok_or(io::ErrorKind::InvalidData)?];
-                stream.read_exact(&mut reply).await?;
-                replies.push(reply);
+                replies.push(connection.receive().await?);
             }
             io::Result::Ok(replies)
         };
+        let outcome = timeout_at(self.deadline, exchanging).await;
+        self.answered(requests.first().map_or("", |request| request.name), outcome.ok())
+    }
+
+    /// Adds the server and the request to an error. No outcome means that the deadline has passed.
+    fn answered<T>(&self, question: &str, outcome: Option<io::Result<T>>) -> Result<T, Error> {
         let (peer, question) = (self.peer.clone(), question.to_owned());
-        match timeout_at(self.deadline, exchanging).await {
-            Ok(Ok(replies)) => Ok(replies),
-            Ok(Err(source)) => Err(Error::Broken { peer, question, source: Box::new(source) }),
-            Err(_) => Err(Error::Deadline { peer, question }),
-        }
+        let Some(result) = outcome else { return Err(Error::Deadline { peer, question }) };
+        result.map_err(|source| Error::Broken { peer, question, source: Box::new(source) })
     }
 
     fn decode<T>(
         &self,
-        operation: Operation,
+        request: &Request,
         subject: &str,
-        reply: &[u8],
-        result: impl Fn(&mut Reader<'_>) -> Option<T>,
+        reply: Option<Reply>,
+        result: fn(&Reply) -> Option<T>,
     ) -> Result<T, SessionError> {
         // The error does not quote the reply, which can have secrets.
         let invalid = || Error::Broken {
             peer: self.peer.clone(),
-            question: format!("{} {subject:?}", operation.1),
+            question: format!("{} {subject:?}", request.name),
             source: "the reply is not in ZooKeeper's protocol".into(),
         };
-        let mut reply = Reader(reply);
-        // The request's number, the last transaction, and the error.
-        match (reply.int(), reply.take(8), reply.int()) {
-            (Some(number), _, Some(0)) if number == operation.2 => {
-                Ok(result(&mut reply).ok_or_else(invalid)?)
-            }
-            (Some(number), _, Some(code)) if number == operation.2 => {
-                Err(self.refused(operation, subject, code))
-            }
-            _ => Err(invalid().into()),
+        let reply = reply.filter(|reply| reply.number == request.number).ok_or_else(invalid)?;
+        match reply.code {
+            0 => Ok(result(&reply).ok_or_else(invalid)?),
+            code => Err(self.refused(request, subject, code)),
         }
     }
 
-    fn refused(&self, operation: Operation, subject: &str, code: i32) -> SessionError {
-        SessionError::Refused {
-            peer: self.peer.clone(),
-            question: format!("{} {subject:?}", operation.1),
-            code,
-        }
-    }
-}
-
-/// A record that is being written.
-#[derive(Default)]
-struct Writer(Vec<u8>);
-
-impl Writer {
-    fn request((code, _, number): Operation) -> Self {
-        Self::default().int(number).int(code)
-    }
-
-    fn raw(mut self, bytes: &[u8]) -> Self {
-        self.0.extend(bytes);
-        self
-    }
-
-    fn int(self, value: i32) -> Self {
-        self.raw(&value.to_be_bytes())
-    }
-
-    fn long(self, value: i64) -> Self {
-        self.raw(&value.to_be_bytes())
-    }
-
-    fn boolean(self, value: bool) -> Self {
-        self.raw(&[value.into()])
-    }
-
-    fn length(self, length: usize) -> Self {
-        self.int(i32::try_from(length).unwrap_or(i32::MAX))
-    }
-
-    fn bytes(self, bytes: &[u8]) -> Self {
-        self.length(bytes.len()).raw(bytes)
-    }
-
-    fn text(self, text: &str) -> Self {
-        self.bytes(text.as_bytes())
-    }
-
-    fn any_version(self) -> Self {
-        self.int(-1)
-    }
-}
-
-/// The unread part of a record. `None` means that it is too short, or has invalid text.
-struct Reader<'a>(&'a [u8]);
-
-impl<'a> Reader<'a> {
-    fn take(&mut self, length: usize) -> Option<&'a [u8]> {
-        let (taken, rest) = self.0.split_at_checked(length)?;
-        self.0 = rest;
-        Some(taken)
-    }
-
-    fn int(&mut self) -> Option<i32> {
-        self.take(4)?.try_into().ok().map(i32::from_be_bytes)
-    }
-
-    /// Reads a buffer. A length of -1 means an empty one.
-    fn bytes(&mut self) -> Option<&'a [u8]> {
-        let length = usize::try_from(self.int()?).unwrap_or(0);
-        self.take(length)
-    }
-
-    fn text(&mut self) -> Option<String> {
-        String::from_utf8(self.bytes()?.to_vec()).ok()
-    }
-
-    fn list<T>(&mut self, item: impl Fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
-        (0..self.int()?).map(|_| item(self)).collect()
+    fn refused(&self, request: &Request, subject: &str, code: i32) -> SessionError {
+        let question = format!("{} {subject:?}", request.name);
+        SessionError::Refused { peer: self.peer.clone(), question, code }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
+    use tokio::io::AsyncWriteExt;
 
     use super::*;
     use crate::{Address, Service};
@@ -361,22 +222,26 @@ mod tests {
         let (stream, mut server) = tokio::io::duplex(1024);
         server.write_all(sent).await.unwrap();
         let peer = Peer { service: Service::ZooKeeper, address: Address::new("server", 2181) };
-        let mut session =
-            Session { stream: Box::new(stream), peer, deadline: Instant::now() + Duration::from_secs(5) };
+        let connection = Connection::<Box<dyn Stream>>::new(Box::new(stream), LARGEST_RECORD);
+        let mut session = Session { connection, peer, deadline: Instant::now() + Duration::from_secs(5) };
         session.children(&["/a".to_owned()]).await.map_err(|error| error.to_string())
     }
 
     #[tokio::test(start_paused = true)]
     async fn wrong_replies_and_silence_are_errors() {
-        let reply = |code| Writer::default().int(1).long(7).int(code);
-        let children = async |reply: Writer| children_from(&Writer::default().bytes(&reply.0).0).await;
-        assert_eq!(children(reply(0).int(1).text("b")).await.unwrap(), ["/a/b"]);
-        assert_eq!(children(reply(NO_NODE)).await, Ok(Vec::new()));
+        // The fields follow the record's length, the request's number, and both halves of the last transaction.
+        let children = async |fields: &[i32], text: &str| {
+            let header = [i32::try_from(12 + 4 * fields.len() + text.len()).unwrap(), 1, 0, 7];
+            let numbers = header.iter().chain(fields).flat_map(|number| number.to_be_bytes());
+            children_from(&numbers.chain(text.bytes()).collect::<Vec<u8>>()).await
+        };
+        assert_eq!(children(&[0, 1, 1], "b").await.unwrap(), ["/a/b"]);
+        assert_eq!(children(&[NO_NODE], "").await, Ok(Vec::new()));
         assert_eq!(
-            children(reply(-102)).await.unwrap_err(),
+            children(&[-102], "").await.unwrap_err(),
             r#"ZooKeeper at server:2181 refused getChildren "/a": the access rights do not allow it"#
         );
-        assert!(children(reply(0).int(i32::MAX).text("b")).await.unwrap_err().contains("broke"));
+        assert!(children(&[0, i32::MAX, 1], "b").await.unwrap_err().contains("broke"));
         assert!(children_from(b"HTTP/1.1 400 Bad Request").await.unwrap_err().contains("broke"));
         assert!(children_from(b"").await.unwrap_err().contains("in time"));
     }

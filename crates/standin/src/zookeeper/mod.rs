@@ -1,8 +1,7 @@
-//! The client of a real ZooKeeper: its URL, sessions, and groups of ephemeral nodes for elections.
+//! The use of a real ZooKeeper: its URL, sessions, and groups of ephemeral nodes for elections.
 
 mod client;
 mod group;
-mod protocol;
 mod session;
 mod url;
 

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use secrecy::SecretString;
 use tokio::time::{Instant, sleep, sleep_until};
+use zookeeper_connection::{Acl, CreateMode};
 
 use super::{
     Ensemble,
-    client::{Acl, Client, CreateMode, Error, Parameters, SessionState},
+    client::{Client, Error, Parameters, SessionState},
 };
 use crate::host;
 
@@ -20,31 +21,8 @@ pub(crate) struct SessionLost(pub(crate) String);
 #[derive(Debug, Clone)]
 pub(crate) struct Session {
     client: Client,
-    access: Access,
-}
-
-/// The access rights of the nodes that a session creates.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Access {
-    /// Without credentials: everyone has all rights.
-    Open,
-    /// Mesos with credentials: everyone can read, the creator has all rights.
-    CreatorAndReaders,
-    /// Marathon with credentials: only the creator has rights.
-    Creator,
-}
-
-impl Access {
-    fn acls(self) -> &'static [Acl] {
-        const CREATOR: Acl = Acl { permissions: Acl::ALL, scheme: "auth", id: "" };
-        match self {
-            Self::Open => &[Acl { permissions: Acl::ALL, scheme: "world", id: "anyone" }],
-            Self::CreatorAndReaders => {
-                &[Acl { permissions: Acl::READ, scheme: "world", id: "anyone" }, CREATOR]
-            }
-            Self::Creator => &[CREATOR],
-        }
-    }
+    /// The access rights of the nodes that the session creates.
+    acls: Vec<Acl>,
 }
 
 impl Session {
@@ -83,17 +61,19 @@ impl Session {
             credentials: ensemble.credentials().map(SecretString::from),
         };
         let client = Client::connect(parameters).await.map_err(|error| error.to_string())?;
-        let access = match (ensemble.credentials(), readable) {
-            (None, _) => Access::Open,
-            (Some(_), true) => Access::CreatorAndReaders,
-            (Some(_), false) => Access::Creator,
+        let creator = Acl { permissions: Acl::ALL, scheme: "auth".to_owned(), id: String::new() };
+        // With credentials, everyone can read the nodes of Mesos, and only their creator the nodes of Marathon.
+        let acls = match (ensemble.credentials(), readable) {
+            (None, _) => vec![Acl::anyone(Acl::ALL)],
+            (Some(_), true) => vec![Acl::anyone(Acl::READ), creator],
+            (Some(_), false) => vec![creator],
         };
         tracing::info!(
             "Session {:#x} with {ensemble}, time-out {:?}",
             client.session_id,
             client.session_timeout
         );
-        Ok(Self { client, access })
+        Ok(Self { client, acls })
     }
 
     pub(super) fn client(&self) -> &Client {
@@ -143,12 +123,12 @@ impl Session {
 
     /// Creates a directory and its parents, unless they exist.
     pub(crate) async fn make_directory(&self, path: &str) -> Result<(), SessionLost> {
-        self.retry(|| self.client.create_directory(path, self.access.acls())).await
+        self.retry(|| self.client.create_directory(path, &self.acls)).await
     }
 
     /// Creates an ephemeral sequential node. Returns its number.
     pub(super) async fn make_member(&self, prefix: &str, data: &[u8]) -> Result<u64, SessionLost> {
-        let create = || self.client.create(prefix, data, CreateMode::EphemeralSequential, self.access.acls());
+        let create = || self.client.create(prefix, data, CreateMode::EphemeralSequential, &self.acls);
         let path = self.retry(create).await?;
         let number = path.strip_prefix(prefix).and_then(|number| number.parse().ok());
         number.ok_or_else(|| SessionLost(format!("the new node has no number: {path}")))
@@ -171,8 +151,7 @@ impl Session {
         self.retry(|| async {
             match self.client.write(path, data).await {
                 Err(Error::NoNode) => {
-                    let acls = self.access.acls();
-                    self.client.create(path, data, CreateMode::Persistent, acls).await.map(drop)
+                    self.client.create(path, data, CreateMode::Persistent, &self.acls).await.map(drop)
                 }
                 other => other,
             }
