@@ -2,7 +2,12 @@
 //!
 //! The [HTTP API](Zone::handle) checks a request and passes it to its command. The command checks the rules
 //! of the model and changes the model in one transaction. Longer work becomes a job, which uses the [driver].
-//! Every change is stored before it is answered.
+//! Every change is stored durably before it is answered.
+//!
+//! `queues` runs the jobs. Each virtual machine and each network has a queue, so that its operations run one after
+//! another. A job tells the driver the wanted state, and `orchestration` changes the records and the driver together.
+//! The driver, `machines` or `simulator`, makes the host match that state, and decides only whether there is room.
+//! `faults` injects errors, and the same seed gives the same run.
 //!
 //! ```
 //! # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {

@@ -1,5 +1,30 @@
 """The programs that mesostack runs on nodes. They need Python 3.10 and its standard library.
 
-`watch`, `elections`, `follower` and `encryption` are programs with settings, and `enter_task` is sent with a command.
-The other modules are shared. No program imports another program.
+The programs are in Python, since cloud-init brings Python to every image, and mesostack itself may be built for another
+system. The package is compiled into mesostack, and its tests are in `../tests`.
+
+| program | runs | purpose |
+| --- | --- | --- |
+| `watch` | on every node | restarts services that hang, and makes a master that cannot serve refuse connections |
+| `elections` | on masters, before and after Mesos and Marathon | shortens their elections |
+| `follower` | on masters with an ingress | makes routes and names of Marathon's applications |
+| `encryption` | on every node of an encrypted cluster | configures WireGuard |
+| `group_filter` | on masters with named logins | limits the requests and replies of a login for deployments to its group |
+| `rotation` | on agents | rotates `stdout` and `stderr` of tasks |
+| `secret_files` | on agents, with each set-up | gives users the files of their secrets |
+| `launches` | on agents | lets a job run only once, and tells the gateway which users the agent has |
+| `job_cleaner` | on masters, each minute | removes the jobs that their clients have left behind |
+| `acme` | on masters whose ingress has an ACME authority | orders certificates with lego, and shares them through ZooKeeper |
+| `enter_task` | on an agent, sent with each `apps exec` | runs a command in a task's container |
+
+The programs share the remaining modules, and no program imports another program. `programs.rs` in the Rust module
+`node` lists the modules. It gives each program but `enter_task` a folder on the node, with the program's own modules,
+the shared modules that the program imports, and its settings. A program restarts only when one of these files or its
+unit changes.
+
+Settings are a struct in Rust and a dataclass in Python, and `programs/tests.rs` checks that both agree. Messages
+between nodes have a version: see docs/formats.md.
+
+Nodes get the modules without docstrings and lines of comments, for two reasons. A change to these lines restarts
+nothing. And user-data has room for 19 kB of compressed files, which a master's files would exceed with these lines.
 """

@@ -1,4 +1,7 @@
 //! The command line that runs a program in a task's container, on the task's agent.
+//!
+//! `apps exec` sends this command line over SSH, since the agent's API for nested containers does not work for Docker's
+//! containers.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 

@@ -3,6 +3,10 @@
 //! Marathon launches a task again when it ends, and sometimes after a change of leader. So the task lets Mesos fetch a ticket from
 //! its agent's service `launches`, which succeeds only once. The task's script `task.sh` keeps the command's output and exit code
 //! on the agent, and waits for its removal.
+//!
+//! ZooKeeper grants the ticket. No setting keeps Marathon from launching a second task, and a framework for jobs would
+//! need its own scheduler. The output stays in files on the agent, since the command has to continue without its
+//! client.
 
 mod output;
 

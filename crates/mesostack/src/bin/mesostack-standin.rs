@@ -1,4 +1,6 @@
 //! The program of all stand-ins. It belongs to this package, so that every way to install mesostack installs it too.
+//!
+//! `scripts/rustc-wrapper` links this program statically, so that it runs in any image.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,7 @@
 //! `mesostack credentials`: the password for Mesos and Marathon, and named logins.
+//!
+//! `credentials remove` fails for an unknown name even after it has finished the interrupted removal of that name,
+//! because the command cannot tell that name from a mistyped name.
 
 use std::{path::Path, time::Duration};
 

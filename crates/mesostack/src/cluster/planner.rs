@@ -1,10 +1,11 @@
 //! Plans the steps from the observed cluster to the desired one. Pure functions: no clock, no network, no
 //! randomness.
 //!
-//! While the network has no router, CloudStack only stores rules, which is fast. So a first plan creates all
-//! rules and machines before it starts the machines, all at once, and the router starts a single time with
-//! everything in place. A running router accepts rules at any time but while it restarts; there each new
-//! machine starts as soon as it is ready.
+//! While the network is `Allocated`, it has no router. CloudStack then only stores addresses, rules and machines, which
+//! takes a fraction of a second. On a running router each rule takes seconds. So a first plan creates all rules and
+//! machines before it starts the machines, and the router starts a single time with everything in place.
+//! `steps/machines/first_start.rs` has the order of these starts. A running router accepts rules at any time but while
+//! it restarts; there each new machine starts as soon as it is ready.
 
 mod absent_masters;
 mod acl_denials;

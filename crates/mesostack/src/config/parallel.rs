@@ -1,4 +1,6 @@
 //! The section `[parallel]`: how many steps run at the same time.
+//!
+//! By default, 150 jobs of virtual machines run at a time, since CloudStack works on 125 jobs by default.
 
 use super::section::{Section, defaults};
 

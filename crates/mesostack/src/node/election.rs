@@ -7,6 +7,8 @@
 //! - All instances of Marathon exit when ZooKeeper's leader ends. One that starts and finds its earlier node exits again.
 //!
 //! The nodes are listed before the services end, and deleted afterwards. So the node of a running process is never deleted.
+//!
+//! The leading Marathon restarts only when another Marathon answers.
 
 use std::{collections::BTreeSet, time::Duration};
 

@@ -3,6 +3,9 @@
 //! Each node makes its own private key. The public keys are tags in the cloud, of which a run makes a [`PeerList`] for the masters.
 //! The other nodes fetch that list from the masters. So no node's configuration depends on its peers, and a new agent needs no
 //! connection to the other agents. The program is `encryption` in the Python package.
+//!
+//! The encryption is in the network and not in the programs, since Mesos' ZooKeeper client has no TLS. IPsec instead of
+//! WireGuard would need a separate kernel for each test.
 
 use std::net::Ipv4Addr;
 

@@ -4,6 +4,8 @@
 //! Mesos reads each flag from `MESOS_<FLAG>`, and Marathon (1.5 and later) from `MARATHON_<FLAG>`. The values
 //! here contain no spaces and no quotes, because systemd and container engines read them differently.
 //! [`settings`] adds the flags of the user's file.
+//!
+//! Marathon uses only the ZooKeeper server of its own master, since Marathon exits when it loses its server.
 
 use super::{
     File, SecretPart, Unit, authentication, containers, journal, marathon_user,

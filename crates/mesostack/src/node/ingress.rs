@@ -3,6 +3,8 @@
 //! Each master runs `follower` of the Python package, which configures an HAProxy and an NSD. This HAProxy is not the gateway,
 //! and has another user: it serves the public, and the gateway knows the cluster's passwords. Each node runs a dnsmasq, which
 //! asks the masters for names in `mesos`. Without `[ingress]` in mesostack.toml, a node has none of these files.
+//!
+//! NSD serves the names of applications, since dnsmasq would have to restart for each change of an SRV record.
 
 pub(super) mod acme;
 mod report;

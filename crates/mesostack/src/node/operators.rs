@@ -1,4 +1,6 @@
 //! The operators' keys on a node. sshd takes them from a list that only mesostack writes.
+//!
+//! sshd gets the keys from a command and not from a file, since cloud-init adds keys to the files that sshd reads.
 
 use super::Script;
 

@@ -3,6 +3,9 @@
 //! There is one connection to each master, and it carries all connections to the agents behind it. sshd
 //! limits new connections and the commands of one connection (MaxStartups, MaxSessions), but not the
 //! forwarded streams. Their number is limited by the number of nodes in work and by [`MAX_KEPT_SESSIONS`].
+//!
+//! With `access.agents = "bastion"`, agents are reached through the masters. A new agent then needs one call to
+//! CloudStack instead of three. The nodes are assigned to the masters in turn.
 
 use std::{
     collections::HashMap,

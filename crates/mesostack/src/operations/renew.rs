@@ -2,6 +2,8 @@
 //!
 //! The named logins and the certificate authority change first, like any change of the logins. All other passwords then change
 //! as with `rotate --all`. A repeated command replaces everything again, since it cannot know who has read the secrets meanwhile.
+//!
+//! The old authority does not sign the new authority, since clients would go on trusting a key that somebody else has.
 
 use jiff::Zoned;
 use miette::Result;

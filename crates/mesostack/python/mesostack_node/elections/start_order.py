@@ -2,6 +2,10 @@
 
 Every Marathon exits when ZooKeeper elects a leader. One Marathon is enough to serve the API, and its start takes about three
 times as long beside the other starts if the masters share a host's processors.
+
+The masters decide through an ephemeral node in ZooKeeper which Marathon starts first. A fixed choice, such as the
+master of ZooKeeper's leader, could pick a master whose Marathon is stopped. A leaving master is such a master, and its
+high number makes it a likely leader.
 """
 
 import struct

@@ -1,6 +1,7 @@
 """Services that hang. Each gets a request now and then, and is killed if it does not answer. systemd then starts it again.
 
-HAProxy, ZooKeeper, Mesos and Marathon cannot report to systemd's watchdog themselves.
+HAProxy, ZooKeeper, Mesos and Marathon cannot report to systemd's watchdog themselves, and adding a second process to
+each unit would need their restart. So one service of each node asks all these daemons.
 """
 
 import logging

@@ -2,6 +2,13 @@
 //! resource is created only once.
 //!
 //! Imports within `cluster` go one way: `state` ← `engine` ← `steps` ← `planner` ← `apply`.
+//!
+//! The calls for the rules of a public address are sent one after another, since parallel calls wait for CloudStack's
+//! lock of the address in steps of 5 s. Without a router, the next call waits only for the job of a firewall rule,
+//! which holds that lock too.
+//!
+//! A step that only waits holds no slot of its concurrency group, so that slow set-ups, retries and drains let other
+//! steps run. The lease's calls are sent before the calls of steps.
 
 mod adaptive_concurrency;
 mod create_once;

@@ -1,4 +1,7 @@
 //! Replacement of many agents by an upgrade: each leaves as soon as another one is back.
+//!
+//! All agents are in one plan. Each agent has its own steps, and keeps a slot from its first step to its last step. So
+//! no agent waits for the slowest agent of a batch.
 
 use super::machines::{can_launch, creation};
 use crate::{

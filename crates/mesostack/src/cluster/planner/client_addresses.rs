@@ -1,7 +1,7 @@
 //! The change of `ingress.client_addresses` in an existing cluster.
 //!
-//! Masters listen on the private ports of both forms of rules, whatever the key says. So the masters are set up first, and
-//! then the rules are replaced.
+//! Rules with the protocol `tcp-proxy` have their own private ports. Masters listen on the private ports of both forms
+//! of rules, whatever the key says. So the masters are set up first, and then the rules are replaced.
 
 use std::collections::BTreeMap;
 

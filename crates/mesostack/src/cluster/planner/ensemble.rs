@@ -3,8 +3,9 @@
 //!
 //! # More masters
 //!
-//! An ensemble grows by one master at a time. Majorities of two ensembles that differ by one always share a
-//! master; with a difference of two they may not. Each step has three stages:
+//! An ensemble grows by one master at a time. Majorities of two ensembles that differ by one always share a master;
+//! with a difference of two they may not. First the new master's machine has to answer, and the firewalls of all nodes
+//! admit the new master. Three stages follow:
 //!
 //! 1. The existing masters get the new quorum. The registry accepts what a quorum has confirmed, so the
 //!    larger quorum must apply before another replica exists.

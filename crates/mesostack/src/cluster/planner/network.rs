@@ -1,4 +1,7 @@
 //! The cluster's network and its public address: what prevents a plan, and the steps that provide and remove both.
+//!
+//! A cluster has one public address. In the cluster's own isolated network, that is the source NAT address. In other
+//! networks the cluster acquires an address.
 
 use cloudstack::Id;
 

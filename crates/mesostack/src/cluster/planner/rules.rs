@@ -1,4 +1,6 @@
 //! Steps for the network's rules: firewall, egress, load balancer and port forwarding.
+//!
+//! Firewall rules open ranges of ports, since the router applies all rules again at each change.
 
 use std::collections::{BTreeMap, BTreeSet};
 

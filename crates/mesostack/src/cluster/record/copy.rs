@@ -1,7 +1,8 @@
 //! The copy of the network's tags, on the cluster's load balancer rule for Mesos.
 //!
 //! Terraform and Ansible delete the tags of a network that their own files lack. The rule is the cluster's own in every kind of
-//! network, and each plan lists the rule anyway.
+//! network, and each plan lists the rule anyway. Other resources suit less: CloudStack leaves the tags on a public address
+//! when it deletes the address' network, and tags on a machine would be in every poll of the machines.
 //!
 //! A run deletes a tag from the copy first, and adds a tag to the copy last. So even after a killed run the copy has only tags
 //! that the network has too, and a tag that the network lacks was deleted by somebody else.

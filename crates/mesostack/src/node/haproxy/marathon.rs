@@ -1,4 +1,7 @@
 //! Access to the leading Marathon.
+//!
+//! During an election, the gateway lets requests wait for Marathon's next leader. When three masters each lead one of
+//! ZooKeeper, Mesos and Marathon, no order of replacements avoids several elections.
 
 use super::{ROUTES_PATH, group_filter, guard::PortGuard, leader_backend};
 use crate::{

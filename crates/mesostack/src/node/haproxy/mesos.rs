@@ -1,4 +1,14 @@
 //! Access to the elected Mesos master.
+//!
+//! HAProxy finds the leader by `/metrics/snapshot`, since that page tells which master leads and adds no line to the
+//! master's log.
+//!
+//! Masters advertise their guest addresses, so that frameworks inside the cluster can follow a redirect. For clients
+//! outside, the gateway rewrites redirects, and a master's set-up changes the web interface so that it asks the address
+//! of its own page.
+//!
+//! The gateway refuses frameworks that use libprocess. The master could not connect to such a framework, and would
+//! still offer all resources to that framework.
 
 use std::net::Ipv4Addr;
 

@@ -1,4 +1,7 @@
 //! Agents that Mesos may still list after their machines have ended.
+//!
+//! An agent with a data disk is never marked as gone, since Marathon would give up the agent's volumes. Such an agent
+//! keeps its id after the loss of its machine, since only that id can report the end of the agent's tasks.
 
 use serde::Serialize;
 

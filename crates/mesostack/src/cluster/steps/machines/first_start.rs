@@ -3,6 +3,8 @@
 //! The job that starts the first machine holds CloudStack's lock of the network until the router runs and the network is
 //! `Implemented`. Any other start that finds the network locked sleeps for 5 s, and often again, since the sleeping jobs wake
 //! at the same time and lock each other out. A start in an implemented network takes no lock.
+//!
+//! If the first start has not reached the router after 10 s, the other machines start anyway.
 
 use std::{
     sync::atomic::{AtomicBool, Ordering::Relaxed},

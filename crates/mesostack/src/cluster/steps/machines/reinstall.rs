@@ -1,4 +1,8 @@
 //! A retired machine that becomes its node's new one. It keeps its id, address, rules and data disks.
+//!
+//! A step decides whether a machine is reinstalled, when the cloud refuses to expunge the machine. Plans count a
+//! retired machine as gone, so they are the same for all accounts. Before a run, only the inspection asks whether the
+//! account may expunge, and checks the limits of the whole command with that answer.
 
 use cloudstack::{Id, JobLength, resource::*};
 

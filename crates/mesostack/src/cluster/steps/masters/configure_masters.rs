@@ -1,4 +1,7 @@
 //! Masters in service that get another configuration, one at a time.
+//!
+//! With one change at a time, two majorities always share a master. The leader changes last. The network's tags record
+//! which masters have which configuration, so that the next `apply` can continue an interrupted change.
 
 use std::time::Duration;
 

@@ -1,4 +1,8 @@
 //! The masters' replicated registry.
+//!
+//! Mesos initializes the registry by itself for an odd number of masters. An even number needs `mesos-log initialize`
+//! once, which the first `apply` runs. A master that is added or replaced later learns the registry from the other
+//! masters, and votes when it has caught up. The exception is the second master of a cluster that had only one master.
 
 use std::time::Duration;
 
