@@ -15,10 +15,11 @@ zone=${ZONE:-real}
 program=$(realpath "${MESOSTACK_PROGRAM:-$here/../../target/debug/mesostack}")
 shift
 
-# The other files only define functions and variables, so their order does not matter.
-for file in "$here"/*.sh; do
+# A part is a function part_NAME in parts/, and shared/ has what the parts share. Paths in both folders start at $here.
+# These files only define functions and variables, so their order does not matter.
+for file in "$here"/{shared,parts}/*.sh; do
     # shellcheck source=/dev/null # each file is checked by itself
-    [ "$file" = "$here/run.sh" ] || . "$file"
+    . "$file"
 done
 
 # Names of parts in earlier releases.

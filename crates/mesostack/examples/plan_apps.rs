@@ -1,5 +1,5 @@
 //! Runs the changing subcommands of `mesostack apps` against a Marathon on this host, without a cloud and without SSH.
-//! `tests/real/definitions` uses this program.
+//! `tests/real/parts/definitions` uses this program.
 //!
 //! `plan_apps PORT COMMAND ARGUMENT…` prints the plan or the refusal as a line of JSON, and then reads a line. After `yes`, it
 //! plans again, sends the requests with `--force`, and prints a second line. `MARATHON_LOGIN` can have `USER:PASSWORD`.

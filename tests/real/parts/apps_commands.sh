@@ -56,13 +56,13 @@ part_apps_commands() {
     check "a locked application is explained" ends_with 1 --force mesostack apps rollback shop
     check "rollback" ends_with 0 "3 of 3" mesostack apps rollback shop --force
     check "status shows how full the agents are" ends_with 0 "of 4 GiB reserved" mesostack status
-    check "a pod" ends_with 0 "1 of 1" mesostack apps deploy "$here/applications/pod.json"
-    check "the same pod changes nothing" ends_with 0 "no changes" mesostack apps deploy "$here/applications/pod.json" --dry-run
+    check "a pod" ends_with 0 "1 of 1" mesostack apps deploy "$here/shared/applications/pod.json"
+    check "the same pod changes nothing" ends_with 0 "no changes" mesostack apps deploy "$here/shared/applications/pod.json" --dry-run
     check "logs of a pod's container" ends_with 0 '"GET / HTTP/1.1" 200' mesostack apps logs pod --task server -n 3
     check "exec in a pod's container" ends_with 0 hello mesostack apps exec pod --task server -- cat site/index.html
     check "restart of a pod" mesostack apps restart pod
     jq -n '{id: "jobs", apps: [("a", "b") | {id: ., cmd: "sleep 600", cpus: 0.1, mem: 32}]}' >jobs.json
-    sed 's/echo hello/echo changed/' "$here/applications/pod.json" >pod.json
+    sed 's/echo hello/echo changed/' "$here/shared/applications/pod.json" >pod.json
     check "a changed pod" mesostack apps deploy pod.json
     check "rollback of a pod" ends_with 0 'echo hello' mesostack apps rollback pod
     check "a group" ends_with 0 "/jobs/b 1 of 1" mesostack apps deploy jobs.json
@@ -95,7 +95,7 @@ part_containers() {
     need "apply" mesostack apply --yes
     need "a secret" mesostack secrets set token --user shop --yes <<<"a secret value"
     for name in docker image; do
-        sed "s|OPEN_REGISTRY|$open_registry|; s|PRIVATE_REGISTRY|$private_registry|" "$here/applications/$name.json" |
+        sed "s|OPEN_REGISTRY|$open_registry|; s|PRIVATE_REGISTRY|$private_registry|" "$here/shared/applications/$name.json" |
             jq 'del(.healthChecks) | .cmd = "echo opened; exec sleep 3600"' >"sleeping-$name.json"
         check "deploy of $name" mesostack apps deploy "sleeping-$name.json" --deadline 15m
         check "logs of $name" within 60 ends_with 0 "stdout | opened" mesostack apps logs "$name" --stdout

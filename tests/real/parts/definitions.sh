@@ -13,7 +13,7 @@ compare_with_marathon() {
     "$program" open marathon --json >tunnel.json &
     tunnel=$!
     within 60 test -s tunnel.json &&
-        MARATHON_LOGIN=$(mesostack credentials --json | jq -r '"\(.user):\(.password)"') python3 -B "$here/definitions/compare.py" --port "$(jq -r .port tunnel.json)" --program "$(dirname "$program")/examples/plan_apps" \
+        MARATHON_LOGIN=$(mesostack credentials --json | jq -r '"\(.user):\(.password)"') python3 -B "$here/parts/definitions/compare.py" --port "$(jq -r .port tunnel.json)" --program "$(dirname "$program")/examples/plan_apps" \
             ${SEED:+--seed "$SEED"} ${FILES:+--files "$FILES"} || status=1
     kill "$tunnel"
     return "$status"

@@ -4,7 +4,7 @@
 # Adds the image in DISK_IMAGE to the zone, or else a new one like Debian's cloud image. Sets disk_base to the template's name.
 add_disk_image() {
     local file=${DISK_IMAGE:-$work/debian-12-cloud.qcow2}
-    [ -n "${DISK_IMAGE:-}" ] || [ -e "$file" ] || "$here/disk_image/make.sh" "$file" || return
+    [ -n "${DISK_IMAGE:-}" ] || [ -e "$file" ] || "$here/shared/disk_image/make.sh" "$file" || return
     disk_base=$(basename "${file%.*}")
     start_zone --template "$file"
 }

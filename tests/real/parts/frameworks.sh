@@ -74,7 +74,7 @@ part_frameworks() {
         check "Spark outlasts a change of leader" spark_outlasts_leader
     fi
     need "the cluster is healthy" mesostack status --wait-healthy 3m
-    cp "$here/scheduler.py" scheduler/
+    cp "$here/parts/scheduler.py" scheduler/
     need "the scheduler is on an agent" mesostack copy --recursive scheduler agent-1:
     check "pymesos finds the leader, and outlasts its change" pymesos_outlasts_leader
     check "status names the framework that has gone" ends_with 0 "framework example" mesostack status --wait-healthy 3m

@@ -16,7 +16,7 @@ has_three() { mesostack apps --json | jq -e '.[] | select(.id == "/web") | .heal
 counts_failures() {
     local load summary status=0
     within 300 has_three || return
-    python3 "$here/load.py" "$public" web.example >load.txt &
+    python3 "$here/shared/load.py" "$public" web.example >load.txt &
     load=$!
     "${@:2}" || status=1
     sleep 5

@@ -162,7 +162,7 @@ deploys_from_ci() {
     check "CI deploys, reads logs and rolls back" ends_with 0 "stdout | second" as ci team_block 4
     check "the earlier version answers" within 20 shop_says first
     check "variables work like the file" ends_with 0 "2 of 2" with_variables as ci mesostack apps scale /shop/web 2
-    jq '.id = "/shop/pod"' "$here/applications/pod.json" >homes/ci/pod.json
+    jq '.id = "/shop/pod"' "$here/shared/applications/pod.json" >homes/ci/pod.json
     check "CI deploys a pod" ci_apps deploy pod.json
     check "CI reads the pod's logs" ends_with 0 '"GET / HTTP/1.1" 200' ci_apps logs /shop/pod --task server -n 3
     check "changes names the login" ends_with 0 "ci done marathon: POST /v2/pods, creates /shop/pod" as bob team_block 5
@@ -171,7 +171,7 @@ deploys_from_ci() {
     check "the read-only login sees few flags of an agent" has_few_flags
     login=viewer check "the read-only login changes nothing" ends_with 1 "may only read" ci_apps restart /bank/web
     log_in
-    check "each route of Marathon stays inside the group" with_variables python3 -B "$here/group_limit.py" cluster.curl
+    check "each route of Marathon stays inside the group" with_variables python3 -B "$here/parts/group_limit.py" cluster.curl
     check "no other machine gets the agents' password" gets 503 cluster "https://$public:5050/agent/172.16.0.250/state"
     check "CI removes a pod" ci_apps remove /shop/pod --yes
     check "changes names the operator" ends_with 0 "bob (operator) done marathon: PUT /v2/apps/bank/web" as bob mesostack changes --by bob

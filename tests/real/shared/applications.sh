@@ -19,7 +19,7 @@ marathon() {
 kind() { [ "$1" = pod ] && echo pods || echo apps; }
 
 start() {
-    sed "s|OPEN_REGISTRY|$open_registry|; s|PRIVATE_REGISTRY|$private_registry|; s|SERVERS|$servers|g" "$here/applications/$1.json" |
+    sed "s|OPEN_REGISTRY|$open_registry|; s|PRIVATE_REGISTRY|$private_registry|; s|SERVERS|$servers|g" "$here/shared/applications/$1.json" |
         jq "${change:-.}" |
         marathon "/v2/$(kind "$1")" -d @- >"$1.reply"
 }

@@ -1,7 +1,7 @@
 //! The definitions that Marathon has stored, and the prediction of what a request makes of them.
 //!
 //! Marathon cannot be asked for that prediction: the dry run of a group announces a restart of every application, changed or not.
-//! `tests/real/definitions` compares the prediction with the real Marathon.
+//! `tests/real/parts/definitions` compares the prediction with the real Marathon.
 
 mod conflicts;
 mod normal_form;

@@ -1,4 +1,4 @@
-"""The decisions of the group filter. tests/real/group_limit.py sends each route to the real Marathon."""
+"""The decisions of the group filter. tests/real/parts/group_limit.py sends each route to the real Marathon."""
 
 import random
 import unittest

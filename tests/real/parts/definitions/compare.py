@@ -210,7 +210,7 @@ def main() -> int:
     parser.add_argument(
         "--port", type=int, required=True, help="Marathon's port on 127.0.0.1; MARATHON_LOGIN can have USER:PASSWORD"
     )
-    parser.add_argument("--program", default=str(Path(__file__).parents[3] / "target/debug/examples/plan_apps"))
+    parser.add_argument("--program", default=str(Path(__file__).parents[4] / "target/debug/examples/plan_apps"))
     parser.add_argument("--seed", type=int, default=Random().randrange(10**6), help="seed of the first random file")
     parser.add_argument("--files", type=int, default=25, help=f"number of random files, each with {EDITS_OF_A_FILE} edits")
     parser.add_argument("--only-random", action="store_true", help="omit the known pairs")

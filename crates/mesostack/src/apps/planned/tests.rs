@@ -15,7 +15,7 @@ fn with_apps(apps: &[Value]) -> StoredDefinitions {
 }
 
 /// Each line has the definitions of a real Marathon 1.11.24, a file, and what Marathon did with the file.
-/// `tests/real/definitions/compare.py --record` writes the lines.
+/// `tests/real/parts/definitions/compare.py --record` writes the lines.
 #[test]
 fn a_plan_says_what_the_real_marathon_did() {
     let lines = include_str!("recorded.jsonl").lines();
