@@ -1,14 +1,6 @@
 # The part with a template that is a disk image. It needs no packages of Mesos.
 # shellcheck shell=bash disable=SC2154 # the other files set the variables
 
-# Adds the image in DISK_IMAGE to the zone, or else a new one like Debian's cloud image. Sets disk_base to the template's name.
-add_disk_image() {
-    local file=${DISK_IMAGE:-$work/debian-12-cloud.qcow2}
-    [ -n "${DISK_IMAGE:-}" ] || [ -e "$file" ] || "$here/shared/disk_image/make.sh" "$file" || return
-    disk_base=$(basename "${file%.*}")
-    start_zone --template "$file"
-}
-
 # refuses_image TEXT FILE: succeeds if the file does not become a template, and the error has this text.
 refuses_image() {
     ends_with 1 "$1" start_zone --template "$2" &&

@@ -6,8 +6,6 @@ with_encryption() {
     write_file 3 "${2:-3}" "${with_tasks[@]}" '[ingress]' "allow = [\"198.18.$number.1\"]" '[security]' "encryption = $1"
 }
 
-as_root_on() { mesostack ssh "$1" -- sudo "${@:2}" </dev/null; }
-address_of() { mesostack output --json | jq -r --arg name "$1" '(.masters + .agents)[] | select(.name == $name) | .address'; }
 keys_known_to() { as_root_on "$1" wg show all peers | cut -f2 | sort; }
 key_of() { as_root_on "$1" wg show all public-key | cut -f2; }
 knows() { keys_known_to "$1" | grep -qxF "$2"; }
@@ -154,8 +152,6 @@ part_encrypted_nodes() {
     check "audit" mesostack audit
     check "an empty plan" mesostack plan
 }
-
-has_module() { on_agent ip -details link show mesostack-wg1 | grep -w wireguard && ! on_agent pgrep -x wireguard; }
 
 # sends_much NAME: a container in a bridge network sends a file of many packets to a master.
 sends_much() {

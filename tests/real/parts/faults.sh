@@ -1,5 +1,26 @@
 # The seeded run of faults in tests/faults, on a cluster with real programs.
-# shellcheck shell=bash disable=SC2154 # the other files set the variables
+# shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
+
+# Each program reads the nodes that the other program has set up, and no request fails during the change between them.
+takes_over_under_requests() {
+    local public failures
+    check "status of the released nodes" mesostack status --wait-healthy 2m
+    check "audit of the released nodes" mesostack audit
+    log_in
+    public=$(mesostack output --json | jq -r .public_ip)
+    start_with_labels web '{HAPROXY_0_VHOST: "web.example"}' '.instances = 3 | .cpus = 0.1'
+    need "an application answers" soon_says_hello routed web.example
+    # Released agents lack mesostack-launches, which starts for the first time.
+    check "no request fails during the first apply of this program" \
+        restarts_only '(mesos-gateway|mesostack-(watch|follower|resolver|launches|rotation|group-filter|encryption|encryption-rules)).service' \
+        fails_no_request "first apply" mesostack apply --yes
+    check "status by the released program" "$RELEASED" status
+    check "audit by the released program" "$RELEASED" audit
+    sed -i 's/^\[ingress\]$/&\nnames = ["web.example"]/' mesostack.toml
+    check "a new certificate restarts nothing" restarts_only none fails_no_request "a new certificate" mesostack apply --yes
+    check "the new certificate is served" within 10 says_hello secure web.example cluster.pem
+    remove web
+}
 
 # container_after SCRIPT: runs a script on master-1, restarts its Marathon, and prints the id of the running container.
 container_after() {

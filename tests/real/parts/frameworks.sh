@@ -11,14 +11,8 @@ fetch_frameworks() {
         tar -C fetched -cf - pyspark | gzip -1 >spark.tgz
 }
 
-# guide_block NUMBER [GUIDE]: prints a block of commands of a guide, by default of the guide to frameworks.
-guide_block() { awk -v wanted="$1" '/^```/ { inside = /sh real/ && ++seen == wanted; next } inside' "$here/../../docs/guides/${2:-frameworks}.md"; }
 # job_block: prints the guide's job, with the library that use_apache_library has copied.
 job_block() { guide_block 3 | sed "s|/usr/lib/libmesos.so|${libmesos:-&}|"; }
-run_block() { PATH=$(dirname "$program"):$PATH bash -eu -c "$1" </dev/null; }
-
-leading_master() { mesostack status --json | jq -r .leading_master; }
-change_leader() { mesostack ssh "$(leading_master)" -- sudo systemctl restart mesos-master </dev/null; }
 
 # The guide's job waits for a file before it computes, and the file appears when Spark has registered with the next leader.
 spark_outlasts_leader() {

@@ -1,35 +1,7 @@
 # Routes and names of applications, and failed requests while the cluster changes.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
-# routed HOST [PATH]: prints what the public address answers for a host name.
-routed() { curl --noproxy '*' -fsS --max-time 20 -H "Host: $1" "http://$public/${2:-}"; }
-says_hello() { [ "$("$@" 2>/dev/null)" = hello ]; }
-soon_says_hello() { within "$patience" says_hello "$@"; }
-secure() { curl --noproxy '*' -fsS --max-time 20 --cacert "$2" --resolve "$1:443:$public" "https://$1/"; }
-
-# start_with_labels NAME LABELS [CHANGE]
-start_with_labels() { change=".labels = {HAPROXY_GROUP: \"external\"} + $2 | ${3:-.}" start "$1"; }
-
-has_three() { mesostack apps --json | jq -e '.[] | select(.id == "/web") | .healthy == 3' >/dev/null && has_no_deployment; }
-
-# counts_failures NAME COMMAND…: sends requests during a command, and sets `failures`.
-counts_failures() {
-    local load summary status=0
-    within 300 has_three || return
-    python3 "$here/shared/load.py" "$public" web.example >load.txt &
-    load=$!
-    "${@:2}" || status=1
-    sleep 5
-    kill "$load" && wait "$load"
-    read -r failures summary <load.txt
-    note "$1: $failures $summary"
-    return "$status"
-}
-fails_no_request() { counts_failures "$@" && [ "$failures" = 0 ]; }
-
-deploy_again() { marathon /v2/apps/web/restart -X POST >/dev/null && within 300 has_no_deployment; }
 lose() { destroy_machine "$1" && sleep 30; }
-resolves() { mesostack ssh "$1" -- getent hosts "$2" </dev/null; }
 
 # on_masters COMMAND…
 on_masters() {
@@ -156,11 +128,6 @@ h.ThreadingHTTPServer(("", int(os.environ["PORT0"])), Printer).serve_forever()'
         '{id: $id, cpus: 0.1, env: {SERVER: $server}, cmd: "exec python3 -c \"$SERVER\""}') as \$own | . + \$own"
 }
 
-prints() {
-    local said
-    said=$("${@:2}" 2>/dev/null)
-    echo "$said" && [ "$said" = "$1" ]
-}
 # answer_for HOST PORT [COMMAND…]: prints the status that the command's host gets at the public address; 000 for no answer.
 answer_for() { "${@:3}" curl --noproxy '*' -s -o /dev/null -w '%{http_code}' --max-time 20 -H "Host: $1" "http://$public:$2/"; }
 # inside HOST PORT

@@ -1,25 +1,10 @@
 # Limits of tasks and Docker, on an agent with a kernel of its own.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
-on_agent() { mesostack ssh "$(mesostack output --json | jq -r '.agents[0].name')" -- "$@" </dev/null; }
-
 # The web server's cgroup keeps its limits when systemd restarts the agent. Mesos adds 32 MB and 0.1 processors for the executor.
 limits_stay() {
     on_agent sudo systemctl daemon-reload && on_agent sudo systemctl restart mesos-agent && mesostack status --wait-healthy 5m &&
         starts_working web && sleep 10 && ends_with 0 '100663296 60000' ask web limits
-}
-
-# Prints the change that definitions need on agents with limits, where ClusterD 0.9 cannot run the command checks of pods.
-change_for_limits() { if is_clusterd; then echo 'del(.containers[]?.healthCheck | select(.exec))'; else echo .; fi; }
-
-# verify_in_turns PROCESSORS: an emulated agent cannot start all of verify's tasks at once. This application leaves room for two.
-verify_in_turns() {
-    local status=0
-    marathon /v2/apps -d "{\"id\": \"/idle\", \"cmd\": \"exec sleep infinity\", \"cpus\": $(($1 - 1)).8, \"mem\": 32}" >/dev/null &&
-        within "$patience" has_no_deployment && mesostack status --wait-healthy 10m &&
-        mesostack verify --deadline 20m --image "$open_registry/web:v2s2" || status=1
-    remove idle
-    return "$status"
 }
 
 has_image() { [[ $(on_agent sudo docker image ls) == *"$private_registry"* ]]; }

@@ -1,10 +1,6 @@
 # Named logins with the real programs.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
-add_login() { mesostack credentials add "$1" --kind "$2" --curl "$1.curl" --yes >/dev/null; }
-
-# gets STATUS LOGIN URL [OPTION…]
-gets() { [ "$(curl --noproxy '*' --config "$2.curl" -sS --max-time 20 -o /dev/null -w '%{http_code}' "${@:3}")" = "$1" ]; }
 soon_gets() { within 60 gets "$@"; }
 
 # call_scheduler JSON [OPTION…]

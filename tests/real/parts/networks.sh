@@ -54,17 +54,6 @@ part_vpc() {
     lives_in 'vpc = "shop"'
 }
 
-# Creates the network `office`, and prints its id.
-create_existing_network() {
-    local network
-    network=$(cloud createNetwork name=office displaytext=office gateway=10.9.1.1 netmask=255.255.255.0 "zoneid=$(first_id true listZones)" \
-        "networkofferingid=$(first_id '.name == "DefaultIsolatedNetworkOfferingWithSourceNatService"' listNetworkOfferings)" |
-        jq -er '.[].network.id')
-    cloud_job associateIpAddress "networkid=$network" >/dev/null
-    cloud_job createEgressFirewallRule "networkid=$network" protocol=all >/dev/null
-    echo "$network"
-}
-
 part_existing_network() {
     create_existing_network >/dev/null
     lives_in 'existing = true'

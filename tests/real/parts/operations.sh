@@ -9,9 +9,7 @@ and_serves() {
 }
 
 restore_brings_back() { mesostack backup backup.tar.gz && remove web && mesostack restore --yes backup.tar.gz; }
-change_masters() { write_file "$1" 3 "${with_tasks[@]}" && mesostack apply --yes; }
 heal_without() { destroy_machine "$1" && mesostack heal --yes; }
-recover_without() { destroy_machine "$1" && destroy_machine "$2" && mesostack recover --yes; }
 
 pod_instance() { marathon /v2/pods/pod::status | jq -c '[.instances[].containers[].containerId]'; }
 rotate_keeps_pod() {

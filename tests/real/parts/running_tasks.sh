@@ -7,8 +7,6 @@ for n in itertools.count():
     os.write(int(os.environ[\"OUTPUT\"]), b\"line %d \".ljust(995, b\"x\") % n + b\"\\n\")
     n % 100 or time.sleep(0.1)"'
 
-as_ci() { mesostack apps --login-file ci.login "$@"; }
-
 # are_in_order COUNT: succeeds if standard input has at least this many numbered lines, without a gap or a repetition.
 are_in_order() {
     awk -v least="$1" '$4 == "line" { if (count++ && $5 != last + 1 && !wrong++) print "line " $5 " follows line " last; last = $5 }

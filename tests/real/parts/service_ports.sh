@@ -1,18 +1,8 @@
 # A port of the ingress that Marathon assigns to an application, and the remarks about such a port.
 # shellcheck shell=bash disable=SC2154 # the other files set the variables
 
-# write_small ID COMMAND [FIELDS]: writes ID.json, with further fields in the language of jq.
-write_small() { jq -n --arg id "$1" --arg command "$2" "{id: \$id, cmd: \$command, cpus: 0.1, mem: 32} + ${3:-{\}}" >"$1.json"; }
-
 at_listed_port() { curl --noproxy '*' -fsS --max-time 20 "http://$(mesostack output --json | jq -r .public_ip):10000/name"; }
 has_no_warning() { mesostack audit --json | jq -e '.warnings == []'; }
-
-# Creates the cluster of this part and of the part `unusual_applications`, unless the cluster exists.
-apply_with_listed_port() {
-    write_file 1 2 '[tasks]' 'limits = false' 'docker = false' '[ingress]' "allow = [\"198.18.$number.1\"]" 'ports = [10000]'
-    need "image build" build_image "$program"
-    need "apply" mesostack apply --yes
-}
 
 # shellcheck disable=SC2016 # the task's shell expands the variables
 part_service_ports() {

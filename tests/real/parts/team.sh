@@ -44,15 +44,8 @@ with_variables() {
     MESOSTACK_CERTIFICATE=$(sed -n '/^-----BEGIN/,/^-----END/p' homes/ci/ci.login) "$@"
 }
 
-# says_not TEXT COMMAND…: succeeds if the command prints something, but not this text.
-says_not() {
-    local said
-    said=$("${@:2}" 2>&1) || true
-    [ -n "$said" ] && ! grep -F -- "$1" <<<"$said"
-}
 is_refused() { ends_with 1 "refuses the SSH key" "$@" && says_not "mesostack heal" "$@"; }
 shop_says() { [ "$(routed shop.example)" = "$1" ]; }
-in_machine() { mesostack zone exec --name "$zone" "mesos-$1" -- "${@:2}" </dev/null; }
 
 with_key_in_agent() {
     local status=0

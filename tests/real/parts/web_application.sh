@@ -56,7 +56,6 @@ with_requests() {
 }
 
 ci_job() { mesostack apps --login-file ci.login run web.json "$@"; }
-has_no_job() { mesostack apps --json | jq -e 'all(.id | contains("-job-") | not)' >/dev/null; }
 runs_sleep() { pgrep -xf "sleep $1" >/dev/null; }
 has_no_sleep() { ! runs_sleep "$1"; }
 restart_marathons_leader() { marathon /v2/leader -X DELETE; }

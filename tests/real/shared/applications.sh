@@ -74,3 +74,20 @@ starts_working() { within "$patience" works "$1" || { reason "$1" && false; }; }
 runs() { { start "$1" || { reason "$1" && false; }; } && starts_working "$1"; }
 runs_as() { [ "$(ask "$1" user)" = "$2" ]; }
 is_running_as() { within "$patience" runs_as "$@"; }
+
+# write_small ID COMMAND [FIELDS]: writes ID.json, with further fields in the language of jq.
+write_small() { jq -n --arg id "$1" --arg command "$2" "{id: \$id, cmd: \$command, cpus: 0.1, mem: 32} + ${3:-{\}}" >"$1.json"; }
+has_no_job() { mesostack apps --json | jq -e 'all(.id | contains("-job-") | not)' >/dev/null; }
+
+# Prints the change that definitions need on agents with limits, where ClusterD 0.9 cannot run the command checks of pods.
+change_for_limits() { if is_clusterd; then echo 'del(.containers[]?.healthCheck | select(.exec))'; else echo .; fi; }
+
+# verify_in_turns PROCESSORS: an emulated agent cannot start all of verify's tasks at once. This application leaves room for two.
+verify_in_turns() {
+    local status=0
+    marathon /v2/apps -d "{\"id\": \"/idle\", \"cmd\": \"exec sleep infinity\", \"cpus\": $(($1 - 1)).8, \"mem\": 32}" >/dev/null &&
+        within "$patience" has_no_deployment && mesostack status --wait-healthy 10m &&
+        mesostack verify --deadline 20m --image "$open_registry/web:v2s2" || status=1
+    remove idle
+    return "$status"
+}

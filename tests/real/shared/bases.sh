@@ -1,5 +1,5 @@
-# Templates beside the zone's Debian 12. Each is made from a machine of Debian 12, on which a script has run.
-# shellcheck shell=bash disable=SC2154 # the other files set the variables
+# Templates beside the zone's Debian 12. Each is a disk image, or is made from a machine of Debian 12 on which a script has run.
+# shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
 # Each function base_NAME prints the script of the base NAME.
 base_debian_13() {
@@ -93,4 +93,12 @@ make_base() {
             "volumeid=$(first_id true listVolumes "virtualmachineid=$machine")" >/dev/null &&
         cloud_job destroyVirtualMachine "id=$machine" expunge=true >/dev/null &&
         cloud_job deleteNetwork "id=$network" >/dev/null
+}
+
+# Adds the image in DISK_IMAGE to the zone, or else a new one like Debian's cloud image. Sets disk_base to the template's name.
+add_disk_image() {
+    local file=${DISK_IMAGE:-$work/debian-12-cloud.qcow2}
+    [ -n "${DISK_IMAGE:-}" ] || [ -e "$file" ] || "$here/shared/disk_image/make.sh" "$file" || return
+    disk_base=$(basename "${file%.*}")
+    start_zone --template "$file"
 }

@@ -52,3 +52,16 @@ print_summary() {
     echo "$(printf '%s\n' "${results[@]}" | grep -c '^ok') passed, $failed failed"
     [ "$failed" = 0 ]
 }
+
+prints() {
+    local said
+    said=$("${@:2}" 2>/dev/null)
+    echo "$said" && [ "$said" = "$1" ]
+}
+
+# says_not TEXT COMMAND…: succeeds if the command prints something, but not this text.
+says_not() {
+    local said
+    said=$("${@:2}" 2>&1) || true
+    [ -n "$said" ] && ! grep -F -- "$1" <<<"$said"
+}

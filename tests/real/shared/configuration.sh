@@ -42,3 +42,10 @@ agents = $2
 $(printf '%s\n' "${@:3}")
 END
 }
+
+# Creates the cluster of the parts `service_ports` and `unusual_applications`, unless the cluster exists.
+apply_with_listed_port() {
+    write_file 1 2 '[tasks]' 'limits = false' 'docker = false' '[ingress]' "allow = [\"198.18.$number.1\"]" 'ports = [10000]'
+    need "image build" build_image "$program"
+    need "apply" mesostack apply --yes
+}

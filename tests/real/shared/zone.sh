@@ -32,3 +32,16 @@ cloud_job() {
 
 # The machine leaves the lists at once, but has its rules until the job has ended.
 destroy_machine() { cloud_job destroyVirtualMachine "id=$(machine_id "$1")" expunge=true >/dev/null; }
+
+restart_machine() { cloud rebootVirtualMachine "id=$(machine_id "$1")" >/dev/null; }
+
+# Creates the network `office`, and prints its id.
+create_existing_network() {
+    local network
+    network=$(cloud createNetwork name=office displaytext=office gateway=10.9.1.1 netmask=255.255.255.0 "zoneid=$(first_id true listZones)" \
+        "networkofferingid=$(first_id '.name == "DefaultIsolatedNetworkOfferingWithSourceNatService"' listNetworkOfferings)" |
+        jq -er '.[].network.id')
+    cloud_job associateIpAddress "networkid=$network" >/dev/null
+    cloud_job createEgressFirewallRule "networkid=$network" protocol=all >/dev/null
+    echo "$network"
+}
