@@ -143,7 +143,7 @@ set_up_nextest() {
 
 # Installs the pinned linters for Python. Debian 12 has no package of ruff.
 set_up_linters() {
-    local venv=target/linters wanted=crates/mesostack/python/requirements.txt
+    local venv=target/linters wanted=crates/mesostack-node/python/requirements.txt
     [ "$purpose" = test ] && ! cmp -s "$wanted" "$venv/installed" || return 0
     say "installing the linters of $wanted"
     if python3 -m venv --clear "$venv" && "$venv/bin/pip" install --quiet --disable-pip-version-check -r "$wanted"; then

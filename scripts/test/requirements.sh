@@ -33,12 +33,12 @@ select_tests() {
     # sshd gives a terminal to the group tty, which needs root unless /dev/pts is mounted with that group.
     need root "not root" '(binary(=sshd) and test(/^(delivery::|shell::a_shell_gets_the_terminal)/)) or test(/^transfer::tests::a_folder_that_the_user_may_not/)' is_root
     need sshd "no sshd; $setup" \
-        'binary(=sshd) or test(/^(node::tests::reaching|image::recipe::tests::sshd)::/) or (binary(=command_line) and test(/^(nodes|public_keys)::/))' test -x /usr/sbin/sshd
+        'binary(=sshd) or test(/^(tests::reaching|recipe::tests::sshd)::/) or (binary(=command_line) and test(/^(nodes|public_keys)::/))' test -x /usr/sbin/sshd
     need haproxy "no HAProxy; $setup" 'binary(=gateway)' test -x /usr/sbin/haproxy
     need zookeeper "no Java or no ZooKeeper; $setup" 'binary(=zookeeper) or binary(=rehearsal)' has_zookeeper
     need python "no Python; $setup" 'test(/ingress/) or test(/^job_output::/) or test(/^three_masters_survive/) or test(/^lifecycle::cluster_lifecycle/)' has python3
-    need gpg "no gpg; $setup" 'test(/^image::recipe::tests::(clusterd::|only_a_single_valid_key)/) or test(/^image::package_source::/)' has gpg
-    need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^image::recipe::tests::(clusterd|seal|sshd|tasks)::/)' has_sandbox
+    need gpg "no gpg; $setup" 'test(/^recipe::tests::(clusterd::|only_a_single_valid_key)/) or test(/^package_source::/)' has gpg
+    need sandbox "image scripts need root on Debian or Ubuntu" 'test(/^recipe::tests::(clusterd|seal|sshd|tasks)::/)' has_sandbox
     need podman "no podman; $setup" 'test(/::a_missing_container_image_is_reported_with_advice$/)' has podman
     need shells "no zsh or no fish; $setup" 'test(=help::each_shell_accepts_its_completions)' has zsh fish
     need script "no script of util-linux" 'binary(=command_line) and test(/^terminal::/)' has_script

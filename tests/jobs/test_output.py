@@ -23,7 +23,7 @@ from unittest import mock
 from mock_cluster import EXECUTOR_LINE, LIMIT, MockCluster
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "crates/mesostack/python"))
+sys.path.append(str(ROOT / "crates/mesostack-node/python"))
 # Seconds after which a wait has failed.
 TIMEOUT = int(os.environ.get("WAIT_SECONDS", 300))
 # A preparation after which the task cannot write to its sandbox, like the user of many Docker images.

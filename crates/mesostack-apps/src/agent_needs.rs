@@ -4,6 +4,8 @@ use std::{collections::BTreeMap, net::Ipv4Addr, ops::RangeInclusive};
 
 use futures::{StreamExt, stream};
 use mesos::DefinitionKind;
+use mesostack_messages::UserError;
+use mesostack_node::one_line;
 use miette::Result;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -13,7 +15,6 @@ use super::{
     client::soon,
     tasks::{AGENT_TIMEOUT, MAX_AGENTS},
 };
-use crate::{node::one_line, operations::UserError};
 
 const DOCKER_HELP: &str = "set `docker = true` in [tasks] of mesostack.toml, then run `mesostack image build` and `mesostack upgrade`";
 const LIMITS_HELP: &str = "remove `resourceLimits`, or set `limits = true` in [tasks] of mesostack.toml, then run \

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use mesos::{DefinitionKind, RunSpec, StoredDefinitions};
+use mesostack_messages::{ErrorContext, UserError};
+use mesostack_node::one_line;
 use miette::Result;
 use remote::Command;
 use serde::Serialize;
@@ -15,11 +17,7 @@ use super::{
     difference::differences,
     requests::MarathonCall,
 };
-use crate::{
-    marathon_definition::cleaned,
-    node::one_line,
-    operations::{ErrorContext, UserError},
-};
+use crate::marathon_definition::cleaned;
 
 /// Label that restarts a pod when it changes. Marathon has a request for a restart only for applications.
 const RESTART_LABEL: &str = "MESOSTACK_RESTARTED_AT";

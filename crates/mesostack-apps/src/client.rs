@@ -3,20 +3,18 @@
 use std::{io::ErrorKind, sync::Arc, time::Duration};
 
 use mesos::{Connect, FrameworkSummary, RunSpec};
+use mesostack_config::{MARATHON_PORT, MESOS_PORT, most_similar};
+use mesostack_messages::{ErrorContext, UserError};
+use mesostack_node::{
+    ApplicationProblem, ApplicationRoutes, Gateway, NodeEndpoint, ROUTES_PATH, SshNodes, one_line,
+    read_problems,
+};
 use miette::Result;
 use remote::Identity;
 use serde::Deserialize;
 use tokio::time::Instant;
 
 use super::GatewayLogin;
-use crate::{
-    config::{MARATHON_PORT, MESOS_PORT, most_similar},
-    node::{
-        ApplicationProblem, ApplicationRoutes, Gateway, NodeEndpoint, ROUTES_PATH, SshNodes, one_line,
-        read_problems,
-    },
-    operations::{ErrorContext, UserError},
-};
 
 /// Time limit for one request. The gateway lets a request wait up to 30 s for Marathon's next leader.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);

@@ -7,10 +7,10 @@ use std::{
 
 use jiff::Timestamp;
 use mesos::{Health, RunSpec};
+use mesostack_node::{ApplicationCause, ApplicationProblem, read_applications};
 use tokio::time::Instant;
 
 use super::{Change, Client, client::soon};
-use crate::node::{ApplicationCause, ApplicationProblem, read_applications};
 
 /// Time for which the same tasks have to be healthy. A task without a health check counts as healthy until it ends.
 const STABLE_TIME: Duration = Duration::from_secs(3);
@@ -146,7 +146,7 @@ mod tests {
     use mesos::{DefinitionKind, Instance, TaskFailure};
 
     use super::*;
-    use crate::apps::Action;
+    use crate::Action;
 
     /// Judges /web at these seconds, each with the launches of its healthy task and the cause of a problem. With no launches, it has another version.
     fn verdicts(observations: Vec<(u64, u32, Option<ApplicationCause>)>) -> Vec<&'static str> {

@@ -2,10 +2,9 @@
 
 use std::{collections::BTreeMap, fmt};
 
+use mesostack_node::one_line;
 use serde::Serialize;
 use serde_json::Value;
-
-use crate::node::one_line;
 
 /// A field that changes.
 #[derive(Clone, Debug, PartialEq, Serialize)]

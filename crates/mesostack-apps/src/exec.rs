@@ -4,9 +4,9 @@
 //! containers.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use mesostack_node::{enter_task_code, quote_all};
 
 use super::Task;
-use crate::node::{enter_task_code, quote_all};
 
 /// Returns the command line for the agent's login shell. Each word of `command` stays one argument.
 pub fn exec_command(task: &Task, command: &[String], has_terminal: bool) -> String {

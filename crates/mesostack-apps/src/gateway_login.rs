@@ -5,15 +5,12 @@ use std::{io, path::Path, sync::Arc};
 use async_trait::async_trait;
 use base64::{Engine, prelude::BASE64_STANDARD};
 use mesos::{BasicCredentials, Connect, Stream, TcpConnect};
+use mesostack_config::{MARATHON_PORT, MESOS_PORT, looks_like_secret, read_text};
+use mesostack_messages::UserError;
 use rustls::{ClientConfig, RootCertStore, pki_types::ServerName};
 use secrecy::{ExposeSecret, SecretString};
 use tokio_rustls::TlsConnector;
 use url::Url;
-
-use crate::{
-    config::{MARATHON_PORT, MESOS_PORT, looks_like_secret, read_text},
-    operations::UserError,
-};
 
 /// Version of the file.
 const VERSION: i64 = 1;
@@ -203,8 +200,9 @@ impl Connect for ToGateway {
 
 #[cfg(test)]
 mod tests {
+    use mesostack_node::protection::Secrets;
+
     use super::*;
-    use crate::protection::Secrets;
 
     fn login(address: &str, certificate: Option<&str>) -> Result<GatewayLogin, UserError> {
         GatewayLogin::new(

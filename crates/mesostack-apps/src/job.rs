@@ -14,6 +14,8 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use mesos::{AgentTask, ChangeReply, DefinitionKind, Error, RunSpec};
+use mesostack_messages::UserError;
+use mesostack_node::{ApplicationCause, JOB_LABEL, LAUNCHES_PORT, Script, one_line};
 use miette::Result;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
@@ -24,10 +26,6 @@ use super::{
     client::soon,
     logs::{JOB_FOLDER, ended_lines},
     tasks::AGENT_TIMEOUT,
-};
-use crate::{
-    node::{ApplicationCause, JOB_LABEL, LAUNCHES_PORT, Script, one_line},
-    operations::UserError,
 };
 
 /// The fields that a job takes from its application. With `disk`, Mesos would end the job for the size of its output.

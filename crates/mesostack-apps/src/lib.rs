@@ -1,8 +1,12 @@
 //! Everyday work with Marathon's applications and pods: definitions, deployments, logs and commands in tasks.
 //!
+//! The module [`verify`] checks a cluster with small applications, and [`backup`] has the format of backups.
+//! This crate needs only connections to nodes. It knows neither CloudStack's API nor plans.
+//!
 //! `definition`, `difference`, `planned` and `progress` are pure. All requests go through a master's gateway.
 
 mod agent_needs;
+pub mod backup;
 mod change;
 mod client;
 mod definition;
@@ -12,16 +16,19 @@ mod exec;
 mod gateway_login;
 mod job;
 mod logs;
+mod marathon_definition;
 mod planned;
 mod requests;
 mod rotated_output;
+#[cfg(test)]
+#[path = "../../mesostack-node/src/scripted_http.rs"]
+mod scripted_http;
 mod shell_command;
 mod tasks;
 mod undo;
 mod usage;
+pub mod verify;
 
-#[doc(hidden)]
-pub use self::{DeploymentState as Verdict, Observations as Progress, PlannedCalls as Planned};
 pub use self::{
     change::Version,
     client::Client,

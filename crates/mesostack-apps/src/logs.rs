@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use mesos::{Agent, Error, RunSpec};
+use mesostack_node::JOB_LABEL;
 use serde::Serialize;
 
 use super::{
@@ -10,7 +11,6 @@ use super::{
     client::soon,
     rotated_output::{Offsets, OutputFile, OutputFiles, Position},
 };
-use crate::node::JOB_LABEL;
 
 /// The folder of a sandbox with the output of a job's command. The gateways of all releases let logins read below `tasks`.
 pub(super) const JOB_FOLDER: &str = "tasks/mesostack-job";

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use mesos::{Conflict, DefinitionKind, StoredDefinitions};
+use mesostack_messages::UserError;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
 use super::{Definition, Difference, difference::differences, requests::MarathonCall};
-use crate::operations::UserError;
 
 /// Beginnings of the fields, other than the number of instances, that Marathon changes without a restart.
 const FIELDS_WITHOUT_RESTART: [&str; 4] = [

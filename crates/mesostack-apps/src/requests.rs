@@ -1,15 +1,13 @@
 //! The requests of a planned change to Marathon, and the checks before the first of them is sent.
 
 use mesos::{ChangeReply, DefinitionKind, StoredDefinitions};
+use mesostack_messages::{ErrorContext, UserError};
+use mesostack_node::one_line;
 use miette::Result;
 use serde_json::Value;
 
 use super::{Action, Change, Client, Definition, PlannedCalls, client::soon};
-use crate::{
-    marathon_definition::cleaned,
-    node::one_line,
-    operations::{ErrorContext, UserError},
-};
+use crate::marathon_definition::cleaned;
 
 #[derive(Debug)]
 pub(super) enum MarathonCall {

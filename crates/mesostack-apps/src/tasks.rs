@@ -4,11 +4,11 @@ use std::net::Ipv4Addr;
 
 use futures::{StreamExt, stream};
 use mesos::{AgentTask, RegisteredAgent, RunSpec};
+use mesostack_messages::{ErrorContext, UserError};
 use miette::Result;
 use tokio::time::{Duration, Instant};
 
 use super::{Client, client::soon};
-use crate::operations::{ErrorContext, UserError};
 
 /// Largest number of agents of which all are asked. In a larger cluster, only those that Marathon names are.
 pub(super) const MAX_AGENTS: usize = 20;

@@ -1,6 +1,7 @@
 //! The return to the last working definitions, after a deployment has failed.
 
 use mesos::{DefinitionKind, RunSpec, StoredDefinitions};
+use mesostack_messages::ErrorContext;
 use miette::Result;
 use serde_json::Value;
 
@@ -11,7 +12,7 @@ use super::{
     difference::differences,
     requests::MarathonCall,
 };
-use crate::{marathon_definition::cleaned, operations::ErrorContext};
+use crate::marathon_definition::cleaned;
 
 impl Client {
     /// Reads the last working definition of each application and pod that a plan changes or removes. Call this before [`Client::send`].

@@ -16,6 +16,8 @@ use std::{
 };
 
 use cloudstack::Client;
+use mesostack_messages::events::{Event, GraphStep, Listener, StopReason, Work, report_jobs};
+use mesostack_node::Nodes;
 use serde::Serialize;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -32,10 +34,6 @@ use super::{
     plan::Plan,
     state::Observed,
     steps::{Action, Phase, RunContext},
-};
-use crate::{
-    events::{Event, GraphStep, Listener, StopReason, Work, report_jobs},
-    node::Nodes,
 };
 
 /// Inputs of a run besides its plan.

@@ -7,18 +7,16 @@ use cloudstack::{
     resource::{self, Protocol},
 };
 use ipnet::Ipv4Net;
+use mesostack_config::Ingress;
 
 pub(super) use super::state::removed::is_being_removed;
 use crate::{
-    cluster::{
-        record::{self},
-        state::{
-            AffinityGroup, EgressRule, FirewallRule, LoadBalancerRule, MachineState, NameIndex, Network,
-            NetworkState, OpenPortRange, PortForwardingRule, PublicAddress, ResourceRef, Size, Tier,
-            VirtualMachine, identity,
-        },
+    record,
+    state::{
+        AffinityGroup, EgressRule, FirewallRule, LoadBalancerRule, MachineState, NameIndex, Network,
+        NetworkState, OpenPortRange, PortForwardingRule, PublicAddress, ResourceRef, Size, Tier,
+        VirtualMachine, identity,
     },
-    config::Ingress,
 };
 
 pub(super) fn network(network: &resource::Network) -> Network {
@@ -218,7 +216,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cluster::state::open_ports;
+    use crate::state::open_ports;
 
     const GUESTS: &str = "172.16.0.0/24";
 

@@ -38,14 +38,16 @@ use cloudstack::{
     resource::{self, *},
 };
 use futures::{future, try_join};
+use mesostack_config::{AntiAffinity, MESOS_PORT};
 
-pub(crate) use self::{
+pub use self::{
     account::read_allowance,
+    adoption::NetworkChoice,
     build_disk::BuildDisk,
-    catalogue::zone_in_templates,
+    catalogue::{find_zone, zone_in_templates},
     offerings::{find_offering, fitting_offerings, offering_size},
+    project::in_project,
 };
-pub use self::{adoption::NetworkChoice, catalogue::find_zone, project::in_project};
 pub(super) use self::{catalogue::read_for_validation, replaced_machines::MachineRows};
 use super::{
     convert,
@@ -57,7 +59,6 @@ use super::{
         names::{find_base, find_newest, find_only, resource_ref, unsuitable},
     },
 };
-use crate::config::{AntiAffinity, MESOS_PORT};
 
 impl Observed {
     /// Reads the cluster's resources, and the offerings and templates for new ones.

@@ -5,6 +5,7 @@
 
 use std::net::Ipv4Addr;
 
+use mesostack_node::RoleChange;
 use serde::{Serialize, Serializer};
 
 use super::{
@@ -12,7 +13,6 @@ use super::{
     state::{Obstacle, VolumeLoss},
     steps::{Action, Sign},
 };
-use crate::node::RoleChange;
 
 /// The version of the document.
 pub const VERSION: u32 = 1;
@@ -85,7 +85,7 @@ impl Serialize for Plan {
 mod tests {
     use insta::assert_json_snapshot;
 
-    use crate::cluster::{plan, test_model::*};
+    use crate::{plan, test_model::*};
 
     #[test]
     fn the_document_of_a_first_plan() {

@@ -9,11 +9,12 @@ mod svg;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesostack_messages::counted;
+
 use super::{
     plan::{Plan, Step},
     steps::{Phase, Sign},
 };
-use crate::counted;
 
 /// Plans with more steps are drawn as large ones.
 const LARGE_PLAN: usize = 60;
@@ -234,7 +235,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::cluster::{
+    use crate::{
         plan,
         steps::{Action, DeleteKeyPair},
         test_model::{complete_cluster, desired, empty_zone},

@@ -7,6 +7,8 @@ use cloudstack::{
 };
 use futures::try_join;
 use mesos::FrameworkInfo;
+use mesostack_config::{Role, Spec};
+use mesostack_node::{DEFAULT_ROLE, Nodes, RoleChange, RoleConflict, marathon_role, marathon_user};
 
 use super::{
     desired::{Desired, WantedMachine},
@@ -18,10 +20,6 @@ use super::{
     state::{Observed, Obstacle},
     steps::Action,
     volumes::VolumeSearch,
-};
-use crate::{
-    config::{Role, Spec},
-    node::{DEFAULT_ROLE, Nodes, RoleChange, RoleConflict, marathon_role, marathon_user},
 };
 
 /// Asks the nodes about the effects of a plan, and adds them to it. Nothing can be checked without `nodes`.
@@ -65,7 +63,7 @@ pub async fn inspect(
 /// obstacle, adds the ways in which the new machines differ from the machines that they replace.
 ///
 /// A plan knows neither the machines `later`, nor whether the account may expunge. Makes calls only if machines are created.
-pub(crate) async fn inspect_limits(
+pub async fn inspect_limits(
     client: &Client,
     plan: &mut Plan,
     (desired, observed): (&Desired, &mut Observed),

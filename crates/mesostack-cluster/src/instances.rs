@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use mesostack_config::{Node, Role};
+use mesostack_node::{Nodes, Workloads};
+
 use super::{
     desired::Desired,
     moves::{address_of, empty_copy, forecast, full_groups, take_back},
@@ -9,10 +12,6 @@ use super::{
     planner::new_id_reason,
     state::{Observed, Obstacle, join_first_few},
     steps::Action,
-};
-use crate::{
-    config::{Node, Role},
-    node::{Nodes, Workloads},
 };
 
 /// Adds the effects on applications to a plan. `later` has the machines that the command replaces after the plan.

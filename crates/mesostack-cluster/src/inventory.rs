@@ -10,12 +10,10 @@ use cloudstack::{
     },
 };
 use jiff::Timestamp;
+use mesostack_config::Role;
 use serde::Serialize;
 
-use crate::{
-    cluster::{Record, add_deleted_tags, data_disks::tagged_agent, host_name_of, left_by, node_of, tags_of},
-    config::Role,
-};
+use crate::{Record, add_deleted_tags, data_disks::tagged_agent, host_name_of, left_by, node_of, tags_of};
 
 /// A cluster, and how many virtual machines it has.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

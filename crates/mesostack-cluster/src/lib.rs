@@ -1,5 +1,8 @@
 //! The cluster in the cloud: what is wanted, what is there, the plan between them, and its execution.
 //!
+//! The module [`inventory`] lists an account's clusters, and [`export`] describes a cluster for other tools.
+//! This crate knows no command, asks the user nothing, and does not know how an image is built.
+//!
 //! ```text
 //! Spec ──▶ Desired ──┐
 //!                    ├─▶ plan() ──▶ Plan ──▶ apply() ──▶ events
@@ -18,12 +21,14 @@ mod discovery;
 mod document;
 mod engine;
 mod error;
+pub mod export;
 mod graph;
 mod inspection;
 mod instances;
+pub mod inventory;
 pub mod lease;
 mod moves;
-pub(crate) mod networks;
+pub mod networks;
 mod operator_key;
 mod output;
 mod plan;
@@ -34,59 +39,45 @@ mod state;
 mod steps;
 #[cfg(test)]
 mod test_model;
-#[cfg(test)]
-mod tests;
 mod validation;
 mod volumes;
 
-#[doc(hidden)]
-pub use self::UserResources as Surroundings;
-pub(crate) use self::discovery::{
-    BuildDisk, find_offering, fitting_offerings, offering_size, read_allowance, zone_in_templates,
-};
-pub(crate) use self::engine::{accept_not_found, refusal_advice};
-pub(crate) use self::inspection::inspect_limits;
-pub(crate) use self::moves::{Capacity, MayLeave, Way, crowded, resources_of_other_frameworks};
-pub(crate) use self::networks::suitable::{
-    cluster_services, network_offering_problem, network_problem, zone_problem,
-};
-pub(crate) use self::planner::limits::{Needs, check as check_limits, shortage};
-pub(crate) use self::planner::{
-    encryption_obstacle, plan_spreading, plan_upgrade_tags, replacement_obstacles, spread_after_replacement,
-    upgrade_target_remark,
-};
-pub(crate) use self::record::{
-    OperatorList, Record, Soak, add_deleted_tags, builds, data_disks, host_name_of, left_by, tags_of,
-    templates,
-};
-pub(crate) use self::state::identity::node_of;
-pub(crate) use self::state::names::{find_base, find_suitable, resource_ref};
-pub(crate) use self::state::open_ports::missing as missing_ports;
+pub(crate) use self::record::{add_deleted_tags, data_disks, host_name_of, left_by};
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},
-    discovery::{NetworkChoice, find_zone, in_project},
+    discovery::{
+        BuildDisk, NetworkChoice, find_offering, find_zone, fitting_offerings, in_project, offering_size,
+        read_allowance, zone_in_templates,
+    },
     document::VERSION as PLAN_VERSION,
-    engine::{DetachedJob, Limits, StepError},
+    engine::{DetachedJob, Limits, StepError, accept_not_found, refusal_advice},
     error::Error,
-    inspection::inspect,
-    moves::{InstanceLoss, LossCause},
+    inspection::{inspect, inspect_limits},
+    moves::{Capacity, InstanceLoss, LossCause, MayLeave, Way, crowded, resources_of_other_frameworks},
+    networks::suitable::{cluster_services, network_offering_problem, network_problem, zone_problem},
     operator_key::{find_key, find_or_make_key},
     output::{Endpoint, Output, interface_url, output},
     plan::{Drift, Plan, Resources, ServiceEffects, Step, Totals},
     planner::{
-        AdoptedNode, after_adoption, after_masters_removal, has_lost_masters, plan, plan_adoption,
-        plan_agent_replacements, plan_destruction, plan_keeping_marathon, plan_marathon,
-        plan_masters_removal, plan_record_repair, plan_recovery_end,
+        AdoptedNode, after_adoption, after_masters_removal, encryption_obstacle, has_lost_masters,
+        limits::{Needs, check as check_limits, shortage},
+        plan, plan_adoption, plan_agent_replacements, plan_destruction, plan_keeping_marathon, plan_marathon,
+        plan_masters_removal, plan_record_repair, plan_recovery_end, plan_spreading, plan_upgrade_tags,
+        replacement_obstacles, spread_after_replacement, upgrade_target_remark,
     },
-    record::{host_key_tag, is_network_of},
+    record::{OperatorList, Record, Soak, builds, host_key_tag, is_network_of, tags_of, templates},
     saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
     state::{
         AffinityGroup, Allowance, Catalogue, ChangesOfOthers, DataDisk, DataDisks, DiskOfferingChoice,
         EgressRule, FirewallRule, GivenAddress, HasName, LimitedResource, LoadBalancerRule, MachineState,
         NameIndex, Network, NetworkState, Observed, Obstacle, OfferedSizes, OpenPortRange, PersistentVolume,
         PortForwardingRule, PublicAddress, Quota, RecordCopy, Removed, ResourceRef, RulesBeingRemoved, Size,
-        Tier, UserResources, VirtualMachine, VolumeLoss, VolumesAtRisk, obstacles_error,
+        Tier, UserResources, VirtualMachine, VolumeLoss, VolumesAtRisk,
+        identity::node_of,
+        names::{find_base, find_suitable, resource_ref},
+        obstacles_error,
+        open_ports::missing as missing_ports,
     },
     steps::{Action, Phase, RuleKind, Sign, Stage, typical_duration},
     validation::{Validation, validate},

@@ -2,14 +2,11 @@
 
 use std::net::Ipv4Addr;
 
+use mesostack_config::{MARATHON_PORT, MESOS_PORT, Role};
+use mesostack_node::{self as node, protection::Protection};
 use serde::Serialize;
 
 use super::{desired::Desired, state::Observed};
-use crate::{
-    config::{MARATHON_PORT, MESOS_PORT, Role},
-    node,
-    protection::Protection,
-};
 
 /// A cluster's address, ports and user interfaces.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

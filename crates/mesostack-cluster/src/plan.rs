@@ -2,6 +2,9 @@
 
 use std::{collections::BTreeMap, fmt, net::Ipv4Addr};
 
+use mesostack_config::Node;
+use mesostack_messages::counted;
+use mesostack_node::RoleChange;
 use serde::Serialize;
 
 use super::{
@@ -9,7 +12,6 @@ use super::{
     state::{Obstacle, VolumeLoss},
     steps::{Action, DeleteNetwork, Phase, Sign},
 };
-use crate::{config::Node, counted, node::RoleChange};
 
 /// The start of each remark that says how a new machine differs from a present machine.
 pub(super) const NEW_MACHINE: &str = "! new machine for";
@@ -196,13 +198,13 @@ impl Plan {
     }
 
     /// Returns the lines about Marathon's role, its applications and persistent volumes.
-    pub(crate) fn effects(&self) -> String {
+    pub fn effects(&self) -> String {
         let role = self.role_change.iter().map(|change| format!("  ~ {change}\n"));
         role.chain([self.service.to_string(), self.volume_loss.to_string()]).collect()
     }
 
     /// Returns the remarks on how new machines differ from present machines, for commands that do not show the whole plan.
-    pub(crate) fn machine_differences(&self) -> Vec<String> {
+    pub fn machine_differences(&self) -> Vec<String> {
         self.remarks.iter().filter(|remark| remark.starts_with(NEW_MACHINE)).cloned().collect()
     }
 

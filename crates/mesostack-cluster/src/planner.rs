@@ -56,33 +56,29 @@ mod upgrade_tags;
 use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Id;
+use mesostack_config::{AntiAffinity, Measures};
+use mesostack_node::{self as node, protection::Protection};
 
-use self::delete_protection::protection_obstacle;
-pub(crate) use self::encryption::encryption_obstacle;
-use self::ensemble::EnsembleState;
-pub(crate) use self::moves::{plan_spreading, spread_after_replacement};
 pub(super) use self::reasons::new_id_reason;
-pub(crate) use self::replacement_advice::replacement_obstacles;
-pub(crate) use self::upgrade_tags::{plan_upgrade_tags, upgrade_target_remark};
 pub use self::{
     adoption::{AdoptedNode, after_adoption, plan_adoption},
     agent_replacements::plan_agent_replacements,
     destruction::plan_destruction,
+    encryption::encryption_obstacle,
     marathon::{plan_keeping_marathon, plan_marathon},
+    moves::{plan_spreading, spread_after_replacement},
     record_repair::plan_record_repair,
     recovery::{after_masters_removal, has_lost_masters, plan_masters_removal, plan_recovery_end},
+    replacement_advice::replacement_obstacles,
+    upgrade_tags::{plan_upgrade_tags, upgrade_target_remark},
 };
+use self::{delete_protection::protection_obstacle, ensemble::EnsembleState};
 use super::{
     desired::Desired,
     plan::Plan,
     record::{Entry, SetUpMark, Tag, TagKind},
     state::{Observed, Obstacle},
     steps::{DeleteNetwork, RecordsWritten, RegisterKeyPair, WriteTags},
-};
-use crate::{
-    config::{AntiAffinity, Measures},
-    node,
-    protection::Protection,
 };
 
 /// Plans the steps that make the cluster as the file says, or reports what prevents that.

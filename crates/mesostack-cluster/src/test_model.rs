@@ -1,6 +1,8 @@
 //! The planner's test model: a cloud of plain data that plans are applied to.
 
 use cloudstack::Id;
+use mesostack_config::{Document, Node, Role};
+use mesostack_node as node;
 
 use super::{
     desired::{Desired, OperatorKey},
@@ -8,10 +10,6 @@ use super::{
     record::{Entry, SetUpMark, Tag, TagKind},
     state::*,
     steps::Action,
-};
-use crate::{
-    config::{Document, Node, Role},
-    node,
 };
 
 pub(super) fn named(text: &str) -> ResourceRef {

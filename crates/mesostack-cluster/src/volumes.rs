@@ -7,15 +7,13 @@ use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
 use futures::{StreamExt, stream};
 use mesos::AgentVolumes;
+use mesostack_config::Role;
+use mesostack_node::{self as node, FrameworkVolumes, NodeEndpoint, Nodes};
 use tokio::{sync::Mutex, time::Instant};
 
 use super::{
     desired::Desired,
     state::{Observed, PersistentVolume, VirtualMachine, VolumeLoss, join_first_few},
-};
-use crate::{
-    config::Role,
-    node::{self, FrameworkVolumes, NodeEndpoint, Nodes},
 };
 
 /// The time for which the leading master's list counts. Steps that run at the same time share it.

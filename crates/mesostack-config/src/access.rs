@@ -78,7 +78,7 @@ impl Access {
     }
 
     /// Returns the name of the key pair that new machines get. Returns `None` if they get the keys of `operators`.
-    pub(crate) fn used_key_pair(&self) -> Option<&str> {
+    pub fn used_key_pair(&self) -> Option<&str> {
         self.operators.is_empty().then_some(&self.key_pair)
     }
 

@@ -45,7 +45,7 @@ pub struct AgentGroup {
 
 impl AgentGroup {
     /// Returns the path of a key of this group, such as `cluster.group.gpu.agents`.
-    pub(crate) fn path_of(name: &str, key: &str) -> String {
+    pub fn path_of(name: &str, key: &str) -> String {
         format!("{GROUPS}.{name}.{key}")
     }
 
@@ -63,12 +63,12 @@ impl AgentGroup {
 
 impl Cluster {
     /// Returns the group with this name.
-    pub(crate) fn group(&self, name: &str) -> Option<&AgentGroup> {
+    pub fn group(&self, name: &str) -> Option<&AgentGroup> {
         self.groups.iter().find(|group| group.name == name)
     }
 
     /// Lists the numbers of agents: first those without a group, then each group, in the order of the file.
-    pub(crate) fn agent_counts(&self) -> impl Iterator<Item = (Option<&str>, u16)> {
+    pub fn agent_counts(&self) -> impl Iterator<Item = (Option<&str>, u16)> {
         let groups = self.groups.iter().map(|group| (Some(group.name.as_str()), group.agents));
         [(None, self.agents)].into_iter().chain(groups)
     }
@@ -80,7 +80,7 @@ impl Cluster {
     }
 
     /// Returns the key with the service offering of a group's agents, and its value.
-    pub(crate) fn agent_offering_of(&self, group: Option<&str>) -> (Cow<'static, str>, &str) {
+    pub fn agent_offering_of(&self, group: Option<&str>) -> (Cow<'static, str>, &str) {
         match group.and_then(|name| self.group(name)) {
             Some(AgentGroup { name, offering: Some(offering), .. }) => {
                 (AgentGroup::path_of(name, "offering").into(), offering)
@@ -112,7 +112,7 @@ impl Cluster {
     }
 
     /// Lists the keys with service offerings of agents, and their values.
-    pub(crate) fn agent_offerings(&self) -> Vec<(Cow<'static, str>, &str)> {
+    pub fn agent_offerings(&self) -> Vec<(Cow<'static, str>, &str)> {
         let uses_default = self.groups.is_empty()
             || self.agents > 0
             || self.groups.iter().any(|group| group.offering.is_none());
@@ -134,7 +134,7 @@ impl Cluster {
 
 impl Spec {
     /// Returns the flags of an agent: those of all agents, with those of its group.
-    pub(crate) fn agent_flags(&self, agent: &Node) -> Cow<'_, FlagValues> {
+    pub fn agent_flags(&self, agent: &Node) -> Cow<'_, FlagValues> {
         let of_all_agents = &self.program_flags.agent;
         match agent.group.as_deref().and_then(|name| self.cluster.group(name)) {
             Some(group) => Cow::Owned(group.all_flags(of_all_agents)),
@@ -155,7 +155,7 @@ impl Spec {
     }
 
     /// Returns the specification with the flags that this node gets.
-    pub(crate) fn for_node(&self, node: &Node) -> Cow<'_, Self> {
+    pub fn for_node(&self, node: &Node) -> Cow<'_, Self> {
         let Cow::Owned(flags) = self.agent_flags(node) else { return Cow::Borrowed(self) };
         let mut spec = self.clone();
         spec.program_flags.agent = flags;

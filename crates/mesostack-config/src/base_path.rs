@@ -134,7 +134,7 @@ mod tests {
             ("file://localhost/etc/ca.pem", "/etc/ca.pem"),
             ("file:ca.pem", "/srv/mesos/ca.pem"),
             ("~root/mesostack.key", "/root/mesostack.key"),
-            ("~/$CARGO_PKG_NAME/${CARGO_PKG_NAME}2$", "/home/ada/mesostack/mesostack2$"),
+            ("~/$CARGO_PKG_NAME/${CARGO_PKG_NAME}2$", "/home/ada/mesostack-config/mesostack-config2$"),
         ] {
             assert_eq!(base_path.resolve(text), PathBuf::from(path), "{text}");
         }
@@ -145,7 +145,7 @@ mod tests {
         let base_path = BasePath { folder: "/srv/mesos".into(), home: Some("/home/ada".into()) };
         for (text, program) in [
             ("pass", "pass"),
-            ("$CARGO_PKG_NAME", "mesostack"),
+            ("$CARGO_PKG_NAME", "mesostack-config"),
             ("~/bin/keys", "/home/ada/bin/keys"),
             ("bin/keys", "/srv/mesos/bin/keys"),
             ("./Cargo.toml", "./Cargo.toml"),
@@ -164,7 +164,7 @@ mod tests {
             let folder = tempfile::tempdir().unwrap();
             let file =
                 format!("cloud.zone = 'a'\naccess.allow = ['192.0.2.1']\naccess.private_key = '{text}'");
-            let parse = || crate::config::Document::parse(&file, "mesostack.toml", folder.path());
+            let parse = || crate::Document::parse(&file, "mesostack.toml", folder.path());
             let problem = parse().unwrap_err().problems()[0].to_string();
             assert!(problem.contains(reason), "{problem}");
             let existing = folder.path().join(text);

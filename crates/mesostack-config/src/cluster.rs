@@ -2,6 +2,8 @@
 
 use std::{borrow::Cow, net::Ipv4Addr};
 
+use mesostack_messages::counted;
+
 use super::{
     DEFAULT_OFFERING,
     access::{Access, AgentAccess},
@@ -17,7 +19,6 @@ use super::{
     ports::{PortOwner, port_conflicts},
     section::{Findings, Located, Section, defaults},
 };
-use crate::counted;
 
 /// Each master is a ZooKeeper server, and their ids are 1 to 255.
 const MAX_MASTERS: u16 = 255;
@@ -76,7 +77,7 @@ pub enum AntiAffinity {
 
 impl AntiAffinity {
     /// Returns the word in the file.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Strict => "strict",
             Self::NonStrict => "non-strict",
@@ -117,7 +118,7 @@ impl Cluster {
     }
 
     /// Returns the key with the root disk of a node, and its value.
-    pub(crate) fn root_disk_of(&self, node: &Node) -> (Cow<'static, str>, Option<DiskSize>) {
+    pub fn root_disk_of(&self, node: &Node) -> (Cow<'static, str>, Option<DiskSize>) {
         match node.role {
             Role::Master => ("cluster.master_root_disk".into(), self.master_root_disk),
             Role::Agent => self.agent_root_disk_of(node.group.as_deref()),

@@ -24,7 +24,7 @@ pub struct CustomSize {
 
 impl CustomSize {
     /// Returns the `details` of a deployment.
-    pub(crate) fn details(self) -> cloudstack::Details {
+    pub fn details(self) -> cloudstack::Details {
         let named = ["cpuNumber", "memory", "cpuSpeed"].into_iter().zip(self.values());
         named.filter_map(|(name, value)| Some((name, value?.to_string()))).collect()
     }
@@ -42,7 +42,7 @@ impl CustomSize {
     }
 
     /// Lists the values in the order of [`Self::KEYS`].
-    pub(crate) fn values(self) -> [Option<u32>; 3] {
+    pub fn values(self) -> [Option<u32>; 3] {
         [self.processors, self.memory_mib, self.processor_mhz]
     }
 
@@ -74,7 +74,7 @@ impl Cluster {
     /// Returns the start of the keys with a node's size, such as `cluster.master_`, and the size.
     ///
     /// A group without an offering of its own takes missing values from the agents without a group.
-    pub(crate) fn custom_size_of(&self, node: &Node) -> (Cow<'static, str>, CustomSize) {
+    pub fn custom_size_of(&self, node: &Node) -> (Cow<'static, str>, CustomSize) {
         match (node.role, node.group.as_deref().and_then(|name| self.group(name))) {
             (Role::Master, _) => ("cluster.master_".into(), self.master_size),
             (_, Some(AgentGroup { name, offering, size, .. })) if offering.is_some() || !size.is_empty() => {

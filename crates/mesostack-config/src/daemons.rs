@@ -37,7 +37,7 @@ pub struct Variables(BTreeMap<String, String>);
 
 impl Variables {
     /// Lists the variables with their values, by name.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 }
@@ -50,7 +50,7 @@ impl fmt::Debug for Variables {
 
 impl Daemons {
     /// Variables with options for Java. The user's options follow those of mesostack, and Java takes the last of a kind.
-    pub(crate) const JAVA_OPTIONS: [&str; 4] =
+    pub const JAVA_OPTIONS: [&str; 4] =
         ["JAVA_OPTS", "JDK_JAVA_OPTIONS", "JAVA_TOOL_OPTIONS", "ZOOKEEPER_JAVA_OPTIONS"];
 
     /// Reads both sections.
@@ -67,7 +67,7 @@ impl Daemons {
     }
 
     /// Lists each daemon's key in `[environment]` with its variables.
-    pub(crate) fn variables(&self) -> [(&'static str, &Variables); 4] {
+    pub fn variables(&self) -> [(&'static str, &Variables); 4] {
         [
             ("zookeeper", &self.zookeeper),
             ("master", &self.master),

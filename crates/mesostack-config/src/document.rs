@@ -194,7 +194,7 @@ impl Spec {
 }
 
 /// Returns the problems of keys that a new file will have. Other sections can still change, so nothing is compared with them.
-pub(crate) fn check_keys(keys: &toml::Table) -> Vec<Mistake> {
+pub fn check_keys(keys: &toml::Table) -> Vec<Mistake> {
     // Required keys.
     let mut file = toml::toml! {
         cloud = { zone = "any" }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use ipnet::Ipv4Net;
+use secrecy::ExposeSecret;
 use toml::de::DeValue;
 
 use super::{
@@ -46,12 +47,29 @@ pub struct Ingress {
 }
 
 impl Ingress {
+    /// Returns all settings, with digests in place of the certificates. Saved plans store a digest of this text, so the text of
+    /// existing settings must not change.
+    pub fn text_for_saved_plans(&self, digest: fn(&[u8]) -> String) -> String {
+        let Self { allow, ports, groups, internal_groups, client_addresses, names, certificates, acme } =
+            self;
+        let certificates =
+            certificates.iter().map(|given| digest(given.contents().expose_secret().as_bytes()));
+        let certificates = certificates.collect::<Vec<_>>();
+        let mut text = format!("\ningress: {allow:?}, {ports:?}, {groups:?}, {names:?}, {certificates:?}");
+        if *internal_groups != self.default_internal_groups() {
+            text += &format!("\ningress.internal_groups={internal_groups:?}");
+        }
+        text.extend(acme.iter().map(|acme| format!("\ningress.acme={}, {}", acme.directory, acme.mail)));
+        text.extend(client_addresses.map(|is_on| format!("\ningress.client_addresses={is_on}")));
+        text
+    }
+
     pub const HTTP_PORT: u16 = 80;
     pub const HTTPS_PORT: u16 = 443;
     /// Ports of the masters whose connections begin with a PROXY header: for HTTP, for HTTPS, and for all further ports.
-    pub(crate) const PROXY_PORTS: [u16; 3] = [18407, 18408, 18409];
+    pub const PROXY_PORTS: [u16; 3] = [18407, 18408, 18409];
     /// Ports on which a master's own services listen. The ingress listens on the masters too.
-    pub(crate) const MASTERS_PORTS: [u16; 19] = [
+    pub const MASTERS_PORTS: [u16; 19] = [
         22, 53, 2181, 2888, 3888, 5050, 5051, 8053, 8080, 9090, 9100, 15050, 18080, 18404, 18405, 18406,
         18407, 18408, 18409,
     ];
@@ -98,7 +116,7 @@ impl Ingress {
     }
 
     /// Returns the port of the masters to which a public port of the ingress leads.
-    pub(crate) fn private_port(public_port: u16, has_client_addresses: bool) -> u16 {
+    pub fn private_port(public_port: u16, has_client_addresses: bool) -> u16 {
         let [http, https, further] = Self::PROXY_PORTS;
         match public_port {
             _ if !has_client_addresses => public_port,
@@ -109,7 +127,7 @@ impl Ingress {
     }
 
     /// Returns the protocol that a load balancer rule to this port of the masters needs.
-    pub(crate) fn protocol_for(private_port: u16) -> &'static str {
+    pub fn protocol_for(private_port: u16) -> &'static str {
         if Self::PROXY_PORTS.contains(&private_port) { "tcp-proxy" } else { "tcp" }
     }
 

@@ -1,5 +1,7 @@
 //! The contents of `mesostack.toml`, parsed and checked.
 //!
+//! This crate knows nothing of what a cloud or a node has. It reads local files, and opens no connection.
+//!
 //! Each section has a file: its struct, its keys with their defaults, its checks. To add a key, add a field, read it in the
 //! section's `read`, and add a row to docs/reference/mesostack.toml.md.
 //!
@@ -35,6 +37,7 @@ mod node;
 mod operators;
 mod packages;
 mod parallel;
+mod parent_folder;
 mod ports;
 mod program_flags;
 mod public_keys;
@@ -51,13 +54,7 @@ mod tests;
 mod text_file;
 mod whole_file;
 
-#[doc(hidden)]
-pub use self::Mistake as Problem;
-// For the program only.
-#[doc(hidden)]
-pub use self::misplaced_secrets::{HIDDEN_SECRET, MISPLACED_SECRET_HELP, hide_secrets, looks_like_secret};
 // For the program and the operations only.
-#[doc(hidden)]
 pub use self::whole_file::{write_beside, write_whole};
 pub use self::{
     access::{Access, AgentAccess, Bootstrap},
@@ -73,33 +70,30 @@ pub use self::{
     daemons::{Daemons, Variables},
     deadlines::Deadlines,
     disk_size::{DiskSize, InvalidDiskSize},
-    document::{Document, LocalFiles, login_of},
+    document::{Document, LocalFiles, check_keys, login_of},
     image::{BuildAccess, Image},
     ingress::Ingress,
     logs::{Logs, SyslogServer},
+    misplaced_secrets::{HIDDEN_SECRET, MISPLACED_SECRET_HELP, hide_secrets, looks_like_secret},
     mistake::{Error, Invalid, Mistake, Warning},
     network::Network,
     node::{InvalidNodeName, Node, NodeName, Role},
     operators::Operator,
     packages::{Archive, CLUSTERD_KEY_FINGERPRINT, PackageSource, Packages},
     parallel::Parallel,
+    parent_folder::parent_folder,
     ports::{MARATHON_PORT, MESOS_PORT},
-    program_flags::{FlagValues, ProgramFlags},
+    program_flags::{FlagValue, FlagValues, MesosValue, ProgramFlags, entries},
     security::{Measures, Security},
     settings::{Setting, without_passwords},
+    similarity::most_similar,
     source::Source,
     tasks::{RegistryLogins, TaskFeatures, Tasks},
-    text_file::{decode_text, read_text},
-};
-pub(crate) use self::{
-    document::check_keys,
-    program_flags::{FlagValue, MesosValue, entries},
-    similarity::most_similar,
-    text_file::read_bytes,
+    text_file::{decode_text, read_bytes, read_text},
 };
 
 /// The service offering of machines for which the file names none.
-pub(crate) const DEFAULT_OFFERING: &str = "t1.medium";
+pub const DEFAULT_OFFERING: &str = "t1.medium";
 
 /// A cluster and its image, as `mesostack.toml` describes them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -133,7 +127,7 @@ pub struct Spec {
 }
 
 /// Returns how many of `members` are a majority: half of them, rounded down, plus one.
-pub(crate) fn majority(members: u16) -> u16 {
+pub fn majority(members: u16) -> u16 {
     members / 2 + 1
 }
 

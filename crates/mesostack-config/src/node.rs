@@ -15,9 +15,9 @@ pub enum Role {
 }
 
 impl Role {
-    pub(crate) const ALL: [Self; 2] = [Self::Master, Self::Agent];
+    pub const ALL: [Self; 2] = [Self::Master, Self::Agent];
 
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Master => "master",
             Self::Agent => "agent",
@@ -48,7 +48,7 @@ impl Node {
     }
 
     /// Returns this node as a member of a group.
-    pub(crate) fn in_group(self, group: Option<&str>) -> Self {
+    pub fn in_group(self, group: Option<&str>) -> Self {
         Self { group: group.map(str::to_owned), ..self }
     }
 }

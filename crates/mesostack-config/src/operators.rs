@@ -39,7 +39,7 @@ impl Operator {
     }
 
     /// Returns the operator's line of `authorized_keys`, with the name as its comment.
-    pub(crate) fn line(&self) -> Option<String> {
+    pub fn line(&self) -> Option<String> {
         Some(format!("{} {}", self.key.as_ref()?, self.name))
     }
 }
@@ -163,7 +163,7 @@ mod tests {
 
     use remote::Identity;
 
-    use crate::config::{Document, LocalFiles};
+    use crate::{Document, LocalFiles};
 
     /// Reads a file with these operators, beside the file `a.pub`. Returns their lines, or the first problem.
     fn lines(operators: &str, public_file: &[u8], files: LocalFiles) -> Result<Vec<String>, String> {

@@ -142,7 +142,7 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::config::Document;
+    use crate::Document;
 
     fn settings(text: &str) -> Vec<Setting> {
         let document = Document::parse(text, "mesostack.toml", Path::new("/")).expect("a valid file");

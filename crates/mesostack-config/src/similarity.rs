@@ -1,7 +1,7 @@
 //! Suggestions for misspelled names.
 
 /// Returns the name that is most similar to `wrong`, or else the only name with `wrong` as one of its words.
-pub(crate) fn most_similar<'a>(wrong: &str, names: &[&'a str]) -> Option<&'a str> {
+pub fn most_similar<'a>(wrong: &str, names: &[&'a str]) -> Option<&'a str> {
     let wrong = wrong.to_lowercase();
     names
         .iter()

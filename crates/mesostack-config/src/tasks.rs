@@ -92,7 +92,7 @@ impl Tasks {
     }
 
     /// Returns the user that agents have to create. Every image has `root` and `nobody`.
-    pub(crate) fn user_to_create(&self) -> Option<&str> {
+    pub fn user_to_create(&self) -> Option<&str> {
         let user = self.user.as_str();
         (!matches!(user, "root" | "nobody") && check_user(user).is_ok()).then_some(user)
     }
@@ -106,7 +106,7 @@ impl TaskFeatures {
     }
 
     /// Parses a list of names. Unknown ones are ignored, since a later release can add some.
-    pub(crate) fn from_names(names: &[String]) -> Self {
+    pub fn from_names(names: &[String]) -> Self {
         let has = |wanted: &str| names.iter().any(|name| name == wanted);
         Self { limits: has("limits"), docker: has("docker") }
     }
@@ -119,7 +119,7 @@ impl TaskFeatures {
 
 impl RegistryLogins {
     /// Returns the text of the agents' `config.json`.
-    pub(crate) fn contents(&self) -> &SecretString {
+    pub fn contents(&self) -> &SecretString {
         &self.contents
     }
 

@@ -25,7 +25,7 @@ pub fn read_text(path: &Path) -> io::Result<String> {
 }
 
 /// Reads a file of at most `limit` bytes. It can be a pipe or a device, whose size is not known before.
-pub(crate) fn read_bytes(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
+pub fn read_bytes(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
     if path.metadata()?.is_file() { read_to_limit(path, limit) } else { read_pipe(path, limit, PIPE_TIMEOUT) }
 }
 

@@ -137,14 +137,12 @@ mod tests {
 
     use async_trait::async_trait;
     use cloudstack::{Credentials, RawReply, SignedRequest, Transport, TransportError};
+    use mesostack_cluster::templates::task_features;
+    use mesostack_config::TaskFeatures;
     use serde_json::json;
 
     use super::*;
-    use crate::{
-        cluster::templates::task_features,
-        config::TaskFeatures,
-        image::manifest::{Head, tests::head},
-    };
+    use crate::manifest::{Head, tests::head};
 
     /// A cloud with an image in two zones, and a machine from it in the second one. It records deletions.
     #[derive(Debug, Default)]

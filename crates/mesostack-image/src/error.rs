@@ -2,7 +2,7 @@
 
 use std::{io, path::PathBuf, time::Duration};
 
-use crate::cluster::Obstacle;
+use mesostack_cluster::Obstacle;
 
 /// Result of image operations.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -105,7 +105,7 @@ impl Error {
     /// Returns the cause and the next step, if the cloud has refused a call for a known reason.
     pub fn refusal_advice(&self) -> Option<String> {
         let Self::Cloud { source, .. } = self else { return None };
-        crate::cluster::refusal_advice(source)
+        mesostack_cluster::refusal_advice(source)
     }
 
     /// Returns true if the build machine did not answer, as behind a firewall.

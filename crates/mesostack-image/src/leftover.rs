@@ -10,6 +10,7 @@ use cloudstack::{
     resource::{ListNetworks, ListTemplates, ListVirtualMachines, TemplateFilter},
 };
 use jiff::{SignedDuration, Timestamp};
+use mesostack_cluster::{ResourceRef, resource_ref};
 use serde::Serialize;
 
 pub(super) use self::removal::{Deletion, close_ports, destroy_machine};
@@ -18,7 +19,6 @@ use super::{
     build::{BuildId, Purpose},
     error::{Error, Result},
 };
-use crate::cluster::{ResourceRef, resource_ref};
 
 /// Largest difference to expect between the server's clock and ours. A running build must not count as
 /// abandoned.

@@ -1,14 +1,12 @@
 //! The check of the account's limits before a build.
 
 use cloudstack::Client;
+use mesostack_cluster::{LimitedResource::*, Needs, Obstacle, check_limits, read_allowance, shortage};
+use mesostack_config::Spec;
 
 use super::{
     error::{Error, Result},
     lookup::BuildInputs,
-};
-use crate::{
-    cluster::{LimitedResource::*, Needs, Obstacle, check_limits, read_allowance, shortage},
-    config::Spec,
 };
 
 /// The build machine, and the machine that tests the template. The second is created while the first still counts.

@@ -7,18 +7,16 @@ use cloudstack::{
         ListServiceOfferings, ListTemplates, ListZones, ServiceOffering, Template, TemplateFilter, Zone,
     },
 };
+use mesostack_cluster::{
+    BuildDisk, Obstacle, OfferedSizes, ResourceRef, find_base, find_offering, find_suitable,
+    networks::{image_build, image_build::BuildNetwork},
+    resource_ref,
+    templates::{is_simulator, simulated_zone_help},
+    zone_in_templates, zone_problem,
+};
+use mesostack_config::{BuildAccess, CustomSize, Spec};
 
 use super::error::{Error, Result};
-use crate::{
-    cluster::{
-        BuildDisk, Obstacle, OfferedSizes, ResourceRef, find_base, find_offering, find_suitable,
-        networks::image_build::{self, BuildNetwork},
-        resource_ref,
-        templates::{is_simulator, simulated_zone_help},
-        zone_in_templates, zone_problem,
-    },
-    config::{BuildAccess, CustomSize, Spec},
-};
 
 /// Resources that a build starts from.
 #[derive(Clone, Debug)]
@@ -134,14 +132,12 @@ fn find_zone(wanted: &str, zones: &[Zone], is_checked: bool) -> std::result::Res
 mod tests {
     use std::path::Path;
 
+    use mesostack_cluster::obstacles_error;
+    use mesostack_config::{Document, Mistake};
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{
-        cluster::obstacles_error,
-        config::{Document, Mistake},
-        image::testing::SimulatedCloud,
-    };
+    use crate::testing::SimulatedCloud;
 
     fn things() -> Vec<(Id, String)> {
         [("1", "Medium Instance"), ("2", "Small Instance"), ("3", "twice"), ("4", "twice")]

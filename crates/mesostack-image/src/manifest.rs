@@ -6,9 +6,8 @@ use std::collections::BTreeMap;
 
 use cloudstack::resource::Template;
 use jiff::Timestamp;
+use mesostack_cluster::templates::{fields_in, label_fields, label_tags};
 use serde::{Deserialize, Serialize};
-
-use crate::cluster::templates::{fields_in, label_fields, label_tags};
 
 /// Path of the manifest inside an image.
 pub const PATH: &str = "/etc/mesostack/manifest.json";

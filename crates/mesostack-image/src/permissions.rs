@@ -85,7 +85,7 @@ pub const GIVEN_ADDRESS: &[&str] = &[ReleaseIpAddress::NAME, ReserveIpAddress::N
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::image::testing::{FakeMachines, SimulatedCloud, options, recipe, spec};
+    use crate::testing::{FakeMachines, SimulatedCloud, options, recipe, spec};
 
     #[tokio::test(start_paused = true)]
     async fn an_image_build_needs_no_other_commands() {

@@ -42,7 +42,7 @@ impl Release {
 
     /// Returns true for a release that exists and for which ClusterD publishes no packages. A name can mislead: other numbers
     /// than those of releases say nothing.
-    pub(crate) fn lacks_clusterd(self) -> bool {
+    pub fn lacks_clusterd(self) -> bool {
         match self {
             Self::Debian(version) => matches!(version, Some(7..=11 | 13 | 14)),
             Self::Ubuntu(version) => {

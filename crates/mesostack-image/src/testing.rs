@@ -20,6 +20,8 @@ use devcloud::{
     InProcess, MemoryRecords, Records, Zone, ZoneConfig,
     simulator::{Capacity, Latencies, Simulator},
 };
+use mesostack_config::{PackageSource, Packages, Spec};
+use mesostack_messages::events::{Event, Listener};
 use remote::{Identity, Target};
 use tokio::{sync::Notify, time::Instant};
 use tokio_util::sync::CancellationToken;
@@ -27,10 +29,6 @@ use tokio_util::sync::CancellationToken;
 use super::{
     build::{Builder, Failure, MachineAccess, OnError, OnLine, Options, ScriptOutcome, Shell},
     recipe::{File, Recipe, ResolvedPackages},
-};
-use crate::{
-    config::{PackageSource, Packages, Spec},
-    events::{Event, Listener},
 };
 
 /// Time after which the server expunges destroyed machines, if users may not do it.

@@ -2,6 +2,8 @@
 //! contains every problem.
 
 use cloudstack::Client;
+use mesostack_cluster::Obstacle;
+use mesostack_config::{BuildAccess, Packages, Spec};
 
 use super::{
     build,
@@ -11,10 +13,6 @@ use super::{
     package_source::{self, Findings},
     recipe::Recipe,
     release::Release,
-};
-use crate::{
-    cluster::Obstacle,
-    config::{BuildAccess, Packages, Spec},
 };
 
 /// Checks the recipe and the access to the machine, without calling the cloud.

@@ -4,16 +4,13 @@ use cloudstack::{
     Id, is_same_name,
     resource::{Network, NetworkOffering, ServiceOffering, Template, Vpc, Zone},
 };
-
-pub use crate::cluster::is_network_of;
-use crate::{
-    cluster::{
-        Record, cluster_services, fitting_offerings, network_offering_problem, network_problem,
-        offering_size, resource_ref, tags_of, templates::is_own_image, zone_problem,
-    },
-    config::{self, login_of},
-    image::Release,
+pub use mesostack_cluster::is_network_of;
+use mesostack_cluster::{
+    Record, cluster_services, fitting_offerings, network_offering_problem, network_problem, offering_size,
+    resource_ref, tags_of, templates::is_own_image, zone_problem,
 };
+use mesostack_config::{self as config, login_of};
+use mesostack_image::Release;
 
 /// A possible value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -129,7 +126,7 @@ pub fn tier_range(vpc: &Choice, vpcs: &[Vpc], networks: &[Network], cluster: &st
         .find(|network| network.vpc_id.as_ref() == Some(&vpc.id) && is_network_of(network, cluster));
     let free = || {
         (24..=27).find_map(|prefix| {
-            crate::cluster::networks::tier::free_ranges(vpc, networks, prefix, None).next()
+            mesostack_cluster::networks::tier::free_ranges(vpc, networks, prefix, None).next()
         })
     };
     own.map(|tier| tier.cidr.clone()).or_else(|| Some(free()?.to_string()))
@@ -137,7 +134,7 @@ pub fn tier_range(vpc: &Choice, vpcs: &[Vpc], networks: &[Network], cluster: &st
 
 /// Returns a tier of this VPC whose offering a cluster's tier has to have too, since both have a load balancer.
 pub fn balancing_tier<'a>(vpc: &'a Choice, networks: &'a [Network]) -> Option<&'a Network> {
-    crate::cluster::networks::tier::balancing_tiers(&vpc.id, networks).next()
+    mesostack_cluster::networks::tier::balancing_tiers(&vpc.id, networks).next()
 }
 
 /// Lists the service offerings with a fixed size. The best is `t1.medium`, the default, or else the smallest that is enough.

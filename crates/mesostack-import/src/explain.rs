@@ -1,10 +1,11 @@
 //! Turns evaluated attributes into values, and says why others are not carried over.
 
+use mesostack_config::DiskSize;
+
 use super::{
     evaluation::{Record, Setting},
     proposal::Proposal,
 };
-use crate::config::DiskSize;
 
 /// Turns a number of gigabytes into a size as the file has it. Zero stands for no size.
 pub(super) fn as_disk_size(setting: &Setting) -> Option<Setting> {

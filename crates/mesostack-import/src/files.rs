@@ -6,8 +6,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use mesostack_config::decode_text;
+
 use super::error::Error;
-use crate::config::decode_text;
 
 /// The largest file, in bytes.
 const MAX_FILE_SIZE: u64 = 1_000_000;

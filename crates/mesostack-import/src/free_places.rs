@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use ipnet::Ipv4Net;
+use mesostack_config::{MARATHON_PORT, MESOS_PORT};
 use toml::Value;
 
 use super::proposal::Proposal;
-use crate::config::{MARATHON_PORT, MESOS_PORT};
 
 impl Proposal {
     /// Sets the first addresses and ports that have no value and whose defaults do not fit. Returns the keys with their values.
@@ -73,8 +73,10 @@ fn count(value: &Value) -> Option<i64> {
 
 #[cfg(test)]
 mod tests {
+    use mesostack_config::Document;
+
     use super::*;
-    use crate::{config::Document, import::to_toml};
+    use crate::to_toml;
 
     #[test]
     fn defaults_that_do_not_fit_are_replaced_and_others_stay() {

@@ -1,10 +1,10 @@
 //! Values that the user gives for single keys, such as `security.tls=false`.
 
+use mesostack_config::{Mistake, check_keys};
 use miette::Diagnostic;
 use toml::{Table, Value};
 
 use super::{proposal::Proposal, text::parse_value};
-use crate::config::{Mistake, check_keys};
 
 /// Keys or values that no `mesostack.toml` can have.
 #[derive(Debug, thiserror::Error, Diagnostic)]

@@ -1,5 +1,8 @@
 //! Makes a `mesostack.toml` of files of other tools, and of what a cloud has.
 //!
+//! The module [`adopt`] finds the machines of a cluster that other tools have made.
+//! This crate only reads and proposes. It does not know how a change is confirmed or carried out.
+//!
 //! ```text
 //! Packer, Terraform, cloudmonkey ──▶ Proposal ──▶ text of mesostack.toml
 //!                                       ▲
@@ -8,6 +11,7 @@
 //!
 //! API keys of the files are never a part of the text or of a remark.
 
+pub mod adopt;
 mod blocks;
 mod choices;
 mod cloud;
@@ -35,6 +39,8 @@ mod variables;
 
 use std::path::{Path, PathBuf};
 
+use mesostack_image::Release;
+
 use self::files::Reader;
 pub use self::{
     choices::{
@@ -49,7 +55,6 @@ pub use self::{
     text::to_toml,
     variables::Environment,
 };
-use crate::image::Release;
 
 /// The files of an import.
 #[derive(Clone, Debug, Default)]
@@ -113,7 +118,7 @@ impl Proposal {
         let Some(base) = self.text("image.base").map(str::to_owned) else { return false };
         let mut bases = templates.iter().filter(|template| cloudstack::is_same_name(&template.name, &base));
         let is_simulated =
-            bases.any(|template| crate::cluster::templates::is_simulator(&template.hypervisor));
+            bases.any(|template| mesostack_cluster::templates::is_simulator(&template.hypervisor));
         if is_simulated && self.get("image.name").is_none() {
             self.set("image.name", base);
         }

@@ -7,7 +7,7 @@ use toml::Value;
 use super::proposal::{Proposal, ProposedValue};
 
 /// The example, whose comments describe every usual key and show its default.
-const EXAMPLE: &str = include_str!("../../../../examples/mesostack.toml");
+const EXAMPLE: &str = include_str!("../../../examples/mesostack.toml");
 
 /// Width of a value with a comment behind it.
 const COMMENT_COLUMN: usize = 28;
@@ -170,10 +170,10 @@ pub(super) fn parse_value(key: &str, text: &str) -> Value {
 mod tests {
     use std::path::Path;
 
+    use mesostack_config::{Document, Spec};
     use proptest::prelude::*;
 
     use super::*;
-    use crate::config::{Document, Spec};
 
     fn read(text: &str) -> Spec {
         let document = Document::parse(text, "mesostack.toml", Path::new("/srv"));

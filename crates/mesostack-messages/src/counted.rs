@@ -14,7 +14,7 @@ pub fn counted(count: impl Display, noun: &str) -> String {
 }
 
 /// Joins at most this many names, and says how many more there are.
-pub(crate) fn first_few(names: &[impl Borrow<str>], most: usize) -> String {
+pub fn first_few(names: &[impl Borrow<str>], most: usize) -> String {
     match names.len().saturating_sub(most) {
         0 => names.join(", "),
         more => format!("{} and {more} more", names[..most].join(", ")),

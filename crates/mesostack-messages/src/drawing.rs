@@ -3,9 +3,9 @@
 //! A drawing is one SVG file that loads nothing else.
 
 /// Width of a drawing in pixels.
-pub(crate) const WIDTH: f64 = 1000.0;
+pub const WIDTH: f64 = 1000.0;
 /// Largest width of a character in pixels.
-pub(crate) const CHARACTER_WIDTH: f64 = 6.7;
+pub const CHARACTER_WIDTH: f64 = 6.7;
 
 /// Styles of every drawing.
 const STYLE: &str = "text{font:11px ui-monospace,'DejaVu Sans Mono',Menlo,Consolas,monospace;fill:#333}\
@@ -13,7 +13,7 @@ const STYLE: &str = "text{font:11px ui-monospace,'DejaVu Sans Mono',Menlo,Consol
 @media (prefers-color-scheme:dark){text{fill:#ddd}.bg{fill:#1b1d20}.faint{fill:#999}}";
 
 /// Starts a drawing with a title and additional styles. The caller adds the closing `</svg>`.
-pub(crate) fn open_svg(title: &str, height: f64, style: &str) -> String {
+pub fn open_svg(title: &str, height: f64, style: &str) -> String {
     let title = escaped(title);
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {height}\" width=\"{WIDTH}\" height=\"{height}\" \
@@ -32,7 +32,7 @@ pub fn shortened(text: &str, most: usize) -> String {
 }
 
 /// Escapes text for XML. Control characters, which XML does not allow, are removed.
-pub(crate) fn escaped(text: &str) -> String {
+pub fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for character in text.chars() {
         match character {

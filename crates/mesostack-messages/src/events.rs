@@ -179,16 +179,16 @@ pub enum Outcome {
 }
 
 /// Serializes durations as seconds with three decimals.
-pub(crate) mod seconds {
+pub mod seconds {
     use std::time::Duration;
 
     use serde::{Deserialize, Deserializer, Serializer};
 
-    pub(crate) fn serialize<S: Serializer>(took: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
+    pub fn serialize<S: Serializer>(took: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_f64((took.as_secs_f64() * 1000.0).round() / 1000.0)
     }
 
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
         let seconds = f64::deserialize(deserializer)?;
         let whole = Duration::try_from_secs_f64(seconds).map_err(serde::de::Error::custom)?;
         // Rounding restores the written value: a millisecond is not a binary fraction.
@@ -226,7 +226,7 @@ impl Listener for TeeListener {
 }
 
 /// Awaits `doing`, and reports every job that it starts in the cloud as part of the step `work`.
-pub(crate) async fn report_jobs<F: Future>(listener: Arc<dyn Listener>, work: &Work, doing: F) -> F::Output {
+pub async fn report_jobs<F: Future>(listener: Arc<dyn Listener>, work: &Work, doing: F) -> F::Output {
     let work = work.clone();
     let report = move |happened: cloudstack::JobEvent<'_>| {
         listener.on_event(match happened {

@@ -5,10 +5,10 @@
 
 use std::{collections::BTreeMap, fmt};
 
+use mesostack_config::{FlagValues, MesosValue, entries};
 use sha2::{Digest, Sha256};
 
 use super::{Configuration, Unit};
-use crate::config::{FlagValues, MesosValue, entries};
 
 /// Flags that an agent compares with its last run, and the directory where it stores them.
 const COMPARED_FLAGS: [&str; 5] = ["attributes", "resources", "work_dir", "domain", "default_role"];
@@ -20,11 +20,11 @@ const DIGEST_PREFIX: char = '#';
 
 /// Flags of an agent that it reports to its master, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct AgentInfo(BTreeMap<&'static str, String>);
+pub struct AgentInfo(BTreeMap<&'static str, String>);
 
 impl AgentInfo {
     /// Takes the flags from the configuration file.
-    pub(crate) fn from_flags(flags: &FlagValues) -> Self {
+    pub fn from_flags(flags: &FlagValues) -> Self {
         Self(
             COMPARED_FLAGS
                 .into_iter()
@@ -34,7 +34,7 @@ impl AgentInfo {
     }
 
     /// Parses an agent's environment file.
-    pub(crate) fn from_environment_file(text: &str) -> Self {
+    pub fn from_environment_file(text: &str) -> Self {
         let value = |name: &str| {
             let variable = format!("MESOS_{}=", name.to_uppercase());
             text.lines().find_map(|line| line.strip_prefix(&variable)).map(str::to_owned)
@@ -43,14 +43,14 @@ impl AgentInfo {
     }
 
     /// Takes the flags from an agent's rendered configuration.
-    pub(crate) fn from_configuration(configuration: &Configuration) -> Self {
+    pub fn from_configuration(configuration: &Configuration) -> Self {
         let files = configuration.files.iter().filter(|file| file.read_by.contains(&Unit::MesosAgent));
         let environment = files.filter(|file| file.path.ends_with(".env")).map(|file| file.contents.as_str());
         Self::from_environment_file(&environment.collect::<String>())
     }
 
     /// Parses the text of a node's tag. Returns `None` if it contains only a digest.
-    pub(crate) fn decode(word: &str) -> Option<Self> {
+    pub fn decode(word: &str) -> Option<Self> {
         let value = |name: &str| {
             word.split('&').find_map(|flag| flag.strip_prefix(name)?.strip_prefix('=')).map(str::to_owned)
         };
@@ -59,7 +59,7 @@ impl AgentInfo {
     }
 
     /// Encodes the flags as one word for a node's tag. Returns `None` if no flag is set.
-    pub(crate) fn encode(&self) -> Option<String> {
+    pub fn encode(&self) -> Option<String> {
         let word = self.to_string();
         if word.len() <= MAX_ENCODED_LENGTH && !word.contains(|c: char| c.is_whitespace() || !c.is_ascii()) {
             return (!word.is_empty()).then_some(word);
@@ -78,7 +78,7 @@ impl AgentInfo {
     }
 
     /// Directory where the agent stores its state.
-    pub(crate) fn work_dir(&self) -> &str {
+    pub fn work_dir(&self) -> &str {
         self.get("work_dir")
     }
 }
@@ -92,7 +92,7 @@ impl fmt::Display for AgentInfo {
 
 /// Effect of changed flags on a restarted agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum RestartEffect {
+pub enum RestartEffect {
     /// The agent continues with its id and its tasks.
     Continues,
     /// The agent needs a new id according to the configuration, for this reason. Its master knows the actual
@@ -103,7 +103,7 @@ pub(crate) enum RestartEffect {
 }
 
 /// Determines the effect of changed flags on a restarted agent.
-pub(crate) fn restart_effect(before: &AgentInfo, after: &AgentInfo) -> RestartEffect {
+pub fn restart_effect(before: &AgentInfo, after: &AgentInfo) -> RestartEffect {
     for name in ["work_dir", "default_role", "domain"] {
         let (was, is) = (before.get(name), after.get(name));
         if was != is && !(name == "domain" && was.is_empty()) {
@@ -200,7 +200,7 @@ fn is_less(is: &str, was: &str) -> bool {
 
 /// Returns true if an agent with these attributes and resources keeps its id with its new flags. `known`
 /// comes from its master.
-pub(crate) fn keeps_id(known: &mesos::AgentResources, after: &AgentInfo) -> bool {
+pub fn keeps_id(known: &mesos::AgentResources, after: &AgentInfo) -> bool {
     let was = known.attributes.iter().map(|(name, value)| format!("{name}:{value}"));
     let was = was.collect::<Vec<_>>().join(";");
     let less = |(name, is): (&str, &str)| known.total.get(name).is_some_and(|was| !is_at_least(is, was));

@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
+use mesostack_config::{Measures, Node, Operator, Role};
+
 use super::{
     PeerList, Script, authentication, encryption, firewall, one_line,
     ports::{
@@ -10,10 +12,7 @@ use super::{
     },
     secret_part::ZOOKEEPER_URL_FILE,
 };
-use crate::{
-    config::{Measures, Node, Operator, Role},
-    protection::Protection,
-};
+use crate::protection::Protection;
 
 /// Functions of the script that handle passwords.
 const PASSWORD_FUNCTIONS: &str = include_str!("scripts/audit-passwords.sh");
@@ -291,7 +290,7 @@ mod tests {
             "cloud.zone = 'z'\naccess.allow = ['192.0.2.1']\naccess.operators.ada = '{}'",
             key.public_openssh()
         );
-        let (spec, _) = crate::config::Spec::parse(&text, "mesostack.toml", "/".as_ref()).unwrap();
+        let (spec, _) = mesostack_config::Spec::parse(&text, "mesostack.toml", "/".as_ref()).unwrap();
         let facts = AuditFacts::parse(&format!(
             "key={}=/a ada (ED25519)\nkey=SHA256:b=/b eve (RSA)\n",
             key.fingerprint()
@@ -364,7 +363,7 @@ mod tests {
                 esac
             }
         "#;
-        let spec = crate::node::tests::spec(1, 1);
+        let spec = crate::tests::spec(1, 1);
         let facts_of = |node: &Node| {
             let folder = tempfile::tempdir().unwrap();
             let file = authentication::AGENT_CREDENTIAL_FILE;

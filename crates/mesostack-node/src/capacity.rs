@@ -32,21 +32,21 @@ fn groups_keep_agents(known: &[AgentResources], away: &BTreeSet<Ipv4Addr>) -> bo
 
 /// Amounts of each resource that tasks use.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct TaskUse([f64; RESOURCES.len()]);
+pub struct TaskUse([f64; RESOURCES.len()]);
 
 impl TaskUse {
     /// Adds up what the tasks of all agents use.
-    pub(crate) fn of(known: &[AgentResources]) -> Self {
+    pub fn of(known: &[AgentResources]) -> Self {
         Self(RESOURCES.map(|name| known.iter().map(|one| amount(&one.used, name)).sum()))
     }
 
     /// Returns the larger amount of each resource.
-    pub(crate) fn max(self, other: Self) -> Self {
+    pub fn max(self, other: Self) -> Self {
         Self(std::array::from_fn(|at| self.0[at].max(other.0[at])))
     }
 
     /// Returns whether the tasks fit on the agents that stay. Those that are not there yet need what is free.
-    pub(crate) fn fits_without(self, known: &[AgentResources], away: &BTreeSet<Ipv4Addr>) -> bool {
+    pub fn fits_without(self, known: &[AgentResources], away: &BTreeSet<Ipv4Addr>) -> bool {
         if !groups_keep_agents(known, away) {
             return false;
         }
@@ -63,7 +63,7 @@ impl TaskUse {
 }
 
 /// Returns the address that an agent has registered with.
-pub(crate) fn agent_address(known: &AgentResources) -> Option<Ipv4Addr> {
+pub fn agent_address(known: &AgentResources) -> Option<Ipv4Addr> {
     known.agent.ip_address()
 }
 

@@ -71,19 +71,20 @@ fn marathon_behind_gateway(connect: Arc<dyn Connect>) -> Marathon {
 }
 
 /// Clients that use the gateway of one master.
-pub(crate) struct Gateway {
-    pub(crate) connect: Arc<dyn Connect>,
-    pub(crate) marathon: Marathon,
-    pub(crate) master: Master,
+#[expect(missing_debug_implementations, reason = "`Connect` has no `Debug`")]
+pub struct Gateway {
+    pub connect: Arc<dyn Connect>,
+    pub marathon: Marathon,
+    pub master: Master,
 }
 
 impl Gateway {
-    pub(crate) fn new(connect: Arc<dyn Connect>) -> Self {
+    pub fn new(connect: Arc<dyn Connect>) -> Self {
         Self::at(connect, "127.0.0.1", (GATEWAY_MESOS_PORT, GATEWAY_MARATHON_PORT))
     }
 
     /// Creates the clients for a gateway with this address, and these ports for Mesos and Marathon.
-    pub(crate) fn at(connect: Arc<dyn Connect>, host: &str, (mesos, marathon): (u16, u16)) -> Self {
+    pub fn at(connect: Arc<dyn Connect>, host: &str, (mesos, marathon): (u16, u16)) -> Self {
         Self {
             marathon: Marathon::new(Arc::clone(&connect), Address::new(host, marathon)),
             master: Master::new(Arc::clone(&connect), Address::new(host, mesos)),
@@ -92,7 +93,7 @@ impl Gateway {
     }
 
     /// Returns a client that reads an agent's pages as the web interface does.
-    pub(crate) fn agent(&self, address: Ipv4Addr) -> Agent {
+    pub fn agent(&self, address: Ipv4Addr) -> Agent {
         let agent = Agent::new(Arc::clone(&self.connect), self.master.address().clone());
         agent.with_base_path(format!("/agent/{address}"))
     }

@@ -112,7 +112,7 @@ impl Configuration {
     }
 
     /// Returns true if files lack their secrets.
-    pub(crate) fn needs_secrets(&self) -> bool {
+    pub fn needs_secrets(&self) -> bool {
         self.files.iter().any(|file| file.secret.is_some())
     }
 
@@ -131,7 +131,7 @@ impl Configuration {
 
     /// Returns the configuration without some services. They are stopped, and do not start with the machine.
     #[must_use]
-    pub(crate) fn without(self, stopped: &[Unit]) -> Self {
+    pub fn without(self, stopped: &[Unit]) -> Self {
         let (stopped, enable): (Vec<_>, Vec<_>) =
             self.enable.into_iter().partition(|unit| stopped.contains(unit));
         let is_read =

@@ -62,7 +62,7 @@ impl SshNodes {
     }
 
     /// Runs a script as root, and returns its standard output. `what` describes the script in errors.
-    pub(crate) async fn output_as_root(
+    pub async fn output_as_root(
         &self,
         at: &NodeEndpoint,
         what: &str,

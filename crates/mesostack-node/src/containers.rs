@@ -4,6 +4,7 @@
 //! gets them with a new machine. The agent reads three environment files, and each replaces variables of the one before: the
 //! node's, the image's, and the user's flags that the image has too.
 
+use mesostack_config::{Role, TaskFeatures, Tasks};
 use secrecy::ExposeSecret;
 
 use super::{
@@ -12,7 +13,6 @@ use super::{
     service::{Inputs, Service, Start},
     settings, task_secrets,
 };
-use crate::config::{Role, TaskFeatures, Tasks};
 
 /// Device of the bridge network of Mesos' own containers, as in `scripts/prepare-bridge.sh`.
 pub(super) const BRIDGE: &str = "mesos-bridge";

@@ -7,13 +7,13 @@ use super::{File, Script, Unit, ports::CONFIG_DIRECTORY};
 
 /// A data disk that a new machine mounts.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct DataDiskMount<'a> {
+pub struct DataDiskMount<'a> {
     /// Id of the volume.
-    pub(crate) volume: &'a str,
+    pub volume: &'a str,
     /// Id of the cluster's network. The disk records it, to notice another cluster of the same name.
-    pub(crate) network: &'a str,
+    pub network: &'a str,
     /// True if no machine has used the volume. A new volume does not read as zeros on every storage.
-    pub(crate) is_new: bool,
+    pub is_new: bool,
 }
 
 impl DataDiskMount<'_> {

@@ -6,6 +6,7 @@ use std::{fmt, sync::Arc, time::Duration};
 use async_trait::async_trait;
 use futures::{StreamExt, stream::FuturesUnordered};
 use mesos::{Address, Connect, KnownAgents, Master, RecoveredAgent, Reply};
+use mesostack_config::Node;
 use tokio::{
     sync::{Mutex, Semaphore},
     time::{Instant, timeout_at},
@@ -16,11 +17,10 @@ use super::{
     health::ANSWER_TIMEOUT,
     ports::{AGENT_PORT, MASTER_PORT},
 };
-use crate::config::Node;
 
 /// Number of agents that are drained at the same time: all that a run removes. A limit would only make the run longer,
 /// because a drain does nothing but wait, and all drains share one poll of the masters per second.
-pub(crate) const MAX_CONCURRENT_DRAINS: usize = usize::MAX;
+pub const MAX_CONCURRENT_DRAINS: usize = usize::MAX;
 /// Interval for polling the masters. All drains share the result of a poll for that time.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Largest number of simultaneous drain requests.

@@ -9,6 +9,7 @@
 
 use std::net::Ipv4Addr;
 
+use mesostack_config::Role;
 use remote::{Command, RemoteFile, Wait};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
@@ -19,7 +20,6 @@ use super::{
     programs::Program,
     service::{HangCheck, Inputs, Service, Start},
 };
-use crate::config::Role;
 
 /// Port for the lists of peers. WireGuard has the next two. Only root can use them.
 const PORT: u16 = 506;
@@ -72,7 +72,7 @@ impl PeerList {
 }
 
 /// Returns true if a text has the form of WireGuard's public keys.
-pub(crate) fn is_public_key(text: &str) -> bool {
+pub fn is_public_key(text: &str) -> bool {
     let is_base64 = |c: char| c.is_ascii_alphanumeric() || "+/".contains(c);
     text.strip_suffix('=').is_some_and(|rest| rest.len() == 43 && rest.chars().all(is_base64))
 }

@@ -7,6 +7,8 @@
 //!
 //! Marathon uses only the ZooKeeper server of its own master, since Marathon exits when it loses its server.
 
+use mesostack_config::{self as config, Spec};
+
 use super::{
     File, SecretPart, Unit, authentication, containers, journal, marathon_user,
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT},
@@ -14,7 +16,6 @@ use super::{
     service::Inputs,
     settings,
 };
-use crate::config::{self, Spec};
 
 /// Share of the master's memory that Marathon's heap can take, unless the file gives its size.
 const MARATHON_HEAP_PERCENT: u8 = 30;
@@ -143,7 +144,7 @@ fn file(spec: &Spec, unit: Unit, name: &str, variables: &[(&str, String)]) -> Fi
 
 /// Number of ZooKeeper servers that a client has to know. A client that knows fewer has to restart. It is
 /// enough if at least one of the known servers belongs to every majority: 3 servers for up to 6 masters.
-pub(crate) fn required_server_count(masters: u16) -> u16 {
+pub fn required_server_count(masters: u16) -> u16 {
     [127, 63, 31, 15, 7, 3, 2].into_iter().find(|needed| masters >= *needed).unwrap_or(1)
 }
 

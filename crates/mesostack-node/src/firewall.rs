@@ -2,12 +2,13 @@
 //!
 //! Other ports are left alone. SSH and the gateway have no rule here: the virtual router decides who reaches them.
 
+use mesostack_config::{Node, Role, Spec};
+
 use super::{
     Configuration, File, Script, containers,
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
     service::{Inputs, Service, Start, restart_when_changed},
 };
-use crate::config::{Node, Role, Spec};
 
 /// Rules of the firewall.
 pub(super) const RULES_PATH: &str = "/etc/mesostack/firewall.nft";
@@ -61,7 +62,7 @@ pub(super) fn boot_unit(description: &str, condition: &str, rules_path: &str) ->
 }
 
 /// Returns the number of masters that the firewalls accept beyond those of the file.
-pub(crate) fn further_masters_accepted(spec: &Spec) -> u16 {
+pub fn further_masters_accepted(spec: &Spec) -> u16 {
     if spec.cluster.master_addresses.is_empty() { NEXT_MASTERS } else { 0 }
 }
 
@@ -105,7 +106,7 @@ fn rules(spec: &Spec, masters: &[Node], role: Role) -> String {
 impl Configuration {
     /// Takes the firewall's rules from another configuration. The digest stays, so the rules last until the next change.
     #[must_use]
-    pub(crate) fn with_firewall_of(mut self, other: Self) -> Self {
+    pub fn with_firewall_of(mut self, other: Self) -> Self {
         self.files.retain(|file| file.path != RULES_PATH);
         self.files.extend(other.files.into_iter().filter(|file| file.path == RULES_PATH));
         self

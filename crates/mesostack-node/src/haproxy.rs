@@ -17,6 +17,7 @@ pub(crate) mod metrics;
 
 use std::net::Ipv4Addr;
 
+use mesostack_config::{Node, Spec};
 use secrecy::ExposeSecret;
 
 pub use self::change_log::LoggedChange;
@@ -26,7 +27,6 @@ use super::{
     Facts, File, SecretPart, Unit,
     ports::{self, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT},
 };
-use crate::config::{Node, Spec};
 
 /// `tune.bufsize` has to be large enough for most of a reply of `/metrics/snapshot`, which grows with the
 /// number of frameworks.
@@ -66,7 +66,7 @@ const HEALTH_CHECKS: &str = "
 ";
 
 /// Path of the ingress' routes and names, at Marathon's port of a protected cluster.
-pub(crate) const ROUTES_PATH: &str = "/mesostack/routes";
+pub const ROUTES_PATH: &str = "/mesostack/routes";
 /// Owner of files that only root and HAProxy can read.
 const OWNER: &str = "root:haproxy";
 /// Certificate of the gateway, with its key.

@@ -3,13 +3,16 @@
 use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
 use mesos::{Address, Agent, Connect, Marathon, Master, Ping, zookeeper};
+use mesostack_config::Role;
 use tokio::time::Instant;
 
-use super::ports::{
-    AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT,
+use super::{
+    Cause, NodeEndpoint, SshNodes,
+    ports::{
+        AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT,
+    },
+    watch::WatchReport,
 };
-use super::{Cause, NodeEndpoint, SshNodes, watch::WatchReport};
-use crate::config::Role;
 
 /// Time limit for one reply. A Marathon without a leader needs about 3 s to report that.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);

@@ -8,8 +8,9 @@
 
 use std::net::Ipv4Addr;
 
+use mesostack_config::{Node, Role, Spec};
+
 use super::{Configuration, File, Script, ports};
-use crate::config::{Node, Role, Spec};
 
 /// The delivered file, of which the node makes `/etc/hosts`.
 const SOURCE: &str = "/etc/mesostack/hosts";
@@ -38,7 +39,7 @@ pub(super) fn file(spec: &Spec, masters: &[Node], own: &Node) -> File {
 }
 
 /// Returns the line for a substitute agent.
-pub(crate) fn substitute_line(host_name: &str, address: Ipv4Addr) -> String {
+pub fn substitute_line(host_name: &str, address: Ipv4Addr) -> String {
     format!("{address} {host_name} {SUBSTITUTE_COMMENT}\n")
 }
 
@@ -67,7 +68,7 @@ fn substitutes_script_for(paths: &[(&str, &str)], lines: &str) -> String {
 
 impl Configuration {
     /// Appends the substitutes' lines. The digest stays.
-    pub(crate) fn add_substitutes(&mut self, lines: &str) {
+    pub fn add_substitutes(&mut self, lines: &str) {
         if let Some(file) = self.files.iter_mut().find(|file| file.path == SOURCE) {
             file.contents.push_str(lines);
         }

@@ -13,6 +13,7 @@ mod units;
 
 use std::{collections::BTreeSet, net::Ipv4Addr};
 
+use mesostack_config::{Ingress, Role};
 use secrecy::ExposeSecret;
 use serde::Serialize;
 
@@ -26,7 +27,6 @@ use super::{
     service::{HangCheck, Inputs, Service, Start},
     watch,
 };
-use crate::config::{Ingress, Role};
 
 /// Port of NSD on the masters.
 pub(super) const DNS_PORT: u16 = 8053;

@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use mesostack_config::Role;
 use serde::Serialize;
 
 use super::{
@@ -10,10 +11,9 @@ use super::{
     programs::{Program, unit_file},
     service::{Inputs, Service, Start},
 };
-use crate::config::Role;
 
 /// Label that marks an application as a job. Its value is the job's time limit in seconds.
-pub(crate) const JOB_LABEL: &str = "MESOSTACK_JOB_SECONDS";
+pub const JOB_LABEL: &str = "MESOSTACK_JOB_SECONDS";
 
 const LAUNCHES_UNIT: &str = "mesostack-launches.service";
 const LAUNCHES_PROGRAM: Program = Program {

@@ -1,5 +1,8 @@
 //! Nodes of the cluster: their files, the connections to them, and their health.
 //!
+//! The module [`protection`] has a cluster's passwords and certificates, and [`transfer`] copies files to and from nodes.
+//! The programs that run on nodes are in the folder `python`. This crate knows neither CloudStack's API nor plans.
+//!
 //! A node's configuration is a pure function of the specification, the node and the few [`Facts`] that only
 //! the cloud knows. [`render`] returns its files and services with a digest. The same [`Configuration`] is
 //! transferred over SSH ([`set_up`]) or in the machine's user-data ([`user_data`]), and the same script
@@ -36,18 +39,21 @@ mod new_id;
 mod nodes;
 mod nodes_over_ssh;
 mod operator_password;
-pub(crate) mod operators;
+pub mod operators;
 mod ports;
 mod programs;
+pub mod protection;
 mod quorum;
 mod reach;
 mod refused_logins;
-mod released_scripts;
+mod released_names;
 mod render;
 mod replaced_flags;
 mod roles;
 mod rotation;
 mod script;
+#[cfg(test)]
+mod scripted_http;
 mod secret_part;
 mod service;
 mod set_up;
@@ -57,6 +63,7 @@ mod simulated;
 mod status;
 mod task_secrets;
 mod tasks;
+pub mod transfer;
 mod tunnel;
 mod unit;
 mod user_data;
@@ -66,69 +73,62 @@ mod workloads;
 mod zookeeper;
 mod zookeeper_data;
 
-pub(crate) use agent_info::{AgentInfo, RestartEffect, keeps_id, restart_effect};
+pub use agent_info::{AgentInfo, RestartEffect, keeps_id, restart_effect};
 pub use audit::{AuditFacts, AuditProblem, audit_script, judge};
-pub(crate) use capacity::{TaskUse, agent_address};
-pub(crate) use clients::Gateway;
+pub use capacity::{TaskUse, agent_address};
+pub use clients::Gateway;
 pub use configuration::{Configuration, File};
-pub(crate) use data_disk::DataDiskMount;
-pub(crate) use drain::MAX_CONCURRENT_DRAINS;
-pub use drain::{DrainOutcome, DrainedAgent};
+pub use data_disk::DataDiskMount;
+pub use drain::{DrainOutcome, DrainedAgent, MAX_CONCURRENT_DRAINS};
 pub use election::{EndingCandidates, restart_script};
-pub use encryption::PeerList;
-pub(crate) use encryption::is_public_key;
-pub(crate) use environment::required_server_count;
+pub use encryption::{PeerList, is_public_key};
+pub use environment::required_server_count;
 pub use failing::{FailingService, read_failures};
-pub(crate) use firewall::further_masters_accepted;
-pub use haproxy::LoggedChange;
-pub(crate) use haproxy::{ROUTES_PATH, metrics::path as metrics_path};
+pub use firewall::further_masters_accepted;
+pub use haproxy::{LoggedChange, ROUTES_PATH, metrics::path as metrics_path};
 pub use health::Health;
-pub(crate) use hosts::substitute_line;
+pub use hosts::substitute_line;
 pub use ingress::{ApplicationRoutes, IngressReport, certificate_problems, ingress_remarks};
-pub(crate) use jobs::JOB_LABEL;
+pub use jobs::JOB_LABEL;
 pub use lost_agent::LostAgent;
-pub(crate) use new_id::NEW_ID_PENDING;
+pub use new_id::NEW_ID_PENDING;
 pub use nodes::{Error, Nodes, ReportWait};
-pub(crate) use ports::{AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT};
-pub(crate) use ports::{LAUNCHES_PORT, SECRETS_FILE, ZOOKEEPER_PORT, public_url};
-pub use ports::{host_name, host_name_of};
-pub(crate) use programs::enter_task_code;
-pub(crate) use quorum::RestartedServices;
+pub use ports::{
+    AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, LAUNCHES_PORT, MARATHON_PORT, MASTER_PORT,
+    SECRETS_FILE, ZOOKEEPER_PORT, host_name, host_name_of, public_url,
+};
+pub use programs::enter_task_code;
+pub use quorum::RestartedServices;
 pub use reach::{NodeEndpoint, SshNodes};
 pub use refused_logins::{LoginResults, RefusedLogin};
 #[expect(deprecated, reason = "programs written for earlier releases use them")]
-pub use released_scripts::{access_script, protect_election_script};
+pub use released_names::{access_script, protect_election_script};
 pub use render::{Ensemble, Facts, render, render_with_ensemble};
 pub use replaced_flags::replaced_flags;
-pub(crate) use roles::{DEFAULT_ROLE, marathon_user, set_role};
-pub use roles::{RoleChange, RoleConflict, StoredRoles, marathon_role, move_applications};
-pub(crate) use script::daemon_variables;
+pub use roles::{
+    DEFAULT_ROLE, RoleChange, RoleConflict, StoredRoles, marathon_role, marathon_user, move_applications,
+    set_role,
+};
+pub use script::daemon_variables;
 pub use secret_part::{GATEWAY_USER, SecretPart};
-pub(crate) use service::{Fault, MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES};
-pub use service::{Service, stopped_services};
+pub use service::{Fault, MARATHON_JAVA_VARIABLES, Service, ZOOKEEPER_CLASSES, stopped_services};
 pub use set_up::{SetUp, set_up};
-pub use shell::quote;
-pub(crate) use shell::{Script, quote_all};
+pub use shell::{Script, quote, quote_all};
 pub use simulated::SimulatedNodes;
 pub use status::{
     Absence, AgentState, AgentStatus, AgentUse, ApplicationCause, ApplicationProblem, Cause, Condition,
-    DisconnectedFramework, GatewayStatus, MarathonStatus, MasterStatus, Members, Problem, ResourceUse,
-    Status, Usage, ZooKeeperRole, ZooKeeperStatus, application_problems, condition_problems, conditions,
-    registry, status, usage,
+    DisconnectedFramework, GatewayStatus, LOST_MASTERS_HELP, MarathonStatus, MasterStatus, Members, Problem,
+    ResourceUse, Status, Usage, ZooKeeperRole, ZooKeeperStatus, application_problems, condition_problems,
+    conditions, one_line, read_applications, read_problems, registry, status, usage,
 };
-pub(crate) use status::{LOST_MASTERS_HELP, one_line, read_applications, read_problems};
 pub use task_secrets::TASK_SECRETS_FOLDER;
 pub use tunnel::Tunnel;
-pub(crate) use unit::image_files;
-pub use unit::{Unit, units};
-pub use user_data::user_data;
-pub(crate) use user_data::{SUDO_RULE, is_user_data_of_node, login, user_data_with_disk};
+pub use unit::{Unit, image_files, units};
+pub use user_data::{SUDO_RULE, is_user_data_of_node, login, user_data, user_data_with_disk};
 pub use volumes::FrameworkVolumes;
 pub use workloads::{ChangeOutcome, WorkloadChange, Workloads};
-pub(crate) use zookeeper::listed_servers;
+pub use zookeeper::listed_servers;
 pub use zookeeper_data::{AccessError, ZooKeeperData};
 
 #[cfg(test)]
 mod tests;
-
-pub use crate::operations::image_problem;

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use mesos::{Master, RegisteredAgent, Reply};
+use mesostack_config::Node;
 use tokio::time::{Instant, sleep};
 
 use super::{
@@ -11,7 +12,6 @@ use super::{
     drain::{DrainState, MasterConnector, is_refusal},
     health::ANSWER_TIMEOUT,
 };
-use crate::config::Node;
 
 /// Number of attempts. Together they outlast a change of leader.
 const ATTEMPTS: u32 = 10;

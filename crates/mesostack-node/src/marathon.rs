@@ -4,7 +4,7 @@ use super::{Cause, Problem, Status};
 
 impl Status {
     /// Removes the problem that Marathon does not answer on these masters, where it was stopped on purpose.
-    pub(crate) fn accept_stopped_marathon(&mut self, masters: &[String]) {
+    pub fn accept_stopped_marathon(&mut self, masters: &[String]) {
         let is_expected = |problem: &Problem| {
             matches!(problem.cause, Cause::MarathonSilent(_))
                 && problem.node.as_ref().is_some_and(|node| masters.contains(node))

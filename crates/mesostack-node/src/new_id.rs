@@ -6,7 +6,7 @@
 use super::{Script, Unit, agent_info::AgentInfo, ports};
 
 /// Line that reports a pending new id.
-pub(crate) const NEW_ID_PENDING: &str = "on its way to a new id";
+pub const NEW_ID_PENDING: &str = "on its way to a new id";
 
 fn pending_file() -> String {
     format!("{}/new-agent-id", ports::CONFIG_DIRECTORY)

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, net::SocketAddrV4, time::Duration};
 
 use async_trait::async_trait;
 use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
+use mesostack_config::{CertificateCopies, Node};
 use secrecy::SecretString;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -13,7 +14,6 @@ use super::{
     NodeEndpoint, PeerList, RefusedLogin, RoleConflict, SetUp, Status, StoredRoles, Unit, WorkloadChange,
     Workloads,
 };
-use crate::config::{CertificateCopies, Node};
 
 /// Error of connecting to, configuring or checking a node.
 #[derive(Debug, thiserror::Error)]
@@ -372,7 +372,7 @@ impl Error {
         Self::Marathon { why: why.to_string() }
     }
 
-    pub(crate) fn zookeeper(at: &NodeEndpoint, why: impl std::fmt::Display) -> Self {
+    pub fn zookeeper(at: &NodeEndpoint, why: impl std::fmt::Display) -> Self {
         Self::ZooKeeper { node: at.node.name(), why: why.to_string() }
     }
 
@@ -383,7 +383,7 @@ impl Error {
     }
 
     /// Returns true if the node refused our SSH key.
-    pub(crate) fn is_key_refused(&self) -> bool {
+    pub fn is_key_refused(&self) -> bool {
         matches!(self, Self::Remote { source, .. } if source.is_key_refused())
     }
 }

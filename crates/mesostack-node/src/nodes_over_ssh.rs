@@ -9,6 +9,7 @@ use std::{
 use async_trait::async_trait;
 use futures::{StreamExt, future::join_all, stream};
 use mesos::{AgentResources, AgentVolumes, ChangeReply, FrameworkInfo};
+use mesostack_config::{CertificateCopies, Node, Role};
 use remote::{Command, RemoteFile, Wait};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
@@ -31,7 +32,6 @@ use super::{
     service::for_stopped_units,
     volumes,
 };
-use crate::config::{CertificateCopies, Node, Role};
 
 /// Largest number of simultaneous requests that move tasks.
 const MAX_CONCURRENT_REQUESTS: usize = 8;
@@ -235,7 +235,7 @@ impl Nodes for SshNodes {
         let text = SecretString::from(text);
         let mut files = text.expose_secret().split_terminator('\0');
         let gateway = files.next().filter(|text| !text.is_empty()).map(SecretString::from);
-        Ok(CertificateCopies { gateway, ingress: files.map(SecretString::from).collect() })
+        Ok(CertificateCopies::new(gateway, files.map(SecretString::from).collect()))
     }
 
     async fn public_keys(

@@ -10,7 +10,7 @@ pub(super) const LIST: &str = "/etc/ssh/mesostack-operators";
 const SETTINGS: &str = "/etc/ssh/sshd_config.d/00-mesostack.conf";
 
 /// Returns the script that admits only these lines of keys, and ends the connections of other keys. It needs root.
-pub(crate) fn admission_script(login: &str, lines: &[String]) -> String {
+pub fn admission_script(login: &str, lines: &[String]) -> String {
     Script::default()
         .variables(&[("LOGIN", login), ("LIST", LIST), ("SETTINGS", SETTINGS)])
         .array("KEYS", lines)

@@ -2,27 +2,26 @@
 
 use std::net::Ipv4Addr;
 
-use crate::{
-    config::{Node, NodeName, Spec},
-    protection::Protection,
-};
+use mesostack_config::{Node, NodeName, Spec};
+
+use crate::protection::Protection;
 
 /// Client port of ZooKeeper.
-pub(crate) const ZOOKEEPER_PORT: u16 = 2181;
+pub const ZOOKEEPER_PORT: u16 = 2181;
 /// Port of the Mesos master.
-pub(crate) const MASTER_PORT: u16 = 5050;
+pub const MASTER_PORT: u16 = 5050;
 /// Port of the Mesos agent.
-pub(crate) const AGENT_PORT: u16 = 5051;
+pub const AGENT_PORT: u16 = 5051;
 /// Port of the agents' service `launches`.
-pub(crate) const LAUNCHES_PORT: u16 = 5052;
+pub const LAUNCHES_PORT: u16 = 5052;
 /// Port of Marathon.
-pub(crate) const MARATHON_PORT: u16 = 8080;
+pub const MARATHON_PORT: u16 = 8080;
 /// Port for Mesos' connections to Marathon. It is fixed, so that a firewall can allow it.
 pub(super) const MARATHON_LIBPROCESS_PORT: u16 = 9090;
 /// Port of the gateway for the elected Mesos master.
-pub(crate) const GATEWAY_MESOS_PORT: u16 = 15050;
+pub const GATEWAY_MESOS_PORT: u16 = 15050;
 /// Port of the gateway for the leading Marathon.
-pub(crate) const GATEWAY_MARATHON_PORT: u16 = 18080;
+pub const GATEWAY_MARATHON_PORT: u16 = 18080;
 /// Port of the gateway for its own metrics. Only the masters can read them.
 pub(super) const GATEWAY_METRICS_PORT: u16 = 18404;
 /// Port of Prometheus' node exporter.
@@ -38,7 +37,7 @@ pub(super) const CONFIG_DIRECTORY: &str = "/etc/mesostack";
 /// Directory for the programs and settings that the image has from mesostack.
 pub(super) const IMAGE_DIRECTORY: &str = "/usr/lib/mesostack";
 /// File with all secrets of the cluster, on each master. Only root can read it.
-pub(crate) const SECRETS_FILE: &str = "/etc/mesostack/secrets.json";
+pub const SECRETS_FILE: &str = "/etc/mesostack/secrets.json";
 /// File with the name and the password that mesostack uses on a node. Only root can read it.
 pub(super) const OPERATOR_FILE: &str = "/etc/mesostack/operator";
 /// Data directory of ZooKeeper.
@@ -66,7 +65,7 @@ pub(super) fn zookeeper_servers(masters: &[Node]) -> String {
 }
 
 /// Public URL of a web interface.
-pub(crate) fn public_url(address: Ipv4Addr, port: u16, protection: Option<Protection>) -> String {
+pub fn public_url(address: Ipv4Addr, port: u16, protection: Option<Protection>) -> String {
     let scheme = if protection.is_some_and(|protection| protection.required.tls) { "https" } else { "http" };
     format!("{scheme}://{address}:{port}")
 }

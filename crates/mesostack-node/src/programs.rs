@@ -15,7 +15,7 @@ use super::{
 /// Pairs of a module's path in the package and its source.
 macro_rules! modules {
     ($($path:literal),* $(,)?) => {
-        &[$(($path, include_str!(concat!("../../python/mesostack_node/", $path, ".py")))),*]
+        &[$(($path, include_str!(concat!("../python/mesostack_node/", $path, ".py")))),*]
     };
 }
 
@@ -156,7 +156,7 @@ pub(super) fn unit(name: &str, description: &str, sections: &str) -> File {
 }
 
 /// Returns the program that enters a task. It is sent with its command, so that it needs no set-up of the node.
-pub(crate) fn enter_task_code() -> &'static str {
+pub fn enter_task_code() -> &'static str {
     CODE.iter().find(|(path, _)| *path == "enter_task").map_or("", |(_, code)| code)
 }
 

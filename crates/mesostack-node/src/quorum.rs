@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use mesostack_config::majority;
+
 use super::{MasterStatus, Status, Unit, ZooKeeperRole, ZooKeeperStatus};
-use crate::config::majority;
 
 impl Status {
     /// Checks that ZooKeeper and the masters' registry keep their quorum without this master.
@@ -76,13 +77,13 @@ impl Status {
     }
 
     /// Returns true if the master's ZooKeeper server leads.
-    pub(crate) fn leads_zookeeper(&self, master: &str) -> bool {
+    pub fn leads_zookeeper(&self, master: &str) -> bool {
         self.zookeeper.iter().any(|server| server.node == master && server.role == ZooKeeperRole::Leader)
     }
 
     /// Position of a master in the order of restarts. Leaders restart last, so that each leader changes only
     /// once.
-    pub(crate) fn restart_order(&self, master: &str, restarts: RestartedServices) -> u8 {
+    pub fn restart_order(&self, master: &str, restarts: RestartedServices) -> u8 {
         let zookeeper = self.leads_zookeeper(master) && restarts.zookeeper;
         // Marathon restarts with the ZooKeeper server of its master.
         let marathon = self.leading_marathon.as_deref() == Some(master) && restarts.zookeeper;
@@ -93,13 +94,13 @@ impl Status {
     /// Position of a master in an order that ends with ZooKeeper's leader, since all instances of Marathon exit with it.
     ///
     /// The leading Marathon exits with Mesos' leader. Its master comes after that one, and leads nothing by then.
-    pub(crate) fn removal_order(&self, master: &str) -> (bool, bool, bool) {
+    pub fn removal_order(&self, master: &str) -> (bool, bool, bool) {
         let leads = |leader: &Option<String>| leader.as_deref() == Some(master);
         (self.leads_zookeeper(master), leads(&self.leading_marathon), leads(&self.leading_master))
     }
 
     /// Returns the services whose restart makes other masters lead, before this one is removed.
-    pub(crate) fn transferable_leaders(&self, master: &str) -> BTreeSet<Unit> {
+    pub fn transferable_leaders(&self, master: &str) -> BTreeSet<Unit> {
         let (zookeeper, marathon, mesos) = self.removal_order(master);
         let marathon = match zookeeper {
             // It exits anyway, and must not be the first one back.
@@ -111,7 +112,7 @@ impl Status {
     }
 
     /// Returns the services of a master that wait to lead.
-    pub(crate) fn waiting_services(&self, master: &str) -> BTreeSet<Unit> {
+    pub fn waiting_services(&self, master: &str) -> BTreeSet<Unit> {
         let (_, marathon, mesos) = self.removal_order(master);
         let answers = self.masters.iter().any(|other| other.node == master && other.answers);
         units([
@@ -121,12 +122,12 @@ impl Status {
     }
 
     /// Returns true if the master's Marathon answers.
-    pub(crate) fn marathon_answers(&self, master: &str) -> bool {
+    pub fn marathon_answers(&self, master: &str) -> bool {
         self.marathon.iter().any(|instance| instance.node == master && instance.answers)
     }
 
     /// Returns true if Mesos has a leader, and all that voted, answered or led in an earlier status does so.
-    pub(crate) fn serves_like(&self, before: &Self) -> bool {
+    pub fn serves_like(&self, before: &Self) -> bool {
         let is_back = |name: &str| {
             (self.missing_for_vote(name).is_none() || before.missing_for_vote(name).is_some())
                 && (self.marathon_answers(name) || !before.marathon_answers(name))
@@ -137,7 +138,7 @@ impl Status {
     }
 
     /// Returns true if the master's ZooKeeper server serves.
-    pub(crate) fn zookeeper_serves(&self, master: &str) -> bool {
+    pub fn zookeeper_serves(&self, master: &str) -> bool {
         use ZooKeeperRole::{Follower, Leader, Standalone};
         self.zookeeper
             .iter()
@@ -145,13 +146,13 @@ impl Status {
     }
 
     /// Returns true if no Marathon leads, although there are instances.
-    pub(crate) fn lacks_marathon(&self) -> bool {
+    pub fn lacks_marathon(&self) -> bool {
         self.leading_marathon.is_none() && !self.marathon.is_empty()
     }
 
     /// Returns true if Marathon would have no leader without this master, although other instances exist and
     /// will answer soon.
-    pub(crate) fn leaves_marathon_without_a_leader(&self, master: &str) -> bool {
+    pub fn leaves_marathon_without_a_leader(&self, master: &str) -> bool {
         let others = || self.marathon.iter().filter(|instance| instance.node != master);
         self.leading_marathon.as_deref() == Some(master)
             && others().count() > 0
@@ -165,16 +166,16 @@ fn units<const N: usize>(all: [(Unit, bool); N]) -> BTreeSet<Unit> {
 
 /// Services of a master that restart after a change of its configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct RestartedServices {
-    pub(crate) mesos: bool,
+pub struct RestartedServices {
+    pub mesos: bool,
     /// The ZooKeeper server, and Marathon with it.
-    pub(crate) zookeeper: bool,
+    pub zookeeper: bool,
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::MarathonStatus;
+    use crate::MarathonStatus;
 
     /// Status of masters, given by whether ZooKeeper serves and the registry has caught up. The first one
     /// leads.

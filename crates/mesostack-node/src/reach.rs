@@ -18,11 +18,11 @@ use std::{
 };
 
 use futures::{FutureExt, future};
+use mesostack_config::{Node, Role};
 use remote::{HostKey, Identity, Session, Target, Wait, wait_until_reachable, wait_until_reachable_through};
 use tokio::{sync::Mutex, time::Instant};
 
 use super::{Error, LoginResults, connect::OperatorPasswords, drain::DrainState};
-use crate::config::{Node, Role};
 
 /// SSH port of every node.
 const SSH_PORT: u16 = 22;

@@ -7,10 +7,10 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
+use mesostack_config::{Node, NodeName, Role};
 use miette::Diagnostic;
 
 use super::{Cause, Problem};
-use crate::config::{Node, NodeName, Role};
 
 /// Reason why mesostack cannot log in to the nodes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Diagnostic)]

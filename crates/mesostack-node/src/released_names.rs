@@ -1,7 +1,9 @@
 //! Scripts that programs written for earlier releases use. mesostack itself uses [`ZooKeeperData`](super::ZooKeeperData).
 
+use mesostack_config::Node;
+
 use super::{Script, ZOOKEEPER_CLASSES, ports::ZOOKEEPER_PORT, secret_part::ZOOKEEPER_URL_FILE};
-use crate::{config::Node, protection::DataAccess};
+use crate::protection::DataAccess;
 
 /// Script that changes the access rights of all data of Mesos and Marathon. Needs root, and ZooKeeper 3.5 or later.
 #[deprecated = "use `ZooKeeperData::change_access`"]

@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use mesostack_config::{Node, Role, Spec, majority};
 use serde::Serialize;
 
 use super::{
@@ -9,10 +10,7 @@ use super::{
     service::{self, Inputs},
     settings, unit,
 };
-use crate::{
-    config::{Node, Role, Spec, majority},
-    protection::Protection,
-};
+use crate::protection::Protection;
 
 /// Data that only the cloud knows.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,12 +3,10 @@
 use std::net::Ipv4Addr;
 
 use mesos::flags::Program;
+use mesostack_config::{AgentGroup, FlagValues, ProgramFlags, Role, Spec};
 
 use super::{Facts, containers, render};
-use crate::{
-    config::{AgentGroup, FlagValues, ProgramFlags, Role, Spec},
-    protection::Protection,
-};
+use crate::protection::Protection;
 
 /// Describes each flag of the file that takes the place of a setting of mesostack.
 pub fn replaced_flags(spec: &Spec) -> Vec<String> {

@@ -5,18 +5,18 @@
 
 use std::{fmt, time::Duration};
 
+use mesostack_config::Spec;
 use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::{Error, NodeEndpoint, Nodes};
-use crate::config::Spec;
 
 /// Pause before a move is tried again.
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
 
 /// The role of a framework that names none. It cannot have persistent volumes.
-pub(crate) const DEFAULT_ROLE: &str = "*";
+pub const DEFAULT_ROLE: &str = "*";
 
 /// Returns the role that the file gives Marathon.
 pub fn marathon_role(spec: &Spec) -> &str {
@@ -25,7 +25,7 @@ pub fn marathon_role(spec: &Spec) -> &str {
 }
 
 /// Returns the user that the file gives Marathon's tasks.
-pub(crate) fn marathon_user(spec: &Spec) -> &str {
+pub fn marathon_user(spec: &Spec) -> &str {
     let of_tasks = spec.tasks.as_ref().map(|tasks| tasks.user.as_str());
     // Marathon's own user does not exist on agents.
     spec.program_flags.marathon.text("mesos_user").or(of_tasks).unwrap_or("root")
@@ -133,7 +133,7 @@ fn invalid_with<'a>(
 }
 
 /// Gives an application or a pod another role. It then accepts resources of that role in place of those of its old one.
-pub(crate) fn set_role(definition: &mut Value, role: &str) {
+pub fn set_role(definition: &mut Value, role: &str) {
     definition["role"] = role.into();
     for path in ["/acceptedResourceRoles", "/scheduling/placement/acceptedResourceRoles"] {
         if let Some(Value::Array(accepted)) = definition.pointer_mut(path) {

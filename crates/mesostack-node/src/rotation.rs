@@ -1,5 +1,6 @@
 //! A service on agents that rotates the tasks' `stdout` and `stderr`. The program is `rotation` in the Python package.
 
+use mesostack_config::Role;
 use serde::Serialize;
 
 use super::{
@@ -8,7 +9,6 @@ use super::{
     programs::Program,
     service::{Inputs, Service, Start},
 };
-use crate::config::Role;
 
 const UNIT: &str = "mesostack-rotation.service";
 const PROGRAM: Program =

@@ -3,8 +3,9 @@
 //!
 //! User-data has a size limit. So the script has only the parts that a node needs, without their comments.
 
+use mesostack_config::Role;
+
 use super::{Configuration, File, Script, Service, Unit, firewall, hosts, journal, ports};
-use crate::config::Role;
 
 /// File with the digest of the applied configuration. It is written last.
 pub(super) fn node_digest_file() -> String {
@@ -23,7 +24,7 @@ fn unit_names(units: &[Unit]) -> impl Iterator<Item = &'static str> {
 }
 
 /// Returns the start of a script with the names of a master's units as variables.
-pub(crate) fn daemon_variables() -> Script {
+pub fn daemon_variables() -> Script {
     let units = [("ZOOKEEPER", Unit::ZooKeeper), ("MASTER", Unit::MesosMaster), ("MARATHON", Unit::Marathon)];
     Script::default().variables(&units.map(|(variable, unit)| (variable, unit.name())))
 }

@@ -4,6 +4,7 @@ use std::{fmt, net::Ipv4Addr};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use jiff::civil::Date;
+use mesostack_config::{Node, Role};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::json;
 use sha1::{Digest, Sha1};
@@ -15,10 +16,7 @@ use super::{
     ports::{self, OPERATOR_FILE, SECRETS_FILE},
     task_secrets,
 };
-use crate::{
-    config::{Node, Role},
-    protection::{LoginGroup, LoginKind, Passwords, Protection, Secrets},
-};
+use crate::protection::{LoginGroup, LoginKind, Passwords, Protection, Secrets};
 
 /// File with the address of the masters' data in ZooKeeper, and the password for it.
 pub(super) const ZOOKEEPER_URL_FILE: &str = "/etc/mesostack/mesos-zookeeper";

@@ -11,14 +11,17 @@ mod stopped;
 
 use std::{fmt::Display, net::Ipv4Addr};
 
-pub(crate) use self::daemons::{Fault, MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES};
-pub use self::stopped::stopped_services;
+use mesostack_config::{Node, Role, Spec};
+
 pub(super) use self::{daemons::Daemon, hangs::HangCheck, stopped::for_stopped_units};
+pub use self::{
+    daemons::{Fault, MARATHON_JAVA_VARIABLES, ZOOKEEPER_CLASSES},
+    stopped::stopped_services,
+};
 use super::{
     Ensemble, Facts, File, Script, containers, encryption, firewall, haproxy::group_filter, ingress, jobs,
     rotation, tasks, watch,
 };
-use crate::config::{Node, Role, Spec};
 
 /// The services whose files precede the files of flags and of secrets. A node's digest depends on the order of its files.
 pub(super) const BASIC: &[Service] = &[
@@ -114,7 +117,7 @@ impl Service {
     }
 
     /// Returns the line of the service for the digest of a saved plan.
-    pub(crate) fn setting(&self, spec: &Spec) -> Option<String> {
+    pub fn setting(&self, spec: &Spec) -> Option<String> {
         if let Start::WhenChanged { setting, .. } = self.start { setting(spec) } else { None }
     }
 

@@ -2,9 +2,9 @@
 //! variables, and files where a flag takes a path.
 
 use mesos::flags::{Program, ValueType};
+use mesostack_config::{Daemons, FlagValue, FlagValues, Spec, Variables};
 
 use super::{File, Unit, ports};
-use crate::config::{Daemons, FlagValue, FlagValues, Spec, Variables};
 
 impl Unit {
     /// Program with flags that this unit runs, and the base name of its files.
@@ -129,13 +129,11 @@ fn quote_value(value: &str) -> String {
 mod tests {
     use std::path::Path;
 
+    use mesostack_config::Document;
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{
-        config::Document,
-        node::{render, tests::facts},
-    };
+    use crate::{render, tests::facts};
 
     #[test]
     fn flags_of_the_file_are_merged_with_those_of_mesostack() {

@@ -14,16 +14,17 @@ pub fn quote(text: &str) -> String {
 /// A script for bash. Its parts follow in the order of the calls.
 #[derive(Default)]
 #[must_use]
-pub(crate) struct Script(String);
+#[expect(missing_debug_implementations, reason = "a script can have secrets")]
+pub struct Script(String);
 
 impl Script {
     /// Assigns a variable.
-    pub(crate) fn variable(self, name: &str, value: impl Display) -> Self {
+    pub fn variable(self, name: &str, value: impl Display) -> Self {
         self.text(&format!("{name}={}\n", quote(&value.to_string())))
     }
 
     /// Assigns several variables, each given by its name and its value.
-    pub(crate) fn variables(self, variables: &[(&str, &str)]) -> Self {
+    pub fn variables(self, variables: &[(&str, &str)]) -> Self {
         variables.iter().fold(self, |script, (name, value)| script.variable(name, value))
     }
 
@@ -33,12 +34,12 @@ impl Script {
     }
 
     /// Adds a command with its arguments.
-    pub(crate) fn command(self, words: impl IntoIterator<Item = impl Display>) -> Self {
+    pub fn command(self, words: impl IntoIterator<Item = impl Display>) -> Self {
         self.text(&format!("{}\n", quote_all(words)))
     }
 
     /// Adds text as it is, such as that of a script file.
-    pub(crate) fn text(mut self, text: &str) -> Self {
+    pub fn text(mut self, text: &str) -> Self {
         self.0.push_str(text);
         self
     }
@@ -49,18 +50,18 @@ impl Script {
     }
 
     /// Returns the text without comments and indentation, for user-data. No text in the script may span several lines.
-    pub(crate) fn into_code(self) -> String {
+    pub fn into_code(self) -> String {
         let code = self.0.lines().map(str::trim_start).filter(|line| !line.starts_with('#'));
         code.flat_map(|line| [line, "\n"]).collect()
     }
 
-    pub(crate) fn into_text(self) -> String {
+    pub fn into_text(self) -> String {
         self.0
     }
 }
 
 /// Quotes each word, and joins the words with spaces.
-pub(crate) fn quote_all(words: impl IntoIterator<Item = impl Display>) -> String {
+pub fn quote_all(words: impl IntoIterator<Item = impl Display>) -> String {
     words.into_iter().map(|word| quote(&word.to_string())).collect::<Vec<_>>().join(" ")
 }
 

@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use mesostack_config::Node;
 use tokio::time::Instant;
 
 use super::{
     Configuration, DrainOutcome, DrainedAgent, Error, FrameworkVolumes, Health, LostAgent, NodeEndpoint,
     Nodes, ReportWait, SetUp, Status, StoredRoles, Workloads,
 };
-use crate::config::Node;
 
 /// Nodes that exist as records of the cloud only. They have no registered agents, applications or volumes.
 #[derive(Clone, Copy, Debug, Default)]

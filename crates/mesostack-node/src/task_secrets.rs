@@ -33,11 +33,7 @@ pub(super) fn script() -> Script {
 }
 
 impl SshNodes {
-    pub(crate) async fn read_last_change_of_secrets(
-        &self,
-        agent: &NodeEndpoint,
-        deadline: Instant,
-    ) -> Option<u32> {
+    pub async fn read_last_change_of_secrets(&self, agent: &NodeEndpoint, deadline: Instant) -> Option<u32> {
         let script = Script::default().command(["cat", CHANGE_FILE]).into_text();
         let text =
             self.output_as_root(agent, "reading the last change of the secrets", &script, deadline).await;

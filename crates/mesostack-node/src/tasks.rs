@@ -1,10 +1,11 @@
 //! A service on agents' nodes that ends tasks which the Mesos agent does not end itself.
 
+use mesostack_config::Role;
+
 use super::{
     File, Unit, ports,
     service::{Inputs, Service, Start},
 };
-use crate::config::Role;
 
 const UNIT: &str = "mesostack-tasks.service";
 

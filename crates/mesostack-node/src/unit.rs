@@ -3,8 +3,9 @@
 //! All units are part of the image, and are disabled there. A node's set-up enables those of its role. The
 //! packages' own units are not used: they differ between sources, and some packages have none.
 
+use mesostack_config::{Packages, TaskFeatures};
+
 use super::{File, Service, containers};
-use crate::config::{Packages, TaskFeatures};
 
 /// The unit of a daemon. A new service gets no variant, since that would change the digest of every node: see [`Service`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -23,8 +24,7 @@ impl Unit {
         [Self::ZooKeeper, Self::MesosMaster, Self::MesosAgent, Self::Marathon, Self::Gateway];
 
     /// Services of a master, in the order of their dependencies.
-    pub(crate) const OF_MASTERS: [Self; 4] =
-        [Self::ZooKeeper, Self::MesosMaster, Self::Marathon, Self::Gateway];
+    pub const OF_MASTERS: [Self; 4] = [Self::ZooKeeper, Self::MesosMaster, Self::Marathon, Self::Gateway];
 
     /// Name of the systemd unit.
     pub const fn name(self) -> &'static str {
@@ -46,7 +46,7 @@ pub fn units(packages: &Packages) -> Vec<File> {
 }
 
 /// Creates the image's files beside the units.
-pub(crate) fn image_files(features: TaskFeatures) -> Vec<File> {
+pub fn image_files(features: TaskFeatures) -> Vec<File> {
     let mut files = containers::image_files(features);
     files.push(File::program("prepare-master", include_str!("scripts/prepare-master.sh")));
     files

@@ -6,24 +6,24 @@
 use std::io::Write as _;
 
 use lzma_rust2::{LzmaOptions, LzmaWriter};
+use mesostack_config::{Bootstrap, FlagValue, Node, Operator, Spec};
 use remote::HostKeyPair;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Map, Value, json};
 
 use super::{DataDiskMount, Facts, File, Script, ports, quote, render, script};
-use crate::config::{Bootstrap, FlagValue, Node, Operator, Spec};
 
 /// Largest text for CloudStack's default limit of 32 KiB in base64. A larger configuration goes over SSH.
 const MAX_LENGTH: usize = 24_300;
 
 /// Rule that lets a login use sudo without a password.
-pub(crate) const SUDO_RULE: &str = "ALL=(ALL) NOPASSWD:ALL";
+pub const SUDO_RULE: &str = "ALL=(ALL) NOPASSWD:ALL";
 
 /// Returns the keys and values of user-data with which `user` can log in and become root, whichever user the template has.
 ///
 /// cloud-init gives the key pair's key only to its default user. `user` replaces that user's name and sudo rule, and keeps
 /// the template's other settings for it. The user's group is named, since `useradd` fails if it finds the group that it would make.
-pub(crate) fn login(user: &str, sudo_rule: &str) -> Vec<(&'static str, Value)> {
+pub fn login(user: &str, sudo_rule: &str) -> Vec<(&'static str, Value)> {
     match user {
         "root" => vec![("disable_root", json!(false))],
         _ => vec![
@@ -43,7 +43,7 @@ pub fn user_data(spec: &Spec, node: &Node, facts: Option<&Facts>, host_key: &Hos
 }
 
 /// Creates the user-data like [`user_data`], with the keys of these operators and the files that mount an agent's data disk.
-pub(crate) fn user_data_with_disk(
+pub fn user_data_with_disk(
     spec: &Spec,
     node: &Node,
     facts: Option<&Facts>,
@@ -100,7 +100,7 @@ pub(crate) fn user_data_with_disk(
 }
 
 /// Returns true if a text is the user-data of a node, from any version of mesostack. Other tools write YAML that is not JSON.
-pub(crate) fn is_user_data_of_node(text: &str) -> bool {
+pub fn is_user_data_of_node(text: &str) -> bool {
     text.starts_with("#cloud-config\n{") && text.contains(r#""ed25519_private":"#)
 }
 

@@ -6,6 +6,7 @@ mod report;
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
+use mesostack_config::{Ingress, Role};
 use serde::Serialize;
 
 pub(super) use self::report::WatchReport;
@@ -17,7 +18,6 @@ use super::{
     secret_part::ZOOKEEPER_URL_FILE,
     service::{HangCheck, Inputs, Service, Start},
 };
-use crate::config::{Ingress, Role};
 
 /// Port for the reports of masters over UDP, and for `status` on loopback. Only root can use it.
 const PORT: u16 = 505;

@@ -1,15 +1,14 @@
 //! ZooKeeper's files: the members of the ensemble, and the number of this server.
 
+use mesostack_config::{Node, Role, Spec};
+
 use super::{
     File, SecretPart, Unit,
     ports::{self, ZOOKEEPER_PORT},
     secret_part::MastersPasswords,
     settings,
 };
-use crate::{
-    config::{Node, Role, Spec},
-    protection::Protection,
-};
+use crate::protection::Protection;
 
 /// Share of the master's memory that the heap can take, unless the file gives its size.
 const HEAP_PERCENT: u8 = 20;
@@ -31,7 +30,7 @@ pub(super) const SETTINGS_PATH: &str = "/etc/mesostack/zookeeper/zoo.cfg";
 ///
 /// An even number on the way has the list of the next odd one, whose last server does not run. Both lists need the same
 /// majority of the same running servers. So the list changes once for two masters, and each change restarts ZooKeeper's leader.
-pub(crate) fn listed_servers(masters: u16, wanted: u16) -> u16 {
+pub fn listed_servers(masters: u16, wanted: u16) -> u16 {
     masters + u16::from(masters != wanted && masters > 2 && masters.is_multiple_of(2))
 }
 

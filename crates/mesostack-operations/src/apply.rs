@@ -3,19 +3,15 @@
 use std::time::Duration;
 
 use cloudstack::resource::ListCapabilities;
+use mesostack_cluster::{Action, Applied, SavedPlan, plan_destruction, spread_after_replacement};
+use mesostack_messages::{ErrorContext, UserError, events::Event};
 use miette::Result;
 use tokio::time::Instant;
 
-#[doc(hidden)]
-pub use self::{ApplyOutcome as Outcome, ApplyRequest as Request};
 use super::{
-    ErrorContext, OBSERVE_TIMEOUT, Operation, Planned, UserError,
+    OBSERVE_TIMEOUT, Operation, Planned,
     change::{Confirmed, Proposal},
     check_obstacles,
-};
-use crate::{
-    cluster::{Action, Applied, SavedPlan, plan_destruction, spread_after_replacement},
-    events::Event,
 };
 
 /// Time limit for the masters to return the address that this run connects from.

@@ -2,9 +2,8 @@
 
 use std::error::Error;
 
+use mesostack_cluster::Observed;
 use miette::{Diagnostic, Report};
-
-use crate::cluster::Observed;
 
 /// The user stopped the command.
 #[derive(Debug, thiserror::Error, Diagnostic)]

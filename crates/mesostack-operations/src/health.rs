@@ -5,14 +5,12 @@ use std::{
     time::Duration,
 };
 
+use mesostack_cluster::Observed;
+use mesostack_node::{Cause, Problem};
 use miette::Result;
 use tokio::time::Instant;
 
 use super::Interrupted;
-use crate::{
-    cluster::Observed,
-    node::{Cause, Problem},
-};
 
 /// Time limit for the cloud and all nodes together. A lost node does not answer at all.
 pub const HEALTH_TIMEOUT: Duration = Duration::from_secs(30);

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use mesostack_cluster::{Desired, MachineState, Observed, Obstacle, VirtualMachine, has_lost_masters};
+use mesostack_config::{Node, Role};
+use mesostack_messages::{ErrorContext, UserError};
+use mesostack_node::{self as node, Absence, Cause, Members, NodeEndpoint, Problem, RefusedLogin, Status};
 use miette::Result;
 use tokio::time::Instant;
 
-use super::{ErrorContext, Services, UserError, check_machines_are_real};
-use crate::{
-    cluster::{Desired, MachineState, Observed, Obstacle, VirtualMachine, has_lost_masters},
-    config::{Node, Role},
-    node::{self, Absence, Cause, Members, NodeEndpoint, Problem, RefusedLogin, Status},
-};
+use super::{Services, check_machines_are_real};
 
 /// Largest number of agents whose conditions are always read.
 const FEW_AGENTS: usize = 20;

@@ -3,13 +3,10 @@
 use std::sync::Arc;
 
 use cloudstack::{CallCounts, Client};
+use mesostack_config::Spec;
+use mesostack_messages::events::{Event, Listener, Outcome, RunInfo};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-
-use crate::{
-    config::Spec,
-    events::{Event, Listener, Outcome, RunInfo},
-};
 
 /// The journal of a run.
 #[derive(Debug)]

@@ -1,5 +1,8 @@
 //! The commands that change a cluster. All of them run through one driver, in the module `change`.
 //!
+//! The module [`timeline`] has the journals of runs, and the estimates that are made from them.
+//! This crate knows neither the command line nor the terminal, and prints nothing.
+//!
 //! An [`Operation`] has what all of them share: the client, the wanted cluster, the lease and the time limits.
 //! It reaches the user and the nodes only through a [`Command`], so tests run the same code as the program.
 
@@ -23,6 +26,7 @@ pub mod restore;
 mod side_effects;
 pub mod task_secrets;
 mod time;
+pub mod timeline;
 mod tunnels;
 pub mod upgrade;
 
@@ -30,6 +34,9 @@ use std::{fmt, net::Ipv4Addr, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use cloudstack::Client;
+use mesostack_cluster::{Desired, Observed, OperatorKey, Plan, lease::Lease};
+use mesostack_config::{Source, Spec};
+use mesostack_messages::{UserError, events::Listener};
 use miette::{IntoDiagnostic, Result};
 use serde::Serialize;
 use serde_json::Value;
@@ -37,6 +44,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::repairs::Repairs;
+use self::timeline::Estimate;
 pub use self::{
     change::{Planned, Refusal, allowed_networks_hint, check_obstacles, release_lease},
     error::{DeadlinePassed, Interrupted, SimulatedMachines, check_machines_are_real},
@@ -46,13 +54,6 @@ pub use self::{
     mixed_images::image_problem,
     node_requests::Services,
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},
-};
-pub use crate::user_error::{ErrorContext, UserError};
-use crate::{
-    cluster::{Desired, Observed, OperatorKey, Plan, lease::Lease},
-    config::{Source, Spec},
-    events::Listener,
-    timeline::Estimate,
 };
 
 /// The command that runs an operation. It connects to the nodes, and talks to the user.

@@ -6,20 +6,22 @@
 //! rules of the gateways. So it gets no public request when it returns, until a later plan has set it up.
 
 use futures::future::try_join_all;
+use mesostack_cluster::{Desired, Observed, RequestedChanges};
+use mesostack_config::{NodeName, Role};
+use mesostack_messages::{ErrorContext, UserError};
+use mesostack_node::{
+    self as node, NodeEndpoint,
+    protection::{LoginGroup, LoginKind, LoginName, Protection, Secrets},
+};
 use miette::Result;
 use serde_json::json;
 use tokio::time::Instant;
 
 use super::{
-    ErrorContext, HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, Planned, Repairs, UserError,
+    HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, Planned, Repairs,
     change::{Confirmed, Proposal},
-    protect::{self, APPLY_FIRST, Change, after_plan, change_state, protection_of},
-};
-use crate::{
-    cluster::{Desired, Observed, RequestedChanges},
-    config::{NodeName, Role},
-    node::{self, NodeEndpoint},
-    protection::{LoginGroup, LoginKind, LoginName, Protection, Secrets},
+    protect,
+    protect::{APPLY_FIRST, Change, after_plan, change_state, protection_of},
 };
 
 /// A change to the logins.

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use futures::{StreamExt, future::join_all, stream};
+use mesostack_cluster::{OperatorList, node_of};
+use mesostack_config::{Node, Role};
+use mesostack_node::{
+    self as node, Cause, Problem,
+    protection::{Protection, Secrets},
+};
 use tokio::time::{Instant, timeout_at};
 
 use super::{Inventory, Services};
-use crate::{
-    cluster::{OperatorList, node_of},
-    config::{Node, Role},
-    node::{self, Cause, Problem},
-    protection::{Protection, Secrets},
-};
 
 /// Time limit for all nodes to answer.
 const TIMEOUT: Duration = Duration::from_secs(5);

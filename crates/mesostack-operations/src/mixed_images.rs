@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::{
-    cluster::Observed,
-    node::{Cause, Problem},
-};
+use mesostack_cluster::Observed;
+use mesostack_node::{Cause, Problem};
 
 /// Finds out whether the cluster's nodes come from different images. Nodes that others set up do not count.
 pub fn image_problem(cluster: &str, observed: &Observed) -> Option<Problem> {

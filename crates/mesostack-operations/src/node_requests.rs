@@ -1,13 +1,9 @@
 //! The requests of operations to nodes, beyond the steps of plans.
 
 use async_trait::async_trait;
+use mesostack_apps::backup::{Error, Masters};
+use mesostack_node::{self as node, Condition, NodeEndpoint, SshNodes, protection::DataAccess};
 use tokio::time::Instant;
-
-use crate::{
-    backup::{Error, Masters},
-    node::{self, Condition, NodeEndpoint, SshNodes},
-    protection::DataAccess,
-};
 
 /// The services on the nodes of a running cluster. [`SshNodes`] implements it.
 #[async_trait(?Send)]

@@ -4,19 +4,17 @@
 use std::time::Duration;
 
 use futures::FutureExt;
+use mesostack_cluster::{Action, Observed, Plan, RequestedChanges, encryption_obstacle, node_of};
+use mesostack_config::Spec;
+use mesostack_messages::{UserError, events::Steps};
+use mesostack_node::protection::{DataAccess, Goal, Protection, Transition};
 use miette::{Result, miette};
 use serde_json::json;
 
 use super::{
-    DeadlinePassed, Interrupted, OBSERVE_TIMEOUT, Operation, Planned, Repairs, UserError,
+    DeadlinePassed, Interrupted, OBSERVE_TIMEOUT, Operation, Planned, Repairs,
     change::{Confirmed, Proposal},
     check_machines_are_real, check_obstacles, side_effects, tunnels,
-};
-use crate::{
-    cluster::{Action, Observed, Plan, RequestedChanges, encryption_obstacle, node_of},
-    config::Spec,
-    events::Steps,
-    protection::{DataAccess, Goal, Protection, Transition},
 };
 
 /// Time limit for a master to change the access rights of the data in ZooKeeper.
@@ -316,8 +314,9 @@ async fn change_data_access(
 
 #[cfg(test)]
 mod tests {
+    use mesostack_config::Measures;
+
     use super::*;
-    use crate::config::Measures;
 
     #[test]
     fn rotate_continues_only_its_own_interrupted_change() {

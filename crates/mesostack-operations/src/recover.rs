@@ -5,27 +5,23 @@ mod kept_secrets;
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
+use mesostack_apps::{backup, backup::BackupSource};
+use mesostack_cluster::{
+    MachineState, Observed, RequestedChanges, Sign, after_masters_removal, has_lost_masters, node_of,
+    plan_masters_removal, plan_record_repair,
+};
+use mesostack_config::Role;
+use mesostack_messages::{ErrorContext, UserError, counted};
+use mesostack_node::protection::Secrets;
 use miette::Result;
 use serde::Serialize;
 
-#[doc(hidden)]
-pub use self::RecoverRequest as Request;
 use super::{
-    ErrorContext, OBSERVE_TIMEOUT, Operation, Planned, UserError,
+    OBSERVE_TIMEOUT, Operation, Planned,
     apply::{ApplyOutcome, apply_plan},
     change::{Confirmed, Proposal, running_image},
-    check_machines_are_real, check_obstacles,
-    restore::{self, Prepared, Restored, end_recovery, read_backup},
-};
-use crate::{
-    backup::{self, BackupSource},
-    cluster::{
-        MachineState, Observed, RequestedChanges, Sign, after_masters_removal, has_lost_masters, node_of,
-        plan_masters_removal, plan_record_repair,
-    },
-    config::Role,
-    counted,
-    protection::Secrets,
+    check_machines_are_real, check_obstacles, restore,
+    restore::{Prepared, Restored, end_recovery, read_backup},
 };
 
 /// The request for a recovery.

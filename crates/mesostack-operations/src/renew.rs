@@ -6,20 +6,19 @@
 //! The old authority does not sign the new authority, since clients would go on trusting a key that somebody else has.
 
 use jiff::Zoned;
+use mesostack_cluster::OperatorList;
+use mesostack_config::Spec;
+use mesostack_messages::{ErrorContext, UserError};
+use mesostack_node::protection::{LoginKind, Secrets};
 use miette::Result;
 use serde::Serialize;
 use serde_json::json;
 
 use super::{
-    ErrorContext, Operation, Planned, UserError,
+    Operation, Planned,
     change::Proposal,
-    logins,
-    protect::{self, APPLY_FIRST, Change, after_plan, protection_of},
-};
-use crate::{
-    cluster::OperatorList,
-    config::Spec,
-    protection::{LoginKind, Secrets},
+    logins, protect,
+    protect::{APPLY_FIRST, Change, after_plan, protection_of},
 };
 
 const ALL_PASSWORDS: Change = Change::NewPasswords { all: true };

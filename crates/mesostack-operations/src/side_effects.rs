@@ -6,13 +6,12 @@
 use std::collections::BTreeMap;
 
 use futures::future::select_ok;
+use mesostack_cluster::{Action, OpenPortRange, missing_ports};
+use mesostack_config::Role;
+use mesostack_messages::UserError;
 use miette::Result;
 
-use super::{HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, Planned, UserError};
-use crate::{
-    cluster::{Action, OpenPortRange, missing_ports},
-    config::Role,
-};
+use super::{HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, Planned};
 
 /// Largest number of steps that the error lists.
 const MAX_LINES: usize = 5;

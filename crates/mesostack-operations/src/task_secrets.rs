@@ -1,17 +1,18 @@
 //! Sets and removes the secrets of applications, in the same steps as [named logins](super::logins).
 
+use mesostack_messages::UserError;
+use mesostack_node::{
+    Cause,
+    protection::{SecretName, Secrets, TaskSecret, TaskSecrets},
+};
 use miette::Result;
 use serde_json::json;
 
 use super::{
-    OBSERVE_TIMEOUT, Operation, Planned, UserError,
+    OBSERVE_TIMEOUT, Operation, Planned,
     change::Proposal,
     logins::{carry_out, plan, read_secrets},
     protect::{APPLY_FIRST, after_plan, protection_of},
-};
-use crate::{
-    node::Cause,
-    protection::{SecretName, Secrets, TaskSecret, TaskSecrets},
 };
 
 /// Sets a secret, or removes it if `secret` has no users. Returns false if nothing had to change, and `None` if the user declines.

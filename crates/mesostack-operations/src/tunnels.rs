@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
+use mesostack_messages::UserError;
+use mesostack_node::{Cause, Status, condition_problems, protection::Protection};
 use miette::Result;
 
-use super::{Operation, Planned, UserError};
-use crate::{
-    node::{Cause, Status, condition_problems},
-    protection::Protection,
-};
+use super::{Operation, Planned};
 
 /// Time limit for all nodes to try their peers.
 const TUNNELS_TIMEOUT: Duration = Duration::from_secs(300);

@@ -8,10 +8,8 @@
 use std::{io, sync::Arc, time::Duration};
 
 use mesos::{Address, BasicCredentials, Connect, Marathon, Stream, TcpConnect};
-use mesostack::{
-    apps::{Client, PlannedCalls, read_definitions},
-    node::SshNodes,
-};
+use mesostack_apps::{Client, PlannedCalls, read_definitions};
+use mesostack_node::SshNodes;
 use miette::{IntoDiagnostic, Result, bail};
 use serde_json::{Value, json};
 use tokio::time::Instant;

@@ -1,8 +1,6 @@
-//! The command line program. Only its modules `cli` and `progress` print.
+//! The command line program. Only its module `cli` prints.
 
 mod cli;
-mod name_lookup;
-mod progress;
 
 use std::{panic::resume_unwind, process::ExitCode, thread};
 
@@ -11,7 +9,7 @@ use std::{panic::resume_unwind, process::ExitCode, thread};
 const STACK_SIZE: usize = 64 << 20;
 
 fn main() -> ExitCode {
-    name_lookup::use_built_in_modules();
+    cli::name_lookup::use_built_in_modules();
     match thread::Builder::new().name("main".to_owned()).stack_size(STACK_SIZE).spawn(cli::main) {
         Ok(program) => program.join().unwrap_or_else(|panic| resume_unwind(panic)),
         Err(_) => cli::main(),

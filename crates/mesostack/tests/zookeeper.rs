@@ -20,11 +20,8 @@ use mesos::{
     Address, TcpConnect,
     zookeeper::{MntrReply, Mode, Server},
 };
-use mesostack::{
-    config::{Node, Spec},
-    node::{EndingCandidates, Unit, ZooKeeperData, render, units},
-    protection::DataAccess,
-};
+use mesostack_config::{Node, Spec};
+use mesostack_node::{EndingCandidates, Unit, ZooKeeperData, protection::DataAccess, render, units};
 use rendered::{facts, file, spec_for_network};
 use sha1::{Digest, Sha1};
 use tokio::time::Instant;
@@ -333,7 +330,7 @@ async fn access_rights_change_at_every_depth() {
 #[expect(deprecated, reason = "the test is about it")]
 async fn the_released_script_sets_access_rights_or_fails() {
     let ensemble = Ensemble::standalone(Ipv4Addr::new(127, 91, 6, 0)).await;
-    let script = mesostack::node::access_script(&ensemble.spec.masters()[0], DataAccess::Owner);
+    let script = mesostack_node::access_script(&ensemble.spec.masters()[0], DataAccess::Owner);
     let url = ensemble.directory.path().join("url");
     fs::write(&url, "zk://mesostack:secret@server/mesos").unwrap();
     let script = script.replace("/etc/mesostack/mesos-zookeeper", &url.display().to_string());

@@ -1,9 +1,11 @@
 //! The host of the tests: requirements of machines, and traces that a zone could leave.
 
-use std::collections::BTreeSet;
-use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 use devcloud::host::ZoneName;
 use ipnet::Ipv4Net;

@@ -7,6 +7,7 @@ use std::{
 };
 
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
+use mesostack_config::parent_folder;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use tar::{Builder, EntryType, Header};
@@ -17,7 +18,6 @@ use super::{
     manifest::{FileEntry, Refused},
     zookeeper::{Replay, transaction_in},
 };
-use crate::parent_folder;
 
 /// Largest size of all files together. ZooKeeper's memory and its logs are far smaller.
 pub(super) const MAX_BYTES: u64 = 16 << 30;

@@ -7,13 +7,13 @@ use mesos::{
     Marathon,
     zookeeper::{NodeCounts, SrvrReply},
 };
+use mesostack_node::{
+    self as node, Members, NodeEndpoint, Nodes, SshNodes, Status, transfer,
+    transfer::{Count, Upload, script},
+};
 use tokio::time::Instant;
 
 use super::Error;
-use crate::{
-    node::{self, Members, NodeEndpoint, Nodes, SshNodes, Status},
-    transfer::{self, Count, Upload, script},
-};
 
 /// Connections to the masters and their daemons. [`SshNodes`] implements it. Each call ends by its `deadline`.
 #[async_trait(?Send)]

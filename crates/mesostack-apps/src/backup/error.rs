@@ -47,10 +47,10 @@ pub enum Error {
     /// A node refused, or could not do, a part of the work.
     #[error(transparent)]
     #[diagnostic(transparent)]
-    Transfer(#[from] crate::transfer::Error),
+    Transfer(#[from] mesostack_node::transfer::Error),
     /// A node is not reached.
     #[error(transparent)]
-    Node(#[from] crate::node::Error),
+    Node(#[from] mesostack_node::Error),
     /// A daemon does not answer, or refuses.
     #[error(transparent)]
     Daemon(#[from] mesos::Error),

@@ -3,12 +3,12 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use mesos::{ChangeReply, DefinitionKind, Marathon};
+use mesostack_node::{JOB_LABEL, set_role};
 use serde::Serialize;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use super::{Definitions, Error, definitions::id};
-use crate::node::{JOB_LABEL, set_role};
 
 /// Time limit for one answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);

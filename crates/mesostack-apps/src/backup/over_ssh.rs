@@ -2,11 +2,10 @@
 
 use std::{path::Path, sync::Arc};
 
+use mesostack_messages::events::Listener;
+use mesostack_node::{NodeEndpoint, SshNodes};
+
 use super::{Backup, BackupSource, Error, Readiness, RestoreTarget, Restored, Taken};
-use crate::{
-    events::Listener,
-    node::{NodeEndpoint, SshNodes},
-};
 
 /// A [`BackupSource`] that is reached over SSH.
 #[derive(Clone, Debug)]

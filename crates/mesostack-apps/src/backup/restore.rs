@@ -11,17 +11,17 @@ use futures::{
     future::{join_all, try_join_all},
 };
 use mesos::zookeeper::NodeCounts;
+use mesostack_messages::{
+    counted,
+    events::{Listener, Steps},
+};
+use mesostack_node::{Members, NodeEndpoint, Status};
 use tokio::time::{Instant, sleep};
 
 use super::{
     Backup, Comparison, Contents, Definitions, Error, Masters, Readiness, archive, compare,
     error::local,
     servers::{self, Script},
-};
-use crate::{
-    counted,
-    events::{Listener, Steps},
-    node::{Members, NodeEndpoint, Status},
 };
 
 /// Time limit for one answer of a daemon.

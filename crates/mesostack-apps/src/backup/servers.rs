@@ -4,6 +4,8 @@ use std::{io, path::Path, time::Duration};
 
 use flate2::read::GzDecoder;
 use futures::future::try_join_all;
+use mesostack_config::{NodeName, Role};
+use mesostack_node::{NodeEndpoint, daemon_variables, quote_all, transfer};
 use tokio::time::Instant;
 
 use super::{
@@ -11,11 +13,6 @@ use super::{
     archive::NewFile,
     error::local,
     zookeeper::{DataFile, Replay, empty_snapshot, transaction_in},
-};
-use crate::{
-    config::{NodeName, Role},
-    node::{NodeEndpoint, daemon_variables, quote_all},
-    transfer,
 };
 
 /// Time limit for a script. Stopping a service takes up to 90 s.

@@ -3,10 +3,10 @@
 use std::fmt::Write;
 
 use jiff::Timestamp;
+use mesostack_messages::counted;
 use serde::Serialize;
 
 use super::{Manifest, MarathonPart, ZooKeeperPart};
-use crate::counted;
 
 /// Origin of a backup.
 #[derive(Debug, Serialize)]

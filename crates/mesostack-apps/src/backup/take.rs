@@ -9,6 +9,12 @@ use std::{
 use futures::{FutureExt, StreamExt, stream::FuturesUnordered};
 use jiff::Timestamp;
 use mesos::{Marathon, zookeeper::Mode};
+use mesostack_config::parent_folder;
+use mesostack_messages::{
+    counted,
+    events::{Listener, Steps},
+};
+use mesostack_node::NodeEndpoint;
 use tokio::time::{Instant, sleep};
 
 use super::{
@@ -17,12 +23,6 @@ use super::{
     error::local,
     servers,
     zookeeper::select,
-};
-use crate::{
-    counted,
-    events::{Listener, Steps},
-    node::NodeEndpoint,
-    parent_folder,
 };
 
 /// Time limit for one answer of a daemon.

@@ -9,7 +9,7 @@ use std::io::BufRead;
 use futures::{StreamExt, stream};
 use mesos::{Agent, Error};
 
-use crate::apps::{
+use crate::{
     Stream,
     logs::{FilesOnAgent, JOB_FOLDER},
     rotated_output::{OutputFile, OutputFiles, Position},

@@ -1,7 +1,7 @@
 use std::io::Write;
 
 use super::*;
-use crate::apps::read_definitions;
+use crate::read_definitions;
 
 fn plan(before: &StoredDefinitions, file: &Value) -> PlannedCalls {
     let mut written = tempfile::NamedTempFile::new().unwrap();

@@ -3,12 +3,12 @@
 use std::net::Ipv4Addr;
 
 use mesos::{Health, Instance};
+use mesostack_node::one_line;
 
 use super::{
     CheckName,
     probe::{Kind, MEMORY_MB, Probe, TAKEN_MB},
 };
-use crate::node::one_line;
 
 /// State of a probe, from Marathon, the agent and the task itself.
 #[derive(Clone, Debug, Default)]
@@ -285,8 +285,9 @@ fn health(probe: &Probe, seen: &Observation, passed: &str) -> Judgement {
 /// Messages and log lines are those of Mesos 1.11.0.
 #[cfg(test)]
 mod tests {
+    use mesostack_config::{Node, Role};
+
     use super::{super::placement::Place, *};
-    use crate::config::{Node, Role};
 
     fn probe(kind: Kind) -> Probe {
         let node =

@@ -13,21 +13,17 @@ use std::{fmt, sync::Arc, time::Duration};
 
 use futures::future::join_all;
 use mesos::Connect;
+use mesostack_config::{Node, Packages, Spec};
+use mesostack_node::{Gateway, read_problems};
 use miette::Diagnostic;
 use serde::Serialize;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-#[doc(hidden)]
-pub use self::{CheckOutcome as Outcome, VerifyRequest as Request};
 use self::{
     observe::request_deadline,
     placement::{Place, Placement},
     probe::{Kind, Probe},
-};
-use crate::{
-    config::{Node, Packages, Spec},
-    node::{Gateway, read_problems},
 };
 
 /// Image of the Docker checks, unless the user names another. Newer tags have OCI manifests, which Mesos' own containerizer cannot read.

@@ -4,6 +4,8 @@ use std::{io, net::Ipv4Addr, time::Duration};
 
 use futures::future::join_all;
 use mesos::{ChangeReply, Error, Executor};
+use mesostack_config::Ingress;
+use mesostack_node::{ApplicationCause, ApplicationProblem, read_problems};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     sync::OnceCell,
@@ -15,10 +17,6 @@ use super::{
     Check, CheckName, CheckOutcome, Gateway,
     judge::{Failure, Judgement, Observation, judge},
     probe::Probe,
-};
-use crate::{
-    config::Ingress,
-    node::{ApplicationCause, ApplicationProblem, read_problems},
 };
 
 /// Pause between two observations.

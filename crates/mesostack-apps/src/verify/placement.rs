@@ -3,8 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use mesos::AgentResources;
-
-use crate::config::Node;
+use mesostack_config::Node;
 
 /// Largest number of agents of a group that get a task.
 const AGENTS_OF_GROUP: usize = 5;

@@ -3,10 +3,10 @@
 use std::net::Ipv4Addr;
 
 use mesos::{DefinitionKind, RunSpec};
+use mesostack_config::{Spec, Tasks};
 use serde_json::{Value, json};
 
 use super::{CheckName, placement::Place};
-use crate::config::{Spec, Tasks};
 
 /// Start of every probe's id, after the slash. Ids of its tasks, executors and reservations contain it too.
 pub(super) const PREFIX: &str = "mesostack-verify-";

@@ -2,15 +2,13 @@
 
 use std::{collections::BTreeSet, fmt};
 
+use mesostack_messages::counted;
 use miette::Diagnostic;
 use serde::{Serialize, Serializer};
 
 use crate::{
-    cluster::{
-        engine::{DetachedJob, StepError, refusal_advice},
-        state::join_first_few,
-    },
-    counted,
+    engine::{DetachedJob, StepError, refusal_advice},
+    state::join_first_few,
 };
 
 /// A failed step.
@@ -98,7 +96,7 @@ pub struct Unfinished {
 
 impl Unfinished {
     /// Returns the advice for the resource limit that has stopped the run, if a limit has.
-    pub(crate) fn limit_advice(&self) -> Option<String> {
+    pub fn limit_advice(&self) -> Option<String> {
         let is_limit =
             |failure: &&Failure| matches!(&failure.error, StepError::Cloud(error) if error.is_limit());
         self.failures.iter().find(is_limit)?.advice()

@@ -1,16 +1,15 @@
 //! Nodes that others set up: they keep their machine, their address and their configuration until they are replaced.
 
+use mesostack_config::{Node, Role};
+use mesostack_node as node;
+
 use crate::{
-    cluster::{
-        desired::Desired,
-        state::{Observed, VirtualMachine},
-    },
-    config::{Node, Role},
-    node,
+    desired::Desired,
+    state::{Observed, VirtualMachine},
 };
 
 /// Returns the machine of a node that others set up, unless this command or an earlier one replaces it.
-pub(in crate::cluster) fn machine<'a>(
+pub(crate) fn machine<'a>(
     desired: &Desired,
     observed: &'a Observed,
     node: &Node,

@@ -6,15 +6,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesostack_config::{Node, NodeName, Role};
+use mesostack_node::protection::Protection;
+
 use super::{
     Desired,
     numbers::{Groups, KnownNumbers, choose_numbers},
 };
-use crate::{
-    cluster::record::{NodeState, RecordedNode},
-    config::{Node, NodeName, Role},
-    protection::Protection,
-};
+use crate::record::{NodeState, RecordedNode};
 
 /// Changes that a command requests in addition to the file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -43,7 +42,7 @@ pub struct RequestedChanges {
 
 impl RequestedChanges {
     /// Returns true if the command may change this node.
-    pub(crate) fn include(&self, node: &Node) -> bool {
+    pub fn include(&self, node: &Node) -> bool {
         let name = NodeName { role: node.role, number: node.number };
         self.only.as_ref().is_none_or(|only| only.contains(&name))
     }
@@ -56,10 +55,10 @@ impl RequestedChanges {
 
 /// Input of the choice of agents.
 #[derive(Clone, Debug)]
-pub(in crate::cluster) struct AgentChoice<'a> {
+pub(crate) struct AgentChoice<'a> {
     pub(super) desired: &'a Desired,
     /// The agents of the roster, by their numbers.
-    pub(in crate::cluster) agents: Vec<RecordedNode<'a>>,
+    pub(crate) agents: Vec<RecordedNode<'a>>,
 }
 
 impl<'a> AgentChoice<'a> {
@@ -70,7 +69,7 @@ impl<'a> AgentChoice<'a> {
     }
 
     /// Returns the numbers of the agents that the cluster is to have, with their groups.
-    pub(in crate::cluster) fn numbers(&self) -> Groups<'a> {
+    pub(crate) fn numbers(&self) -> Groups<'a> {
         let mut missing = self.missing().collect::<Vec<_>>();
         // Where a group has fewer places than missing agents, data counts first, and then having served.
         missing.sort_by_key(|agent| (agent.data_disk.is_none(), agent.state != NodeState::Lost));
@@ -92,12 +91,12 @@ impl<'a> AgentChoice<'a> {
     }
 
     /// Returns the agents that exist or are being replaced, without extra ones and those that are removed.
-    pub(in crate::cluster) fn kept(&self) -> Groups<'a> {
+    pub(crate) fn kept(&self) -> Groups<'a> {
         groups(self.staying().filter(|agent| !agent.is_missing()))
     }
 
     /// Lists the agents that are lost or were never created, without extra ones and those that are removed.
-    pub(in crate::cluster) fn missing(&self) -> impl Iterator<Item = &RecordedNode<'a>> {
+    pub(crate) fn missing(&self) -> impl Iterator<Item = &RecordedNode<'a>> {
         self.staying().filter(|agent| agent.is_missing())
     }
 
@@ -111,7 +110,7 @@ impl<'a> AgentChoice<'a> {
     }
 
     /// Returns the group in which the agent was created.
-    pub(in crate::cluster) fn group(&self, number: u16) -> Option<&'a str> {
+    pub(crate) fn group(&self, number: u16) -> Option<&'a str> {
         self.agents[self.agents.binary_search_by_key(&number, |agent| agent.name.number).ok()?].group
     }
 

@@ -1,7 +1,9 @@
 //! The choice whether the ingress' load balancer rules pass the clients' addresses on.
 
+use mesostack_config::Ingress;
+
 use super::Desired;
-use crate::{cluster::state::Observed, config::Ingress};
+use crate::state::Observed;
 
 impl Desired {
     /// Gives `ingress.client_addresses` a value if the file has none, and gives the ingress' rules their private ports.

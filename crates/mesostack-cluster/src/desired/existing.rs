@@ -1,7 +1,7 @@
 //! The cluster without what the file adds or removes: repairs change only nodes that existed.
 
 use super::Desired;
-use crate::cluster::{record::NodeState, state::Observed};
+use crate::{record::NodeState, state::Observed};
 
 impl Desired {
     /// Returns the cluster with the numbers of masters and agents that it had, whatever the file says now. A node

@@ -2,18 +2,16 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
+use mesostack_config::Role;
+use mesostack_node as node;
 use sha2::{Digest, Sha256};
 
 use super::Desired;
-use crate::{
-    cluster::state::{Observed, identity},
-    config::Role,
-    node,
-};
+use crate::state::{Observed, identity};
 
 impl Desired {
     /// Returns the addresses of the substitutes, and of the agents that keep theirs after a change of `cluster.first_agent`.
-    pub(in crate::cluster) fn other_addresses(&self, observed: &Observed) -> BTreeMap<String, Ipv4Addr> {
+    pub(crate) fn other_addresses(&self, observed: &Observed) -> BTreeMap<String, Ipv4Addr> {
         let kept = self.machines.iter().filter_map(|wanted| {
             let machine = observed
                 .machine(&wanted.host_name)
@@ -25,7 +23,7 @@ impl Desired {
     }
 
     /// Returns the lines of `/etc/hosts` for the agents among these substitutes. A master's substitute keeps its address.
-    pub(in crate::cluster) fn substitute_lines(&self, substitutes: &BTreeMap<String, Ipv4Addr>) -> String {
+    pub(crate) fn substitute_lines(&self, substitutes: &BTreeMap<String, Ipv4Addr>) -> String {
         let is_agent =
             |name: &str| identity::node_of(self.cluster(), name).is_some_and(|node| node.role == Role::Agent);
         let agents = substitutes.iter().filter(|(name, _)| is_agent(name));
@@ -36,7 +34,7 @@ impl Desired {
 /// Returns the digest that is recorded for a node once it has these lines. Without lines none is recorded.
 ///
 /// The digest depends on the host key, so it does not apply to the node's next machine.
-pub(in crate::cluster) fn hosts_mark(lines: &str, host_key: Option<&str>) -> Option<String> {
+pub(crate) fn hosts_mark(lines: &str, host_key: Option<&str>) -> Option<String> {
     (!lines.is_empty()).then(|| {
         let digest = Sha256::digest(format!("{lines}{}", host_key.unwrap_or_default()));
         hex::encode(&digest[..8])

@@ -20,18 +20,14 @@ use std::{borrow::Cow, net::Ipv4Addr};
 
 use cloudstack::Id;
 use ipnet::Ipv4Net;
+use mesostack_config::{self as config, AntiAffinity, CustomSize, DiskSize, Node, NodeName, Role, Spec};
+use mesostack_node::{self as node, AgentInfo, Ensemble, Facts, protection::Protection};
 
-pub(crate) use self::needs::Needs;
 pub(super) use self::{agents::AgentChoice, hosts::hosts_mark, needs::Removal};
-pub use self::{agents::RequestedChanges, moves::MoveOptions};
+pub use self::{agents::RequestedChanges, moves::MoveOptions, needs::Needs};
 use crate::{
-    cluster::{
-        record::{SetUpMark, TagKind},
-        state::{HasName, NameIndex, Observed, OpenPortRange, VirtualMachine, identity},
-    },
-    config::{self, AntiAffinity, CustomSize, DiskSize, Node, NodeName, Role, Spec},
-    node::{self, AgentInfo, Ensemble, Facts},
-    protection::Protection,
+    record::{SetUpMark, TagKind},
+    state::{HasName, NameIndex, Observed, OpenPortRange, VirtualMachine, identity},
 };
 
 /// All resources that the cluster needs. They follow from the configuration, the operator's key, the
@@ -83,13 +79,13 @@ impl WantedLoadBalancerRule {
     }
 
     /// Returns true if the rule leads to this private port, with or without `ingress.client_addresses`.
-    pub(in crate::cluster) fn can_lead_to(self, port: u16) -> bool {
+    pub(crate) fn can_lead_to(self, port: u16) -> bool {
         let forms = [false, true].map(|is_on| config::Ingress::private_port(self.public_port, is_on));
         port == self.private_port || !self.leads_to_gateway() && forms.contains(&port)
     }
 
     /// Returns true if a cluster's rule for this port has this name.
-    pub(in crate::cluster) fn is_name(name: &str, port: u16) -> bool {
+    pub(crate) fn is_name(name: &str, port: u16) -> bool {
         [("mesos", config::MESOS_PORT), ("marathon", config::MARATHON_PORT)].contains(&(name, port))
             || name == format!("{}-{port}", Self::INGRESS)
     }
@@ -120,11 +116,11 @@ pub struct WantedMachine {
     /// Size of the root disk; `None` for that of the offering or the image.
     pub root_disk: Option<DiskSize>,
     /// Configuration key that sets the size of the root disk.
-    pub(crate) root_disk_path: Cow<'static, str>,
+    pub root_disk_path: Cow<'static, str>,
 }
 
 impl WantedMachine {
-    pub(in crate::cluster) fn is_master(&self) -> bool {
+    pub(crate) fn is_master(&self) -> bool {
         self.node.role == Role::Master
     }
 }

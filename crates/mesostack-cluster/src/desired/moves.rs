@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesostack_config::{Node, NodeName, Role};
+
 use super::Desired;
-use crate::{
-    cluster::state::{Observed, OpenPortRange},
-    config::{Node, NodeName, Role},
-};
+use crate::state::{Observed, OpenPortRange};
 
 /// The ways in which a command keeps applications in service while agents leave.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -31,11 +30,11 @@ impl MoveOptions {
     }
 
     /// Returns true if applications are spread at the end. Extra agents have to leave first.
-    pub(crate) fn spreads(&self) -> bool {
+    pub fn spreads(&self) -> bool {
         !self.allows_outage && self.extra_agents.is_empty()
     }
 
-    pub(crate) fn is_extra(&self, node: NodeName) -> bool {
+    pub fn is_extra(&self, node: NodeName) -> bool {
         node.role == Role::Agent && self.extra_agents.contains_key(&node.number)
     }
 }
@@ -49,13 +48,13 @@ impl Desired {
 
     /// Returns the cluster with these agents beside the file's.
     #[must_use]
-    pub(crate) fn with_extra_agents(&self, agents: &[Node]) -> Self {
+    pub fn with_extra_agents(&self, agents: &[Node]) -> Self {
         let extra_agents = agents.iter().map(|agent| (agent.number, agent.group.clone())).collect();
         self.clone().with_moves(MoveOptions { extra_agents, ..self.moves.clone() })
     }
 
     /// Lists the public SSH ports of the extra agents.
-    pub(in crate::cluster) fn ports_of_extra_agents(&self) -> Vec<OpenPortRange> {
+    pub(crate) fn ports_of_extra_agents(&self) -> Vec<OpenPortRange> {
         let ports =
             self.moves.extra_agents().filter_map(|(number, _)| self.spec.node(Role::Agent, number)?.ssh_port);
         ports.map(|port| OpenPortRange::new(port, port, self.spec.access.allow.iter().copied())).collect()
@@ -65,7 +64,7 @@ impl Desired {
     ///
     /// Each has a higher number than the others of its group, so any later plan removes it first. One that an interrupted run
     /// has left is used again.
-    pub(in crate::cluster) fn choose_extra_agents(
+    pub(crate) fn choose_extra_agents(
         &self,
         observed: &Observed,
         groups: &BTreeSet<Option<String>>,

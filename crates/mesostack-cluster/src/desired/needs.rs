@@ -3,15 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::{Desired, WantedMachine};
-use crate::cluster::state::{
-    GivenAddress,
-    LimitedResource::{self, *},
-    Observed, VirtualMachine,
-};
+use crate::state::{GivenAddress, LimitedResource, LimitedResource::*, Observed, VirtualMachine};
 
 /// The end of a machine that a new one replaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cluster) enum Removal {
+pub(crate) enum Removal {
     /// The machine frees all its resources.
     Expunged,
     /// The machine's root disk still counts, since the account may not expunge.
@@ -24,7 +20,7 @@ pub(in crate::cluster) enum Removal {
 ///
 /// A rise of zero or less still matters if the use is above the limit: CloudStack then refuses to give back what was freed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Needs(BTreeMap<LimitedResource, i64>);
+pub struct Needs(BTreeMap<LimitedResource, i64>);
 
 impl Needs {
     /// Adds up the least that the network, its address and the machines in `missing` need, whatever the account may do.
@@ -35,7 +31,7 @@ impl Needs {
     }
 
     /// Adds up the needs of an account that may expunge machines, or may not.
-    pub(in crate::cluster) fn of_account(
+    pub(crate) fn of_account(
         (desired, observed): (&Desired, &Observed),
         missing: &[&WantedMachine],
         may_expunge: bool,
@@ -48,7 +44,7 @@ impl Needs {
     }
 
     /// Adds up the needs, if `removal` says how each replaced machine ends. Unknown sizes count as zero.
-    pub(in crate::cluster) fn with_removal(
+    pub(crate) fn with_removal(
         observed: &Observed,
         missing: &[&WantedMachine],
         removal: impl Fn(&WantedMachine, &VirtualMachine) -> Removal,
@@ -108,7 +104,7 @@ impl Needs {
     }
 
     /// Adds an amount that replaces nothing.
-    pub(crate) fn add_new(&mut self, resource: LimitedResource, amount: u64) {
+    pub fn add_new(&mut self, resource: LimitedResource, amount: u64) {
         if amount > 0 {
             self.add(resource, amount, 0);
         }
@@ -133,14 +129,14 @@ impl Needs {
     }
 
     /// Lists the resources that CloudStack checks.
-    pub(in crate::cluster) fn resources_checked(&self) -> impl Iterator<Item = LimitedResource> {
+    pub(crate) fn resources_checked(&self) -> impl Iterator<Item = LimitedResource> {
         self.0.keys().copied()
     }
 }
 
 impl Observed {
     /// Returns a node's present or retired machine, if it counts against the limits. A machine whose first start failed does not.
-    pub(in crate::cluster) fn counted_machine(&self, host_name: &str) -> Option<&VirtualMachine> {
+    pub(crate) fn counted_machine(&self, host_name: &str) -> Option<&VirtualMachine> {
         self.machine(host_name)
             .or(self.removed.retired.get(host_name))
             .filter(|machine| machine.state.is_usable())

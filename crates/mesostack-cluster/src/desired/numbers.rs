@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Agents by number, each with its group; `None` for an agent without a group.
-pub(in crate::cluster) type Groups<'a> = BTreeMap<u16, Option<&'a str>>;
+pub(crate) type Groups<'a> = BTreeMap<u16, Option<&'a str>>;
 
 /// Numbers that cannot be chosen freely.
 #[derive(Clone, Debug, Default)]

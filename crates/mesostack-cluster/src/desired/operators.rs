@@ -1,19 +1,18 @@
 //! The operators that the nodes are to admit.
 
+use mesostack_config::Operator;
+
 use super::Desired;
-use crate::{
-    cluster::{record::OperatorList, state::Observed},
-    config::Operator,
-};
+use crate::{record::OperatorList, state::Observed};
 
 impl Desired {
     /// Returns true for a repair, such as `heal` or `recover`. It works with an outdated file, and brings no removed operator back.
-    pub(in crate::cluster) fn keeps_operators(&self) -> bool {
+    pub(crate) fn keeps_operators(&self) -> bool {
         self.changes.only.is_some() || self.changes.recovers
     }
 
     /// Returns the operators that this command gives to nodes.
-    pub(in crate::cluster) fn operators(&self, observed: &Observed) -> Vec<&Operator> {
+    pub(crate) fn operators(&self, observed: &Observed) -> Vec<&Operator> {
         let recorded = observed.record().operators();
         let is_recorded = |one: &Operator| one.key().is_some_and(|key| recorded.has_key(&key.to_string()));
         let may_add = !self.keeps_operators() || recorded.is_empty();
@@ -21,7 +20,7 @@ impl Desired {
     }
 
     /// Returns true if the file lists operators, and the key in use is not among those that this command gives to nodes.
-    pub(crate) fn lacks_key_in_use(&self, observed: &Observed) -> bool {
+    pub fn lacks_key_in_use(&self, observed: &Observed) -> bool {
         let is_given = |key: &str| OperatorList::of(self.operators(observed)).has_key(key);
         !self.spec.access.operators.is_empty() && self.key.as_ref().is_some_and(|key| !is_given(&key.public))
     }

@@ -1,18 +1,16 @@
 //! The conditions under which a machine is reinstalled in place of a new one, where the account may not expunge.
 
 use cloudstack::Id;
+use mesostack_config::{CustomSize, Node};
 
 use super::{Desired, WantedMachine};
-use crate::{
-    cluster::state::{Observed, PortForwardingRule, VirtualMachine},
-    config::{CustomSize, Node},
-};
+use crate::state::{Observed, PortForwardingRule, VirtualMachine};
 
 impl Desired {
     /// Returns true if a plan allows to keep the machine for a reinstall.
     ///
     /// Plans count on the end of the rules that others made for an adopted machine, and of those on a load balancer's port.
-    pub(in crate::cluster) fn may_keep(&self, observed: &Observed, machine: &VirtualMachine) -> bool {
+    pub(crate) fn may_keep(&self, observed: &Observed, machine: &VirtualMachine) -> bool {
         let is_in_the_way = |rule: &PortForwardingRule| {
             let (ports, mut wanted) =
                 (rule.public_ports.0..=rule.public_ports.1, self.load_balancer_rules.iter());
@@ -22,7 +20,7 @@ impl Desired {
     }
 
     /// Returns true if the machine has everything that a new one would get and that a restore does not change.
-    pub(in crate::cluster) fn can_become(
+    pub(crate) fn can_become(
         &self,
         machine: &VirtualMachine,
         node: &Node,
@@ -37,7 +35,7 @@ impl Desired {
     }
 
     /// Returns true if the steps will reinstall a node's machine, unless the cloud refuses the restore.
-    pub(in crate::cluster) fn expects_reinstall(
+    pub(crate) fn expects_reinstall(
         &self,
         observed: &Observed,
         wanted: &WantedMachine,

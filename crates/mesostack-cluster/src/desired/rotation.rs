@@ -1,7 +1,7 @@
 //! The rotation of the tasks' output, where the file does not say.
 
 use super::Desired;
-use crate::cluster::{record::TagKind, state::Observed};
+use crate::{record::TagKind, state::Observed};
 
 /// Size in megabytes from which the output is rotated. Both outputs with their copies then fit into a sandbox of 50 MB.
 const DEFAULT_MB: u16 = 5;

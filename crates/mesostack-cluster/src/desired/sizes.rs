@@ -1,10 +1,9 @@
 //! The processors, the memory and the root disk that a new machine gets.
 
+use mesostack_config::CustomSize;
+
 use super::WantedMachine;
-use crate::{
-    cluster::state::{Catalogue, Obstacle, Size},
-    config::CustomSize,
-};
+use crate::state::{Catalogue, Obstacle, Size};
 
 impl WantedMachine {
     /// Returns the processors and the memory that a deployment sends. That is nothing for an unknown offering.
@@ -22,7 +21,7 @@ impl WantedMachine {
     }
 
     /// Returns the size in GiB that a new root disk gets; none if it is the image's and that is not known.
-    pub(crate) fn new_root_disk_gib(&self, catalogue: &Catalogue) -> Option<u64> {
+    pub fn new_root_disk_gib(&self, catalogue: &Catalogue) -> Option<u64> {
         let of_file = self.root_disk.map(|size| size.gib());
         self.offered_root_disk_gib(catalogue).or(of_file).max(catalogue.image_gib())
     }

@@ -2,12 +2,11 @@
 
 use std::{collections::BTreeSet, net::Ipv4Addr};
 
+use mesostack_config::{Node, Role};
+use mesostack_node as node;
+
 use super::Desired;
-use crate::{
-    cluster::state::Observed,
-    config::{Node, Role},
-    node,
-};
+use crate::state::Observed;
 
 /// The number of masters whose addresses stay free, also in a smaller cluster.
 const RESERVED_MASTERS: u16 = 9;
@@ -58,7 +57,7 @@ impl Desired {
 
 #[cfg(test)]
 mod tests {
-    use crate::cluster::test_model::desired;
+    use crate::test_model::desired;
 
     #[test]
     fn spare_addresses_are_no_nodes_and_leave_room_for_growth() {

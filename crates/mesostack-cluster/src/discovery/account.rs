@@ -5,7 +5,7 @@ use cloudstack::{Client, Error, Id, resource::*};
 use futures::try_join;
 
 use super::list_all;
-use crate::cluster::state::{Allowance, LimitedResource, Observed, Quota};
+use crate::state::{Allowance, LimitedResource, Observed, Quota};
 
 /// The name of the top domain, which has no limits.
 const ROOT_DOMAIN: &str = "ROOT";
@@ -14,7 +14,7 @@ const MAX_DOMAINS: usize = 16;
 
 impl Observed {
     /// Reads the limits, unless they were read with the cluster.
-    pub(crate) async fn read_limits(&mut self, client: &Client) -> Result<(), Error> {
+    pub async fn read_limits(&mut self, client: &Client) -> Result<(), Error> {
         if self.allowance == Allowance::default() {
             self.allowance = read_allowance(client).await?.0;
         }
@@ -54,7 +54,7 @@ pub(super) async fn allowance(
 ///
 /// # Errors
 /// A call fails for another reason than missing permission.
-pub(crate) async fn read_allowance(client: &Client) -> Result<(Allowance, Vec<LimitOwner>), Error> {
+pub async fn read_allowance(client: &Client) -> Result<(Allowance, Vec<LimitOwner>), Error> {
     let mut allowance = Allowance { is_project: client.project().is_some(), ..Allowance::default() };
     let listed = match client.project() {
         Some(project) => list_all(client, ListLimitsOfProject::new(project)).await,

@@ -6,7 +6,7 @@ use cloudstack::{Client, Id, resource::*};
 use futures::try_join;
 
 use super::{ClusterResources, TemplatesAndOfferings, list_all};
-use crate::cluster::{
+use crate::{
     convert,
     desired::Desired,
     error::Error,
@@ -158,7 +158,7 @@ fn choose_network(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::{
+    use crate::{
         state::{NetworkState, ResourceRef},
         test_model::{desired, named},
     };

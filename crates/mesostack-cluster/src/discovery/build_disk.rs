@@ -1,12 +1,10 @@
 //! The size of the build machine's root disk. The image gets that size, and no node can have a smaller root disk.
 
 use cloudstack::resource::{ServiceOffering, Template};
+use mesostack_config::Spec;
 
 use super::{catalogue::bytes_to_gib, resource_ref};
-use crate::{
-    cluster::{desired::Desired, state::Obstacle},
-    config::Spec,
-};
+use crate::{desired::Desired, state::Obstacle};
 
 /// The size for a smaller base, in GiB. Stock cloud images have 2 to 3.5 GiB, which the packages would fill.
 const DEFAULT_GIB: u64 = 8;
@@ -32,11 +30,11 @@ pub(super) fn only_size(template: &Template) -> Option<u64> {
 
 /// The root disk of a build machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct BuildDisk {
+pub struct BuildDisk {
     /// Size in GiB; 0 if it is the base's, and that is not known.
-    pub(crate) gib: u64,
+    pub gib: u64,
     /// True if the deployment has to ask for the size. Otherwise the offering or the base gives it.
-    pub(crate) is_requested: bool,
+    pub is_requested: bool,
 }
 
 impl BuildDisk {
@@ -44,7 +42,7 @@ impl BuildDisk {
     ///
     /// # Errors
     /// CloudStack would refuse the machine or the template, or nodes could not be created from the image.
-    pub(crate) fn choose(
+    pub fn choose(
         spec: &Spec,
         (offering, base): (&ServiceOffering, &Template),
         offerings: &[ServiceOffering],
@@ -132,7 +130,7 @@ mod tests {
     use serde_json::{from_value, json};
 
     use super::*;
-    use crate::cluster::test_model::desired_from_toml;
+    use crate::test_model::desired_from_toml;
 
     /// Chooses the disk for a file that continues in `[cluster]` with `lines`.
     fn choose(lines: &str, base_mib: Option<u64>) -> Result<(u64, bool), String> {

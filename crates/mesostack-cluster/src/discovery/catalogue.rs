@@ -2,27 +2,28 @@
 
 use cloudstack::{Client, Id, resource::*};
 use futures::try_join;
+use mesostack_config::{self as config, BuildAccess};
 
 use super::build_disk::{can_grow, only_size};
 use crate::{
-    cluster::{
-        desired::Desired,
-        discovery::{
-            BuildDisk, ClusterResources, TemplatesAndOfferings, find_base, find_newest, find_offering,
-            find_only, list_all, resource_ref, unsuitable,
-        },
-        error::Error,
-        networks::suitable::{self, cluster_services, network_offering_problem, zone_problem},
-        record::templates::{
-            is_simulator, is_unmanaged, lacks_wireguard, marathon_version, simulated_zone_help, task_features,
-        },
-        state::{Catalogue, Observed, Obstacle, OfferedSizes, ResourceRef, Size},
+    desired::Desired,
+    discovery::{
+        BuildDisk, ClusterResources, TemplatesAndOfferings, find_base, find_newest, find_offering, find_only,
+        list_all, resource_ref, unsuitable,
     },
-    config::{self, BuildAccess},
+    error::Error,
+    networks::{
+        suitable,
+        suitable::{cluster_services, network_offering_problem, zone_problem},
+    },
+    record::templates::{
+        is_simulator, is_unmanaged, lacks_wireguard, marathon_version, simulated_zone_help, task_features,
+    },
+    state::{Catalogue, Observed, Obstacle, OfferedSizes, ResourceRef, Size},
 };
 
 /// Reads the cluster, and looks up all names in the file, also those that only an image build needs. The texts are remarks.
-pub(in crate::cluster) async fn read_for_validation(
+pub(crate) async fn read_for_validation(
     client: &Client,
     desired: &Desired,
 ) -> Result<(Observed, Catalogue, Vec<String>), Error> {
@@ -108,7 +109,7 @@ pub async fn find_zone(client: &Client, wanted: &str) -> Result<Result<ResourceR
 }
 
 /// Finds a zone by name or id in the templates, which saves a call that lists the zones.
-pub(crate) fn zone_in_templates(wanted: &str, templates: &[Template]) -> Option<ResourceRef> {
+pub fn zone_in_templates(wanted: &str, templates: &[Template]) -> Option<ResourceRef> {
     let zones = templates.iter().filter(|template| !template.zone_id.is_empty());
     let zones = zones.map(|template| resource_ref(&template.zone_id, &template.zone_name));
     find_only("cloud.zone", "zone", wanted, &zones.collect::<Vec<_>>()).ok()

@@ -8,7 +8,7 @@ use cloudstack::{
 };
 
 use super::{find_only, resource_ref, unsuitable};
-use crate::cluster::{
+use crate::{
     desired::Desired,
     record::TagKind,
     state::{DataDisks, DiskOfferingChoice, Observed, Obstacle},

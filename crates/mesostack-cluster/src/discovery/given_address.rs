@@ -5,7 +5,7 @@ use cloudstack::{
     resource::{ListNetworks, ListPublicIpAddresses, ListVpcs, NetworkState},
 };
 
-use crate::cluster::{
+use crate::{
     desired::Desired,
     record::is_left_network,
     state::{GivenAddress, Observed, Obstacle},

@@ -2,7 +2,7 @@
 
 use cloudstack::{is_same_name, resource::SshKeyPair};
 
-use crate::cluster::{desired::Desired, state::Observed};
+use crate::{desired::Desired, state::Observed};
 
 impl Observed {
     /// Adds the key pair with the file's name, and another name that the operator's key is registered with.

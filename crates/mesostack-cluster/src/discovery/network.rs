@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use cloudstack::{Id, is_same_name, resource};
 
-use crate::cluster::{
+use crate::{
     convert,
     desired::Desired,
     error::Error,

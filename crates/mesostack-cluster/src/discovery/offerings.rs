@@ -1,13 +1,11 @@
 //! Service offerings that the file names, and those that would fit a node.
 
 use cloudstack::resource::ServiceOffering;
+use mesostack_config::DEFAULT_OFFERING;
+use mesostack_messages::counted;
 
 use super::{find_only, resource_ref};
-use crate::{
-    cluster::state::{Obstacle, ResourceRef},
-    config::DEFAULT_OFFERING,
-    counted,
-};
+use crate::state::{Obstacle, ResourceRef};
 
 /// Memory in MiB that ZooKeeper, Mesos and Marathon need together.
 const ENOUGH_MEMORY: u64 = 2048;
@@ -15,7 +13,7 @@ const ENOUGH_MEMORY: u64 = 2048;
 const PROPOSALS: usize = 3;
 
 /// Finds the offering with this name or id. If the cloud lacks the default offering, the error proposes fitting ones.
-pub(crate) fn find_offering(
+pub fn find_offering(
     path: &str,
     wanted: &str,
     offerings: &[ServiceOffering],
@@ -41,7 +39,7 @@ pub(crate) fn find_offering(
 }
 
 /// Lists the offerings with a fixed size. The best is the default offering, or else the smallest that is enough.
-pub(crate) fn fitting_offerings(offerings: &[ServiceOffering]) -> Vec<&ServiceOffering> {
+pub fn fitting_offerings(offerings: &[ServiceOffering]) -> Vec<&ServiceOffering> {
     let mut fixed = offerings.iter().filter(|offering| !offering.is_customized).collect::<Vec<_>>();
     fixed.sort_by_key(|offering| {
         let memory = offering.memory.unwrap_or_default();
@@ -54,7 +52,7 @@ pub(crate) fn fitting_offerings(offerings: &[ServiceOffering]) -> Vec<&ServiceOf
 }
 
 /// Describes an offering's processors and memory.
-pub(crate) fn offering_size(offering: &ServiceOffering) -> String {
+pub fn offering_size(offering: &ServiceOffering) -> String {
     let processors = counted(offering.cpu_number.unwrap_or_default(), "processor");
     format!("{processors}, {} MiB", offering.memory.unwrap_or_default())
 }

@@ -3,7 +3,7 @@
 use cloudstack::{Client, resource::ListProjects};
 
 use super::{find_only, list_all, resource_ref};
-use crate::cluster::{error::Error, state::Obstacle};
+use crate::{error::Error, state::Obstacle};
 
 /// Returns a client for the project with that name or id, or explains why there is none. One call.
 ///

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use cloudstack::resource::{PortForwardingRule, VirtualMachine, VirtualMachineState};
 
-use crate::cluster::{
+use crate::{
     convert,
     record::is_retired,
     state::{MachineState, Network, Removed},

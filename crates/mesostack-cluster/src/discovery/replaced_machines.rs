@@ -10,22 +10,22 @@ use futures::try_join;
 use serde_json::Value;
 
 use super::list_all;
-use crate::cluster::state::Network;
+use crate::state::Network;
 
 /// Rows of lists with all their fields, also with those that a later CloudStack adds.
 #[derive(Debug)]
-pub(in crate::cluster) struct MachineRows {
-    pub(in crate::cluster) machines: RowsById,
+pub(crate) struct MachineRows {
+    pub(crate) machines: RowsById,
     /// Volumes by the ids of their machines.
-    pub(in crate::cluster) volumes: RowsById,
+    pub(crate) volumes: RowsById,
     /// Active and inactive service offerings. Before 4.19, CloudStack lists only the active ones.
-    pub(in crate::cluster) offerings: RowsById,
-    pub(in crate::cluster) templates: RowsById,
+    pub(crate) offerings: RowsById,
+    pub(crate) templates: RowsById,
 }
 
 impl MachineRows {
     /// Reads the rows in 4 calls.
-    pub(in crate::cluster) async fn read(client: &Client, network: &Network) -> Result<Self, Error> {
+    pub(crate) async fn read(client: &Client, network: &Network) -> Result<Self, Error> {
         let (machines, volumes, offerings, templates) = try_join!(
             list_all(client, AllFields(ListVirtualMachines::new().network_id(&network.reference.id), None)),
             list_all(client, AllFields(ListVolumes::new().zone_id(&network.zone.id), None)),
@@ -43,7 +43,7 @@ impl MachineRows {
 
 /// The rows of a list, by the id in one of their fields.
 #[derive(Debug)]
-pub(in crate::cluster) struct RowsById(BTreeMap<String, Vec<Value>>);
+pub(crate) struct RowsById(BTreeMap<String, Vec<Value>>);
 
 impl RowsById {
     fn new(rows: Vec<Value>, field: &str) -> Self {
@@ -57,12 +57,12 @@ impl RowsById {
     }
 
     /// Returns the rows with this id, in the order of the list.
-    pub(in crate::cluster) fn all(&self, id: &Id) -> &[Value] {
+    pub(crate) fn all(&self, id: &Id) -> &[Value] {
         self.0.get(id.as_str()).map(Vec::as_slice).unwrap_or_default()
     }
 
     /// Returns the first row with this id, or null.
-    pub(in crate::cluster) fn row(&self, id: &Id) -> &Value {
+    pub(crate) fn row(&self, id: &Id) -> &Value {
         self.all(id).first().unwrap_or(&Value::Null)
     }
 }

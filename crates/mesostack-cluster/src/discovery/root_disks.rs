@@ -9,7 +9,7 @@ use cloudstack::{
 use jiff::{SignedDuration, Timestamp};
 
 use super::catalogue::bytes_to_gib;
-use crate::cluster::{desired::Desired, record::Entry, state::Observed};
+use crate::{desired::Desired, record::Entry, state::Observed};
 
 /// The longest time between the creation of a machine and the creation of its first root disk.
 const FIRST_DISK_DELAY: SignedDuration = SignedDuration::from_secs(5);

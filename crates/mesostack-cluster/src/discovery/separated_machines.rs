@@ -6,16 +6,14 @@ use cloudstack::{
     Client, Error, Id,
     resource::{GetVirtualMachineUserData, ListVirtualMachines, VirtualMachine},
 };
+use mesostack_node as node;
 use secrecy::ExposeSecret as _;
 use zeroize::Zeroizing;
 
 use crate::{
-    cluster::{
-        desired::Desired,
-        record,
-        state::{MachineState, Observed, Obstacle, identity, join_first_few},
-    },
-    node,
+    desired::Desired,
+    record,
+    state::{MachineState, Observed, Obstacle, identity, join_first_few},
 };
 
 /// The most machines with the names of nodes whose user-data is read.
@@ -120,7 +118,7 @@ fn exists(machine: &VirtualMachine) -> bool {
 }
 
 /// Reads the user-data of a machine. The text can have a private host key, and is empty for a machine without user-data.
-pub(in crate::cluster) async fn read_user_data(client: &Client, id: &Id) -> Result<Zeroizing<String>, Error> {
+pub(crate) async fn read_user_data(client: &Client, id: &Id) -> Result<Zeroizing<String>, Error> {
     let user_data = client.call(&GetVirtualMachineUserData::new(id)).await?.user_data;
     let bytes = user_data.and_then(|data| BASE64_STANDARD.decode(data.0.expose_secret()).ok());
     Ok(Zeroizing::new(String::from_utf8_lossy(&Zeroizing::new(bytes.unwrap_or_default())).into_owned()))

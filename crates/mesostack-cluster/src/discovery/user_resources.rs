@@ -7,7 +7,7 @@ use cloudstack::{
 use futures::try_join;
 
 use super::{list_all, resource_ref};
-use crate::cluster::{
+use crate::{
     convert,
     desired::Desired,
     networks::{existing, suitable::lacks_tcp_proxy, tier},

@@ -16,7 +16,7 @@ const MAX_RELEASED_PER_SLOT: usize = 7;
 
 /// The current limit of a concurrency group.
 #[derive(Debug)]
-pub(in crate::cluster) struct AdaptiveConcurrency {
+pub(crate) struct AdaptiveConcurrency {
     maximum: usize,
     limit: AtomicUsize,
     max_released: usize,
@@ -26,38 +26,38 @@ pub(in crate::cluster) struct AdaptiveConcurrency {
 
 /// The slot of a step that only waits. It is taken back when this is dropped.
 #[derive(Debug)]
-pub(in crate::cluster) struct ReleasedSlot<'a>(&'a AdaptiveConcurrency);
+pub(crate) struct ReleasedSlot<'a>(&'a AdaptiveConcurrency);
 
 impl AdaptiveConcurrency {
     /// Creates a limit of at most `most`. With `gently` it starts low, for new machines in a network.
-    pub(in crate::cluster) fn new(most: usize, gently: bool) -> Self {
+    pub(crate) fn new(most: usize, gently: bool) -> Self {
         let limit = if gently { INITIAL.min(most) } else { most };
         let max_released = most.saturating_mul(MAX_RELEASED_PER_SLOT);
         Self { maximum: most, limit: AtomicUsize::new(limit), max_released, released: AtomicUsize::new(0) }
     }
 
     /// Sets how many steps that only wait let others run.
-    pub(in crate::cluster) fn with_max_released(self, max_released: usize) -> Self {
+    pub(crate) fn with_max_released(self, max_released: usize) -> Self {
         Self { max_released, ..self }
     }
 
-    pub(in crate::cluster) fn limit(&self) -> usize {
+    pub(crate) fn limit(&self) -> usize {
         let released = self.released.load(Ordering::Relaxed).min(self.max_released);
         self.limit.load(Ordering::Relaxed).saturating_add(released)
     }
 
     /// Raises the limit after a success.
-    pub(in crate::cluster) fn increase(&self) {
+    pub(crate) fn increase(&self) {
         self.change(|limit| limit.saturating_add(1).min(self.maximum));
     }
 
     /// Halves the limit after a failure.
-    pub(in crate::cluster) fn decrease(&self) {
+    pub(crate) fn decrease(&self) {
         self.change(|limit| (limit / 2).max(MINIMUM).min(self.maximum));
     }
 
     /// Releases the slot of a step that only waits.
-    pub(in crate::cluster) fn release_slot(&self) -> ReleasedSlot<'_> {
+    pub(crate) fn release_slot(&self) -> ReleasedSlot<'_> {
         self.released.fetch_add(1, Ordering::Relaxed);
         ReleasedSlot(self)
     }

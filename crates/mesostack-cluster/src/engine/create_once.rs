@@ -4,17 +4,17 @@
 use std::time::Duration;
 
 use cloudstack::{AsyncCommand, Error, ListCommand};
+use mesostack_messages::events::Work;
 use tokio::time::sleep;
 
 use super::{
     Engine, StepError,
     retry_policy::{self, Verdict},
 };
-use crate::events::Work;
 
 /// The cloud's reaction if a resource is created a second time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cluster) enum OnDuplicate {
+pub(crate) enum OnDuplicate {
     /// The cloud refuses, since the resource exists.
     Refused,
     /// The cloud creates a duplicate. So the resource is looked for several times before the call is repeated.
@@ -25,7 +25,7 @@ impl Engine {
     /// Creates a resource that the cloud refuses to create twice.
     ///
     /// `find` finds the resource by its identity, and fails if it differs from what is wanted. `create` sends the call.
-    pub(in crate::cluster) async fn create_once<T>(
+    pub(crate) async fn create_once<T>(
         &self,
         work: &Work,
         find: impl AsyncFn() -> Result<Option<T>, StepError>,
@@ -35,7 +35,7 @@ impl Engine {
     }
 
     /// Creates a resource if `check` succeeds right before each attempt.
-    pub(in crate::cluster) async fn create_once_if<T>(
+    pub(crate) async fn create_once_if<T>(
         &self,
         work: &Work,
         check: impl AsyncFn() -> Result<(), StepError>,
@@ -71,7 +71,7 @@ impl Engine {
     }
 
     /// Deletes a resource of the network. `listed` lists it as long as it exists.
-    pub(in crate::cluster) async fn delete_once(
+    pub(crate) async fn delete_once(
         &self,
         work: &Work,
         listed: &impl ListCommand,
@@ -84,7 +84,7 @@ impl Engine {
 
     /// Looks for a resource after each of the delays, until it is found or the run is stopped. Lists may be some seconds old,
     /// and may not know a new id.
-    pub(in crate::cluster) async fn find<T>(
+    pub(crate) async fn find<T>(
         &self,
         work: &Work,
         delays: &[Duration],
@@ -109,7 +109,7 @@ impl Engine {
     }
 
     /// Waits before the next attempt after `error`. If the run is stopped meanwhile, returns the error.
-    pub(in crate::cluster) async fn wait_before_retry(
+    pub(crate) async fn wait_before_retry(
         &self,
         work: &Work,
         error: impl Into<StepError>,
@@ -121,7 +121,7 @@ impl Engine {
     }
 
     /// Waits before the next attempt of a machine's job, and lets another machine's step run meanwhile.
-    pub(in crate::cluster) async fn release_slot_and_wait_before_retry(
+    pub(crate) async fn release_slot_and_wait_before_retry(
         &self,
         work: &Work,
         error: impl Into<StepError>,
@@ -134,7 +134,7 @@ impl Engine {
 }
 
 /// Turns "the resource is absent" into the result that [`Engine::create_once`] expects when something is deleted.
-pub(in crate::cluster) fn absent_as_found(is_absent: Result<bool, Error>) -> Result<Option<()>, StepError> {
+pub(crate) fn absent_as_found(is_absent: Result<bool, Error>) -> Result<Option<()>, StepError> {
     match is_absent {
         Ok(is_absent) => Ok(is_absent.then_some(())),
         Err(error) if error.is_not_found() => Ok(Some(())),
@@ -143,7 +143,7 @@ pub(in crate::cluster) fn absent_as_found(is_absent: Result<bool, Error>) -> Res
 }
 
 /// Accepts the error that a deleted resource does not exist.
-pub(crate) fn accept_not_found<T>(deleted: Result<T, Error>) -> Result<(), Error> {
+pub fn accept_not_found<T>(deleted: Result<T, Error>) -> Result<(), Error> {
     match deleted {
         Err(error) if error.is_not_found() => Ok(()),
         other => other.map(drop),

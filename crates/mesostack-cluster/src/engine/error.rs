@@ -2,12 +2,11 @@
 
 use std::fmt;
 
+use mesostack_messages::counted;
+use mesostack_node as node;
 use serde::Serialize;
 
-use crate::{
-    cluster::state::{VolumesAtRisk, join_first_few, removed::KEPT_UNTIL},
-    counted, node,
-};
+use crate::state::{VolumesAtRisk, join_first_few, removed::KEPT_UNTIL};
 
 /// The reason why a step failed.
 #[derive(Debug, thiserror::Error)]
@@ -240,7 +239,7 @@ pub enum StepError {
 }
 
 impl StepError {
-    pub(in crate::cluster) fn unknown(what: impl Into<String>) -> Self {
+    pub(crate) fn unknown(what: impl Into<String>) -> Self {
         Self::Unknown { what: what.into() }
     }
 }

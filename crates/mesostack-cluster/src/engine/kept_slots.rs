@@ -4,19 +4,19 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 /// The slots of a concurrency group.
 #[derive(Debug)]
-pub(in crate::cluster) struct KeptSlots {
+pub(crate) struct KeptSlots {
     maximum: usize,
     kept: AtomicUsize,
     closed: AtomicBool,
 }
 
 impl KeptSlots {
-    pub(in crate::cluster) fn new(maximum: usize) -> Self {
+    pub(crate) fn new(maximum: usize) -> Self {
         Self { maximum, kept: AtomicUsize::new(0), closed: AtomicBool::new(false) }
     }
 
     /// Returns how many steps may run at the moment.
-    pub(in crate::cluster) fn left(&self) -> usize {
+    pub(crate) fn left(&self) -> usize {
         match self.is_closed() {
             true => 0,
             false => self.maximum.saturating_sub(self.kept.load(Ordering::Relaxed)),
@@ -24,21 +24,21 @@ impl KeptSlots {
     }
 
     /// Keeps the slot of a step that is about to end.
-    pub(in crate::cluster) fn keep(&self) {
+    pub(crate) fn keep(&self) {
         self.kept.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Returns a kept slot.
-    pub(in crate::cluster) fn give_back(&self) {
+    pub(crate) fn give_back(&self) {
         self.kept.fetch_sub(1, Ordering::Relaxed);
     }
 
     /// Lets no further step start.
-    pub(in crate::cluster) fn close(&self) {
+    pub(crate) fn close(&self) {
         self.closed.store(true, Ordering::Relaxed);
     }
 
-    pub(in crate::cluster) fn is_closed(&self) -> bool {
+    pub(crate) fn is_closed(&self) -> bool {
         self.closed.load(Ordering::Relaxed)
     }
 }

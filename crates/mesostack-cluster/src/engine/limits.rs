@@ -2,7 +2,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use crate::{config::Spec, node::MAX_CONCURRENT_DRAINS};
+use mesostack_config::Spec;
+use mesostack_node::MAX_CONCURRENT_DRAINS;
 
 /// The grace period of running steps after the run is stopped.
 const GRACE: Duration = Duration::from_secs(10);
@@ -77,7 +78,7 @@ impl From<&Spec> for Limits {
 
 /// Steps that share a limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(in crate::cluster) enum ConcurrencyGroup {
+pub(crate) enum ConcurrencyGroup {
     /// Rules of the network. Their calls are sent one at a time, since CloudStack locks the public address.
     NetworkQueue,
     /// Jobs of machines.
@@ -94,7 +95,7 @@ pub(in crate::cluster) enum ConcurrencyGroup {
 
 impl ConcurrencyGroup {
     /// Returns the group's name in events; none for steps without a limit.
-    pub(in crate::cluster) fn name(self) -> Option<&'static str> {
+    pub(crate) fn name(self) -> Option<&'static str> {
         match self {
             Self::NetworkQueue => Some("network"),
             Self::Machines => Some("machines"),

@@ -30,6 +30,8 @@ use std::{
 };
 
 use cloudstack::{AsyncCommand, Client, Command, Id, JobLength, resource::*};
+use mesostack_config::Node;
+use mesostack_messages::events::{Event, Listener, Work};
 use tokio::{
     sync::{Mutex, Notify, watch},
     time::Instant,
@@ -39,20 +41,17 @@ use tokio_util::sync::CancellationToken;
 use self::{
     adaptive_concurrency::AdaptiveConcurrency, kept_slots::KeptSlots, vm_status_batch::VmStatusBatch,
 };
-pub(crate) use self::{create_once::accept_not_found, refusal::refusal_advice};
+pub use self::{
+    create_once::accept_not_found,
+    error::{DetachedJob, StepError},
+    limits::Limits,
+    refusal::refusal_advice,
+};
 pub(super) use self::{
     create_once::{OnDuplicate, absent_as_found},
     limits::ConcurrencyGroup,
 };
-pub use self::{
-    error::{DetachedJob, StepError},
-    limits::Limits,
-};
 use super::state::MachineState;
-use crate::{
-    config::Node,
-    events::{Event, Listener, Work},
-};
 
 /// The timeout of a job while the network's queue is stalled.
 const STALLED_QUEUE_TIMEOUT: Duration = Duration::from_secs(20);

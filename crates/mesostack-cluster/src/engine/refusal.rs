@@ -4,7 +4,7 @@ use cloudstack::Error;
 
 /// Returns the cause of a refusal with the next step. Returns `None` for other errors, and where the cloud's text is all that is
 /// known.
-pub(crate) fn refusal_advice(error: &Error) -> Option<String> {
+pub fn refusal_advice(error: &Error) -> Option<String> {
     if let Some(cloudstack::ExceededLimit { resource, owner, limit, used, .. }) = error.exceeded_limit() {
         return Some(format!(
             "the {owner}'s limit {resource} is too low ({limit} allowed, {used} in use): ask an administrator to raise the limit, \

@@ -27,12 +27,12 @@ use std::time::Duration;
 use cloudstack::Error;
 
 /// The pauses before each lookup of a resource that exists or may exist.
-pub(in crate::cluster) const LOOKUP_DELAYS: &[Duration] =
+pub(crate) const LOOKUP_DELAYS: &[Duration] =
     &[Duration::ZERO, Duration::from_secs(1), Duration::from_secs(2), Duration::from_secs(4)];
 
 /// The reaction to a failed attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cluster) enum Verdict {
+pub(crate) enum Verdict {
     /// Look for the resource; fail the step if it does not exist.
     Adopt,
     /// Look for the resource; if it does not exist, try again after a pause.
@@ -46,7 +46,7 @@ pub(in crate::cluster) enum Verdict {
 }
 
 /// Returns the reaction to an error of an attempt, counted from 1.
-pub(in crate::cluster) fn verdict(error: &Error, attempt: u32) -> Verdict {
+pub(crate) fn verdict(error: &Error, attempt: u32) -> Verdict {
     let seconds = |first: u64| backoff(first, attempt);
     let upto = |most: u32, verdict: Verdict| if attempt <= most { verdict } else { Verdict::FailStep };
     if error.is_unauthorized() || error.is_forbidden() || error.is_limit() || error.code() == Some(430) {
@@ -78,12 +78,12 @@ pub(in crate::cluster) fn verdict(error: &Error, attempt: u32) -> Verdict {
 }
 
 /// Returns the reaction after a machine in the state `Error` was removed, which had the name.
-pub(in crate::cluster) fn after_removing_failed_machine(attempt: u32) -> Verdict {
+pub(crate) fn after_removing_failed_machine(attempt: u32) -> Verdict {
     if attempt <= 4 { Verdict::Retry(Duration::ZERO) } else { Verdict::FailStep }
 }
 
 /// Returns a pause that doubles with each attempt, up to the fifth.
-pub(in crate::cluster) fn backoff(seconds: u64, attempt: u32) -> Duration {
+pub(crate) fn backoff(seconds: u64, attempt: u32) -> Duration {
     Duration::from_secs(seconds << attempt.clamp(1, 5).saturating_sub(1))
 }
 

@@ -5,12 +5,13 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
+use mesostack_messages::events::{Event, Listener, Work};
+
 use super::DetachedJob;
-use crate::events::{Event, Listener, Work};
 
 /// The running steps and jobs, as far as events report them.
 #[derive(Debug, Default)]
-pub(in crate::cluster) struct RunningWork(Mutex<StepsAndJobs>);
+pub(crate) struct RunningWork(Mutex<StepsAndJobs>);
 
 #[derive(Debug, Default)]
 struct StepsAndJobs {
@@ -19,22 +20,22 @@ struct StepsAndJobs {
 }
 
 impl RunningWork {
-    pub(in crate::cluster) fn start_step(&self, work: &Work) {
+    pub(crate) fn start_step(&self, work: &Work) {
         self.lock().steps.insert(work.clone());
     }
 
     /// Records that a step has ended. Its jobs stay until their end is reported.
-    pub(in crate::cluster) fn finish_step(&self, work: &Work) {
+    pub(crate) fn finish_step(&self, work: &Work) {
         self.lock().steps.remove(work);
     }
 
     /// Returns the running steps.
-    pub(in crate::cluster) fn steps(&self) -> Vec<Work> {
+    pub(crate) fn steps(&self) -> Vec<Work> {
         self.lock().steps.iter().cloned().collect()
     }
 
     /// Returns the jobs whose end was not reported.
-    pub(in crate::cluster) fn jobs(&self) -> Vec<DetachedJob> {
+    pub(crate) fn jobs(&self) -> Vec<DetachedJob> {
         self.lock().jobs.values().cloned().collect()
     }
 
@@ -57,9 +58,9 @@ impl RunningWork {
 
 /// Passes events on, and records the jobs among them.
 #[derive(Debug)]
-pub(in crate::cluster) struct JobRecorder {
-    pub(in crate::cluster) running_work: Arc<RunningWork>,
-    pub(in crate::cluster) listener: Arc<dyn Listener>,
+pub(crate) struct JobRecorder {
+    pub(crate) running_work: Arc<RunningWork>,
+    pub(crate) listener: Arc<dyn Listener>,
 }
 
 impl Listener for JobRecorder {

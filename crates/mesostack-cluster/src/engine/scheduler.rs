@@ -18,18 +18,18 @@ use tokio_util::sync::CancellationToken;
 
 /// A step's dependencies and concurrency group.
 #[derive(Clone, Debug)]
-pub(in crate::cluster) struct Task<L> {
+pub(crate) struct Task<L> {
     /// Earlier steps that have to succeed.
-    pub(in crate::cluster) after: Vec<usize>,
+    pub(crate) after: Vec<usize>,
     /// Earlier steps that have to end, with success or without.
-    pub(in crate::cluster) once_over: Vec<usize>,
+    pub(crate) once_over: Vec<usize>,
     /// The steps of a group share a limit.
-    pub(in crate::cluster) group: L,
+    pub(crate) group: L,
 }
 
 /// The outcome of a step.
 #[derive(Debug)]
-pub(in crate::cluster) enum Ending<E> {
+pub(crate) enum Ending<E> {
     /// The step succeeded.
     Done,
     /// The step failed.
@@ -47,20 +47,20 @@ impl<E> Ending<E> {
 }
 
 /// Options of a run.
-pub(in crate::cluster) struct RunOptions<'a, W> {
+pub(crate) struct RunOptions<'a, W> {
     /// Returns how many steps of a group may run at the same time. It is called whenever steps could start. A group
     /// with the limit 0 starts none; if no other step runs either, its steps are skipped.
-    pub(in crate::cluster) limit: W,
+    pub(crate) limit: W,
     /// Notified when the limit of a group has grown.
-    pub(in crate::cluster) slots_added: &'a Notify,
+    pub(crate) slots_added: &'a Notify,
     /// Stops the run.
-    pub(in crate::cluster) stop: &'a CancellationToken,
+    pub(crate) stop: &'a CancellationToken,
     /// The grace period of running steps after a stop.
-    pub(in crate::cluster) grace: Duration,
+    pub(crate) grace: Duration,
 }
 
 /// Runs the graph to its end. Within a group, earlier steps start first.
-pub(in crate::cluster) async fn run<L, E, F>(
+pub(crate) async fn run<L, E, F>(
     nodes: &[Task<L>],
     ways: RunOptions<'_, impl Fn(L) -> usize>,
     run_step: impl Fn(usize) -> F,

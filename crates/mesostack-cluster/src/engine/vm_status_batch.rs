@@ -15,7 +15,7 @@ use futures::{
 };
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::state::MachineState;
+use crate::state::MachineState;
 
 /// The time in which requests are collected into a batch. Jobs of one poll are requested within less.
 const BATCH_WINDOW: Duration = Duration::from_millis(10);

@@ -2,9 +2,8 @@
 
 use std::fmt::Write;
 
+use mesostack_config::majority;
 use serde_json::json;
-
-use crate::config::majority;
 
 /// A rule. `CLUSTER` in its expression stands for a label matcher.
 struct Rule {

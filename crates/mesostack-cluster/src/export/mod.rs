@@ -14,13 +14,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use cloudstack::Id;
-
 pub use alerts::alerts;
+use cloudstack::Id;
 pub use dashboard::dashboard;
+pub use mesostack_node::quote as shell_quote;
 
-use crate::cluster::{self, Desired, Endpoint, Observed, Output};
-pub use crate::node::quote as shell_quote;
+use crate::{Desired, Endpoint, Observed, Output};
 
 /// A running cluster, as other tools need it.
 #[derive(Clone, Debug)]
@@ -80,7 +79,7 @@ impl Format {
 impl Export {
     /// Collects what other tools need. Gives nothing for a cluster without a public address.
     pub fn of(desired: &Desired, observed: &Observed) -> Option<Self> {
-        let output = cluster::output(desired, observed)?;
+        let output = crate::output(desired, observed)?;
         let node = |endpoint: &Endpoint, is_master| ExportedNode {
             endpoint: endpoint.clone(),
             is_master,

@@ -2,13 +2,11 @@
 
 use std::fmt::Write;
 
+use mesostack_config::MESOS_PORT;
+use mesostack_node::{AGENT_PORT, MARATHON_PORT, MASTER_PORT, metrics_path};
 use serde_json::{Value, json};
 
 use super::{Export, ExportedNode};
-use crate::{
-    config::MESOS_PORT,
-    node::{AGENT_PORT, MARATHON_PORT, MASTER_PORT, metrics_path},
-};
 
 /// Services of a master with metrics.
 const MASTER_SERVICES: &[&str] =

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::{BoxColor, Graph, details, title};
-use crate::cluster::{plan::Plan, steps::Sign};
+use crate::{plan::Plan, steps::Sign};
 
 pub(super) fn dot(plan: &Plan, graph: &Graph) -> String {
     let title = quoted(&title(plan));

@@ -2,11 +2,13 @@
 
 use std::fmt::Write;
 
-use super::{BoxColor, Graph, StepBox, details, title};
-use crate::{
-    cluster::{plan::Plan, steps::Sign},
-    drawing::{self, CHARACTER_WIDTH, WIDTH, escaped, shortened},
+use mesostack_messages::{
+    drawing,
+    drawing::{CHARACTER_WIDTH, WIDTH, escaped, shortened},
 };
+
+use super::{BoxColor, Graph, StepBox, details, title};
+use crate::{plan::Plan, steps::Sign};
 
 /// Maximum number of boxes in a row. A layer with more boxes has several rows.
 const BOXES_PER_ROW: usize = 6;

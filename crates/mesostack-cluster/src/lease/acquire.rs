@@ -15,7 +15,7 @@ use super::{
     period::{LeasePeriod, ServerTime},
     snapshot::{LeaseSnapshot, NextStep},
 };
-use crate::cluster::engine::retry_policy;
+use crate::engine::retry_policy;
 
 /// Interval for checking another run's lease.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);

@@ -10,11 +10,8 @@ use jiff::Timestamp;
 use tokio::time::{Instant, sleep};
 
 use super::{LeaseError, descriptions::GroupNames, snapshot::LeaseSnapshot};
-use crate::cluster::{
-    engine::{
-        accept_not_found,
-        retry_policy::{self, Verdict},
-    },
+use crate::{
+    engine::{accept_not_found, retry_policy, retry_policy::Verdict},
     state::identity,
 };
 

@@ -34,11 +34,10 @@ mod snapshot;
 
 use std::time::Duration;
 
+use cloudstack::Client;
 use jiff::Timestamp;
 use miette::Diagnostic;
 use serde::Serialize;
-
-use cloudstack::Client;
 
 pub use self::{
     acquire::acquire,

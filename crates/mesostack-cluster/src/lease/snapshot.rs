@@ -105,7 +105,7 @@ mod tests {
     use rand::{SeedableRng, rngs::StdRng};
 
     use super::*;
-    use crate::cluster::lease::descriptions::{Holder, later};
+    use crate::lease::descriptions::{Holder, later};
 
     fn time(seconds: u64) -> Timestamp {
         later(Timestamp::from_second(1_790_000_000).unwrap(), Duration::from_secs(seconds))

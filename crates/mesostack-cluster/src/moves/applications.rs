@@ -3,9 +3,8 @@
 use std::{collections::BTreeSet, net::Ipv4Addr, time::Duration};
 
 use mesos::{DefinitionKind, Health, Instance, RunSpec, TaskFailure};
+use mesostack_node::WorkloadChange;
 use tokio::time::Instant;
-
-use crate::node::WorkloadChange;
 
 /// The time after which an incomplete application without starting tasks counts as broken before the run.
 const BROKEN_AFTER: Duration = Duration::from_secs(60);

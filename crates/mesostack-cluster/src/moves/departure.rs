@@ -3,13 +3,13 @@
 use std::{collections::BTreeSet, net::Ipv4Addr};
 
 use mesos::AgentResources;
+use mesostack_node::{NodeEndpoint, Nodes, TaskUse, agent_address};
 
 use super::room::without_marathon;
-use crate::node::{NodeEndpoint, Nodes, TaskUse, agent_address};
 
 /// The way in which an agent leaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Way {
+pub enum Way {
     /// A removal or a replacement, for which the agent has its tag already. Such agents leave together, without waiting for a turn.
     Marked,
     /// An upgrade. The cluster has to be healthy, and other frameworks' tasks need room.
@@ -20,7 +20,7 @@ pub(crate) enum Way {
 
 /// The answer to the question whether an agent may leave now.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum MayLeave {
+pub enum MayLeave {
     Leaves,
     /// The agent's tasks may have room when other agents are back.
     AwaitsOthers,
@@ -32,7 +32,7 @@ pub(crate) enum MayLeave {
 
 /// The agents and their tasks, as the leading master has listed them.
 #[derive(Debug)]
-pub(crate) struct Capacity {
+pub struct Capacity {
     agents: Vec<AgentResources>,
     task_use: TaskUse,
     /// True if no agent was away when the master answered.
@@ -43,7 +43,7 @@ pub(crate) struct Capacity {
 
 impl Capacity {
     /// Returns the capacity of a healthy cluster of which no agent is away.
-    pub(crate) fn of(agents: Vec<AgentResources>) -> Self {
+    pub fn of(agents: Vec<AgentResources>) -> Self {
         Self { task_use: TaskUse::of(&agents), agents, all_there: true, problem: None }
     }
 
@@ -54,7 +54,7 @@ impl Capacity {
     }
 
     /// Decides whether an agent may leave while others are `away`.
-    pub(crate) fn may_leave(&self, agent: Ipv4Addr, way: Way, away: &BTreeSet<Ipv4Addr>) -> MayLeave {
+    pub fn may_leave(&self, agent: Ipv4Addr, way: Way, away: &BTreeSet<Ipv4Addr>) -> MayLeave {
         let gone = away.iter().copied().chain([agent]).collect::<BTreeSet<_>>();
         let has_room = self.task_use.fits_without(&self.agents, &gone);
         let stays = |one: &AgentResources| {
@@ -74,7 +74,7 @@ impl Capacity {
 }
 
 /// Returns the agents' resources as if Marathon's tasks and what they use did not exist. Moves find room for those.
-pub(crate) async fn resources_of_other_frameworks(
+pub async fn resources_of_other_frameworks(
     nodes: &dyn Nodes,
     masters: &[NodeEndpoint],
 ) -> Option<Vec<AgentResources>> {

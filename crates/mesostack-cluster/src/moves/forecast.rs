@@ -7,6 +7,8 @@ use std::{
 };
 
 use mesos::{Address, AgentCapacity, Instance, RunSpec};
+use mesostack_config::Node;
+use mesostack_node::AGENT_PORT;
 use serde::Serialize;
 
 use super::{
@@ -14,12 +16,8 @@ use super::{
     room::{Move, Room, address_of, by_id, largest_first},
 };
 use crate::{
-    cluster::{
-        record::{MoveRecord, application_digest},
-        state::join_first_few,
-    },
-    config::Node,
-    node::AGENT_PORT,
+    record::{MoveRecord, application_digest},
+    state::join_first_few,
 };
 
 /// An application or a pod that runs with fewer instances for a while.
@@ -78,16 +76,16 @@ impl fmt::Display for InstanceLoss {
 
 /// The effects of a command on Marathon's applications.
 #[derive(Debug, Default)]
-pub(in crate::cluster) struct Forecast {
-    pub(in crate::cluster) losses: Vec<InstanceLoss>,
+pub(crate) struct Forecast {
+    pub(crate) losses: Vec<InstanceLoss>,
     /// Applications whose tasks cannot move, each with an agent that they run on.
-    pub(in crate::cluster) unmovable: BTreeMap<String, String>,
+    pub(crate) unmovable: BTreeMap<String, String>,
     /// The groups of the agents whose tasks have no room.
     full_groups: BTreeSet<Option<String>>,
 }
 
 /// Finds the effects of removing `removed` together, and of replacing `replaced` one after another.
-pub(in crate::cluster) fn forecast(
+pub(crate) fn forecast(
     agents: &[AgentCapacity],
     run_specs: &[RunSpec],
     removed: &[Node],
@@ -130,7 +128,7 @@ pub(in crate::cluster) fn forecast(
 ///
 /// Assumes the worst order, in which the removed agents leave first. [`forecast`] must not assume that order, since a run can
 /// also replace an agent while a removed agent still holds tasks. The `apply` after a killed `upgrade --surge` needs that room.
-pub(in crate::cluster) fn full_groups(
+pub(crate) fn full_groups(
     agents: &[AgentCapacity],
     run_specs: &[RunSpec],
     removed: &[Node],
@@ -182,7 +180,7 @@ impl Forecast {
 }
 
 /// Returns an agent like `model` without Marathon's tasks, as `new` would register. Returns `None` if `new` has registered.
-pub(in crate::cluster) fn empty_copy(
+pub(crate) fn empty_copy(
     agents: &[AgentCapacity],
     run_specs: &[RunSpec],
     model: &Node,
@@ -203,11 +201,7 @@ pub(in crate::cluster) fn empty_copy(
 }
 
 /// Takes back in an answer what an interrupted run has changed: its extra instances end, and its deactivated agents are active.
-pub(in crate::cluster) fn take_back(
-    records: &[MoveRecord],
-    agents: &mut [AgentCapacity],
-    run_specs: &mut [RunSpec],
-) {
+pub(crate) fn take_back(records: &[MoveRecord], agents: &mut [AgentCapacity], run_specs: &mut [RunSpec]) {
     let mut deactivated = BTreeSet::new();
     for agent in agents.iter_mut().filter(|agent| agent.agent.deactivated) {
         if address_of(agent).is_some_and(|address| records.contains(&MoveRecord::Deactivated(address))) {

@@ -13,9 +13,12 @@ mod spread;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::departure::{Capacity, MayLeave, Way, resources_of_other_frameworks};
-pub use self::forecast::{InstanceLoss, LossCause};
-pub(crate) use self::spread::{Crowded, crowded};
+pub(crate) use self::spread::Crowded;
+pub use self::{
+    departure::{Capacity, MayLeave, Way, resources_of_other_frameworks},
+    forecast::{InstanceLoss, LossCause},
+    spread::crowded,
+};
 pub(super) use self::{
     forecast::{empty_copy, forecast, full_groups, take_back},
     mover::{Departure, MoveFailure, Mover},

@@ -138,7 +138,7 @@ pub(super) fn by_id(agents: &[AgentCapacity]) -> HashMap<&str, &AgentCapacity> {
 }
 
 /// Returns the address that an agent has registered with.
-pub(in crate::cluster) fn address_of(agent: &AgentCapacity) -> Option<Ipv4Addr> {
+pub(crate) fn address_of(agent: &AgentCapacity) -> Option<Ipv4Addr> {
     agent.agent.ip_address()
 }
 

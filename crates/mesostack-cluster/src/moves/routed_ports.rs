@@ -8,19 +8,20 @@ use std::{
 };
 
 use mesos::{Instance, RunSpec};
+use mesostack_config::Ingress;
+use mesostack_node::Workloads;
 
 use super::room::{address_of, by_id};
-use crate::{config::Ingress, node::Workloads};
 
 /// A routed port of an instance.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::cluster) struct RoutedPort {
+pub(crate) struct RoutedPort {
     application: String,
     /// The index of the port in the definition.
     index: usize,
     /// The instance's id and its number of launches.
     launch: (String, u32),
-    pub(in crate::cluster) address: SocketAddrV4,
+    pub(crate) address: SocketAddrV4,
     /// True if the agent is deactivated, so that the instance is no replacement.
     is_leaving: bool,
 }

@@ -4,13 +4,13 @@
 use std::net::Ipv4Addr;
 
 use mesos::{Health, Instance, RunSpec};
+use mesostack_node::Workloads;
 
 use super::room::{Room, address_of, by_id};
-use crate::node::Workloads;
 
 /// An application or a pod whose instances are all on one agent, although another agent has room.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Crowded {
+pub struct Crowded {
     pub(crate) id: String,
     pub(crate) agent: Ipv4Addr,
     /// True if a new instance can start before an old one ends.
@@ -26,7 +26,7 @@ pub(super) fn half_of_one_agent<'a>(instances: impl Iterator<Item = &'a Instance
 }
 
 /// Lists the crowded applications. Those that have a persistent volume, lack instances or are being deployed are left out.
-pub(crate) fn crowded(workloads: &Workloads) -> Vec<Crowded> {
+pub fn crowded(workloads: &Workloads) -> Vec<Crowded> {
     let (agents, by_id) = (&workloads.capacity.agents, by_id(&workloads.capacity.agents));
     // A Marathon that has just begun to lead has no results of health checks yet.
     let is_settled = |spec: &&RunSpec| {

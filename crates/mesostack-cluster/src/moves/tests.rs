@@ -5,14 +5,12 @@ use std::net::Ipv4Addr;
 use mesos::{
     Address, AgentCapacity, Amounts, Constraint, DefinitionKind, Instance, Needs, RegisteredAgent, RunSpec,
 };
+use mesostack_config::Node;
 
 use super::{forecast, full_groups};
 use crate::{
-    cluster::{
-        record::{MoveRecord, Record},
-        test_model::desired,
-    },
-    config::Node,
+    record::{MoveRecord, Record},
+    test_model::desired,
 };
 
 fn node(number: u16) -> Node {
@@ -162,7 +160,7 @@ fn an_application_is_crowded_only_if_it_may_run_on_another_agent_with_room() {
         let capacity = mesos::Capacity { agents: agents(&[("a", 4.0), ("b", room)]), expects_agents: false };
         let instances =
             spec.instances.iter().map(|one| Instance { is_running: true, ..one.clone() }).collect();
-        super::crowded(&crate::node::Workloads {
+        super::crowded(&mesostack_node::Workloads {
             capacity,
             run_specs: Some(vec![RunSpec { instances, ..spec }]),
         })

@@ -8,26 +8,26 @@ use cloudstack::{
         ListEgressFirewallRules, LoadBalancerRule, Network, PortForwardingRule, Protocol, VirtualMachine, Vpc,
     },
 };
+use mesostack_config::Spec;
 
 use super::suitable::network_problem;
 use crate::{
-    cluster::{
-        convert,
-        desired::WantedLoadBalancerRule,
-        record::{self, Entry, Record},
-        state::{
-            self, Observed, Obstacle, identity,
-            names::{find_suitable, resource_ref},
-        },
+    convert,
+    desired::WantedLoadBalancerRule,
+    record,
+    record::{Entry, Record},
+    state,
+    state::{
+        Observed, Obstacle, identity,
+        names::{find_suitable, resource_ref},
     },
-    config::Spec,
 };
 
 /// Finds the network that the file names, among those of its zone and of its VPC.
 ///
 /// # Errors
 /// There is no such network, no cluster can use it, or another cluster is in it.
-pub(in crate::cluster) fn choose<'a>(
+pub(crate) fn choose<'a>(
     spec: &Spec,
     vpc: Option<&Vpc>,
     networks: &'a [Network],
@@ -85,12 +85,12 @@ impl Observed {
     }
 
     /// Returns the tag with the cluster's name, unless the network gets another one when the cluster joins or adopts it.
-    pub(in crate::cluster) fn name_entry<'a>(&self, cluster: &'a str) -> Option<Entry<'a>> {
+    pub(crate) fn name_entry<'a>(&self, cluster: &'a str) -> Option<Entry<'a>> {
         (!self.record().is_adopted() && !self.is_in_existing_network()).then_some(Entry::Cluster(cluster))
     }
 
     /// Returns true if a machine without the tag of its host key counts as a machine of others, even if it has failed.
-    pub(in crate::cluster) fn knows_machines_only_by_tags(&self) -> bool {
+    pub(crate) fn knows_machines_only_by_tags(&self) -> bool {
         self.is_in_existing_network()
     }
 
@@ -98,7 +98,7 @@ impl Observed {
     ///
     /// A machine is the cluster's if it has a node's name and a recorded host key. The tag is written before the machine is
     /// created, and removed after the machine is gone or retired. A machine that was set up as a node is the cluster's under any name.
-    pub(in crate::cluster) fn separate_others(
+    pub(crate) fn separate_others(
         &mut self,
         network: &Id,
         machines: &mut Vec<VirtualMachine>,
@@ -139,7 +139,7 @@ impl Observed {
     }
 
     /// Takes the load balancer rules of others out: those of other addresses, and those whose names mesostack does not give.
-    pub(in crate::cluster) fn separate_load_balancer_rules(&mut self, listed: &[LoadBalancerRule]) {
+    pub(crate) fn separate_load_balancer_rules(&mut self, listed: &[LoadBalancerRule]) {
         let address = self.public_address().map(|address| address.id.clone());
         let others = listed.iter().filter(|rule| {
             Some(&rule.public_ip_id) == address.as_ref()
@@ -152,7 +152,7 @@ impl Observed {
     }
 
     /// Takes the egress rules out, which are the user's. Adds a remark if they do not let all traffic out.
-    pub(in crate::cluster) fn separate_egress_rules(&mut self) {
+    pub(crate) fn separate_egress_rules(&mut self) {
         let is_open = match self.present_network().is_some_and(|network| network.egress_allowed) {
             true => self.egress_rules.is_empty(),
             false => self.is_egress_open(),

@@ -7,6 +7,7 @@ use std::net::Ipv4Addr;
 
 use cloudstack::{Client, Id, resource::*};
 use ipnet::Ipv4Net;
+use mesostack_config::{BuildAccess, Spec};
 
 use super::{
     existing,
@@ -14,15 +15,12 @@ use super::{
     tier,
 };
 use crate::{
-    cluster::{
-        desired::Desired,
-        record::is_network_of,
-        state::{
-            Obstacle,
-            names::{find_suitable, resource_ref},
-        },
+    desired::Desired,
+    record::is_network_of,
+    state::{
+        Obstacle,
+        names::{find_suitable, resource_ref},
     },
-    config::{BuildAccess, Spec},
 };
 
 /// Prefix length of a temporary tier. It has room for the VPC's routers and the two machines.
@@ -30,8 +28,8 @@ const TIER_PREFIX: u8 = 28;
 
 /// Network of the build machine.
 #[derive(Clone, Debug)]
-pub(crate) struct BuildNetwork {
-    pub(crate) origin: Origin,
+pub struct BuildNetwork {
+    pub origin: Origin,
     /// The VPC, if the network is a tier.
     vpc: Option<Id>,
     /// CloudStack's list `default_allow`, for a temporary tier. The port forwarding rules have the sources, so that no ACL list can
@@ -40,7 +38,7 @@ pub(crate) struct BuildNetwork {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum Origin {
+pub enum Origin {
     /// A temporary network for this build.
     Temporary { offering: Id, range: Ipv4Net },
     /// A network that exists and stays. The machines get addresses that no node needs; there are none unless the network is the cluster's.
@@ -48,29 +46,29 @@ pub(crate) enum Origin {
 }
 
 impl BuildNetwork {
-    pub(crate) fn is_temporary(&self) -> bool {
+    pub fn is_temporary(&self) -> bool {
         matches!(self.origin, Origin::Temporary { .. })
     }
 
     /// Completes the command that creates the temporary network.
-    pub(crate) fn creation(&self, mut command: CreateNetwork) -> CreateNetwork {
+    pub fn creation(&self, mut command: CreateNetwork) -> CreateNetwork {
         (command.vpc_id, command.acl_id) = (self.vpc.clone(), self.acl_list.clone());
         command
     }
 
     /// Returns true if the new network needs a rule to let traffic out. Where traffic is allowed by default, a rule would deny it.
-    pub(crate) fn needs_egress_rule(&self, created: &Network) -> bool {
+    pub fn needs_egress_rule(&self, created: &Network) -> bool {
         self.vpc.is_none() && created.egress_default_policy != Some(true)
     }
 
     /// Returns the command that acquires an address for the build alone. That address outlives the network, and has no firewall rules.
     /// Returns `None` if the build uses the source NAT address.
-    pub(crate) fn own_address(&self) -> Option<AssociateIpAddress> {
+    pub fn own_address(&self) -> Option<AssociateIpAddress> {
         self.vpc.as_ref().map(|vpc| AssociateIpAddress::new().vpc_id(vpc))
     }
 
     /// Returns true if the build takes a public address of the account's limit.
-    pub(crate) fn takes_address(&self, access: BuildAccess) -> bool {
+    pub fn takes_address(&self, access: BuildAccess) -> bool {
         let is_forwarded = access == BuildAccess::PortForwarding;
         if self.vpc.is_some() { is_forwarded } else { self.is_temporary() }
     }
@@ -80,7 +78,7 @@ impl BuildNetwork {
 type Chosen = Result<Result<BuildNetwork, Obstacle>, cloudstack::Error>;
 
 /// Chooses the network. Makes one call, and up to five more for a cluster in a VPC or in an existing network.
-pub(crate) async fn choose(client: &Client, spec: &Spec) -> Chosen {
+pub async fn choose(client: &Client, spec: &Spec) -> Chosen {
     let wanted = &spec.network;
     if spec.image.network.is_none() && !wanted.existing && wanted.vpc.is_none() {
         return temporary(client, spec, None).await;

@@ -9,16 +9,14 @@ use cloudstack::{
     },
 };
 use ipnet::Ipv4Net;
+use mesostack_config::Spec;
 
 use super::{Firewall, ListedRule, NetworkKind};
 use crate::{
-    cluster::{
-        convert,
-        desired::Desired,
-        engine::Engine,
-        state::{EgressRule, Observed, OpenPortRange, UserResources},
-    },
-    config::Spec,
+    convert,
+    desired::Desired,
+    engine::Engine,
+    state::{EgressRule, Observed, OpenPortRange, UserResources},
 };
 
 #[derive(Clone, Copy, Debug)]

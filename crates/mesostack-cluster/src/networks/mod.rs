@@ -10,10 +10,10 @@
 //! The planner and the image build ask these modules what to do, and never which kind a network is.
 
 pub(super) mod existing;
-pub(crate) mod image_build;
+pub mod image_build;
 mod isolated;
 pub(crate) mod suitable;
-pub(crate) mod tier;
+pub mod tier;
 
 use async_trait::async_trait;
 use cloudstack::{
@@ -21,6 +21,7 @@ use cloudstack::{
     resource::{AssociateIpAddress, ListPublicIpAddresses},
 };
 use ipnet::Ipv4Net;
+use mesostack_config::Spec;
 
 use self::{isolated::Isolated, tier::VpcTier};
 use super::{
@@ -31,14 +32,13 @@ use super::{
         AclRule, EgressRule, FirewallRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources,
     },
 };
-use crate::config::Spec;
 
 /// The port of SSH on every node.
-pub(in crate::cluster) const SSH: u16 = 22;
+pub(crate) const SSH: u16 = 22;
 
 /// The calls and rules that differ between the kinds of networks. The steps repeat the calls that fail.
 #[async_trait]
-pub(in crate::cluster) trait NetworkKind: Send + Sync {
+pub(crate) trait NetworkKind: Send + Sync {
     /// Returns the firewall rules or ACL rules that enforce `access.allow` and `ingress.allow`.
     fn firewall(&self, desired: &Desired) -> Firewall;
 
@@ -99,42 +99,42 @@ pub(in crate::cluster) trait NetworkKind: Send + Sync {
 
 /// The ports that firewall rules or ACL rules open, and the ways in which a plan may change these rules.
 #[derive(Clone, Debug, Default)]
-pub(in crate::cluster) struct Firewall {
-    pub(in crate::cluster) ports: Vec<OpenPortRange>,
+pub(crate) struct Firewall {
+    pub(crate) ports: Vec<OpenPortRange>,
     /// The ports that a limited plan, such as a repair, may open. The file can have an edit that nobody has applied.
-    pub(in crate::cluster) repair_ports: Vec<OpenPortRange>,
+    pub(crate) repair_ports: Vec<OpenPortRange>,
     /// True if a limited plan may create a load balancer rule, since such a rule opens no port by itself.
-    pub(in crate::cluster) guards_load_balancer: bool,
+    pub(crate) guards_load_balancer: bool,
     /// True if a new rule can be created before the rule that it replaces is removed.
-    pub(in crate::cluster) opens_before_closing: bool,
+    pub(crate) opens_before_closing: bool,
     /// The value for the steps that open and close ports, which name the rules by it.
-    pub(in crate::cluster) is_acl: bool,
+    pub(crate) is_acl: bool,
 }
 
 /// Returns the parameter `cidrlist` for these sources. A rule without the parameter accepts all sources, on every server.
-pub(crate) fn cidr_list(sources: &[Ipv4Net]) -> Vec<String> {
+pub fn cidr_list(sources: &[Ipv4Net]) -> Vec<String> {
     sources.iter().filter(|_| !sources.contains(&EVERYWHERE)).map(ToString::to_string).collect()
 }
 
 /// A firewall rule or an ACL rule, as the cloud lists it.
 #[derive(Clone, Debug)]
-pub(in crate::cluster) struct ListedRule {
+pub(crate) struct ListedRule {
     rule: FirewallRule,
     /// The public address; none for a rule that applies to all addresses.
     address: Option<Id>,
-    pub(in crate::cluster) is_being_removed: bool,
+    pub(crate) is_being_removed: bool,
     /// The place and the effect of an ACL rule.
-    pub(in crate::cluster) acl: Option<AclRule>,
+    pub(crate) acl: Option<AclRule>,
 }
 
 impl ListedRule {
     /// Returns true if the rule applies to this public address.
-    pub(in crate::cluster) fn is_for(&self, address: Option<&Id>) -> bool {
+    pub(crate) fn is_for(&self, address: Option<&Id>) -> bool {
         self.address.is_none() || self.address.as_ref() == address
     }
 
     /// Returns the rule as it counts for the cluster's address: the rule of another address opens no port.
-    pub(in crate::cluster) fn for_address(self, ours: Option<&Id>) -> FirewallRule {
+    pub(crate) fn for_address(self, ours: Option<&Id>) -> FirewallRule {
         let is_ours = self.is_for(ours);
         FirewallRule { open_ports: self.rule.open_ports.filter(|_| is_ours), ..self.rule }
     }
@@ -142,7 +142,7 @@ impl ListedRule {
 
 impl Observed {
     /// Reports that the cluster is in another kind of network than the file says.
-    pub(in crate::cluster) fn move_obstacle(&self, desired: &Desired) -> Option<Obstacle> {
+    pub(crate) fn move_obstacle(&self, desired: &Desired) -> Option<Obstacle> {
         let (wanted, network) = (&desired.spec.network, self.network.as_ref()?);
         let is_existing = network.record().is_existing();
         let vpc = network.tier.as_ref().map(|tier| &tier.vpc);
@@ -169,12 +169,12 @@ impl Observed {
     }
 
     /// Returns the kind of the cluster's network, also before the network exists. The cloud decides, and not the file.
-    pub(in crate::cluster) fn network_kind(&self) -> Box<dyn NetworkKind> {
+    pub(crate) fn network_kind(&self) -> Box<dyn NetworkKind> {
         self.network_kind_with(self.acl_lists.first().cloned())
     }
 
     /// Returns the kind of the network with the cluster's ACL list, which a run may have created.
-    pub(in crate::cluster) fn network_kind_with(&self, own_list: Option<Id>) -> Box<dyn NetworkKind> {
+    pub(crate) fn network_kind_with(&self, own_list: Option<Id>) -> Box<dyn NetworkKind> {
         let is_existing = self.is_in_existing_network();
         let (vpc, present_list) = match self.present_network().map(|network| &network.tier) {
             Some(Some(tier)) => (Some(&tier.vpc), tier.acl_list.clone()),

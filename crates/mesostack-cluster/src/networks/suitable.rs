@@ -2,13 +2,11 @@
 //! refuses them only when the network is created or its first machine starts.
 
 use cloudstack::resource::{Network, NetworkOffering, NetworkService, Zone};
+use mesostack_config::BuildAccess;
 
-use crate::{
-    cluster::state::{
-        Obstacle,
-        names::{find_suitable, resource_ref},
-    },
-    config::BuildAccess,
+use crate::state::{
+    Obstacle,
+    names::{find_suitable, resource_ref},
 };
 
 /// Services of a network: CloudStack's name of each service, and the name for messages.
@@ -18,7 +16,7 @@ type Services = &'static [(&'static str, &'static str)];
 const ACL: &str = "NetworkACL";
 
 /// Returns the services that a cluster needs from the router of an isolated network or of a tier.
-pub(crate) fn cluster_services(is_tier: bool) -> Services {
+pub fn cluster_services(is_tier: bool) -> Services {
     const fn with(guard: (&'static str, &'static str)) -> [(&'static str, &'static str); 7] {
         [
             ("Dhcp", "DHCP"),
@@ -41,7 +39,7 @@ pub(super) fn build_services(access: BuildAccess, is_tier: bool) -> Services {
 }
 
 /// Returns the reason if a zone has no isolated networks.
-pub(crate) fn zone_problem(zone: &Zone) -> Option<&'static str> {
+pub fn zone_problem(zone: &Zone) -> Option<&'static str> {
     if zone.network_type.eq_ignore_ascii_case("Basic") {
         return Some("is of type Basic, which has no isolated networks");
     }
@@ -49,7 +47,7 @@ pub(crate) fn zone_problem(zone: &Zone) -> Option<&'static str> {
 }
 
 /// Finds the offering that `network.offering` names, and refuses an offering without the needed services.
-pub(in crate::cluster) fn find_offering<'a>(
+pub(crate) fn find_offering<'a>(
     wanted: &str,
     offerings: impl Iterator<Item = &'a NetworkOffering> + Clone,
     needed: Services,
@@ -60,7 +58,7 @@ pub(in crate::cluster) fn find_offering<'a>(
 }
 
 /// Returns the reason if an offering cannot be used.
-pub(crate) fn network_offering_problem(offering: &NetworkOffering, needed: Services) -> Option<String> {
+pub fn network_offering_problem(offering: &NetworkOffering, needed: Services) -> Option<String> {
     let needs = |name: &str| needed.iter().any(|(service, _)| *service == name);
     if !offering.state.is_empty() && !offering.state.eq_ignore_ascii_case("Enabled") {
         return Some("is disabled".to_owned());
@@ -85,7 +83,7 @@ pub(crate) fn network_offering_problem(offering: &NetworkOffering, needed: Servi
 }
 
 /// Returns the reason if a cluster cannot be in a network that exists.
-pub(crate) fn network_problem(network: &Network) -> Option<String> {
+pub fn network_problem(network: &Network) -> Option<String> {
     if !network.type_.eq_ignore_ascii_case("Isolated") {
         return Some(format!("is of type {}, and neither isolated nor a tier of a VPC", network.type_));
     }

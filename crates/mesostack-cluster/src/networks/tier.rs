@@ -12,6 +12,7 @@ use cloudstack::{
     },
 };
 use ipnet::Ipv4Net;
+use mesostack_config::Spec;
 
 use super::{
     Firewall, ListedRule, NetworkKind, SSH, cidr_list,
@@ -19,17 +20,14 @@ use super::{
     suitable::{cluster_services, lacking_services},
 };
 use crate::{
-    cluster::{
-        convert,
-        desired::Desired,
-        engine::Engine,
-        state::{
-            AclRule, EgressRule, FirewallRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources,
-            names::{find_only, resource_ref},
-            open_ports::join_ranges,
-        },
+    convert,
+    desired::Desired,
+    engine::Engine,
+    state::{
+        AclRule, EgressRule, FirewallRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources,
+        names::{find_only, resource_ref},
+        open_ports::join_ranges,
     },
-    config::Spec,
 };
 
 #[derive(Clone, Debug)]
@@ -252,7 +250,7 @@ pub(super) fn forwards_obstacle(version: &str, spec: &Spec) -> Option<Obstacle> 
 }
 
 /// Returns true for a CloudStack that lacks the changes that these two releases share.
-pub(in crate::cluster) fn is_before_4_19_2_or_4_20_1(version: &str) -> bool {
+pub(crate) fn is_before_4_19_2_or_4_20_1(version: &str) -> bool {
     numbers(version).is_some_and(|version| version < [4, 19, 2] || version == [4, 20, 0])
 }
 
@@ -263,11 +261,7 @@ fn numbers(version: &str) -> Option<[u32; 3]> {
 }
 
 /// Finds the VPC with this name or id in the file's zone.
-pub(in crate::cluster) fn find_vpc<'a>(
-    spec: &Spec,
-    wanted: &str,
-    vpcs: &'a [Vpc],
-) -> Result<&'a Vpc, Obstacle> {
+pub(crate) fn find_vpc<'a>(spec: &Spec, wanted: &str, vpcs: &'a [Vpc]) -> Result<&'a Vpc, Obstacle> {
     let here =
         || vpcs.iter().filter(|vpc| resource_ref(&vpc.zone_id, &vpc.zone_name).matches(&spec.cloud.zone));
     let names = here().map(|vpc| resource_ref(&vpc.id, &vpc.name)).collect::<Vec<_>>();
@@ -285,7 +279,7 @@ fn tiers<'a>(vpc: &'a Vpc, networks: &'a [Network]) -> impl Iterator<Item = (&'a
 }
 
 /// Lists the tiers of a VPC that have a public load balancer. CloudStack allows only one offering for them.
-pub(crate) fn balancing_tiers<'a>(vpc: &'a Id, networks: &'a [Network]) -> impl Iterator<Item = &'a Network> {
+pub fn balancing_tiers<'a>(vpc: &'a Id, networks: &'a [Network]) -> impl Iterator<Item = &'a Network> {
     networks.iter().filter(move |tier| {
         tier.vpc_id.as_ref() == Some(vpc)
             && !tier.service.is_empty()
@@ -298,7 +292,7 @@ fn overlap(one: Ipv4Net, other: Ipv4Net) -> bool {
 }
 
 /// Lists the ranges of this prefix length in a VPC that overlap neither a tier nor `reserved`.
-pub(crate) fn free_ranges(
+pub fn free_ranges(
     vpc: &Vpc,
     networks: &[Network],
     prefix: u8,
@@ -310,7 +304,7 @@ pub(crate) fn free_ranges(
 }
 
 /// Returns the reasons why CloudStack would refuse the file's network as a new tier of the VPC.
-pub(in crate::cluster) fn obstacles_to_new(spec: &Spec, vpc: &Vpc, networks: &[Network]) -> Vec<Obstacle> {
+pub(crate) fn obstacles_to_new(spec: &Spec, vpc: &Vpc, networks: &[Network]) -> Vec<Obstacle> {
     let (wanted, name) = (&spec.network, &vpc.name);
     let overlapped = tiers(vpc, networks).find(|(_, range)| overlap(*range, wanted.range));
     let range_problem = match (vpc.cidr.parse::<Ipv4Net>(), overlapped) {
@@ -352,7 +346,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cluster::test_model::desired_from_toml;
+    use crate::test_model::desired_from_toml;
 
     fn rule(action: &str, protocol: &str, ports: Option<(u16, u16)>, sources: &str) -> NetworkAcl {
         let (first, last) = ports.unzip();

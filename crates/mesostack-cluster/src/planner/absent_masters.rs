@@ -1,14 +1,13 @@
 //! Masters that are down while a login is removed.
 
+use mesostack_node::{Ensemble, Unit};
+
 use super::{machines::wanted_mark, rules::load_balancer_rule_at};
 use crate::{
-    cluster::{
-        desired::Desired,
-        plan::Plan,
-        state::{Observed, Obstacle},
-        steps::ExcludeMaster,
-    },
-    node::{Ensemble, Unit},
+    desired::Desired,
+    plan::Plan,
+    state::{Observed, Obstacle},
+    steps::ExcludeMaster,
 };
 
 /// Refuses changes of the file that restart more than the gateways of the other masters. The quorum may need each of them.

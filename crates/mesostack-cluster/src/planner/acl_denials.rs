@@ -2,7 +2,7 @@
 
 use ipnet::Ipv4Net;
 
-use crate::cluster::{
+use crate::{
     desired::Desired,
     plan::Plan,
     state::{AclRule, Observed, Obstacle, open_ports::join_ranges},

@@ -1,7 +1,7 @@
 //! Nodes that others set up, in an adopted cluster. A plan leaves them as they are, and says so.
 
 use super::{ensemble::EnsembleState, replacement_advice::checked};
-use crate::cluster::{
+use crate::{
     desired::{Desired, WantedMachine, adopted},
     plan::Plan,
     state::{MachineState, Observed, Obstacle, VirtualMachine},
@@ -72,7 +72,7 @@ pub(super) fn describe(desired: &Desired, observed: &Observed, plan: &mut Plan) 
 
 /// Returns true if masters that others set up are reached by this port, which is one for a user interface.
 pub(super) fn serves_interface(desired: &Desired, observed: &Observed, port: u16) -> bool {
-    [crate::config::MESOS_PORT, crate::config::MARATHON_PORT].contains(&port)
+    [mesostack_config::MESOS_PORT, mesostack_config::MARATHON_PORT].contains(&port)
         && nodes(desired, observed).any(|(wanted, _)| wanted.is_master())
 }
 

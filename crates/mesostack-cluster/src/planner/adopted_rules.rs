@@ -3,15 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesostack_config::{MARATHON_PORT, MESOS_PORT};
+
 use super::{Prerequisites, adopted_nodes, rules};
 use crate::{
-    cluster::{
-        desired::Desired,
-        plan::Plan,
-        state::{Observed, PublicAddress, open_ports},
-        steps::{CreatePortForwardingRule, OwnRules},
-    },
-    config::{MARATHON_PORT, MESOS_PORT},
+    desired::Desired,
+    plan::Plan,
+    state::{Observed, PublicAddress, open_ports},
+    steps::{CreatePortForwardingRule, OwnRules},
 };
 
 /// Returns the public address that others chose, if it is not the source NAT address.

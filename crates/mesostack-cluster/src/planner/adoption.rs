@@ -1,19 +1,17 @@
 //! Adoption of a cluster that others made: a plan of one step, which writes tags and changes nothing else.
 
 use cloudstack::Id;
+use mesostack_config::NodeName;
+use mesostack_node as node;
 use remote::HostKey;
 
 use super::empty_plan;
 use crate::{
-    cluster::{
-        desired::Desired,
-        plan::Plan,
-        record::{Entry, SetUpMark, Tag, TagKind, with_node_names},
-        state::Observed,
-        steps::AdoptNetwork,
-    },
-    config::NodeName,
-    node,
+    desired::Desired,
+    plan::Plan,
+    record::{Entry, SetUpMark, Tag, TagKind, with_node_names},
+    state::Observed,
+    steps::AdoptNetwork,
 };
 
 /// A machine that becomes a node of the cluster as it is.

@@ -1,13 +1,14 @@
 //! The masters' anti-affinity group. CloudStack cannot change the type of a group, so one of another type is deleted.
 
+use mesostack_config::{AntiAffinity, Role};
+
 use super::machines::MachineChanges;
-use crate::cluster::{
+use crate::{
     desired::Desired,
     plan::Plan,
     state::{AffinityGroup, Observed, Obstacle},
     steps::{CreateAffinityGroup, DeleteAffinityGroup},
 };
-use crate::config::{AntiAffinity, Role};
 
 /// Returns the cluster's group if the file asks for another type, or for none.
 fn obsolete<'a>(desired: &Desired, observed: &'a Observed) -> Option<&'a AffinityGroup> {

@@ -1,13 +1,12 @@
 //! Groups of agents: their tags, and why their agents come and go.
 
+use mesostack_messages::counted;
+
 use super::machines::MachineChanges;
 use crate::{
-    cluster::{
-        desired::{Desired, WantedMachine},
-        record::{Entry, TagKind},
-        state::Observed,
-    },
-    counted,
+    desired::{Desired, WantedMachine},
+    record::{Entry, TagKind},
+    state::Observed,
 };
 
 /// Lists the groups of new agents, as they are recorded.

@@ -3,19 +3,18 @@
 //! All agents are in one plan. Each agent has its own steps, and keeps a slot from its first step to its last step. So
 //! no agent waits for the slowest agent of a batch.
 
+use mesostack_config::{Node, NodeName};
+
 use super::machines::{can_launch, creation};
 use crate::{
-    cluster::{
-        RequestedChanges,
-        desired::{Desired, Needs, WantedMachine},
-        plan::Plan,
-        record::{PendingRemoval, Tag},
-        state::{MachineState, Observed, VirtualMachine},
-        steps::{
-            Action, CreatePortForwardingRule, Discard, Drain, Leave, RenewHostKey, Return, SSH, SetUp, Start,
-        },
+    RequestedChanges,
+    desired::{Desired, Needs, WantedMachine},
+    plan::Plan,
+    record::{PendingRemoval, Tag},
+    state::{MachineState, Observed, VirtualMachine},
+    steps::{
+        Action, CreatePortForwardingRule, Discard, Drain, Leave, RenewHostKey, Return, SSH, SetUp, Start,
     },
-    config::{Node, NodeName},
 };
 
 /// Plans new machines for agents of a cluster that matches the file. At most `at_a_time` of them are away at the same time, and

@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use mesostack_config::{self as config, AgentGroup, NodeName, Role};
+use mesostack_messages::counted;
+use mesostack_node as node;
+
 use crate::{
-    cluster::{
-        desired::Desired,
-        record::NodeState,
-        state::{Observed, Obstacle},
-    },
-    config::{self, AgentGroup, NodeName, Role},
-    counted, node,
+    desired::Desired,
+    record::NodeState,
+    state::{Observed, Obstacle},
 };
 
 /// Reports requested agents that the cluster cannot have.
-pub(in crate::cluster) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
+pub(crate) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
     check_addresses_and_ports(desired, observed, obstacles);
     check_removals(desired, observed, obstacles);
     let missing = |node: &&NodeName| desired.machine(&node::host_name_of(&desired.spec, **node)).is_none();

@@ -5,15 +5,14 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
+use mesostack_config::{NodeName, majority};
+
 use super::replacement_advice::checked;
 use crate::{
-    cluster::{
-        desired::{Desired, WantedMachine},
-        plan::Plan,
-        record::host_key_tag,
-        state::{Observed, Obstacle, VirtualMachine, identity, removed::KEPT_UNTIL},
-    },
-    config::{NodeName, majority},
+    desired::{Desired, WantedMachine},
+    plan::Plan,
+    record::host_key_tag,
+    state::{Observed, Obstacle, VirtualMachine, identity, removed::KEPT_UNTIL},
 };
 
 /// Blocked nodes by machine name, with the reasons.

@@ -5,15 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use mesostack_config::Role;
+
 use super::{blocked_nodes::BlockedNodes, rules};
 use crate::{
-    cluster::{
-        desired::{Desired, WantedLoadBalancerRule},
-        plan::Plan,
-        state::{Observed, Obstacle},
-        steps::Action,
-    },
-    config::Role,
+    desired::{Desired, WantedLoadBalancerRule},
+    plan::Plan,
+    state::{Observed, Obstacle},
+    steps::Action,
 };
 
 /// Refuses the key in a network whose load balancer lacks the protocol.

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use mesostack_config::{Node, Role};
+
 use super::{insertions::Insertions, machines::MachineChanges, replacement_advice};
 use crate::{
-    cluster::{
-        desired::{Desired, WantedMachine},
-        plan::Plan,
-        state::{DataDisk, MachineState, Observed, Obstacle, identity, join_first_few},
-        steps::{Action, AttachDataDisk, CreateDataDisk, DeleteDataDisk, RemoveLostAgent},
-    },
-    config::{Node, Role},
+    desired::{Desired, WantedMachine},
+    plan::Plan,
+    state::{DataDisk, MachineState, Observed, Obstacle, identity, join_first_few},
+    steps::{Action, AttachDataDisk, CreateDataDisk, DeleteDataDisk, RemoveLostAgent},
 };
 
 /// Reports disks that new machines cannot get.

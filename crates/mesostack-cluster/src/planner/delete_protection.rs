@@ -1,6 +1,6 @@
 //! Machines and data disks that CloudStack refuses to remove, since they have delete protection.
 
-use crate::cluster::{
+use crate::{
     plan::Plan,
     state::{Observed, Obstacle, join_first_few},
     steps::{Action, DeleteDataDisk, Destroy, Discard},

@@ -1,7 +1,7 @@
 //! Plan that removes the cluster.
 
 use super::{delete_duplicate_networks, delete_protection, empty_plan, given_address, key_pairs, network};
-use crate::cluster::{
+use crate::{
     desired::Desired,
     plan::Plan,
     state::{MachineState, Observed, Obstacle, identity, join_first_few},
@@ -81,7 +81,7 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
 
 impl Plan {
     /// Makes a plan of [`plan_destruction`] say what stays in an account that may not expunge machines. The steps stay the same.
-    pub(crate) fn describe_without_expunge(&mut self, observed: &Observed) {
+    pub fn describe_without_expunge(&mut self, observed: &Observed) {
         let has_machines = self.steps.iter().any(|step| matches!(step.action, Action::Destroy(_)));
         let own = observed.network.as_ref().map(|network| &network.reference.id);
         for step in &mut self.steps {

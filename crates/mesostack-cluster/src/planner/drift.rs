@@ -9,7 +9,7 @@ use super::{
     replacement_advice::checked,
     unmanaged::{Unmanaged, UnmanagedKind},
 };
-use crate::cluster::{
+use crate::{
     desired::{Desired, WantedMachine},
     plan::Plan,
     state::{MachineState, Observed, ResourceRef, VirtualMachine, identity},

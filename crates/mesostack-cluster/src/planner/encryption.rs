@@ -1,7 +1,7 @@
 //! The parts of a plan for a cluster with encryption: the check of its images, and the step that publishes its keys.
 
 use super::machines::MachineChanges;
-use crate::cluster::{
+use crate::{
     desired::{Desired, WantedMachine, adopted},
     plan::Plan,
     record::{Published, TagKind},
@@ -24,7 +24,7 @@ pub(super) fn check(
 }
 
 /// Returns the obstacle to turning encryption on: a node that others have set up, or whose image has no WireGuard.
-pub(crate) fn encryption_obstacle(desired: &Desired, observed: &Observed) -> Option<Obstacle> {
+pub fn encryption_obstacle(desired: &Desired, observed: &Observed) -> Option<Obstacle> {
     let adopted =
         desired.machines.iter().filter(|wanted| adopted::machine(desired, observed, &wanted.node).is_some());
     let names = join_first_few(adopted.map(|wanted| wanted.node.name()));

@@ -66,17 +66,16 @@ mod fewer;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesostack_config::{Node, NodeName, Role, Spec, majority};
+use mesostack_node::{self as node, Ensemble};
+
 pub(super) use self::fewer::{check_fewer, removal_steps, remove_others_at_once};
 use super::blocked_nodes::BlockedNodes;
 use crate::{
-    cluster::{
-        desired::Desired,
-        record::TagKind,
-        state::{Observed, Obstacle},
-        steps::Stage,
-    },
-    config::{Node, NodeName, Role, Spec, majority},
-    node::{self, Ensemble},
+    desired::Desired,
+    record::TagKind,
+    state::{Observed, Obstacle},
+    steps::Stage,
 };
 
 /// State of the masters' ensemble according to the network's tags and the machines.

@@ -6,15 +6,14 @@
 
 use std::collections::BTreeSet;
 
+use mesostack_config::Role;
+
 use super::{obsolete_agent_rules::ObsoleteAgentRules, rules};
 use crate::{
-    cluster::{
-        desired::Desired,
-        plan::Plan,
-        state::{FirewallRule, Observed, OpenPortRange, open_ports},
-        steps::{Action, ClosePorts, OpenPorts},
-    },
-    config::Role,
+    desired::Desired,
+    plan::Plan,
+    state::{FirewallRule, Observed, OpenPortRange, open_ports},
+    steps::{Action, ClosePorts, OpenPorts},
 };
 
 /// Returns the number of the last master that the cluster has or had, if it is not in the file any more.

@@ -1,6 +1,6 @@
 //! The public address that the file gives: the cluster acquires exactly this one, and its destruction reserves it.
 
-use crate::cluster::{
+use crate::{
     desired::Desired,
     plan::Plan,
     state::{GivenAddress, Observed, Obstacle},

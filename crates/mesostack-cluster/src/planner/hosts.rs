@@ -1,6 +1,6 @@
 //! The step that brings the substitute agents in the nodes' `/etc/hosts` up to date.
 
-use crate::cluster::{
+use crate::{
     desired::{Desired, adopted, hosts_mark},
     plan::Plan,
     state::Observed,

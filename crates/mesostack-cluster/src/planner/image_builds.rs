@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use cloudstack::Id;
 
-use crate::cluster::{
+use crate::{
     record::builds::BuildId,
     state::{FirewallRule, Observed, PortForwardingRule},
 };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::{
+use crate::{
     plan::{Plan, Step},
     steps::Action,
 };

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use cloudstack::is_same_name;
 
 use super::machines::MachineChanges;
-use crate::cluster::{
+use crate::{
     desired::Desired,
     plan::Plan,
     record::LONGEST_KEY_PAIR_NAME,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::machines::MachineChanges;
-use crate::cluster::{
+use crate::{
     desired::{Desired, RequestedChanges},
     state::{Observed, Obstacle},
 };

@@ -3,15 +3,14 @@
 
 use std::collections::BTreeSet;
 
+use mesostack_config::Node;
+
 use super::machines;
-pub(crate) use crate::cluster::desired::Needs;
+pub use crate::desired::Needs;
 use crate::{
-    cluster::{
-        desired::Desired,
-        plan::Resources,
-        state::{Allowance, Catalogue, LimitedResource::*, Observed, Obstacle, Quota},
-    },
-    config::Node,
+    desired::Desired,
+    plan::Resources,
+    state::{Allowance, Catalogue, LimitedResource::*, Observed, Obstacle, Quota},
 };
 
 impl Needs {
@@ -32,7 +31,7 @@ impl Needs {
 
 /// Reports the limits that a whole command would exceed: with its first plan, the machines `later` that it replaces afterwards,
 /// and its extra agents.
-pub(in crate::cluster) fn of_command(
+pub(crate) fn of_command(
     (desired, observed): (&Desired, &Observed),
     (later, extra_agents): (&[String], &[Node]),
     may_expunge: bool,
@@ -57,7 +56,7 @@ pub(in crate::cluster) fn of_command(
 }
 
 /// Reports the limits that `needs` would exceed.
-pub(crate) fn check(needs: &Needs, allowance: &Allowance, obstacles: &mut Vec<Obstacle>) {
+pub fn check(needs: &Needs, allowance: &Allowance, obstacles: &mut Vec<Obstacle>) {
     let mut seen = BTreeSet::new();
     for &Quota { resource, limit, used } in &allowance.quotas {
         let (owner, noun) = ((allowance, !seen.insert(resource)), resource.to_string());
@@ -74,7 +73,7 @@ pub(crate) fn check(needs: &Needs, allowance: &Allowance, obstacles: &mut Vec<Ob
 }
 
 /// Returns an obstacle without a path if the use would reach `peak`, and that is above the limit with this name.
-pub(crate) fn shortage(
+pub fn shortage(
     (allowance, is_of_domain): (&Allowance, bool),
     (noun, name): (&str, &str),
     [limit, used, peak]: [u64; 3],
@@ -99,8 +98,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::cluster::discovery::adds_resources;
-    use crate::cluster::{LimitedResource, RequestedChanges, Size, test_model::*};
+    use crate::{LimitedResource, RequestedChanges, Size, discovery::adds_resources, test_model::*};
 
     fn quota(resource: LimitedResource, limit: u64, used: u64) -> Quota {
         Quota { resource, limit, used }
@@ -132,7 +130,7 @@ mod tests {
             quota(Templates, 0, 0),
         ]);
         observed.allowance.free_address = Some(false);
-        let plan = crate::cluster::plan(&desired, &observed);
+        let plan = crate::plan(&desired, &observed);
         let messages =
             plan.obstacles.iter().map(|obstacle| format!("{}: {}", obstacle.path, obstacle.message));
         insta::assert_snapshot!(messages.collect::<Vec<_>>().join("\n"));
@@ -146,7 +144,7 @@ mod tests {
         assert!(!adds_resources(&desired, &observed));
         observed.allowance = allowed(vec![quota(Machines, 0, 6), quota(Addresses, 0, 1)]);
         observed.allowance.free_address = Some(false);
-        let plan = crate::cluster::plan(&desired, &observed);
+        let plan = crate::plan(&desired, &observed);
         assert!(plan.is_empty() && plan.obstacles.is_empty(), "{plan}");
     }
 
@@ -166,10 +164,10 @@ mod tests {
         let full = [quota(Machines, 2, 2), quota(Volumes, 2, 2)];
         let larger = [quota(Processors, 6, 4), quota(Memory, 5120, 4096)];
         observed.allowance = allowed(full.into_iter().chain(larger).collect());
-        let plan = crate::cluster::plan(&desired, &observed);
+        let plan = crate::plan(&desired, &observed);
         assert!(!plan.is_empty() && plan.obstacles.is_empty(), "{plan}");
         observed.allowance.quotas[2].used = 5;
-        let plan = crate::cluster::plan(&desired, &observed);
+        let plan = crate::plan(&desired, &observed);
         assert_eq!(plan.obstacles.len(), 1, "{plan}");
         assert!(plan.obstacles[0].message.contains("6 allowed, 5 in use, 2 more needed"), "{plan}");
     }
@@ -203,10 +201,10 @@ mod tests {
             ])
         };
         observed.allowance = quotas(6, 6144, 23);
-        let plan = crate::cluster::plan(&larger, &observed);
+        let plan = crate::plan(&larger, &observed);
         assert!(!plan.is_empty() && plan.obstacles.is_empty(), "{plan}");
         observed.allowance = quotas(5, 6143, 22);
-        let plan = crate::cluster::plan(&larger, &observed);
+        let plan = crate::plan(&larger, &observed);
         let messages = plan.obstacles.iter().map(|obstacle| obstacle.message.as_str()).collect::<Vec<_>>();
         assert_eq!(messages.len(), 3, "{messages:?}");
         assert!(
@@ -221,7 +219,7 @@ mod tests {
         let mut observed = empty_zone(&desired);
         let quotas = vec![quota(Volumes, 4, 0), quota(PrimaryStorage, 199, 0)];
         observed.allowance = allowed(quotas);
-        let plan = crate::cluster::plan(&desired, &observed);
+        let plan = crate::plan(&desired, &observed);
         let needed = plan.obstacles.iter().filter_map(|obstacle| obstacle.message.rsplit(", ").next());
         assert_eq!(needed.collect::<Vec<_>>(), ["5 more needed", "200 more needed"]);
     }
@@ -231,7 +229,7 @@ mod tests {
         let desired = desired(1, 1);
         let mut observed = empty_zone(&desired);
         observed.allowance.remarks.push("the account's limits: not allowed".to_owned());
-        let plan = crate::cluster::plan(&desired, &observed);
+        let plan = crate::plan(&desired, &observed);
         assert!(!plan.is_empty() && plan.obstacles.is_empty(), "{plan}");
         assert_eq!(plan.remarks, observed.allowance.remarks);
     }
@@ -244,7 +242,7 @@ mod tests {
             let desired = desired(masters, agents);
             let mut observed = empty_zone(&desired);
             observed.allowance = allowed(vec![quota(Machines, limit, used)]);
-            let plan = crate::cluster::plan(&desired, &observed);
+            let plan = crate::plan(&desired, &observed);
             let fits = used + u64::from(masters + agents) <= limit;
             prop_assert_eq!(plan.obstacles.is_empty(), fits);
         }

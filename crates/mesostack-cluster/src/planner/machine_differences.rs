@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::machine_sizes::size_differences;
-use crate::cluster::{
+use crate::{
     desired::{Desired, WantedMachine},
     discovery::MachineRows,
     plan::NEW_MACHINE,
@@ -20,7 +20,7 @@ const SKIPPED_OF_OFFERING: &str = "id name displaytext state created domain doma
 const HARDWARE_DETAILS: &str = "UEFI cpu.corespersocket guest.cpu. extraconfig io.policy iothreads nic. video. virtual.tpm. nestedVirtualizationFlag";
 
 /// Returns a remark for each difference, with the nodes that have it. An upgrade names the image of the machines `later` itself.
-pub(in crate::cluster) fn remarks(
+pub(crate) fn remarks(
     (desired, observed): (&Desired, &Observed),
     (created, later): (&[String], &[String]),
     rows: &MachineRows,

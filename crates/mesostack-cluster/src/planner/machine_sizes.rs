@@ -1,6 +1,6 @@
 //! Nodes with too little memory, and new machines with another size than present machines.
 
-use crate::cluster::{
+use crate::{
     desired::{Desired, WantedMachine},
     plan::NEW_MACHINE,
     state::{Catalogue, Observed, VirtualMachine, join_first_few},

@@ -2,24 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesostack_config::{Bootstrap, Role};
+use mesostack_node::{self as node, Ensemble, protection::Protection};
+
 use super::{
     Prerequisites, blocked_nodes,
     ensemble::{self, EnsembleState},
     reasons,
 };
 use crate::{
-    cluster::{
-        desired::{Desired, WantedMachine, adopted},
-        plan::Plan,
-        record::{Entry, SetUpMark, Tag},
-        state::{MachineState, Observed, Obstacle, VirtualMachine, identity},
-        steps::{
-            Action, AwaitHealth, Deploy, InitializeRegistry, Launch, MarkSetUp, RollOut, SetUp, Stage, Start,
-        },
+    desired::{Desired, WantedMachine, adopted},
+    plan::Plan,
+    record::{Entry, SetUpMark, Tag},
+    state::{MachineState, Observed, Obstacle, VirtualMachine, identity},
+    steps::{
+        Action, AwaitHealth, Deploy, InitializeRegistry, Launch, MarkSetUp, RollOut, SetUp, Stage, Start,
     },
-    config::{Bootstrap, Role},
-    node::{self, Ensemble},
-    protection::Protection,
 };
 
 /// Wanted and existing machines by what has to happen to them.

@@ -1,15 +1,14 @@
 //! Marathon's services while its version changes.
 
+use mesostack_config::{NodeName, Role};
+
 use super::empty_plan;
 use crate::{
-    cluster::{
-        desired::Desired,
-        plan::Plan,
-        record::{Entry, TagKind},
-        state::{Observed, ResourceRef},
-        steps::{Action, SwitchMarathon, WriteTags},
-    },
-    config::{NodeName, Role},
+    desired::Desired,
+    plan::Plan,
+    record::{Entry, TagKind},
+    state::{Observed, ResourceRef},
+    steps::{Action, SwitchMarathon, WriteTags},
 };
 
 /// Plans to start and stop Marathon on masters. While it is stopped on one, a tag of the network says so; `is_over` removes
@@ -71,7 +70,7 @@ fn image_of_other_marathon(desired: &Desired, observed: &Observed) -> Option<Res
 
 impl Plan {
     /// Returns true if the plan gives a master a new virtual machine.
-    pub(crate) fn creates_master(&self) -> bool {
+    pub fn creates_master(&self) -> bool {
         self.steps
             .iter()
             .any(|step| matches!(&step.action, Action::Deploy(deploy) if deploy.node.role == Role::Master))

@@ -1,6 +1,6 @@
 //! The end of moves: those that an interrupted run has begun, and those that spread applications.
 
-use crate::cluster::{
+use crate::{
     desired::Desired,
     plan::Plan,
     record::TagKind,
@@ -17,7 +17,7 @@ pub(super) fn restore_instances(desired: &Desired, observed: &Observed, plan: &m
 }
 
 /// Adds a last step that spreads applications to the plan of a replacement, or to a plan that continues the departure of an agent.
-pub(crate) fn spread_after_replacement(desired: &Desired, observed: &Observed, plan: &mut Plan) {
+pub fn spread_after_replacement(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     let continues = [TagKind::Removal, TagKind::Move].into_iter().any(|kind| observed.record().has(kind));
     if (continues || !desired.changes.replace.is_empty())
         && desired.moves.spreads()
@@ -28,7 +28,7 @@ pub(crate) fn spread_after_replacement(desired: &Desired, observed: &Observed, p
 }
 
 /// Plans only the step that spreads applications.
-pub(crate) fn plan_spreading(desired: &Desired, observed: &Observed) -> Plan {
+pub fn plan_spreading(desired: &Desired, observed: &Observed) -> Plan {
     let mut plan = super::empty_plan(desired, observed);
     plan.add(SpreadInstances {}, [], []);
     plan

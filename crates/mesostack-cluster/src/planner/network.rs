@@ -6,7 +6,7 @@
 use cloudstack::Id;
 
 use super::machines::MachineChanges;
-use crate::cluster::{
+use crate::{
     desired::{Desired, WantedMachine},
     plan::Plan,
     state::{Observed, Obstacle, join_first_few},

@@ -7,17 +7,15 @@
 //! All other rules on these ports stay.
 
 use cloudstack::Id;
+use mesostack_config::{AgentAccess, NodeName, Role};
+use mesostack_node as node;
 
 use super::{Prerequisites, former_masters, public_address_id};
 use crate::{
-    cluster::{
-        desired::Desired,
-        plan::Plan,
-        state::{FirewallRule, Observed, OpenPortRange, PortForwardingRule, VirtualMachine},
-        steps::{DeletePortForwardingRule, SSH},
-    },
-    config::{AgentAccess, NodeName, Role},
-    node,
+    desired::Desired,
+    plan::Plan,
+    state::{FirewallRule, Observed, OpenPortRange, PortForwardingRule, VirtualMachine},
+    steps::{DeletePortForwardingRule, SSH},
 };
 
 /// Reasons for the removal, as a plan shows them.

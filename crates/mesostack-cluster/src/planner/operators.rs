@@ -1,7 +1,7 @@
 //! The step that gives the nodes the keys of `access.operators`, and the changes of operators that are refused.
 
 use super::machines::MachineChanges;
-use crate::cluster::{
+use crate::{
     desired::{Desired, WantedMachine},
     plan::Plan,
     record::OperatorList,

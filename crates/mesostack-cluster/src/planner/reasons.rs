@@ -1,18 +1,17 @@
 //! Reasons that a plan shows beside a step, derived from the network's tags and the machines' states.
 
+use mesostack_config::{Node, Role};
+use mesostack_messages::counted;
+use mesostack_node::{self as node, AgentInfo, Ensemble, RestartEffect, Unit};
+
 use super::{
     ensemble::EnsembleState,
     machines::{MachineChanges, NodesToConfigure, wanted_mark},
 };
 use crate::{
-    cluster::{
-        desired::{Desired, WantedMachine},
-        record::{NodeState, SetUpMark},
-        state::{MachineState, Observed},
-    },
-    config::{Node, Role},
-    counted,
-    node::{self, AgentInfo, Ensemble, RestartEffect, Unit},
+    desired::{Desired, WantedMachine},
+    record::{NodeState, SetUpMark},
+    state::{MachineState, Observed},
 };
 
 /// Returns why an existing node gets a new machine, as far as the tags say.
@@ -108,11 +107,7 @@ fn restarts(before: &[&str], after: &[&str]) -> String {
 }
 
 /// Returns why an agent needs a new id with the flags of the file. Returns `None` if it keeps its id, and for a master.
-pub(in crate::cluster) fn new_id_reason(
-    desired: &Desired,
-    observed: &Observed,
-    node: &Node,
-) -> Option<String> {
+pub(crate) fn new_id_reason(desired: &Desired, observed: &Observed, node: &Node) -> Option<String> {
     let mark = observed.record().set_up_mark(&node::host_name(&desired.spec, node));
     let before = mark.as_ref().filter(|_| node.role == Role::Agent)?.agent_info();
     let info = AgentInfo::from_flags(&desired.spec.agent_flags(node));

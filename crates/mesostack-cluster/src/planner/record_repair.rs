@@ -1,7 +1,7 @@
 //! The repair of the cluster's record: tags that others have deleted, and a copy that is missing or incomplete.
 
 use super::empty_plan;
-use crate::cluster::{desired::Desired, plan::Plan, state::Observed, steps::RepairRecord};
+use crate::{desired::Desired, plan::Plan, state::Observed, steps::RepairRecord};
 
 /// Plans only the repair of the record. Returns the plan, and the cluster in which deleted tags no longer prevent changes.
 pub fn plan_record_repair(desired: &Desired, mut observed: Observed) -> (Plan, Observed) {

@@ -3,16 +3,15 @@
 //! The saved data of the lost masters comes back after new ones were created. A tag names its file until then, so that an
 //! interrupted recovery is continued, and nothing else is changed meanwhile.
 
+use mesostack_config::Role;
+
 use super::{empty_plan, ensemble::EnsembleState};
 use crate::{
-    cluster::{
-        desired::Desired,
-        plan::Plan,
-        record::{Entry, TagKind},
-        state::{MachineState, Observed, Obstacle, VirtualMachine},
-        steps::{Destroy, RemoveMasterTags, WriteTags},
-    },
-    config::Role,
+    desired::Desired,
+    plan::Plan,
+    record::{Entry, TagKind},
+    state::{MachineState, Observed, Obstacle, VirtualMachine},
+    steps::{Destroy, RemoveMasterTags, WriteTags},
 };
 
 /// Returns true if most masters are lost with their data, so that `apply` refuses to go on.

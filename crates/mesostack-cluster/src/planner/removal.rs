@@ -2,17 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesostack_config::Role;
+use mesostack_node as node;
+
 use super::{Prerequisites, agent_groups, machines::MachineChanges, reasons};
 use crate::{
-    cluster::{
-        desired::Desired,
-        plan::Plan,
-        record::{PendingRemoval, TagKind},
-        state::{MachineState, Observed, VirtualMachine, identity},
-        steps::{Action, CheckQuorum, Discard, Drain, MarkPendingRemoval, RemoveNodeTags},
-    },
-    config::Role,
-    node,
+    desired::Desired,
+    plan::Plan,
+    record::{PendingRemoval, TagKind},
+    state::{MachineState, Observed, VirtualMachine, identity},
+    steps::{Action, CheckQuorum, Discard, Drain, MarkPendingRemoval, RemoveNodeTags},
 };
 
 /// Adds steps that remove surplus and replaced machines; returns them by machine name.

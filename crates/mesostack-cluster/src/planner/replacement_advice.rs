@@ -1,20 +1,15 @@
 //! Advice to replace machines. A plan gives such advice only if it knows no reason for a refusal.
 
+use mesostack_config::majority;
+
 use super::{data_disks, protection_obstacle, root_disks};
 use crate::{
-    cluster::{
-        desired::{Desired, WantedMachine},
-        state::{Observed, Obstacle},
-    },
-    config::majority,
+    desired::{Desired, WantedMachine},
+    state::{Observed, Obstacle},
 };
 
 /// Lists the reasons why the cloud cannot give these nodes new machines.
-pub(crate) fn replacement_obstacles(
-    desired: &Desired,
-    observed: &Observed,
-    host_names: &[String],
-) -> Vec<Obstacle> {
+pub fn replacement_obstacles(desired: &Desired, observed: &Observed, host_names: &[String]) -> Vec<Obstacle> {
     let replaced = host_names.iter().filter_map(|name| desired.machine(name)).collect::<Vec<_>>();
     let is_needed = |problem: &&Obstacle| {
         replaced

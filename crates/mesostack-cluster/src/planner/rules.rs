@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Id;
 use ipnet::Ipv4Net;
+use mesostack_config::Ingress;
 
 use super::{
     Prerequisites, adopted_nodes,
@@ -16,7 +17,7 @@ use super::{
     public_address_id,
     unmanaged::{PruneSteps, Unmanaged, UnmanagedKind},
 };
-use crate::cluster::{
+use crate::{
     desired::{Desired, WantedLoadBalancerRule, WantedMachine, adopted},
     networks::Firewall,
     plan::Plan,
@@ -29,7 +30,6 @@ use crate::cluster::{
         DeletePortForwardingRule, OpenEgress, OpenPorts, RuleKind, SSH, rule_name,
     },
 };
-use crate::config::Ingress;
 
 /// Reports other rules on ports that the cluster needs. Only removing them would free the port.
 pub(super) fn check(

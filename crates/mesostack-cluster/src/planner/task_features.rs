@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use mesostack_config::TaskFeatures;
+
 use super::machines::MachineChanges;
-use crate::{
-    cluster::{desired::Desired, state::Observed},
-    config::TaskFeatures,
-};
+use crate::{desired::Desired, state::Observed};
 
 /// Describes the agents whose image has other features than the file, now or after this plan.
 pub(super) fn remarks(desired: &Desired, observed: &Observed, machines: &MachineChanges<'_>) -> Vec<String> {

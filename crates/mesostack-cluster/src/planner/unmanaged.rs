@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use cloudstack::Id;
 
 use super::{Prerequisites, image_builds::ImageBuilds};
-use crate::cluster::{
+use crate::{
     desired::Desired,
     plan::Plan,
     state::{Observed, PublicAddress},

@@ -1,20 +1,19 @@
 //! Steps that record an upgrade for later runs.
 
+use mesostack_node::quote;
+
 use super::{empty_plan, record_repair};
 use crate::{
-    cluster::{
-        desired::Desired,
-        plan::Plan,
-        record::{Soak, TagKind},
-        state::Observed,
-        steps::WriteTags,
-    },
-    node::quote,
+    desired::Desired,
+    plan::Plan,
+    record::{Soak, TagKind},
+    state::Observed,
+    steps::WriteTags,
 };
 
 /// Plans to record the image of an upgrade, unless it is the newest, and the soak that is left. Other such tags are removed
 /// afterwards. The plan is empty if the tags are right.
-pub(crate) fn plan_upgrade_tags(desired: &Desired, observed: &Observed, soak: Option<Soak>) -> Plan {
+pub fn plan_upgrade_tags(desired: &Desired, observed: &Observed, soak: Option<Soak>) -> Plan {
     let mut plan = empty_plan(desired, observed);
     let Some(image) = &observed.catalogue.template else { return plan };
     let (record, newest) = (observed.record(), observed.catalogue.passed_over);
@@ -35,7 +34,7 @@ pub(crate) fn plan_upgrade_tags(desired: &Desired, observed: &Observed, soak: Op
 }
 
 /// Says that an earlier upgrade chose another image than the newest one, if it did.
-pub(crate) fn upgrade_target_remark(desired: &Desired, observed: &Observed) -> Option<String> {
+pub fn upgrade_target_remark(desired: &Desired, observed: &Observed) -> Option<String> {
     let is_chosen = observed.catalogue.passed_over.is_some() && desired.changes.image.is_none();
     let image = observed.catalogue.template.as_ref().filter(|_| is_chosen)?;
     Some(format!(

@@ -48,7 +48,7 @@ impl BuildId {
     }
 
     /// Path of the SSH key of a kept build machine.
-    pub(crate) fn key_file(&self, directory: &Path) -> PathBuf {
+    pub fn key_file(&self, directory: &Path) -> PathBuf {
         directory.join(format!("{}.key", self.name()))
     }
 

@@ -16,7 +16,7 @@ use cloudstack::{
 use jiff::Timestamp;
 
 use super::{Record, Tags, kind::PREFIX, left_by};
-use crate::cluster::state::{Observed, Obstacle, RecordCopy, removed::is_being_removed};
+use crate::state::{Observed, Obstacle, RecordCopy, removed::is_being_removed};
 
 /// Key of the one tag that only the copy has. Its value is the time at which a run last marked a node as set up. The time is never
 /// before the creation of a root disk that the run knows, even if the operator's clock is behind the server's.
@@ -89,7 +89,7 @@ impl Observed {
     }
 
     /// Returns the time at which a run last marked a node as set up. Returns `None` if the copy may have missed such a run.
-    pub(in crate::cluster) fn last_set_up(&self) -> Option<Timestamp> {
+    pub(crate) fn last_set_up(&self) -> Option<Timestamp> {
         let copy = &self.record_copy;
         last_set_up_in(copy).filter(|_| copy.is_current || !copy.deleted.is_empty())
     }

@@ -11,7 +11,7 @@ use cloudstack::{
 };
 
 use super::{Record, TagKind, kind::PREFIX};
-use crate::cluster::state::{DataDisk, DataDisks, MachineState, Obstacle, ResourceRef, identity};
+use crate::state::{DataDisk, DataDisks, MachineState, Obstacle, ResourceRef, identity};
 
 /// Volume tag with the host name of the agent as its value.
 const AGENT_TAG: &str = "mesostack.agent";

@@ -1,13 +1,13 @@
 //! The marks in names, display names and display texts, and the node that a machine with another name stands for.
 //!
-//! [`Removed`](crate::cluster::Removed) explains retired machines, substitutes and left networks.
+//! [`Removed`](crate::Removed) explains retired machines, substitutes and left networks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::resource;
 
 use super::{Record, SetUpMark, TagKind};
-use crate::cluster::state::{NameIndex, ResourceRef, VirtualMachine};
+use crate::state::{NameIndex, ResourceRef, VirtualMachine};
 
 /// End of a retired machine's display name.
 const RETIRED: &str = " (retired by mesostack)";

@@ -3,9 +3,9 @@
 use std::net::Ipv4Addr;
 
 use cloudstack::Id;
+use mesostack_node::protection::{LoginChanges, Protection};
 
 use super::{SetUpMark, TagKind};
-use crate::protection::{LoginChanges, Protection};
 
 /// The key and the value of a tag.
 pub(crate) type Tag = (String, String);
@@ -19,7 +19,7 @@ const KEY_END_LENGTH: usize = 12;
 
 /// Removal of a machine that a run has started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum PendingRemoval {
+pub enum PendingRemoval {
     /// The node is removed too.
     Permanent,
     /// A new machine replaces the old machine.

@@ -125,7 +125,7 @@ mod tests {
 
     #[test]
     fn each_key_is_read_as_its_own_kind_and_is_in_the_manual() {
-        let manual = include_str!("../../../../../docs/formats.md");
+        let manual = include_str!("../../../../docs/formats.md");
         for (kind, start) in KEYS {
             let subject = if start.ends_with('.') { "a.b" } else { "" };
             assert_eq!(kind.key(), format!("mesostack.{start}"));

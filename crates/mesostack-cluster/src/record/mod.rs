@@ -9,7 +9,7 @@
 //!
 //! [`Observed::roster`]: super::Observed::roster
 
-pub(crate) mod builds;
+pub mod builds;
 mod copy;
 pub(crate) mod data_disks;
 mod display_names;
@@ -24,16 +24,14 @@ mod queue;
 mod recorder;
 mod roster;
 mod set_up_mark;
-pub(crate) mod templates;
+pub mod templates;
 mod unreadable;
 mod upgrades;
 
 pub(crate) use self::{
     copy::add_deleted_tags,
     display_names::{host_name_of, left_by},
-    network::{Record, Tags, tags_of},
-    operators::OperatorList,
-    upgrades::Soak,
+    network::Tags,
 };
 pub(super) use self::{
     display_names::{
@@ -49,4 +47,9 @@ pub(super) use self::{
     roster::{NodeState, RecordedNode},
     set_up_mark::SetUpMark,
 };
-pub use self::{kind::host_key_tag, network::is_network_of};
+pub use self::{
+    kind::host_key_tag,
+    network::{Record, is_network_of, tags_of},
+    operators::OperatorList,
+    upgrades::Soak,
+};

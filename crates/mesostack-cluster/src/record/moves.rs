@@ -13,7 +13,7 @@ const INSTANCES: &str = "instances.";
 
 /// A change that is about to be made. Its tag is written first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::cluster) enum MoveRecord {
+pub(crate) enum MoveRecord {
     /// The agent at this address is deactivated.
     Deactivated(Ipv4Addr),
     /// The application has `raised` instances in place of `own`. Any other number is the user's.
@@ -21,12 +21,12 @@ pub(in crate::cluster) enum MoveRecord {
 }
 
 /// Returns the name of an application in tags. Its id can be longer than a key.
-pub(in crate::cluster) fn application_digest(id: &str) -> String {
+pub(crate) fn application_digest(id: &str) -> String {
     hex::encode(&Sha256::digest(id)[..8])
 }
 
 impl MoveRecord {
-    pub(in crate::cluster) fn tag(&self) -> Tag {
+    pub(crate) fn tag(&self) -> Tag {
         let (subject, value) = match self {
             Self::Deactivated(address) => (format!("{AGENT}{address}"), FLAG_VALUE.to_owned()),
             Self::Raised { application, raised, own } => {
@@ -48,7 +48,7 @@ impl MoveRecord {
 
 impl<'a> Record<'a> {
     /// Lists the changes that runs have made to move tasks, and have not taken back.
-    pub(in crate::cluster) fn moves(self) -> impl Iterator<Item = MoveRecord> + use<'a> {
+    pub(crate) fn moves(self) -> impl Iterator<Item = MoveRecord> + use<'a> {
         self.all(TagKind::Move).filter_map(|(subject, value)| MoveRecord::read(subject, value))
     }
 }

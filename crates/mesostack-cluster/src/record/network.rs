@@ -3,19 +3,17 @@
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use cloudstack::{Id, resource};
+use mesostack_config::{NodeName, Role};
+use mesostack_node::protection::Protection;
 
 use super::{SetUpMark, Tag, TagKind, entry::read_protection, kind::PREFIX};
-use crate::{
-    cluster::state::{Network, Observed, PublicAddress, identity::node_of},
-    config::{NodeName, Role},
-    protection::Protection,
-};
+use crate::state::{Network, Observed, PublicAddress, identity::node_of};
 
 /// The tags of a resource, by their keys.
 pub(crate) type Tags = BTreeMap<String, String>;
 
 /// Returns the tags of a network as the API lists it.
-pub(crate) fn tags_of(network: &resource::Network) -> Tags {
+pub fn tags_of(network: &resource::Network) -> Tags {
     network.tags.iter().map(|tag| (tag.key.clone(), tag.value.clone())).collect()
 }
 
@@ -27,23 +25,23 @@ pub fn is_network_of(network: &resource::Network, cluster: &str) -> bool {
 
 /// The facts in the tags of a network. [`Entry`](super::Entry) says when each fact is written.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Record<'a> {
+pub struct Record<'a> {
     tags: &'a Tags,
 }
 
 impl<'a> Record<'a> {
-    pub(crate) fn of(tags: &'a Tags) -> Self {
+    pub fn of(tags: &'a Tags) -> Self {
         Self { tags }
     }
 
     /// Returns the name of the cluster that the network belongs to.
-    pub(crate) fn cluster(self) -> Option<&'a str> {
+    pub fn cluster(self) -> Option<&'a str> {
         let kinds = [TagKind::Cluster, TagKind::AdoptedCluster, TagKind::GuestCluster];
         kinds.into_iter().find_map(|kind| self.value(kind, ""))
     }
 
     /// Returns true if the network is the user's, and the cluster is in it beside other machines.
-    pub(crate) fn is_existing(self) -> bool {
+    pub fn is_existing(self) -> bool {
         self.has(TagKind::GuestCluster)
     }
 
@@ -62,7 +60,7 @@ impl<'a> Record<'a> {
         self.value(TagKind::AdoptedAddress, "")
     }
 
-    pub(crate) fn is_reconfiguring_masters(self) -> bool {
+    pub fn is_reconfiguring_masters(self) -> bool {
         self.has(TagKind::ReconfiguringMasters)
     }
 
@@ -77,12 +75,12 @@ impl<'a> Record<'a> {
     }
 
     /// Returns the public host key of a node's present or next machine, as a line of `known_hosts` has it.
-    pub(crate) fn host_key(self, host_name: &str) -> Option<&'a str> {
+    pub fn host_key(self, host_name: &str) -> Option<&'a str> {
         self.value(TagKind::HostKey, host_name)
     }
 
     /// Returns the group in which an agent was created.
-    pub(crate) fn group(self, host_name: &str) -> Option<&'a str> {
+    pub fn group(self, host_name: &str) -> Option<&'a str> {
         self.value(TagKind::Group, host_name)
     }
 
@@ -96,7 +94,7 @@ impl<'a> Record<'a> {
         self.value(TagKind::Hosts, host_name)
     }
 
-    pub(crate) fn set_up_mark(self, host_name: &str) -> Option<SetUpMark> {
+    pub fn set_up_mark(self, host_name: &str) -> Option<SetUpMark> {
         self.value(TagKind::SetUp, host_name).map(|mark| SetUpMark(mark.to_owned()))
     }
 
@@ -191,7 +189,7 @@ impl Network {
 
 impl Observed {
     /// Returns the facts in the network's tags. There are none without a network.
-    pub(crate) fn record(&self) -> Record<'_> {
+    pub fn record(&self) -> Record<'_> {
         static NO_TAGS: Tags = Tags::new();
         self.network.as_ref().map_or(Record::of(&NO_TAGS), Network::record)
     }

@@ -5,14 +5,15 @@
 
 use std::collections::BTreeMap;
 
+use mesostack_config::Operator;
 use sha2::{Digest, Sha256};
 
 use super::{Record, Tag, TagKind};
-use crate::{cluster::state::Observed, config::Operator};
+use crate::state::Observed;
 
 /// The names of operators, by the digests of their keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct OperatorList(BTreeMap<String, String>);
+pub struct OperatorList(BTreeMap<String, String>);
 
 /// Part of the digest in a node's tag. Another text makes the next plan admit the operators on all nodes again.
 const NODE_TAG_VERSION: &str = "2";
@@ -22,12 +23,12 @@ fn digest(text: &str) -> String {
 }
 
 impl OperatorList {
-    pub(crate) fn of<'a>(operators: impl IntoIterator<Item = &'a Operator>) -> Self {
+    pub fn of<'a>(operators: impl IntoIterator<Item = &'a Operator>) -> Self {
         let entry = |one: &Operator| Some((digest(&one.key()?.to_string()), one.name.clone()));
         Self(operators.into_iter().filter_map(entry).collect())
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
@@ -38,7 +39,7 @@ impl OperatorList {
 
     /// Lists the sorted names with keys that the other list lacks. If the other list has some of a person's keys, the entry
     /// says so: `bob (1 of 2 keys)`.
-    pub(crate) fn names_without(&self, other: &Self) -> Vec<String> {
+    pub fn names_without(&self, other: &Self) -> Vec<String> {
         let mut counts = BTreeMap::<&str, (usize, usize)>::new();
         for (key, name) in &self.0 {
             let (missing, all) = counts.entry(name).or_default();
@@ -67,11 +68,11 @@ impl OperatorList {
 
 impl Record<'_> {
     /// Returns true if a node's machine has got the keys of any operators.
-    pub(crate) fn admits_operators(self, host_name: &str) -> bool {
+    pub fn admits_operators(self, host_name: &str) -> bool {
         self.value(TagKind::AdmittedOperators, host_name).is_some()
     }
 
-    pub(crate) fn operators(self) -> OperatorList {
+    pub fn operators(self) -> OperatorList {
         OperatorList(
             self.all(TagKind::Operator).map(|(key, name)| (key.to_owned(), name.to_owned())).collect(),
         )
@@ -80,7 +81,7 @@ impl Record<'_> {
 
 impl Observed {
     /// Returns true if a node's machine admits exactly these operators. A reinstalled machine has those of its first boot again.
-    pub(crate) fn admits_only(&self, host_name: &str, operators: &OperatorList) -> bool {
+    pub fn admits_only(&self, host_name: &str, operators: &OperatorList) -> bool {
         self.record().has_tag(&operators.node_tag(host_name))
             && !self.changes_of_others.reinstalled.contains(host_name)
     }

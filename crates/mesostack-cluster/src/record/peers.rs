@@ -2,13 +2,11 @@
 
 use std::{collections::BTreeSet, net::Ipv4Addr};
 
+use mesostack_node::{PeerList, is_public_key};
 use sha2::{Digest, Sha256};
 
 use super::{Record, Tag, TagKind, entry::end_of_host_key};
-use crate::{
-    cluster::state::{MachineState, Observed, identity::node_of},
-    node::{PeerList, is_public_key},
-};
+use crate::state::{MachineState, Observed, identity::node_of};
 
 /// Stands for the digest of a list while a run publishes lists.
 const UNKNOWN: &str = "-";
@@ -107,7 +105,7 @@ impl Observed {
     }
 
     /// Returns true if a node's present machine has published its key of this generation.
-    pub(crate) fn has_public_key(&self, host_name: &str, generation: u32) -> bool {
+    pub fn has_public_key(&self, host_name: &str, generation: u32) -> bool {
         self.record().public_keys(host_name).iter().any(|key| key.generation == generation)
     }
 }
@@ -115,7 +113,7 @@ impl Observed {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::record::{Entry, Tags};
+    use crate::record::{Entry, Tags};
 
     fn key(generation: u32) -> PublicKey {
         let key = format!("{}{generation}=", "k".repeat(42));

@@ -11,6 +11,7 @@ use cloudstack::{
     resource::{CreateTags, DeleteTags, ListLoadBalancerRules, ListTags},
 };
 use jiff::Timestamp;
+use mesostack_messages::events::Work;
 use tokio::{sync::Mutex as AsyncMutex, time::timeout};
 
 use super::{
@@ -20,14 +21,8 @@ use super::{
     queue::TagQueue,
 };
 use crate::{
-    cluster::{
-        engine::{
-            Engine, StepError,
-            retry_policy::{self, Verdict},
-        },
-        state::Observed,
-    },
-    events::Work,
+    engine::{Engine, StepError, retry_policy, retry_policy::Verdict},
+    state::Observed,
 };
 
 /// The most tags in one call. The form then has about 40 kB, and fewer than the 1,000 keys that a server may accept.
@@ -39,7 +34,7 @@ const RULE: &str = "LoadBalancer";
 
 /// The network's tags during a run.
 #[derive(Debug)]
-pub(in crate::cluster) struct Recorder {
+pub(crate) struct Recorder {
     tags: Mutex<Tags>,
     /// The lock is held while tags are written.
     stored: AsyncMutex<StoredTags>,
@@ -67,7 +62,7 @@ enum TagCall {
 }
 
 impl Recorder {
-    pub(in crate::cluster) fn new(observed: &Observed) -> Self {
+    pub(crate) fn new(observed: &Observed) -> Self {
         let mut tags = observed.network.as_ref().map(|network| network.tags.clone()).unwrap_or_default();
         tags.retain(|key, _| key.starts_with(PREFIX));
         let copy = observed.record_copy.clone();
@@ -79,23 +74,23 @@ impl Recorder {
     }
 
     /// Reads the record with the changes that this run has written so far.
-    pub(in crate::cluster) fn read<T>(&self, read: impl FnOnce(Record<'_>) -> T) -> T {
+    pub(crate) fn read<T>(&self, read: impl FnOnce(Record<'_>) -> T) -> T {
         read(Record::of(&self.tags()))
     }
 
     /// Lists the keys of the present tags of a kind.
-    pub(in crate::cluster) fn keys(&self, kind: TagKind) -> Vec<String> {
+    pub(crate) fn keys(&self, kind: TagKind) -> Vec<String> {
         self.read(|record| record.keys(kind).collect())
     }
 
     /// Notes the server's time at which this run has given a machine a new root disk. Later plans then take that disk for ours.
-    pub(in crate::cluster) fn note_root_disk(&self, created: Option<Timestamp>) {
+    pub(crate) fn note_root_disk(&self, created: Option<Timestamp>) {
         let mut earliest = self.earliest_set_up.lock().unwrap_or_else(PoisonError::into_inner);
         *earliest = created.max(*earliest);
     }
 
     /// Makes the next update write the copy to another rule. Deletes the copy from the earlier rule.
-    pub(in crate::cluster) async fn move_copy(&self, engine: &Engine, rule: Id) {
+    pub(crate) async fn move_copy(&self, engine: &Engine, rule: Id) {
         let mut stored = self.stored.lock().await;
         // Others may have deleted the earlier rule meanwhile.
         stored.change_copy(engine, TagCall::Delete, &Tags::new()).await.ok();
@@ -104,7 +99,7 @@ impl Recorder {
 
     /// Makes the next update delete the whole copy. CloudStack can keep the tags of a deleted rule, so that update precedes the
     /// deletion of the rule.
-    pub(in crate::cluster) async fn delete_copy(&self) {
+    pub(crate) async fn delete_copy(&self) {
         self.stored.lock().await.keeps_copy = false;
     }
 
@@ -112,7 +107,7 @@ impl Recorder {
     /// that long for another change that takes it along.
     ///
     /// Every update also writes the tags that others have deleted, and completes the copy.
-    pub(in crate::cluster) async fn update(
+    pub(crate) async fn update(
         &self,
         (engine, work): (&Engine, &Work),
         network: &Id,

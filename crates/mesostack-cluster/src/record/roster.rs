@@ -5,25 +5,24 @@ use std::{
     net::Ipv4Addr,
 };
 
+use mesostack_config::{NodeName, Role};
+
 use super::{
     Entry, PendingRemoval, Tag, TagKind,
     entry::{REPLACEMENT, read_removal},
 };
-use crate::{
-    cluster::state::{DataDisk, MachineState, Observed, VirtualMachine, identity::node_of},
-    config::{NodeName, Role},
-};
+use crate::state::{DataDisk, MachineState, Observed, VirtualMachine, identity::node_of};
 
 /// A node that the cluster has, had until recently, or is about to get.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct RecordedNode<'a> {
+pub struct RecordedNode<'a> {
     pub(crate) name: NodeName,
     /// The node's machine, in whatever state. A retired machine is no node's.
     pub(crate) machine: Option<&'a VirtualMachine>,
     /// The group in which an agent was created.
     pub(crate) group: Option<&'a str>,
     /// The id of the disk that an agent's machine mounts as its work directory, or did before the machine was lost.
-    pub(crate) data_disk: Option<&'a str>,
+    pub data_disk: Option<&'a str>,
     /// The public host key of the node's present or next machine.
     pub(crate) host_key: Option<&'a str>,
     pub(crate) state: NodeState,
@@ -55,7 +54,7 @@ impl RecordedNode<'_> {
     }
 
     /// Returns true if the node has no machine, although no run has started to remove or to replace the node.
-    pub(crate) fn is_missing(&self) -> bool {
+    pub fn is_missing(&self) -> bool {
         !self.exists() && !matches!(self.state, NodeState::Leaving | NodeState::BeingReplaced)
     }
 }
@@ -73,7 +72,7 @@ impl Observed {
     }
 
     /// Returns the node with this host name. Returns `None` if the name is not that of a node of the cluster.
-    pub(crate) fn node(&self, cluster: &str, host_name: &str) -> Option<RecordedNode<'_>> {
+    pub fn node(&self, cluster: &str, host_name: &str) -> Option<RecordedNode<'_>> {
         Some(RecordedNode {
             name: node_of(cluster, host_name)?,
             machine: self.machine(host_name),
@@ -106,7 +105,7 @@ impl Observed {
     }
 
     /// Returns the removal that an earlier run started for exactly this machine.
-    pub(crate) fn pending_removal(&self, machine: &VirtualMachine) -> Option<PendingRemoval> {
+    pub fn pending_removal(&self, machine: &VirtualMachine) -> Option<PendingRemoval> {
         let value = self.record().value(TagKind::Removal, &machine.reference.name)?;
         let (kind, id) = read_removal(value)?;
         // 10b1a07 and earlier wrote no end of the host key.
@@ -124,7 +123,7 @@ impl Observed {
     }
 
     /// Returns true if the machine runs and its set-up was finished once, with whatever configuration. The node may be leaving.
-    pub(crate) fn is_in_service(&self, host_name: &str) -> bool {
+    pub fn is_in_service(&self, host_name: &str) -> bool {
         self.runs(host_name) && self.was_set_up(host_name)
     }
 
@@ -134,7 +133,7 @@ impl Observed {
     }
 
     /// Returns true if a node's present machine was set up, whether or not it runs.
-    pub(crate) fn was_set_up(&self, host_name: &str) -> bool {
+    pub fn was_set_up(&self, host_name: &str) -> bool {
         let marked = self.machine(host_name).zip(self.record().set_up_mark(host_name));
         marked.is_some_and(|(machine, mark)| mark.is_of(&machine.reference.id))
     }
@@ -153,7 +152,7 @@ impl Observed {
     }
 
     /// Returns the node that a machine is already, if the network was adopted.
-    pub(crate) fn known_node(&self, cluster: &str, machine: &VirtualMachine) -> Option<NodeName> {
+    pub fn known_node(&self, cluster: &str, machine: &VirtualMachine) -> Option<NodeName> {
         let node = self.node(cluster, &machine.reference.name)?;
         (self.record().is_adopted() && node.host_key.is_some()).then_some(node.name)
     }
@@ -185,7 +184,7 @@ impl Observed {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::test_model::{complete_cluster, desired};
+    use crate::test_model::{complete_cluster, desired};
 
     #[test]
     fn the_roster_has_the_state_of_each_node() {

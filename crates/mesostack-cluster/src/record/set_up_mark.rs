@@ -1,8 +1,7 @@
 //! The mark that says with which machine and configuration a node was set up.
 
 use cloudstack::Id;
-
-use crate::config::Role;
+use mesostack_config::Role;
 
 /// Whole mark of a master whose machine was replaced.
 const EMPTY_REPLICA: &str = "new";
@@ -14,7 +13,7 @@ const ADOPTED_CONFIGURATION: &str = "adopted";
 /// A node's mark. Its words are the machine's id, the digest of the configuration, and details that depend on the role. A
 /// replaced machine has another id, so the old mark does not apply to the new machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SetUpMark(pub(super) String);
+pub struct SetUpMark(pub(super) String);
 
 impl SetUpMark {
     /// Creates a master's mark, with the number of masters that it knows and a short digest of each service's files.
@@ -63,7 +62,7 @@ impl SetUpMark {
         self.word(1) == Some(ADOPTED_CONFIGURATION)
     }
 
-    pub(crate) fn is_reconfiguring(&self) -> bool {
+    pub fn is_reconfiguring(&self) -> bool {
         self.word(1) == Some(UNKNOWN_CONFIGURATION)
     }
 

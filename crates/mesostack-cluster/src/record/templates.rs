@@ -6,15 +6,15 @@ use cloudstack::{
     Id, TagList,
     resource::{CreateTags, Template},
 };
+use mesostack_config::TaskFeatures;
 
 use super::{
     Tag,
     kind::{LONGEST_VALUE, PREFIX},
 };
-use crate::config::TaskFeatures;
 
 /// Spells the fields of an image's label as tags. Values are truncated to CloudStack's limit, and empty values are omitted.
-pub(crate) fn label_tags<'a>(fields: impl Iterator<Item = (String, &'a str)>) -> Vec<Tag> {
+pub fn label_tags<'a>(fields: impl Iterator<Item = (String, &'a str)>) -> Vec<Tag> {
     let fields = fields.filter(|(_, value)| !value.is_empty());
     fields
         .map(|(name, value)| (format!("{PREFIX}{name}"), value.chars().take(LONGEST_VALUE).collect()))
@@ -22,19 +22,17 @@ pub(crate) fn label_tags<'a>(fields: impl Iterator<Item = (String, &'a str)>) ->
 }
 
 /// Returns the call that writes these tags of a template.
-pub(crate) fn tag_command(template: &Id, tags: Vec<Tag>) -> CreateTags {
+pub fn tag_command(template: &Id, tags: Vec<Tag>) -> CreateTags {
     CreateTags::new([template.clone()], "Template", TagList::from_iter(tags))
 }
 
 /// Reads the fields of an image's label from tags, by their names.
-pub(crate) fn fields_in<'a>(
-    tags: impl IntoIterator<Item = (&'a str, &'a str)>,
-) -> BTreeMap<&'a str, &'a str> {
+pub fn fields_in<'a>(tags: impl IntoIterator<Item = (&'a str, &'a str)>) -> BTreeMap<&'a str, &'a str> {
     tags.into_iter().filter_map(|(key, value)| Some((key.strip_prefix(PREFIX)?, value))).collect()
 }
 
 /// Reads the fields of a template's label, by their names.
-pub(crate) fn label_fields(template: &Template) -> BTreeMap<&str, &str> {
+pub fn label_fields(template: &Template) -> BTreeMap<&str, &str> {
     fields_in(template.tags.iter().map(|tag| (tag.key.as_str(), tag.value.as_str())))
 }
 
@@ -56,7 +54,7 @@ pub(crate) fn is_unmanaged(template: &Template) -> bool {
 }
 
 /// Returns the parts of `[tasks]` that an image provides. Returns `None` for the stand-ins, and if the tags don't say.
-pub(crate) fn task_features(template: &Template) -> Option<TaskFeatures> {
+pub fn task_features(template: &Template) -> Option<TaskFeatures> {
     let fields = label_fields(template);
     let tag = |name: &str| fields.get(name).copied();
     let is_finished = ["version", "image", "build", "built", "recipe"].iter().all(|name| tag(name).is_some());
@@ -76,12 +74,12 @@ pub(crate) fn lacks_wireguard(template: &Template) -> bool {
 }
 
 /// Returns true for CloudStack's simulator, whose machines are records. Nothing of theirs answers at their addresses.
-pub(crate) fn is_simulator(hypervisor: &str) -> bool {
+pub fn is_simulator(hypervisor: &str) -> bool {
     hypervisor.eq_ignore_ascii_case("Simulator")
 }
 
 /// Says how a cluster is made in a simulated zone, which builds no image. `template` is a template that the zone has.
-pub(crate) fn simulated_zone_help(template: &str) -> String {
+pub fn simulated_zone_help(template: &str) -> String {
     format!(
         "write `name = \"{template}\"` under [image], and run `mesostack apply --only infrastructure`; `mesostack zone up` without \
          `--simulator` starts a zone with real virtual machines"
@@ -89,12 +87,12 @@ pub(crate) fn simulated_zone_help(template: &str) -> String {
 }
 
 /// Returns true if a template has the tags or the description of mesostack's images.
-pub(crate) fn is_own_image(template: &Template) -> bool {
+pub fn is_own_image(template: &Template) -> bool {
     template.display_text.contains(BY_MESOSTACK) || !label_fields(template).is_empty()
 }
 
 /// Part of every image's description. mesostack's version follows.
-pub(crate) const BY_MESOSTACK: &str = ", by mesostack ";
+pub const BY_MESOSTACK: &str = ", by mesostack ";
 
 #[cfg(test)]
 mod tests {

@@ -9,7 +9,7 @@ use super::{
     kind::PREFIX,
     upgrades::read_target,
 };
-use crate::cluster::state::{Observed, Obstacle, identity::node_of, join_first_few};
+use crate::state::{Observed, Obstacle, identity::node_of, join_first_few};
 
 impl Observed {
     /// Lists the obstacles to every change: the record is deleted, cannot be read, or no longer leads to all machines.

@@ -12,15 +12,15 @@ use super::{Record, Tag, TagKind, kind::LONGEST_VALUE};
 
 /// The time for which an upgrade watches the cluster after its first agents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Soak {
-    pub(crate) duration: Duration,
+pub struct Soak {
+    pub duration: Duration,
     /// Number of the first agents.
-    pub(crate) agents: u16,
+    pub agents: u16,
 }
 
 impl Soak {
     /// Returns the tag for an upgrade to this image.
-    pub(in crate::cluster) fn tag(self, image: &Id) -> Tag {
+    pub(crate) fn tag(self, image: &Id) -> Tag {
         let seconds = u32::try_from(self.duration.as_secs()).unwrap_or(u32::MAX);
         (TagKind::Soak.key_for(image), format!("{seconds} {}", self.agents))
     }
@@ -47,20 +47,20 @@ pub(super) fn read_target(value: &str) -> Option<(&str, Timestamp)> {
 
 impl<'a> Record<'a> {
     /// Returns the soak that an upgrade to this image has not finished.
-    pub(crate) fn unfinished_soak(self, image: &Id) -> Option<Soak> {
+    pub fn unfinished_soak(self, image: &Id) -> Option<Soak> {
         Soak::read(self.value(TagKind::Soak, image.as_str())?)
     }
 
     /// Returns the id of the image that an upgrade chose. The choice ends when the file has another name for the image, or
     /// when a newer image with that name exists.
-    pub(in crate::cluster) fn upgrade_target(self, name: &str, newest: Timestamp) -> Option<&'a str> {
+    pub(crate) fn upgrade_target(self, name: &str, newest: Timestamp) -> Option<&'a str> {
         let (_, value) = self.latest_target()?;
         let (image, newest_then) = read_target(value)?;
         (newest <= newest_then && value == target_value(image, name, newest_then)).then_some(image)
     }
 
     /// Returns the tag that records the choice of this image. It is the existing tag if that says the same.
-    pub(in crate::cluster) fn target_tag(self, image: &Id, name: &str, newest: Timestamp) -> Tag {
+    pub(crate) fn target_tag(self, image: &Id, name: &str, newest: Timestamp) -> Tag {
         let value = target_value(image.as_str(), name, newest);
         let number = match self.latest_target() {
             Some((number, latest)) if latest == value => number,

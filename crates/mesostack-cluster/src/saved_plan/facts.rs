@@ -5,19 +5,16 @@
 //! credentials on the operator's machine are not: another machine may apply the plan.
 
 use cloudstack::Id;
+use mesostack_config::{
+    AgentAccess, AgentGroup, AntiAffinity, Bootstrap, BuildAccess, Measures, Operator, Security, Spec, Tasks,
+};
+use mesostack_node::Service;
 use secrecy::ExposeSecret;
 
 use super::{Facts, sha256};
 use crate::{
-    cluster::{
-        desired::Desired,
-        state::{MachineState, NetworkState, Observed, ResourceRef, VirtualMachine},
-    },
-    config::{
-        AgentAccess, AgentGroup, AntiAffinity, Bootstrap, BuildAccess, Ingress, Measures, Operator, Security,
-        Spec, Tasks,
-    },
-    node::Service,
+    desired::Desired,
+    state::{MachineState, NetworkState, Observed, ResourceRef, VirtualMachine},
 };
 
 /// Returns the file's settings.
@@ -236,19 +233,7 @@ fn digest(spec: &Spec) -> String {
     }
     text.extend(disk_settings(spec).into_iter().map(|(path, value)| format!("\n{path}={value:?}")));
     text.extend(cloud_settings(spec).into_iter().map(|(what, value)| format!("\n{what}={value:?}")));
-    if let Some(ingress) = ingress {
-        let Ingress { allow, ports, groups, internal_groups, client_addresses, names, certificates, acme } =
-            ingress;
-        let certificates =
-            certificates.iter().map(|given| sha256(given.contents().expose_secret().as_bytes()));
-        let certificates = certificates.collect::<Vec<_>>();
-        text += &format!("\ningress: {allow:?}, {ports:?}, {groups:?}, {names:?}, {certificates:?}");
-        if *internal_groups != ingress.default_internal_groups() {
-            text += &format!("\ningress.internal_groups={internal_groups:?}");
-        }
-        text.extend(acme.iter().map(|acme| format!("\ningress.acme={}, {}", acme.directory, acme.mail)));
-        text.extend(client_addresses.map(|is_on| format!("\ningress.client_addresses={is_on}")));
-    }
+    text.extend(ingress.iter().map(|ingress| ingress.text_for_saved_plans(sha256)));
     sha256(text.as_bytes())
 }
 

@@ -16,7 +16,7 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 pub use self::difference::{ChangedFact, Difference};
-use crate::cluster::{
+use crate::{
     desired::Desired,
     plan::Plan,
     state::{Observed, join_first_few},
@@ -195,7 +195,7 @@ impl SavedPlan {
     }
 
     /// Returns the remark that names the steps which this version adds to a valid saved plan, if it adds any.
-    pub(crate) fn remark_on_updates(&self, now: &Self) -> Option<String> {
+    pub fn remark_on_updates(&self, now: &Self) -> Option<String> {
         let names = join_first_few(difference::added_lines(self, now));
         (!names.is_empty()).then(|| {
             format!("this version of mesostack updates the cluster, and adds these steps to the saved plan: {names}")

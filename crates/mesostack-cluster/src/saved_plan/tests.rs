@@ -1,15 +1,15 @@
 //! Saved plans are read back unchanged, refused when something changed, and robust against any content of the
 //! file.
 
+use mesostack_config::Document;
 use proptest::prelude::*;
 
 use super::*;
-use crate::cluster::{
+use crate::{
     plan,
     state::MachineState,
     test_model::{complete_cluster, desired, desired_from_toml, empty_zone, named, simulate_step},
 };
-use crate::config::Document;
 
 const CLOUD: &str = "https://cloud.example.org/client/api";
 
@@ -84,7 +84,7 @@ fn paths_and_credentials_of_the_operator_are_not_compared() {
     let before = desired(1, 1);
     let mut after = before.clone();
     after.spec.access.private_key = "/elsewhere/key".into();
-    after.spec.cloud.credentials = crate::config::Credentials::Profile("ci".to_owned());
+    after.spec.cloud.credentials = mesostack_config::Credentials::Profile("ci".to_owned());
     let observed = complete_cluster(&before);
     saved(&before, &observed).check_current(&saved(&after, &observed)).expect("the same plan");
 }

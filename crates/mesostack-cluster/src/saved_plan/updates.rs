@@ -4,15 +4,13 @@
 
 use std::collections::BTreeSet;
 
+use mesostack_config::Ingress;
 use serde_json::Value;
 
 use super::SavedPlan;
-use crate::{
-    cluster::steps::{
-        AdmitOperators, CreateLoadBalancerRule, PublishPeers, RepairRecord, RollOut, SetUp, SpreadInstances,
-        StepKind, WriteHosts,
-    },
-    config::Ingress,
+use crate::steps::{
+    AdmitOperators, CreateLoadBalancerRule, PublishPeers, RepairRecord, RollOut, SetUp, SpreadInstances,
+    StepKind, WriteHosts,
 };
 
 /// The comparison of two plans that were made from the same settings and resources.

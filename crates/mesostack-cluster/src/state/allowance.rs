@@ -86,7 +86,7 @@ pub struct Allowance {
 
 impl Allowance {
     /// Returns false if the cloud has refused to show a limit.
-    pub(in crate::cluster) fn is_complete(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         self.remarks.is_empty()
     }
 }

@@ -11,28 +11,28 @@ use super::Obstacle;
 #[derive(Clone, Debug, Default)]
 pub struct ChangesOfOthers {
     /// Reports of the cluster's machines that its network or its record no longer leads to. They prevent every change.
-    pub(in crate::cluster) separated_machines: Vec<Obstacle>,
+    pub(crate) separated_machines: Vec<Obstacle>,
     /// The report that the cluster's own network has lost its tags, and that there is no copy. Only a destruction is possible.
-    pub(crate) lost_record: Option<Obstacle>,
+    pub lost_record: Option<Obstacle>,
     /// The zone's networks that no cluster is in by their tags. Others may have deleted the tags of one of them.
-    pub(in crate::cluster) untagged_networks: BTreeSet<Id>,
+    pub(crate) untagged_networks: BTreeSet<Id>,
     /// The machines in such a network that has the name of the cluster's own network. They may be an adopted cluster's.
-    pub(in crate::cluster) machines_in_named_network: Vec<String>,
+    pub(crate) machines_in_named_network: Vec<String>,
     /// The name of the VPC, if a tier of others has the name of the cluster's own network.
-    pub(in crate::cluster) vpc_of_named_network: Option<String>,
+    pub(crate) vpc_of_named_network: Option<String>,
     /// All rules of the cluster's own ACL list.
-    pub(in crate::cluster) acl_rules: Vec<AclRule>,
+    pub(crate) acl_rules: Vec<AclRule>,
     /// Changes that keep the cluster from working and that no step undoes, each with its remedy.
-    pub(in crate::cluster) unresolved: Vec<(String, String)>,
+    pub(crate) unresolved: Vec<(String, String)>,
     /// Host names of the nodes whose root disks are newer than their set-up.
-    pub(in crate::cluster) reinstalled: BTreeSet<String>,
+    pub(crate) reinstalled: BTreeSet<String>,
     /// Host names of the agents whose data disks have lost their tag.
-    pub(in crate::cluster) untagged_disks: Vec<String>,
+    pub(crate) untagged_disks: Vec<String>,
 }
 
 impl ChangesOfOthers {
     /// Returns true if a rule of the cluster's ACL list denies SSH to any part of this range.
-    pub(crate) fn denies_ssh(&self, range: &Ipv4Net) -> bool {
+    pub fn denies_ssh(&self, range: &Ipv4Net) -> bool {
         let mut denied = self.acl_rules.iter().filter(|rule| !rule.allows).flat_map(|rule| &rule.ssh_sources);
         denied.any(|denied| denied.contains(range) || range.contains(denied))
     }
@@ -40,13 +40,13 @@ impl ChangesOfOthers {
 
 /// A rule of an ACL list, reduced to its effect on SSH.
 #[derive(Clone, Debug)]
-pub(in crate::cluster) struct AclRule {
-    pub(in crate::cluster) id: Id,
+pub(crate) struct AclRule {
+    pub(crate) id: Id,
     /// The rule's place. Of the matching rules, the rule with the lowest number decides.
-    pub(in crate::cluster) number: u32,
-    pub(in crate::cluster) allows: bool,
+    pub(crate) number: u32,
+    pub(crate) allows: bool,
     /// The sources whose connections to SSH the rule matches.
-    pub(in crate::cluster) ssh_sources: Vec<Ipv4Net>,
+    pub(crate) ssh_sources: Vec<Ipv4Net>,
     /// Text that plans and messages show.
-    pub(in crate::cluster) text: String,
+    pub(crate) text: String,
 }

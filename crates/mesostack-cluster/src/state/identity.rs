@@ -1,6 +1,6 @@
 //! The names and descriptions that a cluster's resources get when they are created.
 
-use crate::config::NodeName;
+use mesostack_config::NodeName;
 
 /// Type of the masters' affinity group: CloudStack places its members on different hosts.
 pub(crate) const ANTI_AFFINITY: &str = "host anti-affinity";
@@ -27,7 +27,7 @@ pub(crate) fn is_node_name(cluster: &str, name: &str) -> bool {
 }
 
 /// Parses a machine's name as a node of this cluster.
-pub(crate) fn node_of(cluster: &str, name: &str) -> Option<NodeName> {
+pub fn node_of(cluster: &str, name: &str) -> Option<NodeName> {
     name.strip_prefix(cluster)?.strip_prefix('-')?.parse().ok()
 }
 

@@ -5,15 +5,15 @@ mod changes_of_others;
 mod data_disks;
 mod first_few;
 mod given_address;
-pub(in crate::cluster) mod identity;
-pub(in crate::cluster) mod name_index;
-pub(in crate::cluster) mod names;
+pub(crate) mod identity;
+pub(crate) mod name_index;
+pub(crate) mod names;
 mod observed;
 mod obstacle;
 mod offered_sizes;
-pub(in crate::cluster) mod open_ports;
+pub(crate) mod open_ports;
 mod record_copy;
-pub(in crate::cluster) mod removed;
+pub(crate) mod removed;
 mod user_resources;
 mod volumes;
 
@@ -36,4 +36,4 @@ pub use self::{
     user_resources::{Tier, UserResources},
     volumes::{PersistentVolume, VolumeLoss, VolumesAtRisk},
 };
-pub(in crate::cluster) use self::{changes_of_others::AclRule, first_few::join_first_few};
+pub(crate) use self::{changes_of_others::AclRule, first_few::join_first_few};

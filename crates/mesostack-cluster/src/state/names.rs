@@ -1,14 +1,15 @@
 //! Resources that the file names. A name that no resource or several resources have is reported, with what to write instead.
 
 use cloudstack::{Id, resource::Template};
+use mesostack_config::most_similar;
+use mesostack_messages::first_few;
 
 use super::{Obstacle, ResourceRef};
-use crate::{config::most_similar, counted::first_few};
 
 /// Maximum number of names that a message lists.
 const MAX_LISTED_NAMES: usize = 12;
 
-pub(crate) fn resource_ref(id: &Id, name: &str) -> ResourceRef {
+pub fn resource_ref(id: &Id, name: &str) -> ResourceRef {
     ResourceRef { id: id.clone(), name: name.to_owned() }
 }
 
@@ -34,7 +35,7 @@ pub(crate) fn find_only(
 }
 
 /// Finds the only resource whose id or name is `wanted`, and refuses it if `problem` returns a reason.
-pub(crate) fn find_suitable<'a, T>(
+pub fn find_suitable<'a, T>(
     (path, kind, wanted): (&str, &str, &str),
     things: impl Iterator<Item = &'a T> + Clone,
     reference: impl Fn(&T) -> ResourceRef,
@@ -79,7 +80,7 @@ pub(crate) fn find_newest<'a>(
 
 /// Finds the base of an image. A template for another architecture than x86_64, CloudStack's default, is no newer version of a
 /// template for x86_64.
-pub(crate) fn find_base<'a>(
+pub fn find_base<'a>(
     wanted: &str,
     ready: impl Iterator<Item = &'a Template> + Clone,
 ) -> Result<&'a Template, Obstacle> {

@@ -7,13 +7,13 @@ use std::{
 
 use cloudstack::{Id, is_same_name};
 use ipnet::Ipv4Net;
+use mesostack_config::{Role, TaskFeatures};
 use serde::{Deserialize, Serialize};
 
 use super::{
     Allowance, ChangesOfOthers, DataDisks, GivenAddress, HasName, NameIndex, Obstacle, OfferedSizes,
     OpenPortRange, RecordCopy, Removed, Size, Tier, UserResources, identity,
 };
-use crate::config::{Role, TaskFeatures};
 
 /// The cluster's existing resources, and the offerings and templates that new ones are created from.
 #[derive(Clone, Debug, Default)]
@@ -116,7 +116,7 @@ pub struct ResourceRef {
 
 impl ResourceRef {
     /// Returns true if `named` is this resource's id or name. Like CloudStack, it ignores the case of names.
-    pub(crate) fn matches(&self, named: &str) -> bool {
+    pub fn matches(&self, named: &str) -> bool {
         self.id == *named || is_same_name(&self.name, named)
     }
 }
@@ -151,7 +151,7 @@ pub enum NetworkState {
 
 impl NetworkState {
     /// Converts CloudStack's name of the state.
-    pub(crate) fn of(state: &str) -> Self {
+    pub fn of(state: &str) -> Self {
         match state {
             "Allocated" => Self::Allocated,
             "Implementing" | "Shutdown" | "Destroy" => Self::Changing,
@@ -162,7 +162,7 @@ impl NetworkState {
 
     /// Returns true if the router is being started or stopped. In an allocated network that is so while a
     /// machine is being started, which `machine_is_changing` reports.
-    pub(crate) fn is_changing(self, machine_is_changing: impl FnOnce() -> bool) -> bool {
+    pub fn is_changing(self, machine_is_changing: impl FnOnce() -> bool) -> bool {
         match self {
             Self::Changing => true,
             Self::Allocated => machine_is_changing(),
@@ -274,7 +274,7 @@ pub struct VirtualMachine {
 
 impl VirtualMachine {
     /// Returns whether the machine was created with that key pair; none if the cloud does not report it.
-    pub(crate) fn uses_key_pair(&self, key_pair: &str) -> Option<bool> {
+    pub fn uses_key_pair(&self, key_pair: &str) -> Option<bool> {
         let has = |piece: &str| self.key_pairs.iter().any(|name| is_same_name(name, piece));
         let pieces = |c: char| c == ',' || c.is_whitespace();
         (!self.key_pairs.is_empty())
@@ -305,7 +305,7 @@ pub enum MachineState {
 
 impl MachineState {
     /// Converts CloudStack's name of the state.
-    pub(crate) fn of(state: &str) -> Self {
+    pub fn of(state: &str) -> Self {
         match state {
             "Running" => Self::Running,
             "Stopped" | "Shutdown" => Self::Stopped,
@@ -316,7 +316,7 @@ impl MachineState {
     }
 
     /// Returns false for machines that failed to start and for destroyed ones.
-    pub(crate) fn is_usable(self) -> bool {
+    pub fn is_usable(self) -> bool {
         !matches!(self, Self::Failed | Self::BeingDestroyed)
     }
 }
@@ -360,7 +360,7 @@ impl Observed {
     }
 
     /// Returns true if there is a machine with this name, and it runs.
-    pub(crate) fn runs(&self, host_name: &str) -> bool {
+    pub fn runs(&self, host_name: &str) -> bool {
         self.machine(host_name).is_some_and(|machine| machine.state == MachineState::Running)
     }
 

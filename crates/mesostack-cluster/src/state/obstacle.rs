@@ -1,8 +1,7 @@
 //! Problems that prevent a plan.
 
+use mesostack_config::{Error, Mistake, Source};
 use serde::Serialize;
-
-use crate::config::{Error, Mistake, Source};
 
 /// A problem that has to be solved before a plan can be applied.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -18,11 +17,11 @@ pub struct Obstacle {
 }
 
 impl Obstacle {
-    pub(crate) fn new(path: &str, message: impl Into<String>) -> Self {
+    pub fn new(path: &str, message: impl Into<String>) -> Self {
         Self { path: path.to_owned(), message: message.into(), help: None, is_limit: false }
     }
 
-    pub(crate) fn with_help(self, help: impl Into<String>) -> Self {
+    pub fn with_help(self, help: impl Into<String>) -> Self {
         Self { help: Some(help.into()), ..self }
     }
 

@@ -1,9 +1,9 @@
 //! Processors and memory that a service offering fixes, or leaves to the deployment.
 
 use cloudstack::resource::ServiceOffering;
+use mesostack_config::CustomSize;
 
 use super::{Obstacle, Size};
-use crate::config::CustomSize;
 
 /// The clock rate in MHz where neither the offering nor the file has one. A host needs at least this rate.
 const DEFAULT_MHZ: u32 = 1000;
@@ -23,7 +23,7 @@ enum Offered {
 }
 
 impl OfferedSizes {
-    pub(crate) fn of(offering: &ServiceOffering) -> Self {
+    pub fn of(offering: &ServiceOffering) -> Self {
         let bound = |key: &str| offering.details.get(key).and_then(|text| text.parse().ok());
         let offered =
             |value: Option<u32>, least: Option<u32>, most: Option<u32>| match value.unwrap_or_default() {
@@ -40,7 +40,7 @@ impl OfferedSizes {
     }
 
     /// Returns true if the deployment sets the processors.
-    pub(crate) fn is_custom(&self) -> bool {
+    pub fn is_custom(&self) -> bool {
         matches!(self.values[0], Offered::Between(..))
     }
 
@@ -48,7 +48,7 @@ impl OfferedSizes {
     ///
     /// # Errors
     /// CloudStack would refuse the deployment, or the machine would get another size than the file says.
-    pub(crate) fn request(&self, prefix: &str, size: CustomSize) -> Result<CustomSize, Obstacle> {
+    pub fn request(&self, prefix: &str, size: CustomSize) -> Result<CustomSize, Obstacle> {
         let size = size.values();
         let value = |at: usize, unit: &str, default: Option<u32>| {
             let (name, path) = (&self.name, format!("{prefix}{}", CustomSize::KEYS[at]));
@@ -97,7 +97,7 @@ impl Size {
     }
 
     /// Returns this size in the values that `wanted` has, if it differs from it. An unknown size does not differ.
-    pub(crate) fn differing_from(self, wanted: CustomSize) -> Option<CustomSize> {
+    pub fn differing_from(self, wanted: CustomSize) -> Option<CustomSize> {
         (self.processors > 0 && self.with(wanted) != self).then(|| CustomSize {
             processors: wanted.processors.and(Some(self.processors)),
             memory_mib: wanted.memory_mib.and(self.memory_mib.try_into().ok()),

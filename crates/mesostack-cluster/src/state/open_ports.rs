@@ -53,7 +53,7 @@ pub(crate) fn join_ranges(ranges: &[Ipv4Net]) -> String {
 }
 
 /// Returns the rules to add so that all of `wanted` is open. They do not conflict with `present`.
-pub(crate) fn missing(wanted: &[OpenPortRange], present: &[OpenPortRange]) -> Vec<OpenPortRange> {
+pub fn missing(wanted: &[OpenPortRange], present: &[OpenPortRange]) -> Vec<OpenPortRange> {
     wanted.iter().flat_map(|opening| missing_of(opening, present)).collect()
 }
 

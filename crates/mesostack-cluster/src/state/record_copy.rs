@@ -8,18 +8,18 @@ use cloudstack::Id;
 #[derive(Clone, Debug, Default)]
 pub struct RecordCopy {
     /// The load balancer rule that has the copy as its tags, or that is to get the copy.
-    pub(in crate::cluster) rule: Option<Id>,
+    pub(crate) rule: Option<Id>,
     /// The tags of mesostack on that rule.
-    pub(in crate::cluster) tags: BTreeMap<String, String>,
+    pub(crate) tags: BTreeMap<String, String>,
     /// The tags of mesostack that the network has in the cloud. Discovery can add to the tags of [`Network`](super::Network), and
     /// the next change of the record writes those additions.
-    pub(in crate::cluster) on_network: Option<BTreeMap<String, String>>,
+    pub(crate) on_network: Option<BTreeMap<String, String>>,
     /// The keys of the tags that others have deleted from the network, and that were read from the copy.
-    pub(in crate::cluster) deleted: Vec<String>,
+    pub(crate) deleted: Vec<String>,
     /// True if the copy has exactly the tags of the network.
-    pub(in crate::cluster) is_current: bool,
+    pub(crate) is_current: bool,
     /// True if others have deleted all tags of mesostack from the network.
-    pub(in crate::cluster) is_whole_record: bool,
+    pub(crate) is_whole_record: bool,
     /// The server's time at which the newest root disk was created, if that disk is newer than the last set-up.
-    pub(in crate::cluster) newest_root_disk: Option<jiff::Timestamp>,
+    pub(crate) newest_root_disk: Option<jiff::Timestamp>,
 }

@@ -10,10 +10,10 @@ use cloudstack::resource::RuleState;
 use super::{ResourceRef, VirtualMachine};
 
 /// Explanation for messages about something that a destroyed machine keeps.
-pub(in crate::cluster) const KEPT_UNTIL: &str =
+pub(crate) const KEPT_UNTIL: &str =
     "until the cloud expunges it, by default one or two days after its destruction";
 
-pub(in crate::cluster) fn is_being_removed(state: &RuleState) -> bool {
+pub(crate) fn is_being_removed(state: &RuleState) -> bool {
     matches!(state, RuleState::Revoke | RuleState::Deleting)
 }
 

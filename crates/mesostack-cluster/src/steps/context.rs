@@ -7,6 +7,11 @@ use std::{
 };
 
 use cloudstack::Id;
+use mesostack_config::{Node, Role};
+use mesostack_node::{
+    self as node, Ensemble, NodeEndpoint, Nodes, PeerList,
+    protection::{Protection, Secrets},
+};
 use remote::HostKeyPair;
 use tokio::sync::{OnceCell, Semaphore};
 
@@ -15,22 +20,17 @@ use super::{
     agents::{departure::AgentsAway, move_tasks::Moves},
 };
 use crate::{
-    cluster::{
-        desired::Desired,
-        engine::{Engine, StepError},
-        networks::NetworkKind,
-        record::{Recorder, SetUpMark, Tags},
-        state::{MachineState, NetworkState, Observed, VolumeLoss},
-        volumes::VolumeSearch,
-    },
-    config::{Node, Role},
-    node::{self, Ensemble, NodeEndpoint, Nodes, PeerList},
-    protection::{Protection, Secrets},
+    desired::Desired,
+    engine::{Engine, StepError},
+    networks::NetworkKind,
+    record::{Recorder, SetUpMark, Tags},
+    state::{MachineState, NetworkState, Observed, VolumeLoss},
+    volumes::VolumeSearch,
 };
 
 /// The context of running steps: the engine, the wanted and the observed cluster, and what earlier steps have created.
-pub(in crate::cluster) struct RunContext<'a> {
-    pub(in crate::cluster) engine: Engine,
+pub(crate) struct RunContext<'a> {
+    pub(crate) engine: Engine,
     /// The wanted cluster, with the agents that the plan was made for.
     pub(super) desired: Desired,
     /// The cluster as it was when the plan was made.
@@ -61,7 +61,7 @@ pub(in crate::cluster) struct RunContext<'a> {
 }
 
 impl<'a> RunContext<'a> {
-    pub(in crate::cluster) fn new(
+    pub(crate) fn new(
         engine: Engine,
         (desired, observed): (&'a Desired, &'a Observed),
         nodes: Option<&'a dyn Nodes>,
@@ -95,7 +95,7 @@ impl<'a> RunContext<'a> {
     }
 
     /// Returns the cluster's public address, if it has one by now.
-    pub(in crate::cluster) fn public_address(&self) -> Option<Ipv4Addr> {
+    pub(crate) fn public_address(&self) -> Option<Ipv4Addr> {
         self.known().address.as_ref().map(|(_, address)| *address)
     }
 
@@ -161,7 +161,7 @@ impl<'a> RunContext<'a> {
     }
 
     /// Notes that a step for this machine has failed, so that others do not wait for it.
-    pub(in crate::cluster) fn note_failure(&self, host_name: &str) {
+    pub(crate) fn note_failure(&self, host_name: &str) {
         self.known().failed.insert(host_name.to_owned());
         self.agents_away.remove(host_name);
     }

@@ -100,6 +100,7 @@ mod rules {
 
 use std::time::Duration;
 
+use mesostack_messages::events::Work;
 use serde::{Serialize, Serializer};
 
 use self::wait::{Check, Deadline};
@@ -109,7 +110,6 @@ use super::engine::{ConcurrencyGroup, StepError};
 pub(super) use super::networks::SSH;
 #[cfg(test)]
 use super::test_model::TestCloud;
-use crate::events::Work;
 
 /// The detail that events show for a finished step, if there is one.
 type StepResult = Result<Option<String>, StepError>;
@@ -220,7 +220,7 @@ macro_rules! steps {
             }
 
             /// Returns whether the step creates a machine.
-            pub(crate) fn creates_machine(&self) -> bool {
+            pub fn creates_machine(&self) -> bool {
                 match self { $(Self::$step(_) => $step::CREATES_MACHINE,)* }
             }
         }

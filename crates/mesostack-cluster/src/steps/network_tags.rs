@@ -2,20 +2,18 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use mesostack_config::Node;
+use mesostack_messages::events::Work;
+use mesostack_node::Ensemble;
 use remote::HostKeyPair;
 use serde::Serialize;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        engine::StepError,
-        record::{Entry, OperatorList, Tag, TagKind, with_fingerprint},
-    },
-    config::Node,
-    events::Work,
-    node::Ensemble,
+    engine::StepError,
+    record::{Entry, OperatorList, Tag, TagKind, with_fingerprint},
 };
 
 /// The longest time that a change of tags waits for another one.
@@ -33,11 +31,11 @@ pub struct WriteTags {
 }
 
 impl WriteTags {
-    pub(in crate::cluster) fn setting(set: Vec<Tag>) -> Self {
+    pub(crate) fn setting(set: Vec<Tag>) -> Self {
         Self { set, host_keys: Vec::new(), drop: Vec::new() }
     }
 
-    pub(in crate::cluster) fn removing(drop: Vec<String>) -> Self {
+    pub(crate) fn removing(drop: Vec<String>) -> Self {
         Self { set: Vec::new(), host_keys: Vec::new(), drop }
     }
 }

@@ -1,9 +1,10 @@
 //! Tags that others have deleted, and the copy of the network's tags.
 
+use mesostack_messages::{counted, events::Work};
 use serde::Serialize;
 
 use super::{RunContext, Sign, StepKind, StepResult};
-use crate::{cluster::state::join_first_few, counted, events::Work};
+use crate::state::join_first_few;
 
 /// Writes the tags that others have deleted, and completes the copy of the network's tags.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

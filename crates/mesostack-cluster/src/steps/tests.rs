@@ -3,16 +3,14 @@
 use std::net::Ipv4Addr;
 
 use cloudstack::Id;
+use mesostack_config::Node;
+use mesostack_node::Ensemble;
 use serde_json::json;
 
 use super::*;
 use crate::{
-    cluster::{
-        plan::Plan,
-        test_model::{desired, named},
-    },
-    config::Node,
-    node::Ensemble,
+    plan::Plan,
+    test_model::{desired, named},
 };
 
 /// Returns a step of each kind, and more where the plan line depends on the data.

@@ -2,18 +2,16 @@
 
 use std::time::Duration;
 
+use mesostack_config::Node;
+use mesostack_messages::events::{Event, Work};
+use mesostack_node as node;
 use tokio::{
     sync::Notify,
     time::{Instant, sleep},
 };
 
 use super::RunContext;
-use crate::{
-    cluster::engine::{Engine, StepError},
-    config::Node,
-    events::{Event, Work},
-    node,
-};
+use crate::engine::{Engine, StepError};
 
 /// The pause before a resource that changes its state is listed again.
 const STATE_INTERVAL: Duration = Duration::from_secs(2);

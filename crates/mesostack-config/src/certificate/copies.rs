@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use secrecy::{ExposeSecret, SecretString};
 
 use super::{GivenCertificate, read_pem, without_comments};
-use crate::config::Spec;
+use crate::Spec;
 
 /// The user's certificates as a master has them, each with its private key.
 #[derive(Clone, Debug, Default)]
@@ -14,6 +14,12 @@ pub struct CertificateCopies {
     pub gateway: Option<SecretString>,
     /// The certificates of the ingress, in the order of the file that was applied last.
     pub ingress: Vec<SecretString>,
+}
+
+impl CertificateCopies {
+    pub fn new(gateway: Option<SecretString>, ingress: Vec<SecretString>) -> Self {
+        Self { gateway, ingress }
+    }
 }
 
 impl PartialEq for CertificateCopies {
@@ -26,7 +32,7 @@ impl PartialEq for CertificateCopies {
 
 impl GivenCertificate {
     /// Notes whether the file of the certificate or of its key does not exist, and returns true then.
-    pub(in crate::config) fn note_missing_file(&mut self) -> bool {
+    pub(crate) fn note_missing_file(&mut self) -> bool {
         let mut files = [&self.certificate].into_iter().chain(&self.private_key);
         self.missing = files.find(|file| matches!(file.try_exists(), Ok(false))).cloned();
         self.missing.is_some()
@@ -60,7 +66,7 @@ fn take(list: &mut [GivenCertificate], copies: &[SecretString]) -> Vec<PathBuf> 
 
 impl Spec {
     /// Returns the key of mesostack.toml and the file of a certificate that is missing, and for which no copy was taken.
-    pub(crate) fn missing_certificate(&self) -> Option<(&'static str, &Path)> {
+    pub fn missing_certificate(&self) -> Option<(&'static str, &Path)> {
         let of_ingress = self
             .ingress
             .iter()
@@ -72,7 +78,7 @@ impl Spec {
     }
 
     /// Takes copies instead of the missing files, and returns these files.
-    pub(crate) fn take_certificates(&mut self, copies: &CertificateCopies) -> Vec<PathBuf> {
+    pub fn take_certificates(&mut self, copies: &CertificateCopies) -> Vec<PathBuf> {
         let mut files = take(self.security.certificate.as_mut_slice(), copies.gateway.as_slice());
         files.extend(
             self.ingress.iter_mut().flat_map(|ingress| take(&mut ingress.certificates, &copies.ingress)),

@@ -62,7 +62,7 @@ impl GivenCertificate {
     }
 
     /// Returns the certificates and the key as HAProxy reads them.
-    pub(crate) fn contents(&self) -> &SecretString {
+    pub fn contents(&self) -> &SecretString {
         &self.contents
     }
 

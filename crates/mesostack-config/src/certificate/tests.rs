@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::*;
-use crate::config::Document;
+use crate::Document;
 
 /// Makes the authorities `root` and `middle`, and the certificate `own`, each as NAME.pem and NAME.key.
 const CHAIN: &str = "

@@ -55,7 +55,7 @@ pub(super) fn mesos_size(text: &str) -> Option<String> {
 }
 
 /// Converts a size to megabytes, the unit of the resources `mem` and `disk`. Every size of the file is read with these units.
-pub(in crate::config) fn megabytes(text: &str) -> Option<f64> {
+pub(crate) fn megabytes(text: &str) -> Option<f64> {
     Some(sum(&parts(text, SIZES)?) / 1_048_576.0)
 }
 

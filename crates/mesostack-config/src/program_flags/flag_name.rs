@@ -25,7 +25,7 @@ pub(super) fn find_flag(program: Program, key: &str) -> Option<NamedFlag> {
 }
 
 /// Returns true if a key or a variable names a flag of the program.
-pub(in crate::config) fn is_flag(program: Program, key: &str) -> bool {
+pub(crate) fn is_flag(program: Program, key: &str) -> bool {
     find_flag(program, key).is_some()
 }
 

@@ -5,14 +5,14 @@ use std::{fmt, path::PathBuf};
 use mesos::flags::{Flag, Program, ValueType};
 
 use super::limits;
-use crate::config::text_file::read_for_nodes;
+use crate::text_file::read_for_nodes;
 
 /// The largest file in bytes. Each node gets a copy.
 const MAX_FILE_SIZE: u64 = 256 * 1024;
 
 /// A local file. [`Debug`](fmt::Debug) prints only its path, since the contents can be secret.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct LocalFile {
+pub struct LocalFile {
     pub(super) path: PathBuf,
     /// `None` until [`load`](Self::load).
     pub(super) contents: Option<String>,
@@ -26,7 +26,7 @@ impl fmt::Debug for LocalFile {
 
 impl LocalFile {
     /// Returns the contents. They are empty until [`load`](Self::load).
-    pub(crate) fn contents(&self) -> &str {
+    pub fn contents(&self) -> &str {
         self.contents.as_deref().unwrap_or_default()
     }
 
@@ -86,7 +86,7 @@ fn credentials_problem(flag: &str, text: &str, json: Option<&serde_json::Value>)
 
 /// Returns whether systemd and podman read the same value from an environment file. systemd interprets outer quotes and
 /// backslashes, podman does not.
-pub(in crate::config) fn is_plain(text: &str) -> bool {
+pub(crate) fn is_plain(text: &str) -> bool {
     text.trim() == text
         && !text.starts_with(['"', '\''])
         && !text.contains(|c: char| c == '\\' || c.is_control())

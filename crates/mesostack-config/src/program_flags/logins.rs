@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::{FlagValue, FlagValues, ProgramFlags, section_of};
-use crate::config::{AgentGroup, Spec};
+use crate::{AgentGroup, Spec};
 
 /// Flags that say who logs in, how, and with which rights. Time limits of authentication are not among them.
 const SET_UP_AUTHENTICATION: [&str; 15] = [
@@ -33,11 +33,11 @@ const NEED_LOGIN: [&str; 4] = [
 ];
 
 /// The path of a flag, what is wrong with it, and advice.
-pub(in crate::config) type Conflict = (String, String, String);
+pub(crate) type Conflict = (String, String, String);
 
 impl ProgramFlags {
     /// Returns the first flag that replaces mesostack's authentication, such as `mesos.master.credentials`.
-    pub(crate) fn first_about_authentication(&self) -> Option<String> {
+    pub fn first_about_authentication(&self) -> Option<String> {
         if self.first_without_logins().is_some() {
             return None;
         }
@@ -45,7 +45,7 @@ impl ProgramFlags {
     }
 
     /// Returns the first flag that needs logins, if the file brings none. Only mesostack's authentication has them then.
-    pub(in crate::config) fn first_without_logins(&self) -> Option<String> {
+    pub(crate) fn first_without_logins(&self) -> Option<String> {
         let is_own = |name: &str, value: &FlagValue| match name {
             "credential"
             | "credentials"
@@ -70,7 +70,7 @@ impl ProgramFlags {
 }
 
 /// Lists the flags with which agents or Marathon cannot log in. Logins are compared once their files are read.
-pub(in crate::config) fn conflicts(spec: &Spec) -> Vec<Conflict> {
+pub(crate) fn conflicts(spec: &Spec) -> Vec<Conflict> {
     let ProgramFlags { master, agent, marathon } = &spec.program_flags;
     // A module can have logins from anywhere.
     if master.text("authenticators").is_some_and(|name| name != "crammd5") {

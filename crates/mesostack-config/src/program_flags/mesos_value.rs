@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fmt};
 
 /// The value of a resource or an attribute.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum MesosValue {
+pub enum MesosValue {
     /// `4`, `0.5`
     Scalar(f64),
     /// `[31000-32000, 33000-33000]`
@@ -20,7 +20,7 @@ impl MesosValue {
     ///
     /// # Errors
     /// A message about brackets that are not closed or do not contain ranges.
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, String> {
         let text = text.chars().filter(|c| !c.is_whitespace()).collect::<String>();
         let within = |open, close| text.strip_prefix(open).map(|rest: &str| rest.strip_suffix(close));
         if let Some(inside) = within('[', ']') {
@@ -61,7 +61,7 @@ impl fmt::Display for MesosValue {
 }
 
 /// Splits a text such as `rack:r1;zone:a` into names and values.
-pub(crate) fn entries(text: &str) -> impl Iterator<Item = (&str, &str)> {
+pub fn entries(text: &str) -> impl Iterator<Item = (&str, &str)> {
     let parts = text.split([';', '\n']).map(str::trim).filter(|part| !part.is_empty());
     parts.map(|part| part.split_once(':').map_or((part, ""), |(name, value)| (name.trim(), value.trim())))
 }

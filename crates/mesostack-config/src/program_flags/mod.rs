@@ -19,15 +19,13 @@ use std::{collections::BTreeMap, fmt};
 
 use mesos::flags::{Flag, Program};
 
+pub(crate) use self::local_file::LocalFile;
+pub use self::mesos_value::{MesosValue, entries};
 pub(super) use self::{
     amounts::megabytes,
     flag_name::is_flag,
     local_file::is_plain,
     logins::{Conflict, conflicts as login_conflicts},
-};
-pub(crate) use self::{
-    local_file::LocalFile,
-    mesos_value::{MesosValue, entries},
 };
 use super::{
     base_path::BasePath,
@@ -53,7 +51,8 @@ pub struct FlagValues(BTreeMap<&'static str, FlagValue>);
 
 /// The value of a flag.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) enum FlagValue {
+#[expect(missing_debug_implementations, reason = "a value can be a secret")]
+pub enum FlagValue {
     /// The text that the program reads.
     Text(String),
     /// A flag of Marathon that has no value: on or off.
@@ -64,7 +63,7 @@ pub(crate) enum FlagValue {
 
 impl FlagValue {
     /// Returns the whole value as text. It can be a secret.
-    pub(crate) fn text(&self) -> &str {
+    pub fn text(&self) -> &str {
         match self {
             Self::Text(text) => text,
             Self::Switch(true) => "on",
@@ -80,12 +79,12 @@ impl FlagValue {
 
 impl FlagValues {
     /// Lists the flags with their values, by name.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (&'static str, &FlagValue)> {
+    pub fn iter(&self) -> impl Iterator<Item = (&'static str, &FlagValue)> {
         self.0.iter().map(|(name, value)| (*name, value))
     }
 
     /// Returns the text value of a flag. Returns `None` if the file does not set it.
-    pub(crate) fn text(&self, name: &str) -> Option<&str> {
+    pub fn text(&self, name: &str) -> Option<&str> {
         match self.0.get(name)? {
             FlagValue::Text(text) => Some(text),
             FlagValue::Switch(_) | FlagValue::File(_) => None,

@@ -6,7 +6,7 @@ use mesos::flags::Program;
 use proptest::prelude::*;
 
 use super::reserved;
-use crate::config::{Document, Error, FlagValue, FlagValues, ProgramFlags};
+use crate::{Document, Error, FlagValue, FlagValues, ProgramFlags};
 
 const MINIMAL: &str = "[cloud]\nzone = \"z\"\n[access]\nallow = [\"198.18.0.1\"]\n";
 
@@ -227,7 +227,7 @@ fn secrets_must_be_in_other_files_and_are_not_printed() {
 
 #[test]
 fn the_reference_lists_the_flags_that_mesostack_sets() {
-    const REFERENCE: &str = include_str!("../../../../../docs/reference/mesostack.toml.md");
+    const REFERENCE: &str = include_str!("../../../../docs/reference/mesostack.toml.md");
     for program in Program::ALL {
         let row = format!("| {} | `", program.name());
         let row = REFERENCE.lines().find(|line| line.starts_with(&row)).expect("a row of the table");

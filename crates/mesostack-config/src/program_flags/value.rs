@@ -9,7 +9,7 @@ use super::{
     local_file::{LocalFile, is_plain},
     mesos_value::{self, MesosValue},
 };
-use crate::config::{base_path::BasePath, mistake::Mistake, section::wrong_type};
+use crate::{base_path::BasePath, mistake::Mistake, section::wrong_type};
 
 /// A problem with the value of a flag.
 enum InvalidValue {

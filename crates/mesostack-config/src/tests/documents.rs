@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use toml::de::DeTable;
 
-use super::super::{base_path::BasePath, document::read_spec, section::Findings};
-use super::*;
+use super::{
+    super::{base_path::BasePath, document::read_spec, section::Findings},
+    *,
+};
 
-const REFERENCE: &str = include_str!("../../../../../docs/reference/mesostack.toml.md");
-const EXAMPLE: &str = include_str!("../../../../../examples/mesostack.toml");
+const REFERENCE: &str = include_str!("../../../../docs/reference/mesostack.toml.md");
+const EXAMPLE: &str = include_str!("../../../../examples/mesostack.toml");
 
 /// Returns all keys, such as `cluster.masters`, with their defaults.
 fn defaults() -> BTreeMap<String, Option<String>> {

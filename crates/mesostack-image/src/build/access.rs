@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use remote::{Command, Identity, OutputStream, RemoteFile, Session, Target, Wait, wait_until_reachable};
 use tokio::time::Instant;
 
-use crate::image::recipe::File;
+use crate::recipe::File;
 
 /// Error of the connection to a machine or of an operation on it.
 pub type Failure = Box<dyn std::error::Error + Send + Sync>;

@@ -4,6 +4,11 @@ use cloudstack::{
     Id, JobLength, UserData,
     resource::{StopVirtualMachine, VirtualMachine},
 };
+use mesostack_config::{BuildAccess, without_passwords};
+use mesostack_messages::{
+    counted,
+    events::{Event, Work},
+};
 use remote::{HostKeyPair, Target};
 
 use super::{
@@ -11,14 +16,9 @@ use super::{
     user_data,
 };
 use crate::{
-    config::{BuildAccess, without_passwords},
-    counted,
-    events::{Event, Work},
-    image::{
-        error::{Error, Result},
-        manifest::Manifest,
-        recipe::{BuildContext, MANIFEST, Step, WARNING},
-    },
+    error::{Error, Result},
+    manifest::Manifest,
+    recipe::{BuildContext, MANIFEST, Step, WARNING},
 };
 
 /// Offsets to the site's first public port: one for the build machine, one for the test machine.

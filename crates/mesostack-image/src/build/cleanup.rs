@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use cloudstack::{JobLength, resource::DeleteNetwork};
+use mesostack_messages::events::{Event, Work};
 use tokio::time::Instant;
 
 use super::{Build, Finished, options::OnError, run::PHASE};
 use crate::{
-    events::{Event, Work},
-    image::{
-        error::{self, Error},
-        leftover::{self, Deletion, RemovalOutcome},
-    },
+    error,
+    error::Error,
+    leftover,
+    leftover::{Deletion, RemovalOutcome},
 };
 
 /// Time limit for cleaning up, independent of the build's own deadline.

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
+use mesostack_config::BuildAccess;
+use mesostack_messages::events::{Event, GraphStep, Work};
+
 use super::run::PHASE;
-use crate::{
-    config::BuildAccess,
-    events::{Event, GraphStep, Work},
-    image::recipe::Recipe,
-};
+use crate::recipe::Recipe;
 
 /// Name and kind of a step.
 type Step = (&'static str, &'static str);
@@ -29,7 +28,7 @@ const TYPICAL_SECONDS: &[(&str, u64)] = &[
 ];
 
 /// Returns the typical duration of a kind of step, if it is one of the longer ones.
-pub(crate) fn typical_duration(kind: &str) -> Option<Duration> {
+pub fn typical_duration(kind: &str) -> Option<Duration> {
     let known = TYPICAL_SECONDS.iter().find(|(known, _)| *known == kind);
     known.map(|(_, seconds)| Duration::from_secs(*seconds))
 }
@@ -95,8 +94,10 @@ impl Graph {
 
 #[cfg(test)]
 mod tests {
+    use mesostack_config::Packages;
+
     use super::*;
-    use crate::{config::Packages, image::recipe::ResolvedPackages};
+    use crate::recipe::ResolvedPackages;
 
     async fn kinds(access: BuildAccess) -> Vec<String> {
         let packages = ResolvedPackages::load(&Packages::clusterd(), None).await.unwrap();

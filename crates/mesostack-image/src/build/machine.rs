@@ -9,7 +9,7 @@ use cloudstack::{
 use remote::{HostKey, Target};
 
 use super::{run::Run, site::Site};
-use crate::image::{
+use crate::{
     error::{Error, Result},
     lookup::BuildInputs,
 };

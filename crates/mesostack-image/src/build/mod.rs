@@ -7,7 +7,7 @@
 //! port forwarding rule, a build takes 23 calls, not counting job polls.
 //!
 //! No state is kept on disk. The names of all created resources contain the build's id, so that any failure
-//! is cleaned up by searching for that name (see [`crate::image::leftover`]).
+//! is cleaned up by searching for that name (see [`crate::leftover`]).
 
 mod access;
 mod attended;
@@ -32,16 +32,16 @@ use std::{
     time::Duration,
 };
 
+pub use access::{Failure, MachineAccess, OnLine, ScriptOutcome, Shell, Ssh};
 use cloudstack::{Client, Id};
+pub use graph::typical_duration;
+pub use mesostack_cluster::builds::{BuildId, InvalidBuildId, Purpose};
+use mesostack_config::{BuildAccess, Spec};
+use mesostack_messages::events::{Event, Listener};
+pub use options::{AskOperator, OnError, Options};
 use remote::{Identity, Target};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-
-pub use access::{Failure, MachineAccess, OnLine, ScriptOutcome, Shell, Ssh};
-pub(crate) use graph::typical_duration;
-pub use options::{AskOperator, OnError, Options};
-
-pub use crate::cluster::builds::{BuildId, InvalidBuildId, Purpose};
 pub(super) use unattended::check_user_data;
 
 use self::{
@@ -57,10 +57,6 @@ use super::{
     package_source,
     recipe::Recipe,
     validate,
-};
-use crate::{
-    config::{BuildAccess, Spec},
-    events::{Event, Listener},
 };
 
 /// A finished image.

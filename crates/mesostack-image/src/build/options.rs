@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use jiff::Timestamp;
 
 use super::temporary::BuildId;
-use crate::image::error::Error;
+use crate::error::Error;
 
 /// Options of a build.
 #[derive(Clone, Debug)]

@@ -10,13 +10,11 @@ use cloudstack::{
     Id,
     resource::{ListEvents, ListVirtualMachines, VirtualMachineState as State},
 };
+use mesostack_messages::events::Event;
 use tokio::time::sleep;
 
 use super::run::Run;
-use crate::{
-    events::Event,
-    image::error::{Error, Result},
-};
+use crate::error::{Error, Result};
 
 /// Interval for polling a machine that cannot be reached.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);

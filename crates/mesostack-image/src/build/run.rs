@@ -7,15 +7,13 @@
 use std::{future::Future, sync::Arc, time::Duration};
 
 use cloudstack::{AsyncCommand, Client, JobLength, ListCommand, Started, SyncCommand};
+use mesostack_messages::events::{Event, Listener, Work, report_jobs};
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::access::Failure;
-use crate::{
-    events::{Event, Listener, Work, report_jobs},
-    image::error::{Error, Result},
-};
+use crate::error::{Error, Result};
 
 /// Name of the only phase.
 pub(super) const PHASE: &str = "image";

@@ -24,6 +24,11 @@ use cloudstack::{
     },
 };
 use ipnet::Ipv4Net;
+use mesostack_cluster::{
+    MachineState, NetworkState,
+    networks::{cidr_list, image_build::Origin},
+};
+use mesostack_config::{BuildAccess, Spec};
 use serde::de::DeserializeOwned;
 use tokio::time::sleep;
 
@@ -32,15 +37,8 @@ use super::{
     temporary::{BuildId, Purpose, first_port},
 };
 use crate::{
-    cluster::{
-        MachineState, NetworkState,
-        networks::{cidr_list, image_build::Origin},
-    },
-    config::{BuildAccess, Spec},
-    image::{
-        error::{Error, Result},
-        lookup::BuildInputs,
-    },
+    error::{Error, Result},
+    lookup::BuildInputs,
 };
 
 /// Number of port pairs to try on a shared address.

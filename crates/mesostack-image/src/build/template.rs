@@ -9,6 +9,7 @@ use cloudstack::{
     Id, JobLength,
     resource::{CreateTemplate, ListTemplates, ListVolumes, Template, TemplateFilter, UpdateTemplate},
 };
+use mesostack_cluster::templates::{BY_MESOSTACK, tag_command};
 use tokio::time::sleep;
 
 use super::{
@@ -16,12 +17,9 @@ use super::{
     temporary::{BuildId, Purpose},
 };
 use crate::{
-    cluster::templates::{BY_MESOSTACK, tag_command},
-    image::{
-        error::{Error, Result},
-        lookup::BuildInputs,
-        manifest::Label,
-    },
+    error::{Error, Result},
+    lookup::BuildInputs,
+    manifest::Label,
 };
 
 /// Interval for polling a template that is not ready when its job has finished.

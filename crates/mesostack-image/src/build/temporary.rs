@@ -1,6 +1,6 @@
 //! The public ports of a build, which follow from the build's id.
 
-pub(super) use crate::cluster::builds::{BuildId, Purpose};
+pub(super) use mesostack_cluster::builds::{BuildId, Purpose};
 
 /// First pair of public ports to try. It depends on the id, so that two builds behind one address rarely
 /// try the same ports.

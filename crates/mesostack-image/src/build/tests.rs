@@ -24,15 +24,14 @@ mod tiers;
 mod vmware;
 mod without_user_expunge;
 
+use mesostack_messages::events::Event;
+
 use self::existing_network::network_in_use;
 use super::*;
 use crate::{
-    events::Event,
-    image::{
-        catalogue,
-        error::Error,
-        testing::{CallFault, FakeMachines, RecordedEvents, SimulatedCloud, options, recipe, spec},
-    },
+    catalogue,
+    error::Error,
+    testing::{CallFault, FakeMachines, RecordedEvents, SimulatedCloud, options, recipe, spec},
 };
 
 fn in_a_while() -> Instant {

@@ -14,14 +14,14 @@ use super::{
     Build, Finished, machine, machine::NewMachine, power_off, site::Site, template, user_data,
     user_data::TooLong,
 };
-use crate::image::{
+use crate::{
     error::{Error, Result},
     manifest::{Head, Label},
     recipe::{BuildContext, Recipe},
 };
 
 /// Checks whether a recipe fits into the user-data of a machine that builds itself.
-pub(in crate::image) fn check_user_data(image: &str, recipe: &Recipe) -> Result<(), TooLong> {
+pub(crate) fn check_user_data(image: &str, recipe: &Recipe) -> Result<(), TooLong> {
     // The base template is not known yet. Its id and name are not longer than this.
     let unknown = || "x".repeat(36);
     let head = Head {

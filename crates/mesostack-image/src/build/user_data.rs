@@ -10,15 +10,13 @@ use std::{io::Write as _, time::Duration};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use cloudstack::UserData;
 use flate2::{Compression, write::GzEncoder};
+use mesostack_node::{self as node, Script};
 use remote::HostKeyPair;
 use secrecy::ExposeSecret as _;
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
-use crate::{
-    image::recipe::{File, SUDO_MARK, Step},
-    node::{self, Script},
-};
+use crate::recipe::{File, SUDO_MARK, Step};
 
 /// Size limit of CloudStack by default, in bytes.
 const LIMIT: usize = UserData::DEFAULT_MAX_BYTES;
@@ -29,7 +27,7 @@ const BUILD_DIRECTORY: &str = "/var/lib/mesostack-build";
 /// Error for user-data above CloudStack's default limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the recipe is {size} bytes of packed user-data, of which CloudStack takes {LIMIT} by default")]
-pub(in crate::image) struct TooLong {
+pub(crate) struct TooLong {
     pub(super) size: usize,
 }
 

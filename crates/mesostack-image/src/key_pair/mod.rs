@@ -17,13 +17,12 @@ use cloudstack::{
         SshKeyPair, VirtualMachine,
     },
 };
+use mesostack_config::{parent_folder, read_text};
 use remote::{Identity, KeyError};
 use secrecy::ExposeSecret as _;
 use serde::Serialize;
 use tempfile::NamedTempFile;
 use tokio::{fs, task::spawn_blocking};
-
-use crate::{config::read_text, parent_folder};
 
 #[cfg(test)]
 mod tests;

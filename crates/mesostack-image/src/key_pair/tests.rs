@@ -1,7 +1,7 @@
 use std::os::unix::fs::PermissionsExt as _;
 
 use super::*;
-use crate::image::testing::{CallFault, SimulatedCloud};
+use crate::testing::{CallFault, SimulatedCloud};
 
 #[test]
 fn one_public_key_is_taken_as_it_stands() {

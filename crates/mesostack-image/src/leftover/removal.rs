@@ -12,11 +12,11 @@ use cloudstack::{
 };
 use futures::future::{join, join_all};
 use jiff::{SignedDuration, Timestamp};
+use mesostack_cluster::accept_not_found;
 use tokio::time::{Instant, sleep};
 
 use super::{Kind, LeftoverResource, Leftovers, find};
-use crate::cluster::accept_not_found;
-use crate::image::{
+use crate::{
     build::BuildId,
     error::{Error, Result},
 };
@@ -53,7 +53,7 @@ impl RemovalOutcome {
 /// Result of deleting a machine or a network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub(in crate::image) enum Deletion {
+pub(crate) enum Deletion {
     /// The resource is deleted completely.
     Done,
     /// Users may not expunge machines here. The server does it later, and their network cannot be deleted
@@ -151,7 +151,7 @@ async fn remove_once(
 }
 
 /// Destroys a machine, and expunges it if users may do that.
-pub(in crate::image) async fn destroy_machine(
+pub(crate) async fn destroy_machine(
     client: &Client,
     machine: &Id,
     deadline: Instant,
@@ -218,7 +218,7 @@ async fn close_all_ports(
 ///
 /// An address of a VPC was acquired for the build, and is released unless it serves something else. Without a rule of the build, the
 /// address counts only if it was acquired right after the build `began`: a killed build may never have acquired it.
-pub(in crate::image) async fn close_ports(
+pub(crate) async fn close_ports(
     client: &Client,
     (build, began): (&BuildId, Option<Timestamp>),
     address: Ipv4Addr,

@@ -4,12 +4,13 @@ use std::io::Read as _;
 
 use flate2::read::GzDecoder;
 use jiff::Timestamp;
+use mesostack_config::Archive;
 
 use super::{
     openpgp::{self, KeyId},
     web::{Cause, Failure, SIZE_LIMIT, Web},
 };
-use crate::{config::Archive, image::Release};
+use crate::Release;
 
 /// The part of the archive for one base.
 #[derive(Clone, Copy, Debug)]

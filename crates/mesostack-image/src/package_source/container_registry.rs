@@ -1,10 +1,10 @@
 //! Asks a registry whether it has a container image.
 
+use mesostack_config::ContainerImage;
 use serde_json::Value;
 use url::Url;
 
 use super::web::{Cause, Failure, Web};
-use crate::config::ContainerImage;
 
 /// The kinds of manifests that podman reads. A registry denies having one of a kind that is not named.
 const ACCEPT: (&str, &str) = (

@@ -1,6 +1,7 @@
 //! Decides whether a build can use the archive, and what to write into the file otherwise. Pure functions.
 
 use jiff::Timestamp;
+use mesostack_config::{Archive, ContainerImage, without_passwords};
 
 use super::{
     Findings,
@@ -8,10 +9,7 @@ use super::{
     openpgp::Key,
     web::{Cause, Failure},
 };
-use crate::{
-    config::{Archive, ContainerImage, without_passwords},
-    image::Release,
-};
+use crate::Release;
 
 /// Number of versions that are named for each base.
 const MAX_VERSIONS: usize = 5;

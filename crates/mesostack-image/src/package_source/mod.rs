@@ -14,6 +14,8 @@ mod tests;
 
 use futures::future::join_all;
 use jiff::Timestamp;
+use mesostack_cluster::Obstacle;
+use mesostack_config::{PackageSource, Packages, decode_text};
 
 use self::{
     archive::SUITES,
@@ -21,10 +23,6 @@ use self::{
     web::{Cause, Failure, Web},
 };
 use super::error::{Error, Result};
-use crate::{
-    cluster::Obstacle,
-    config::{PackageSource, Packages, decode_text},
-};
 
 /// Result of a check of the package source.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

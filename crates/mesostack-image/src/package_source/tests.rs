@@ -2,15 +2,13 @@
 
 use std::{fs, io::Write as _, net::TcpListener, path::Path, process::Command, time::Duration};
 
+use mesostack_config::{ContainerImage, Spec};
 use proptest::prelude::*;
 use tempfile::TempDir;
 use tokio::time::Instant;
 
 use super::*;
-use crate::{
-    config::{ContainerImage, Spec},
-    image::testing::{FakeMachines, SimulatedCloud, file_server::Server, options, recipe, spec},
-};
+use crate::testing::{FakeMachines, SimulatedCloud, file_server::Server, options, recipe, spec};
 
 /// Functions for the scripts that fill an archive. Keys are made on 2020-09-13, and sign an hour later.
 const FUNCTIONS: &str = r#"
@@ -295,7 +293,7 @@ async fn an_expired_key_fails_validation_and_stops_a_build_before_anything_is_cr
     spec.image.packages = packages(&source.line());
     let machines = FakeMachines { needs_real_machines: true, ..FakeMachines::default() };
     let built = cloud.builder(&machines).build(&spec, &recipe, &options()).await;
-    let validated = crate::image::validate::with_package_source(&cloud.client, &spec, &recipe).await;
+    let validated = crate::validate::with_package_source(&cloud.client, &spec, &recipe).await;
     for error in [built.unwrap_err().to_string(), validated.unwrap_err().to_string()] {
         assert!(error.contains("expired on 2021-09-13") && error.contains("the archive offers"), "{error}");
     }

@@ -3,10 +3,9 @@
 use std::{fmt, time::Duration};
 
 use cloudstack::{HttpSettings, HttpTransport, Proxy};
+use mesostack_config::without_passwords;
 use tokio::time::{Instant, timeout_at};
 use url::Url;
-
-use crate::config::without_passwords;
 
 /// Time limit for all requests of one check.
 const TIME_LIMIT: Duration = Duration::from_secs(8);

@@ -5,14 +5,12 @@
 
 use std::{collections::BTreeMap, fs, path::Path};
 
+use mesostack_cluster::Obstacle;
+use mesostack_config::{self as config, AddedPackage};
 use sha2::{Digest, Sha256};
 
 use super::{BUILD_DIRECTORY, File, Step, quote, script, sources::install};
-use crate::{
-    cluster::Obstacle,
-    config::{self, AddedPackage},
-    image::error::{Error, Result},
-};
+use crate::error::{Error, Result};
 
 /// Largest file. All files of a recipe are in memory while they are copied.
 const LARGEST_FILE: u64 = 100 << 20;

@@ -17,6 +17,11 @@ use std::{collections::BTreeMap, path::Path, sync::Arc};
 
 pub use additions::Additions;
 use digest::digest;
+use mesostack_config as config;
+pub use mesostack_config::CLUSTERD_KEY_FINGERPRINT;
+use mesostack_config::{ContainerImage, Spec, TaskFeatures};
+pub use mesostack_node::quote;
+use mesostack_node::{self as node, Script};
 use packages::Source;
 pub use packages::{ResolvedPackages, STANDIN_VARIABLE};
 use sources::{
@@ -24,13 +29,7 @@ use sources::{
 };
 
 use super::manifest::Head;
-use crate::{
-    config::{self, ContainerImage, Spec, TaskFeatures},
-    image::error::Result,
-    node::{self, Script},
-};
-
-pub use crate::{config::CLUSTERD_KEY_FINGERPRINT, node::quote};
+use crate::error::Result;
 
 /// Advice for a build that cannot use ClusterD's archive, its key or its package.
 const INSTEAD_OF_CLUSTERD: &str = "Name ClusterD's package with a checksum that you trust, which needs no key \

@@ -8,12 +8,10 @@ use std::{
     sync::Arc,
 };
 
+use mesostack_config::{ContainerImage, PackageSource, Packages};
 use sha2::{Digest, Sha256};
 
-use crate::{
-    config::{ContainerImage, PackageSource, Packages},
-    image::error::{Error, Result},
-};
+use crate::error::{Error, Result};
 
 /// Environment variable with the path of the program that makes the stand-in packages. Needed if it is not
 /// beside this executable.
@@ -53,7 +51,7 @@ impl Key {
         } else {
             let file = LocalFile::read(Path::new(key)).await?;
             // GnuPG reads neither a byte order mark nor UTF-16. A binary key is no text.
-            Ok(Self::Local(match crate::config::decode_text(&file.contents) {
+            Ok(Self::Local(match mesostack_config::decode_text(&file.contents) {
                 Ok(text) => LocalFile::new(file.name, text.into_bytes()),
                 Err(_) => file,
             }))
@@ -161,7 +159,7 @@ fn find_packager(given: Option<&Path>) -> Result<PathBuf> {
         return Ok(path.to_owned());
     }
     if let Some(path) = std::env::var_os(STANDIN_VARIABLE).filter(|path| !path.is_empty()) {
-        return Ok(crate::config::expand_path(path));
+        return Ok(mesostack_config::expand_path(path));
     }
     let beside = std::env::current_exe().ok().and_then(|own| Some(own.parent()?.join(STANDIN_PROGRAM)));
     match beside {

@@ -53,7 +53,7 @@ fn units() -> Vec<File> {
 }
 
 fn circumstances() -> BuildContext {
-    BuildContext { head: crate::image::manifest::tests::head(), build_key: Some("AAAAC3Nza".into()) }
+    BuildContext { head: crate::manifest::tests::head(), build_key: Some("AAAAC3Nza".into()) }
 }
 
 fn whole(recipe: &Recipe) -> String {

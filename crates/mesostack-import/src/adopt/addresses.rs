@@ -3,12 +3,10 @@
 use std::net::Ipv4Addr;
 
 use ipnet::Ipv4Net;
+use mesostack_cluster::Obstacle;
+use mesostack_config::{AgentAccess, Role, Spec};
 
 use super::proposal::ProposedNode;
-use crate::{
-    cluster::Obstacle,
-    config::{AgentAccess, Role, Spec},
-};
 
 /// Reports the keys that have to be changed, with their right values.
 pub(super) fn check(spec: &Spec, range: Ipv4Net, nodes: &[ProposedNode], obstacles: &mut Vec<Obstacle>) {

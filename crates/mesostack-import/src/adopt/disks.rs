@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use mesostack_cluster::{Desired, Observed, VirtualMachine};
+use mesostack_config::Role;
+
 use super::proposal::Difference;
-use crate::{
-    cluster::{Desired, Observed, VirtualMachine},
-    config::Role,
-};
 
 /// Reports that new nodes of a role get smaller root disks than its `machines` have.
 pub(super) fn root_disk<'a>(

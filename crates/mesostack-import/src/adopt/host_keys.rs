@@ -2,9 +2,8 @@
 
 use std::{fmt, net::Ipv4Addr, path::PathBuf, str::FromStr};
 
+use mesostack_config::NodeName;
 use remote::HostKey;
-
-use crate::config::NodeName;
 
 /// The longest key in a tag: CloudStack stores 255 characters. RSA keys are longer.
 const MAX_TAG_LENGTH: usize = 255;

@@ -4,8 +4,9 @@
 
 use std::collections::BTreeSet;
 
+use mesostack_config::{AgentAccess, Spec};
+
 use super::roles::Candidate;
-use crate::config::{AgentAccess, Spec};
 
 /// Numbers masters by their SSH ports, then by their addresses. ZooKeeper's ids have the same order in clusters that
 /// the first mesostack made.

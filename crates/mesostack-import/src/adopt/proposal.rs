@@ -7,6 +7,13 @@ use std::{
 };
 
 use cloudstack::{Id, is_same_name};
+use mesostack_cluster::{
+    self as cluster, AdoptedNode, Desired, MachineState, Observed, Obstacle, Plan, ResourceRef,
+    VirtualMachine,
+};
+use mesostack_config::{NodeName, Role};
+use mesostack_messages::counted;
+use mesostack_node::host_name_of;
 use serde::Serialize;
 
 use super::{
@@ -15,14 +22,6 @@ use super::{
     numbering::{number_agents, number_masters},
     roles::Candidate,
     terraform_state::TerraformState,
-};
-use crate::{
-    cluster::{
-        self, AdoptedNode, Desired, MachineState, Observed, Obstacle, Plan, ResourceRef, VirtualMachine,
-    },
-    config::{NodeName, Role},
-    counted,
-    node::host_name_of,
 };
 
 /// The SSH port of every node.

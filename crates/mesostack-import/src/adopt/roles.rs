@@ -1,9 +1,7 @@
 //! The roles of a network's machines: masters and agents.
 
-use crate::{
-    cluster::VirtualMachine,
-    config::{Role, Spec},
-};
+use mesostack_cluster::VirtualMachine;
+use mesostack_config::{Role, Spec};
 
 /// A machine that may become a node.
 #[derive(Clone, Copy, Debug)]

@@ -8,10 +8,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use mesostack_config::{decode_text, read_bytes};
 use miette::Diagnostic;
 use serde::Deserialize;
-
-use crate::config::{decode_text, read_bytes};
 
 /// The largest state file in bytes.
 const MAX_FILE_SIZE: u64 = 256 << 20;

@@ -6,7 +6,7 @@ use hcl::{
 };
 
 use super::{Computed, Evaluator, no_value};
-use crate::import::functions::number;
+use crate::functions::number;
 
 impl Evaluator<'_> {
     pub(super) fn operation(&self, operation: &Operation) -> Computed {

@@ -8,7 +8,7 @@ use hcl::{
 };
 
 use super::{Computed, Evaluator, no_value};
-use crate::import::functions::text;
+use crate::functions::text;
 
 impl Evaluator<'_> {
     pub(super) fn template(&self, expression: &TemplateExpr) -> Computed {

@@ -15,7 +15,7 @@ pub(super) fn flatten(list: &[Value]) -> Vec<Value> {
 }
 
 /// Returns a list without repeated values.
-pub(in crate::import) fn distinct(values: &[Value]) -> Option<Value> {
+pub(crate) fn distinct(values: &[Value]) -> Option<Value> {
     // A map stays a map in `for_each`.
     let Some(list) = list(values) else { return first(values) };
     let mut seen = HashSet::new();
@@ -23,7 +23,7 @@ pub(in crate::import) fn distinct(values: &[Value]) -> Option<Value> {
 }
 
 /// Returns a set: a list without repeated values, sorted if it has texts.
-pub(in crate::import) fn set(values: &[Value]) -> Option<Value> {
+pub(crate) fn set(values: &[Value]) -> Option<Value> {
     let mut set = distinct(values)?;
     if let Some(list) = set.as_array_mut().filter(|list| list.iter().all(Value::is_string)) {
         list.sort_by_key(text);

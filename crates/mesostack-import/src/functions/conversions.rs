@@ -5,7 +5,7 @@ use hcl::Value;
 use super::{text, whole};
 
 /// Returns a number, also one that is in quotes.
-pub(in crate::import) fn number(value: &Value) -> Option<Value> {
+pub(crate) fn number(value: &Value) -> Option<Value> {
     match value {
         Value::Number(_) => Some(value.clone()),
         Value::String(text) => {
@@ -17,7 +17,7 @@ pub(in crate::import) fn number(value: &Value) -> Option<Value> {
 }
 
 /// Returns a truth value, also one that is in quotes.
-pub(in crate::import) fn truth(value: &Value) -> Option<Value> {
+pub(crate) fn truth(value: &Value) -> Option<Value> {
     match text(value)?.as_str() {
         "true" | "1" => Some(Value::Bool(true)),
         "false" | "0" => Some(Value::Bool(false)),
@@ -26,7 +26,7 @@ pub(in crate::import) fn truth(value: &Value) -> Option<Value> {
 }
 
 /// Sorts maps by their keys, at any depth.
-pub(in crate::import) fn sorted(value: Value) -> Value {
+pub(crate) fn sorted(value: Value) -> Value {
     match value {
         Value::Array(list) => list.into_iter().map(sorted).collect(),
         Value::Object(mut object) => {

@@ -11,12 +11,14 @@ mod texts;
 
 use hcl::{Map, Value};
 
-pub(super) use self::collections::set;
-pub(super) use self::conversions::{number, sorted, truth};
 use self::{
     cidr::{cidrhost, cidrsubnet},
     collections::{concat, distinct, flatten, one, sum, zipmap},
     texts::{format, formatlist, substr, title},
+};
+pub(super) use self::{
+    collections::set,
+    conversions::{number, sorted, truth},
 };
 
 /// Stands for the time or a random text in a name. The name of an image is used without it.

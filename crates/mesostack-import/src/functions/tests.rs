@@ -1,7 +1,7 @@
 //! Functions as Terraform has them.
 
 use super::*;
-use crate::import::expression::{Context, evaluate};
+use crate::expression::{Context, evaluate};
 
 #[track_caller]
 fn check(expression: &str, expected: impl Into<Value>) {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use hcl::{Map, Value};
 
 use super::Build;
-use crate::import::{
+use crate::{
     error::Error,
     evaluation::{Record, Setting, insert_by_labels},
     expression::{Context, evaluate},

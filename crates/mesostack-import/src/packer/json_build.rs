@@ -8,7 +8,7 @@ use std::{
 use hcl::{Expression, Value};
 
 use super::{Build, text_template::Names};
-use crate::import::{
+use crate::{
     error::Error,
     evaluation::{Record, Setting},
     files::{Reader, names},

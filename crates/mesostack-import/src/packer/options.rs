@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::text_template::without_moments;
-use crate::import::{
+use crate::{
     evaluation::Record,
     explain::{as_disk_size, explain_others, propose_setting, propose_text},
     paths::absolute,

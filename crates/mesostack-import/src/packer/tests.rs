@@ -1,6 +1,6 @@
 //! Builds of Packer with several images, and with values from elsewhere.
 
-use crate::import::{
+use crate::{
     Proposal, Sources, import,
     tests::{assert_remark, folder, packer},
 };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::import::{functions::MOMENT, variables::Environment};
+use crate::{functions::MOMENT, variables::Environment};
 
 /// Names that templates can refer to.
 pub(super) struct Names<'a> {

@@ -3,13 +3,13 @@
 use hcl::edit::{Span, parser, structure};
 
 use super::{Attribute, Block, Body, Lines, Place, hcl_1_text::parse_hcl_1};
-use crate::import::{error::Error, files::SourceFile};
+use crate::{error::Error, files::SourceFile};
 
 /// Parses the text of a file.
 ///
 /// # Errors
 /// [`Error::Syntax`] with the line.
-pub(in crate::import) fn parse_hcl(file: &SourceFile) -> Result<Body, Error> {
+pub(crate) fn parse_hcl(file: &SourceFile) -> Result<Body, Error> {
     let lines = Lines::new(&file.name, &file.text);
     let error = match parser::parse_body(&file.text) {
         Ok(body) => return Ok(convert(body, &lines)),
@@ -56,7 +56,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::import::expression::{Context, evaluate};
+    use crate::expression::{Context, evaluate};
 
     fn file(text: &str) -> SourceFile {
         SourceFile { name: "a.tf".into(), folder: "".into(), text: text.into() }

@@ -4,11 +4,11 @@ use hcl::{Expression, Number, expr::TemplateExpr};
 use jsonc_parser::{ast::Value, common::Ranged, parse_to_ast};
 
 use super::{Attribute, Block, Body, Lines, Place};
-use crate::import::{error::Error, files::SourceFile};
+use crate::{error::Error, files::SourceFile};
 
 /// The meaning of texts in a JSON file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::import) enum JsonText {
+pub(crate) enum JsonText {
     /// Just text.
     Plain,
     /// Templates with `${…}`, as in Terraform's files.
@@ -19,7 +19,7 @@ pub(in crate::import) enum JsonText {
 ///
 /// # Errors
 /// [`Error::Syntax`] with the line.
-pub(in crate::import) fn parse_json(file: &SourceFile, texts: JsonText) -> Result<Body, Error> {
+pub(crate) fn parse_json(file: &SourceFile, texts: JsonText) -> Result<Body, Error> {
     let wrong = |line, message: String| Error::Syntax {
         place: Place { file: file.name.as_str().into(), line },
         language: "JSON",

@@ -1,7 +1,7 @@
 //! Public addresses: those that lead to machines of the cluster, and those of others.
 
 use super::{machines::Machines, module::Evaluated};
-use crate::import::{
+use crate::{
     evaluation::{Record, Setting},
     explain::propose_text,
     proposal::Proposal,

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::{addresses::Addresses, machines::Machines, module::Evaluated};
-use crate::import::{evaluation::Record, explain::propose_setting, paths::absolute, proposal::Proposal};
+use crate::{evaluation::Record, explain::propose_setting, paths::absolute, proposal::Proposal};
 
 /// Takes login name and private key from the connections to machines of the cluster.
 pub(super) fn propose(

@@ -3,7 +3,7 @@
 use hcl::{Map, Value};
 
 use super::instances::{instances, seen};
-use crate::import::{evaluation::Record, expression::Context, syntax::Block};
+use crate::{evaluation::Record, expression::Context, syntax::Block};
 
 const KINDS: [&str; 8] = [
     "cloudstack_disk_offering",

@@ -7,7 +7,7 @@ use super::{
     module::Evaluated,
     rules::{INTERFACES, remark_closed},
 };
-use crate::import::{
+use crate::{
     evaluation::{Record, Setting},
     proposal::Proposal,
     ranges::propose_ranges,

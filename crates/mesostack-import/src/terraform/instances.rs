@@ -2,7 +2,7 @@
 
 use hcl::Value;
 
-use crate::import::{
+use crate::{
     evaluation::{declare_each, repetitions},
     expression::{Context, evaluate},
     functions::{text, whole},

@@ -1,15 +1,13 @@
 //! Offerings, custom sizes and disks of the machines. Agents that differ in them become groups.
 
+use mesostack_config::Role;
 use toml::{Table, Value};
 
 use super::{addresses::target, machines::host_label, module::Evaluated};
 use crate::{
-    config::Role,
-    import::{
-        evaluation::{Record, Setting},
-        explain::{as_disk_size, propose_text},
-        proposal::Proposal,
-    },
+    evaluation::{Record, Setting},
+    explain::{as_disk_size, propose_text},
+    proposal::Proposal,
 };
 
 /// The keys of a group. Those of `[cluster]` start with the role.

@@ -4,20 +4,18 @@ use std::net::Ipv4Addr;
 
 use cloudstack::resource::NON_STRICT_HOST_ANTI_AFFINITY;
 use ipnet::Ipv4Net;
+use mesostack_config::Role;
 
 use super::{
     kinds,
     module::{Evaluated, Resource},
 };
 use crate::{
-    config::Role,
-    import::{
-        evaluation::{Record, Setting},
-        explain::{explain_missing, propose_setting},
-        functions::MADE,
-        proposal::Proposal,
-        syntax::Place,
-    },
+    evaluation::{Record, Setting},
+    explain::{explain_missing, propose_setting},
+    functions::MADE,
+    proposal::Proposal,
+    syntax::Place,
 };
 
 /// Returns the words for the role in names of machines and resources.
@@ -273,7 +271,7 @@ impl<'a> Machines<'a> {
 /// Returns what a name starts with before the word for its role.
 fn before_role(name: &str) -> &str {
     let lower = name.to_ascii_lowercase();
-    let words = Role::ALL.into_iter().flat_map(Role::words);
+    let words = Role::ALL.into_iter().flat_map(words_for);
     let start = words.filter_map(|word| lower.find(word)).min().unwrap_or_default();
     &name[..start]
 }

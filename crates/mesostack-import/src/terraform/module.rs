@@ -12,7 +12,7 @@ use super::{
     references::{made_id, resource_value},
     scope::Scope,
 };
-use crate::import::{
+use crate::{
     error::Error,
     evaluation::{Record, Setting, insert_by_labels},
     expression::{Context, FAILED_LOCALS, TOO_MANY_STEPS, evaluate},

@@ -3,7 +3,7 @@
 use ipnet::Ipv4Net;
 
 use super::{firewall, machines::Machines, module::Evaluated};
-use crate::import::{
+use crate::{
     evaluation::{Record, Setting},
     explain::{explain_missing, propose_setting, propose_text},
     proposal::Proposal,

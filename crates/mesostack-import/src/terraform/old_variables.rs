@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::{machines::host_label, module::Evaluated};
-use crate::import::{
+use crate::{
     evaluation::Setting, explain::propose_text, paths::absolute, proposal::Proposal, secrets::keep_keys,
     variables::Environment,
 };

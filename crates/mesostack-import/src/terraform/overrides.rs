@@ -1,6 +1,6 @@
 //! Override files: they change blocks that other files declare.
 
-use crate::import::syntax::{Block, Body};
+use crate::syntax::{Block, Body};
 
 /// Returns whether Terraform reads a file after the others, as changes to them.
 pub(super) fn is_override(name: &str) -> bool {

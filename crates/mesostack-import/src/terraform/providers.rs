@@ -6,7 +6,7 @@ use super::{
     machines::Machines,
     module::{Evaluated, Resource},
 };
-use crate::import::{
+use crate::{
     evaluation::Record,
     explain::propose_setting,
     proposal::Proposal,

@@ -1,7 +1,7 @@
 //! Says what of Terraform's configuration is not carried over, and why.
 
 use super::module::Evaluated;
-use crate::import::{evaluation::Record, explain::explain_others, proposal::Proposal, syntax::Body};
+use crate::{evaluation::Record, explain::explain_others, proposal::Proposal, syntax::Body};
 
 /// Attributes that Terraform itself reads or gives.
 const OF_TERRAFORM: &[&str] = &["count", "depends_on", "for_each", "id", "provider"];

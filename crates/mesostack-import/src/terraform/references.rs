@@ -6,7 +6,7 @@ use super::{
     instances::{instances, seen},
     scope::Scope,
 };
-use crate::import::{
+use crate::{
     expression::{Context, evaluate},
     functions::MADE,
     syntax::Block,

@@ -1,18 +1,17 @@
 //! Port forwarding rules: the SSH ports of the nodes.
 
+use mesostack_config::Role;
+
 use super::{
     addresses::target,
     machines::{Machines, remark_gaps},
     module::Evaluated,
 };
 use crate::{
-    config::Role,
-    import::{
-        evaluation::{Record, Setting},
-        explain::explain_missing,
-        proposal::Proposal,
-        syntax::Place,
-    },
+    evaluation::{Record, Setting},
+    explain::explain_missing,
+    proposal::Proposal,
+    syntax::Place,
 };
 
 /// The ports of the user interfaces.

@@ -4,7 +4,7 @@ use std::{cell::Cell, path::Path, rc::Rc};
 
 use hcl::Value;
 
-use crate::import::{expression::Context, paths::absolute, syntax::Block};
+use crate::{expression::Context, paths::absolute, syntax::Block};
 
 /// Modules are evaluated anew when their arguments become known. More evaluations than this are not made.
 const MAX_EVALUATIONS: usize = 2_000;

@@ -38,7 +38,7 @@ impl Steps {
     }
 
     /// Reports what a step waits for, unless it was `reported`.
-    pub(crate) fn waiting(&self, name: &str, waits_for: &str, reported: &mut bool) {
+    pub fn waiting(&self, name: &str, waits_for: &str, reported: &mut bool) {
         if !std::mem::replace(reported, true) {
             let (work, waits_for) = (Work::new(name), waits_for.to_owned());
             self.listener.on_event(Event::Waiting { work, node: None, waits_for });

@@ -4,7 +4,7 @@
 //! tokens and ignores their flags. Its API stays closed then, also to pods.
 
 use super::Variables;
-use crate::node::{File, Unit};
+use crate::{File, Unit};
 
 /// File with the key that signs the tokens. The node makes it before the agent's first start.
 const KEY_FILE: &str = "/etc/mesostack/executors.key";
@@ -23,7 +23,7 @@ pub(super) fn variables() -> Variables {
 }
 
 /// Creates the files of an agent that requires authentication.
-pub(in crate::node) fn files() -> [File; 3] {
+pub(crate) fn files() -> [File; 3] {
     let agent = &[Unit::MesosAgent];
     let program = |name: &str, text: &str| File {
         mode: 0o755,

@@ -4,11 +4,10 @@
 //! names no agent, so that a new agent does not change it. A gateway that has the agents' password asks the leading
 //! master which addresses belong to agents. Other gateways allow the guest network, except the masters and the router.
 
+use mesostack_config::{Node, Spec};
+
 use super::guard::PortGuard;
-use crate::{
-    config::{Node, Spec},
-    node::ports::{AGENT_PORT, LAUNCHES_PORT},
-};
+use crate::ports::{AGENT_PORT, LAUNCHES_PORT};
 
 /// Pages of an agent that the web interface reads. None of them changes anything.
 const PAGES: &str = "/slave(1)/state /slave(1)/containers /slave(1)/monitor/statistics /state /containers \

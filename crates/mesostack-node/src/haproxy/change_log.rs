@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use crate::node::{Error, NodeEndpoint, Script, SshNodes, Unit, one_line};
+use crate::{Error, NodeEndpoint, Script, SshNodes, Unit, one_line};
 
 /// Largest number of lines that are read from a master.
 const MAX_LINES: u32 = 100_000;

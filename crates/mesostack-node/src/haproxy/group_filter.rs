@@ -5,17 +5,15 @@
 
 use std::collections::BTreeMap;
 
+use mesostack_config::Role;
 use serde::Serialize;
 
 use super::{ROUTES_PATH, logins::has_login};
 use crate::{
-    config::Role,
-    node::{
-        File, SecretPart,
-        programs::Program,
-        service::{Inputs, Service, Start},
-    },
+    File, SecretPart,
+    programs::Program,
     protection::LoginKind,
+    service::{Inputs, Service, Start},
 };
 
 const UNIT: &str = "mesostack-group-filter.service";
@@ -27,7 +25,7 @@ const MAX_REQUESTS: u32 = 32;
 /// Condition that a request comes from the filter.
 pub(super) const IS_JUDGED: &str = "{ so_name -m str judged }";
 
-pub(in crate::node) const SERVICE: Service = Service {
+pub(crate) const SERVICE: Service = Service {
     name: "group-filter",
     about: Some("Keeps logins for deployments inside their groups"),
     units: &[UNIT],

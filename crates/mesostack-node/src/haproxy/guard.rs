@@ -3,14 +3,15 @@
 //! Each public port takes both TLS and plain HTTP. While a cluster changes, both are served; afterwards a plain request is sent
 //! to the same address with `https`. Requests from masters need no TLS.
 
+use mesostack_config::Node;
+
 use super::{
     change_log,
     group_filter::{self, IS_JUDGED},
     logins::{self, has_login},
 };
 use crate::{
-    config::Node,
-    node::ports::GATEWAY_MESOS_PORT,
+    ports::GATEWAY_MESOS_PORT,
     protection::{LoginKind, Protection},
 };
 

@@ -1,9 +1,8 @@
 //! The gateway's part in the ingress.
 
-use crate::{
-    config::{Node, Spec},
-    node::ingress::{LEADERS_PORT, STATUS_PORT},
-};
+use mesostack_config::{Node, Spec};
+
+use crate::ingress::{LEADERS_PORT, STATUS_PORT};
 
 /// Backend with the followers' report of the routes and names, for clients without SSH. Any master's follower can answer.
 pub(super) fn routes_backend(spec: &Spec, masters: &[Node]) -> String {

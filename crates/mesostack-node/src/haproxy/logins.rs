@@ -16,7 +16,7 @@ pub(super) fn has_login(kind: LoginKind) -> String {
 }
 
 /// Lists of users with their passwords.
-pub(in crate::node) fn user_lists(logins: &Logins) -> String {
+pub(crate) fn user_lists(logins: &Logins) -> String {
     let list = |kind| {
         let users = logins.of_kind(kind);
         let users = users.map(|(name, password)| {

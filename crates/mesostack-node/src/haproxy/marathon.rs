@@ -3,11 +3,10 @@
 //! During an election, the gateway lets requests wait for Marathon's next leader. When three masters each lead one of
 //! ZooKeeper, Mesos and Marathon, no order of replacements avoids several elections.
 
+use mesostack_config::Node;
+
 use super::{ROUTES_PATH, group_filter, guard::PortGuard, leader_backend};
-use crate::{
-    config::Node,
-    node::ports::{GATEWAY_MARATHON_PORT, MARATHON_PORT},
-};
+use crate::ports::{GATEWAY_MARATHON_PORT, MARATHON_PORT};
 
 /// Largest request body for Marathon. It stores each definition in a ZooKeeper node, which is limited to 1
 /// MiB. Beyond that, Marathon loses its connection and exits.

@@ -12,11 +12,10 @@
 
 use std::net::Ipv4Addr;
 
+use mesostack_config::{MESOS_PORT, Node};
+
 use super::{agents, group_filter, guard::PortGuard, leader_backend, metrics};
-use crate::{
-    config::{MESOS_PORT, Node},
-    node::ports::{GATEWAY_MESOS_PORT, MASTER_PORT},
-};
+use crate::ports::{GATEWAY_MESOS_PORT, MASTER_PORT};
 
 /// Matches the metrics of an elected master whose registry log has a quorum. Without a quorum, a master
 /// answers every request with empty lists. The expression needs the complete reply, or a long one, which

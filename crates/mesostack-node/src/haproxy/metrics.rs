@@ -5,16 +5,15 @@
 
 use std::net::Ipv4Addr;
 
+use mesostack_config::{Node, Spec};
+
 use super::guard::master_addresses;
-use crate::{
-    config::{Node, Spec},
-    node::ports::{
-        AGENT_PORT, GATEWAY_METRICS_PORT, MARATHON_PORT, MASTER_PORT, NODE_METRICS_PORT, ZOOKEEPER_PORT,
-    },
+use crate::ports::{
+    AGENT_PORT, GATEWAY_METRICS_PORT, MARATHON_PORT, MASTER_PORT, NODE_METRICS_PORT, ZOOKEEPER_PORT,
 };
 
 /// Path with the metrics of a service, in the Mesos interface.
-pub(crate) fn path(address: Ipv4Addr, service: &str) -> String {
+pub fn path(address: Ipv4Addr, service: &str) -> String {
     format!("/metrics/{address}/{service}")
 }
 

@@ -2,18 +2,16 @@
 
 use std::net::Ipv4Addr;
 
+use mesostack_config::Role;
 use serde::Serialize;
 
 use super::{CERTIFICATES_FOLDER, USER};
 use crate::{
-    config::Role,
-    node::{
-        File, Unit,
-        ports::ZOOKEEPER_PORT,
-        programs::Program,
-        secret_part::ZOOKEEPER_URL_FILE,
-        service::{Inputs, Service, Start},
-    },
+    File, Unit,
+    ports::ZOOKEEPER_PORT,
+    programs::Program,
+    secret_part::ZOOKEEPER_URL_FILE,
+    service::{Inputs, Service, Start},
 };
 
 const UNIT: &str = "mesostack-acme.service";
@@ -24,7 +22,7 @@ const PROGRAM: Program = Program {
 };
 pub(super) const STATE_DIRECTORY: &str = "/var/lib/mesostack-acme";
 
-pub(in crate::node) const SERVICE: Service = Service {
+pub(crate) const SERVICE: Service = Service {
     name: "acme",
     about: Some("Orders the certificates of the routes' host names"),
     units: &[UNIT],

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde::Deserialize;
 
 use super::NAMES;
-use crate::node::{Cause, Problem, one_line};
+use crate::{Cause, Problem, one_line};
 
 /// Largest number of remarks about applications in a status.
 const MAX_REMARKS: usize = 10;
@@ -80,7 +80,7 @@ impl IngressReport {
     }
 
     /// Returns true if HAProxy and the follower run, and Marathon was read.
-    pub(in crate::node) fn serves_routes(&self) -> bool {
+    pub(crate) fn serves_routes(&self) -> bool {
         self.applications.is_some() && self.stopped.iter().all(|service| is_name_server(service))
     }
 

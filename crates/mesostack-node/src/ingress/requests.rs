@@ -6,10 +6,10 @@ use remote::Command;
 use tokio::time::Instant;
 
 use super::{DIRECTORY, IngressReport, unit_variables};
-use crate::node::{Error, NodeEndpoint, Script, SshNodes};
+use crate::{Error, NodeEndpoint, Script, SshNodes};
 
 /// Longest wait for the end of connections. The unit of HAProxy has the same limit for its stop.
-pub(in crate::node) const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
+pub(crate) const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time limit for reaching a master, and for a short command on it.
 const REACH_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -25,11 +25,7 @@ impl SshNodes {
         Ok(IngressReport::parse(at.node.name(), &output.map_err(at.error())?.stdout_text()))
     }
 
-    pub(crate) async fn read_public_groups(
-        &self,
-        at: &NodeEndpoint,
-        deadline: Instant,
-    ) -> Option<Vec<String>> {
+    pub async fn read_public_groups(&self, at: &NodeEndpoint, deadline: Instant) -> Option<Vec<String>> {
         let script = Script::default().command(["cat", &format!("{DIRECTORY}/settings.json")]).into_text();
         let text =
             self.output_as_root(at, "reading the settings of the ingress", &script, deadline).await.ok()?;
@@ -40,7 +36,7 @@ impl SshNodes {
     }
 
     /// Runs a script that drains. Neither a broken master nor a connection that never ends may hold up a change.
-    pub(in crate::node) async fn run_drain(&self, at: &NodeEndpoint, script: &str) {
+    pub(crate) async fn run_drain(&self, at: &NodeEndpoint, script: &str) {
         let script = unit_variables().text(script).into_text();
         let drained = async {
             self.reach(at, Instant::now() + REACH_TIMEOUT).await?;

@@ -5,12 +5,12 @@ use std::net::Ipv4Addr;
 use serde_json::json;
 
 use super::{DIRECTORY, PROGRAM, USER};
-use crate::node::{File, Unit, programs::unit};
+use crate::{File, Unit, programs::unit};
 
 pub(super) const HAPROXY: &str = "mesostack-ingress.service";
 pub(super) const FOLLOWER: &str = "mesostack-follower.service";
 pub(super) const NAMES: &str = "mesostack-names.service";
-pub(in crate::node) const RESOLVER: &str = "mesostack-resolver.service";
+pub(crate) const RESOLVER: &str = "mesostack-resolver.service";
 pub(super) const RESOLV_CONF: &str = "mesostack-resolv-conf.service";
 pub(super) const RESOLV_CONF_WATCHER: &str = "mesostack-resolv-conf.path";
 

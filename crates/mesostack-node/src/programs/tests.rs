@@ -8,11 +8,13 @@ use std::{
     process::Command,
 };
 
+use mesostack_config::{Measures, Spec};
+
 use super::*;
 use crate::{
-    config::{Measures, Spec},
-    node::{Facts, Service, render},
+    Facts, Service,
     protection::{LoginChanges, Protection},
+    render,
 };
 
 const PACKAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/python/mesostack_node");
@@ -181,7 +183,9 @@ assert all(any(fnmatch.fnmatch(f"{device(number)}.service", one) for one in patt
 
 #[test]
 fn no_name_of_a_unit_is_spelled_twice() {
-    let sources = files_below(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")).into_iter();
+    let crates = fs::read_dir("..").unwrap().map(|entry| entry.unwrap());
+    let product = crates.filter(|entry| entry.file_name().to_string_lossy().starts_with("mesostack"));
+    let sources = product.flat_map(|entry| files_below(&entry.path().join("src")));
     let sources = sources.filter(|path| !path.iter().any(|part| part == "tests" || part == "tests.rs"));
     let texts = sources.filter_map(|path| fs::read_to_string(path).ok());
     let code = texts.map(|text| text.split("#[cfg(test)]\nmod tests {").next().unwrap().to_owned());

@@ -11,6 +11,7 @@ mod task_secrets;
 
 use std::{fmt, str::FromStr};
 
+use mesostack_config::Measures;
 use serde::Serialize;
 
 pub use self::{
@@ -20,7 +21,6 @@ pub use self::{
     secrets::{Passwords, Secrets, UnreadableSecrets},
     task_secrets::{InvalidSecretName, SecretName, TaskSecret, TaskSecrets},
 };
-use crate::config::Measures;
 
 /// Protection that a cluster's nodes are configured with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -151,7 +151,7 @@ impl Protection {
 
     /// Returns the state after all masters were lost with the passwords: the next generation is the only one.
     #[must_use]
-    pub(crate) fn with_lost_secrets(self) -> Self {
+    pub fn with_lost_secrets(self) -> Self {
         let generation = self.newest_generation() + 1;
         Self { revision: self.revision + 1, generation, other_generation: None, ..self }
     }
@@ -178,7 +178,7 @@ impl Protection {
     }
 
     /// Returns true if ZooKeeper serves clients without a password, or with different ones, so that access rights can't count.
-    pub(crate) fn ignores_access_rights(self) -> bool {
+    pub fn ignores_access_rights(self) -> bool {
         !self.required.authentication || self.changes_owner()
     }
 

@@ -120,12 +120,12 @@ impl Secrets {
     }
 
     /// Returns the numbers of the changes to the logins and to the secrets of applications. Newer secrets have higher numbers.
-    pub(crate) fn changes(&self) -> (LoginChanges, u32) {
+    pub fn changes(&self) -> (LoginChanges, u32) {
         (self.logins.changes(), self.of_tasks.changes)
     }
 
     /// Forgets the cluster's own passwords. Also forgets logins that lack a recorded change, since one of them was removed.
-    pub(crate) fn for_new_masters(mut self, recorded: Protection) -> Self {
+    pub fn for_new_masters(mut self, recorded: Protection) -> Self {
         if self.logins.changes() < recorded.logins {
             self.logins = Logins::lost_after(recorded.logins);
         }
@@ -133,7 +133,7 @@ impl Secrets {
     }
 
     /// Replaces the authority, and the passwords of the named logins.
-    pub(crate) fn renewed(mut self, cluster: &str, today: Date) -> Result<Self, rcgen::Error> {
+    pub fn renewed(mut self, cluster: &str, today: Date) -> Result<Self, rcgen::Error> {
         self.logins.renew();
         Ok(Self { authority: Authority::new(cluster, today)?, ..self })
     }
@@ -173,7 +173,7 @@ impl Secrets {
     }
 
     /// Returns the contents of the file for the masters.
-    pub(crate) fn to_text(&self) -> SecretString {
+    pub fn to_text(&self) -> SecretString {
         #[derive(Serialize)]
         struct File<'a> {
             version: u32,

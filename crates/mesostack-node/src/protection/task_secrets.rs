@@ -43,11 +43,11 @@ fn read_by_name<'a, D: Deserializer<'a>>(source: D) -> Result<BTreeMap<SecretNam
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct TaskSecrets {
     /// Number of the last change. Agents are set up again when the protection's tag has another number.
-    pub(crate) changes: u32,
+    pub changes: u32,
     /// A removed secret stays without users and without a value, so that agents delete its files.
     /// Agents keep the files of unknown names, which are the last copies if new masters have reached no agent.
     #[serde(deserialize_with = "read_by_name")]
-    pub(crate) by_name: BTreeMap<SecretName, TaskSecret>,
+    pub by_name: BTreeMap<SecretName, TaskSecret>,
 }
 
 /// A value, and the users whose tasks can read the value.
@@ -74,8 +74,8 @@ impl TaskSecret {
 
 impl TaskSecrets {
     /// Largest number of secrets, and of the bytes of all values. Each set-up of a node sends all values.
-    pub(crate) const MAX_COUNT: usize = 200;
-    pub(crate) const MAX_TOTAL_SIZE: usize = 1 << 20;
+    pub const MAX_COUNT: usize = 200;
+    pub const MAX_TOTAL_SIZE: usize = 1 << 20;
 
     /// Lists the secrets by name.
     pub fn iter(&self) -> impl Iterator<Item = (&SecretName, &TaskSecret)> {
@@ -87,7 +87,7 @@ impl TaskSecrets {
     }
 
     /// Replaces a secret. A change gets a number above `recorded`, since new masters begin with 0 after the loss of all masters.
-    pub(crate) fn put(&mut self, name: &SecretName, secret: &TaskSecret, recorded: u32) {
+    pub fn put(&mut self, name: &SecretName, secret: &TaskSecret, recorded: u32) {
         let old = self.by_name.get(name).cloned().unwrap_or_default();
         if old.users != secret.users || old.base64.expose_secret() != secret.base64.expose_secret() {
             self.by_name.insert(name.clone(), secret.clone());
@@ -95,7 +95,7 @@ impl TaskSecrets {
         }
     }
 
-    pub(crate) fn is_too_large(&self) -> bool {
+    pub fn is_too_large(&self) -> bool {
         let total = self.iter().map(|(_, secret)| secret.size()).sum::<usize>();
         self.iter().count() > Self::MAX_COUNT || total > Self::MAX_TOTAL_SIZE
     }

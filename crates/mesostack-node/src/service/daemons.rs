@@ -1,20 +1,19 @@
 //! The daemons of a cluster: ZooKeeper, Mesos, Marathon and the gateway. Their units are part of the image, and they are checked by
 //! their answers.
 
+use mesostack_config::{Packages, Role};
+
 use super::{HangCheck, Service, Start};
 use crate::{
-    config::{Packages, Role},
-    node::{
-        AgentState, File, MasterStatus, Status, Unit, ZooKeeperRole, environment, haproxy, journal,
-        ports::{self, AGENT_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
-        zookeeper,
-    },
+    AgentState, File, MasterStatus, Status, Unit, ZooKeeperRole, environment, haproxy, journal, ports,
+    ports::{AGENT_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
+    zookeeper,
 };
 
 /// The unit of a daemon, and its check.
 #[derive(Debug)]
-pub(in crate::node) struct Daemon {
-    pub(in crate::node) unit: Unit,
+pub(crate) struct Daemon {
+    pub(crate) unit: Unit,
     description: &'static str,
     /// Creates the unit's section `[Service]`.
     section: fn(&Packages) -> String,
@@ -27,7 +26,7 @@ type Verdicts<'a> = Vec<(&'a String, Option<Fault>)>;
 
 /// The way in which a daemon does not work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fault {
+pub enum Fault {
     /// The daemon needs a restart.
     Broken,
     /// The daemon is expected to recover by itself within minutes.
@@ -159,7 +158,7 @@ fn unless_silent(answers: bool, fault: Option<Fault>) -> Option<Fault> {
 
 impl Status {
     /// Lists the daemons that do not work, each with its node and its fault.
-    pub(crate) fn faults(&self) -> impl Iterator<Item = (&str, Unit, Fault)> {
+    pub fn faults(&self) -> impl Iterator<Item = (&str, Unit, Fault)> {
         Service::all().filter_map(Service::daemon).flat_map(|daemon| {
             let verdicts = (daemon.check)(self).into_iter();
             verdicts.filter_map(|(node, fault)| Some((node.as_str(), daemon.unit, fault?)))
@@ -169,7 +168,7 @@ impl Status {
 
 impl Daemon {
     /// Creates the unit file for the image.
-    pub(in crate::node) fn unit_file(&self, packages: &Packages) -> File {
+    pub(crate) fn unit_file(&self, packages: &Packages) -> File {
         let Self { unit, description, section, .. } = *self;
         let needs_zookeeper = matches!(unit, Unit::MesosMaster | Unit::Marathon);
         let after = if needs_zookeeper { format!(" {}", Unit::ZooKeeper.name()) } else { String::new() };
@@ -187,7 +186,7 @@ impl Daemon {
 
 /// Class path of ZooKeeper and its logger, valid for the packages of all supported distributions. The jar of
 /// ZooKeeper 3.4 (Ubuntu 22.04) does not name `slf4j-api.jar` itself.
-pub(crate) const ZOOKEEPER_CLASSES: &str =
+pub const ZOOKEEPER_CLASSES: &str =
     "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-api.jar:/usr/share/java/slf4j-simple.jar";
 
 /// Service section of ZooKeeper.
@@ -240,7 +239,7 @@ RestartSec=1
 ";
 
 /// File of the image with Java's options for a fast start of Marathon. Only an image with a class data archive has it.
-pub(crate) const MARATHON_JAVA_VARIABLES: &str = "/usr/lib/mesostack/marathon-java.env";
+pub const MARATHON_JAVA_VARIABLES: &str = "/usr/lib/mesostack/marathon-java.env";
 
 /// Service section of Marathon. It runs from a package, or from a container image that the image build has
 /// pulled. Its developers only publish the container image now.

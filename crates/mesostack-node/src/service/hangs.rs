@@ -4,7 +4,7 @@ use serde::Serialize;
 
 /// A request that a unit answers without the help of any other unit. `Check` in the Python package has the same fields.
 #[derive(Debug, Serialize)]
-pub(in crate::node) struct HangCheck {
+pub(crate) struct HangCheck {
     unit: &'static str,
     port: u16,
     request: String,
@@ -18,21 +18,21 @@ pub(in crate::node) struct HangCheck {
 
 impl HangCheck {
     /// Creates a check that sends `request` every 5 s, and allows 15 s.
-    pub(in crate::node) fn new(unit: &'static str, port: u16, request: &str) -> Self {
+    pub(crate) fn new(unit: &'static str, port: u16, request: &str) -> Self {
         Self { unit, port, request: request.to_owned(), interval: 5, limit: 15, full_at: None }
     }
 
     /// Creates a check with a request of HTTP.
-    pub(in crate::node) fn get(unit: &'static str, port: u16, path: &str, headers: &str) -> Self {
+    pub(crate) fn get(unit: &'static str, port: u16, path: &str, headers: &str) -> Self {
         Self::new(unit, port, &format!("GET {path} HTTP/1.1\r\n{headers}\r\nConnection: close\r\n\r\n"))
     }
 
     /// Creates the check of an HAProxy whose `maxconn` is at least 1,000. HAProxy itself has to refuse the `headers`.
-    pub(in crate::node) fn of_haproxy(unit: &'static str, port: u16, headers: &str) -> Self {
+    pub(crate) fn of_haproxy(unit: &'static str, port: u16, headers: &str) -> Self {
         Self { full_at: Some(1000), ..Self::get(unit, port, "/", headers).seconds(1, 5) }
     }
 
-    pub(in crate::node) fn seconds(self, interval: u32, limit: u32) -> Self {
+    pub(crate) fn seconds(self, interval: u32, limit: u32) -> Self {
         Self { interval, limit, ..self }
     }
 }

@@ -3,8 +3,10 @@
 //! The distribution's rsyslog does the work, with a configuration of its own: the package's service would also
 //! write every line to the disk again. Without `[logs]` in mesostack.toml, a node has none of these files.
 
+use mesostack_config::SyslogServer;
+
 use super::{Inputs, Service, Start};
-use crate::{config::SyslogServer, node::File};
+use crate::File;
 
 /// Name of the unit. `concat!` accepts a macro, but no constant.
 macro_rules! unit_name {

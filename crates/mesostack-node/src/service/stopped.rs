@@ -6,7 +6,7 @@ use futures::{StreamExt, stream};
 use tokio::time::{Instant, timeout_at};
 
 use super::Service;
-use crate::node::{Cause, NodeEndpoint, Nodes, Problem, Script};
+use crate::{Cause, NodeEndpoint, Nodes, Problem, Script};
 
 /// Number of nodes that are asked at the same time.
 const MAX_CONCURRENT: usize = 32;
@@ -14,7 +14,7 @@ const MAX_CONCURRENT: usize = 32;
 const NODE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Script that runs `command` for each stopped unit, with its name as the last argument.
-pub(in crate::node) fn for_stopped_units(command: &str) -> String {
+pub(crate) fn for_stopped_units(command: &str) -> String {
     let units = Service::all().filter(|service| service.daemon().is_none()).flat_map(|service| service.units);
     let script =
         Script::default().array("UNITS", units).text(include_str!("../scripts/list-stopped-units.sh"));

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use mesos::{AgentList, Drain, RegisteredAgent, Registry};
+use mesostack_config::Node;
 
 use super::{AgentState, AgentStatus, Cause, Condition, Problem, Status, evaluate::Findings};
-use crate::config::Node;
 
 /// Returns the status of each wanted agent, and the host names of the others.
 pub(super) fn evaluate_agents(

@@ -7,13 +7,11 @@ use std::{
 
 use jiff::{SignedDuration, Timestamp};
 use mesos::{Address, DefinitionKind, Health, Instance, Marathon, Queue, QueueEntry, RunSpec, TaskFailure};
+use mesostack_messages::counted;
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 use tokio::time::Instant;
 
-use crate::{
-    counted,
-    node::{NodeEndpoint, SshNodes, ports::MARATHON_PORT},
-};
+use crate::{NodeEndpoint, SshNodes, ports::MARATHON_PORT};
 
 /// Longest wait for an offer in an ordinary deployment. Marathon asks for new offers every five seconds.
 const OFFER_TIME: SignedDuration = SignedDuration::from_secs(20);
@@ -81,7 +79,7 @@ pub async fn application_problems(
     read_problems(&marathon, deadline).await.map_err(|error| error.to_string())
 }
 
-pub(crate) async fn read_problems(
+pub async fn read_problems(
     marathon: &Marathon,
     deadline: Instant,
 ) -> Result<Vec<ApplicationProblem>, mesos::Error> {
@@ -91,7 +89,7 @@ pub(crate) async fn read_problems(
 /// Returns all applications and pods, and their problems. Asks in the order in which an instance passes the lists, so that it is in one of them.
 ///
 /// For the ids in `deploying`, only the health of new instances counts.
-pub(crate) async fn read_applications(
+pub async fn read_applications(
     marathon: &Marathon,
     deploying: &BTreeSet<String>,
     deadline: Instant,
@@ -192,7 +190,7 @@ fn task_cause(spec: &RunSpec, entry: Option<&QueueEntry>, now: Timestamp) -> Opt
 }
 
 /// Returns a message from Mesos or a task as one short line, without characters that steer a terminal.
-pub(crate) fn one_line(message: &str) -> String {
+pub fn one_line(message: &str) -> String {
     let words = message.split(|c: char| c.is_whitespace() || c.is_control()).filter(|word| !word.is_empty());
     let line = words.collect::<Vec<_>>().join(" ");
     match line.char_indices().nth(MAX_MESSAGE) {

@@ -7,19 +7,17 @@ use mesos::{
     Address, AgentList, Connect, Marathon, Master, Ping, Registry, Reply,
     zookeeper::{self, MntrReply},
 };
+use mesostack_config::Node;
 use remote::Session;
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::{Members, Status, evaluate::evaluate};
 use crate::{
-    config::Node,
-    node::{
-        NodeEndpoint, SshNodes,
-        health::ANSWER_TIMEOUT,
-        ports::{GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
-        watch::WatchReport,
-    },
+    NodeEndpoint, SshNodes,
+    health::ANSWER_TIMEOUT,
+    ports::{GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, MARATHON_PORT, MASTER_PORT, ZOOKEEPER_PORT},
+    watch::WatchReport,
 };
 
 /// Additional time for the other masters after the first one has been reached. A working master answers
@@ -33,21 +31,21 @@ const GATEWAY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Answers of a master's daemons. Errors are text.
 #[derive(Clone, Debug)]
-pub(in crate::node) struct Answers {
-    pub(in crate::node) node: Node,
-    pub(in crate::node) zookeeper: Result<MntrReply, NoAnswer>,
-    pub(in crate::node) master: Result<MasterState, String>,
+pub(crate) struct Answers {
+    pub(crate) node: Node,
+    pub(crate) zookeeper: Result<MntrReply, NoAnswer>,
+    pub(crate) master: Result<MasterState, String>,
     /// Agents, if this master is leading.
-    pub(in crate::node) agents: Option<AgentList>,
-    pub(in crate::node) marathon: Result<Ping, String>,
+    pub(crate) agents: Option<AgentList>,
+    pub(crate) marathon: Result<Ping, String>,
     /// None if the gateway was not asked.
-    pub(in crate::node) gateway: Option<Result<GatewayAnswer, String>>,
-    pub(in crate::node) watch: WatchReport,
+    pub(crate) gateway: Option<Result<GatewayAnswer, String>>,
+    pub(crate) watch: WatchReport,
 }
 
 /// Reason for a missing answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::node) enum NoAnswer {
+pub(crate) enum NoAnswer {
     /// The daemon's machine was reached, and refused the connection.
     Down(String),
     /// Any other reason. The daemon may be working.
@@ -56,16 +54,16 @@ pub(in crate::node) enum NoAnswer {
 
 /// State that a Mesos master reports.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in crate::node) struct MasterState {
-    pub(in crate::node) elected: bool,
-    pub(in crate::node) recovered: bool,
+pub(crate) struct MasterState {
+    pub(crate) elected: bool,
+    pub(crate) recovered: bool,
 }
 
 /// Leaders that a gateway finds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in crate::node) struct GatewayAnswer {
-    pub(in crate::node) mesos: bool,
-    pub(in crate::node) marathon: bool,
+pub(crate) struct GatewayAnswer {
+    pub(crate) mesos: bool,
+    pub(crate) marathon: bool,
 }
 
 /// Clients for the daemons of a master.

@@ -10,7 +10,7 @@ use remote::Command;
 use tokio::time::{Instant, timeout_at};
 
 use super::{Cause, Problem};
-use crate::node::{
+use crate::{
     GATEWAY_MESOS_PORT, NodeEndpoint, SshNodes, daemon_variables, encryption, haproxy::CERTIFICATE_PATH,
 };
 
@@ -256,7 +256,7 @@ mod tests {
 
     #[test]
     fn a_restore_that_is_not_finished_has_left_its_file() {
-        let file = include_str!("../../backup/scripts/prelude.sh")
+        let file = include_str!("../../../mesostack-apps/src/backup/scripts/prelude.sh")
             .lines()
             .find_map(|line| line.strip_prefix("drop_in="));
         let file = file.unwrap();

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use mesos::{Ping, zookeeper::Mode};
+use mesostack_config::Node;
 
 use super::{
     Absence, Cause, GatewayStatus, MarathonStatus, MasterStatus, Problem, Status, ZooKeeperRole,
@@ -10,7 +11,6 @@ use super::{
     agents::evaluate_agents,
     ask::{Answers, NoAnswer},
 };
-use crate::config::Node;
 
 /// Problems that were found so far. A node whose machine does not run has no others.
 pub(super) struct Findings<'a> {
@@ -40,11 +40,7 @@ impl Findings<'_> {
 }
 
 /// Evaluates the answers for a cluster that should have these agents.
-pub(in crate::node) fn evaluate(
-    agents: &[Node],
-    answers: &[Answers],
-    absent: &BTreeMap<String, Absence>,
-) -> Status {
+pub(crate) fn evaluate(agents: &[Node], answers: &[Answers], absent: &BTreeMap<String, Absence>) -> Status {
     let problems = absent.iter().map(|(node, absence)| {
         Problem::of(
             node,

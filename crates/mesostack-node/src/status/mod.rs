@@ -15,27 +15,25 @@ mod wait;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesostack_config::{Node, NodeName};
 use serde::Serialize;
 
 pub use self::{
-    applications::{ApplicationCause, ApplicationProblem, application_problems},
+    applications::{
+        ApplicationCause, ApplicationProblem, application_problems, one_line, read_applications,
+        read_problems,
+    },
     ask::{registry, status},
     condition::{Condition, condition_problems, conditions},
-    problem::{Cause, Problem},
+    problem::{Cause, LOST_MASTERS_HELP, Problem},
     usage::{AgentUse, DisconnectedFramework, ResourceUse, Usage, usage},
 };
-pub(crate) use self::{
-    applications::{one_line, read_applications, read_problems},
-    problem::LOST_MASTERS_HELP,
-};
-use super::NodeEndpoint;
-use crate::config::{Node, NodeName};
-
 #[cfg(test)]
 pub(super) use self::{
     ask::{Answers, GatewayAnswer, MasterState, NoAnswer},
     evaluate::evaluate,
 };
+use super::NodeEndpoint;
 
 /// Nodes that a cluster should have, and what the cloud says about their machines.
 #[derive(Clone, Copy, Debug)]
@@ -122,7 +120,7 @@ impl Status {
     }
 
     /// Returns true if the node's set-up was interrupted.
-    pub(crate) fn has_unfinished_set_up(&self, node: &str) -> bool {
+    pub fn has_unfinished_set_up(&self, node: &str) -> bool {
         self.problems.contains(&Problem::of(node, Cause::SetUpUnfinished))
     }
 
@@ -138,7 +136,7 @@ impl Status {
     }
 
     /// Returns the nodes with a service that does not answer. Returns none without a leader, since all depend on it.
-    pub(crate) fn silent_nodes(&self) -> BTreeSet<&str> {
+    pub fn silent_nodes(&self) -> BTreeSet<&str> {
         let silent = self.problems.iter().filter(|problem| {
             let is_cut_off = matches!(problem.cause, Cause::AgentDisconnected | Cause::AgentUnreachable);
             self.leading_master.is_some() && (problem.cause.is_missing_service() || is_cut_off)
@@ -147,7 +145,7 @@ impl Status {
     }
 
     /// Lists the nodes with a stopped service that is no daemon.
-    pub(crate) fn with_stopped_services(&self) -> impl Iterator<Item = NodeName> {
+    pub fn with_stopped_services(&self) -> impl Iterator<Item = NodeName> {
         let stopped =
             self.problems.iter().filter(|problem| matches!(problem.cause, Cause::ServiceStopped(_)));
         stopped.filter_map(|problem| problem.node.as_ref()?.parse().ok())
@@ -159,7 +157,7 @@ impl Status {
     }
 
     /// Returns true if a restore that was not finished keeps services stopped.
-    pub(crate) fn has_unfinished_restore(&self) -> bool {
+    pub fn has_unfinished_restore(&self) -> bool {
         self.problems.iter().any(|problem| problem.cause == Cause::RestoreUnfinished)
     }
 

@@ -2,16 +2,15 @@
 
 use std::fmt;
 
+use mesostack_messages::first_few;
 use serde::{Serialize, Serializer, ser::SerializeStruct};
-
-use crate::counted::first_few;
 
 /// Largest number of nodes that a text names for an image.
 const MAX_NAMES: usize = 5;
 /// The commands in next steps that only read the cloud, so that no obstacle stops them.
 const READING_COMMANDS: [&str; 4] = ["logs", "plan", "ssh", "status"];
 /// Next step after the loss of most masters with their data.
-pub(crate) const LOST_MASTERS_HELP: &str = "restore the masters' machines in the cloud if the cloud still has them. \
+pub const LOST_MASTERS_HELP: &str = "restore the masters' machines in the cloud if the cloud still has them. \
     Otherwise `mesostack recover` creates new masters, and says first what is lost";
 
 /// Problem of a cluster.
@@ -206,7 +205,7 @@ impl Problem {
     }
 
     /// Returns true if the next step names a command that changes the cluster.
-    pub(crate) fn advises_change(&self) -> bool {
+    pub fn advises_change(&self) -> bool {
         let next_step = self.next_step();
         let mut commands = next_step.split("`mesostack ").skip(1);
         commands.any(|command| !READING_COMMANDS.iter().any(|name| command.starts_with(name)))

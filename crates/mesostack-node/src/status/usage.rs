@@ -5,7 +5,7 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use super::one_line;
-use crate::node::{Gateway, NodeEndpoint, SshNodes};
+use crate::{Gateway, NodeEndpoint, SshNodes};
 
 /// The use of a cluster by its frameworks.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]

@@ -10,7 +10,7 @@ impl Status {
     /// Reads the status until it is healthy, or until `deadline` leaves no time for another reading. Returns the last one.
     ///
     /// `pause` waits between two readings, and fails if the run is stopped.
-    pub(crate) async fn wait_until_healthy<E>(
+    pub async fn wait_until_healthy<E>(
         deadline: Instant,
         interval: Duration,
         mut read: impl AsyncFnMut() -> Result<Self, E>,

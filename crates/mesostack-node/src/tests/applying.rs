@@ -8,11 +8,12 @@ use std::{
     process::Command,
 };
 
+use mesostack_config::{Spec, SyslogServer};
+
 use super::{
     super::{Configuration, Ensemble, Facts, File, Unit, render, render_with_ensemble, script},
     facts, spec,
 };
-use crate::config::{Spec, SyslogServer};
 
 /// Fake `systemctl`. It knows the enabled and active units, and records every change.
 const SYSTEMCTL: &str = r#"#!/bin/bash

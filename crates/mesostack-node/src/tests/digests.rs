@@ -1,7 +1,9 @@
 //! Digests of nodes' files. Existing nodes have recorded them, and compare them at the next `apply`.
 
+use mesostack_config::Measures;
+
 use super::*;
-use crate::{config::Measures, protection::Protection};
+use crate::protection::Protection;
 
 /// A changed digest of a service restarts it in every existing cluster.
 #[test]

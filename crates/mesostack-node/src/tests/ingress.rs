@@ -3,11 +3,11 @@
 use std::{fs, process::Command};
 
 use jiff::civil::Date;
+use mesostack_config::{Ingress, Measures};
 
 use super::*;
 use crate::{
-    config::{Ingress, Measures},
-    node::{ingress, ports},
+    ingress, ports,
     protection::{Protection, Secrets},
 };
 

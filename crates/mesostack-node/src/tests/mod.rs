@@ -17,10 +17,10 @@ mod user_data;
 
 use std::{collections::BTreeSet, net::Ipv4Addr, path::Path};
 
+use mesostack_config::{ContainerImage, Node, Packages, Role, Spec};
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::{ContainerImage, Node, Packages, Role, Spec};
 
 pub(super) fn spec(masters: u16, agents: u16) -> Spec {
     let text = r#"

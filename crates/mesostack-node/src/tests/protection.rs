@@ -1,12 +1,10 @@
 //! Files of protected nodes.
 
 use jiff::civil::Date;
+use mesostack_config::Measures;
 
 use super::*;
-use crate::{
-    config::Measures,
-    protection::{Goal, Protection, Secrets},
-};
+use crate::protection::{Goal, Protection, Secrets};
 
 fn secrets() -> Secrets {
     let both = Protection { other_generation: Some(2), ..all() };

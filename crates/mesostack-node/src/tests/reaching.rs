@@ -6,7 +6,7 @@ use remote::{Command, Identity, Session, Target};
 use tokio::time::Instant;
 
 #[expect(dead_code, reason = "other tests need the rest")]
-#[path = "../../../../remote/tests/sshd/server.rs"]
+#[path = "../../../remote/tests/sshd/server.rs"]
 mod server;
 
 use self::server::Server;

@@ -1,10 +1,9 @@
 //! The descriptions of services agree with the nodes' files and with each other.
 
+use mesostack_config::{Measures, TaskFeatures};
+
 use super::*;
-use crate::{
-    config::{Measures, TaskFeatures},
-    protection::Protection,
-};
+use crate::protection::Protection;
 
 /// Returns the configurations of a master and an agent of a cluster with every service.
 fn with_every_service() -> [Configuration; 2] {

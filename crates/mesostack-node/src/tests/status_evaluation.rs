@@ -6,6 +6,7 @@ use mesos::{
     Address, AgentList, Drain, Ping, RecoveredAgent, RegisteredAgent, Registry,
     zookeeper::{MntrReply, Mode},
 };
+use mesostack_config::{Node, Spec};
 
 use super::{
     super::{
@@ -16,8 +17,7 @@ use super::{
     },
     spec,
 };
-use crate::config::{Node, Spec};
-use crate::node::watch::WatchReport;
+use crate::watch::WatchReport;
 
 fn monitor(mode: Mode, synced_followers: Option<u32>) -> MntrReply {
     MntrReply { mode, version: None, synced_followers, quorum_size: None, connections: None }

@@ -1,10 +1,9 @@
 //! Files of nodes and images for `[tasks]`, `[heap]` and `[environment]`.
 
+use mesostack_config::{Measures, TaskFeatures};
+
 use super::*;
-use crate::{
-    config::{Measures, TaskFeatures},
-    protection::Protection,
-};
+use crate::protection::Protection;
 
 fn nodes(sections: &str) -> [Configuration; 2] {
     let spec = with_sections(sections);

@@ -2,6 +2,7 @@
 
 use std::{fs, os::unix::fs::MetadataExt, process::Command};
 
+use mesostack_config::{Bootstrap, Spec, SyslogServer};
 use remote::HostKeyPair;
 use secrecy::ExposeSecret;
 use serde_json::Value;
@@ -10,10 +11,7 @@ use super::{
     super::{render, user_data},
     facts, spec,
 };
-use crate::{
-    config::{Bootstrap, Spec, SyslogServer},
-    node::user_data::install_script,
-};
+use crate::user_data::install_script;
 
 fn by_user_data(masters: u16) -> Spec {
     let mut spec = spec(masters, 3);

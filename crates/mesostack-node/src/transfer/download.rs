@@ -7,11 +7,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use mesostack_config::parent_folder;
 use remote::Session;
 use tokio::time::Instant;
 
 use super::{Count, Counted, Error, local, script};
-use crate::parent_folder;
 
 /// A file or folder on a node.
 #[derive(Clone, Debug, PartialEq, Eq)]

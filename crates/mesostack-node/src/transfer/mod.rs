@@ -5,7 +5,7 @@
 
 mod download;
 mod place;
-pub(crate) mod script;
+pub mod script;
 mod upload;
 
 use std::{

@@ -11,7 +11,7 @@ use tokio::{
 };
 
 use super::Error;
-use crate::node::{Script, quote};
+use crate::{Script, quote};
 
 /// Exit status of a script that lacks a permission.
 const NOT_ALLOWED: u32 = 77;
@@ -25,7 +25,7 @@ pub(crate) fn script(variables: &[(&str, &str)], body: &str) -> String {
 }
 
 /// Runs a script. `deadline` only limits its start: the connection notices by itself if the node is gone.
-pub(crate) async fn run(
+pub async fn run(
     session: &Session,
     script: &str,
     as_root: bool,
@@ -60,6 +60,6 @@ pub(super) fn reader(end: std::io::PipeReader) -> std::io::Result<pipe::Receiver
 }
 
 /// Makes the end of a pipe that async code writes.
-pub(crate) fn writer(end: std::io::PipeWriter) -> std::io::Result<pipe::Sender> {
+pub fn writer(end: std::io::PipeWriter) -> std::io::Result<pipe::Sender> {
     pipe::Sender::from_owned_fd(OwnedFd::from(end))
 }

@@ -10,7 +10,7 @@ use tokio::{
 };
 
 use super::PORT;
-use crate::node::{Cause, one_line};
+use crate::{Cause, one_line};
 
 /// Largest size of a report.
 const MAX_BYTES: u64 = 10_000;
@@ -19,7 +19,7 @@ const HARMFUL_LOSS: u8 = 3;
 
 /// State of a master's gateway and ingress, as its watch has just tried them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-pub(in crate::node) struct WatchReport {
+pub(crate) struct WatchReport {
     /// Services that refuse connections, with the reasons: `mesos`, `marathon` or `ingress`.
     refusing: BTreeMap<String, String>,
     ingress: Option<IngressState>,
@@ -40,7 +40,7 @@ struct IngressState {
 
 impl WatchReport {
     /// Asks the watch of the master from which `connect` connects. A master without a running watch has an empty report.
-    pub(in crate::node) async fn ask(connect: &dyn Connect, deadline: Instant) -> Self {
+    pub(crate) async fn ask(connect: &dyn Connect, deadline: Instant) -> Self {
         let asked = async {
             let (stream, mut text) = (connect.connect("127.0.0.1", PORT).await.ok()?, Vec::new());
             stream.take(MAX_BYTES).read_to_end(&mut text).await.ok()?;
@@ -50,12 +50,12 @@ impl WatchReport {
     }
 
     /// Returns the percentage of an agent's questions that the masters have not answered, if that loss is harmful.
-    pub(in crate::node) fn loss_of(&self, agent: Ipv4Addr) -> Option<u8> {
+    pub(crate) fn loss_of(&self, agent: Ipv4Addr) -> Option<u8> {
         self.lossy_agents.get(&agent).copied()
     }
 
     /// Lists the reasons for which requests to this master fail or are refused.
-    pub(in crate::node) fn causes(&self) -> impl Iterator<Item = Cause> {
+    pub(crate) fn causes(&self) -> impl Iterator<Item = Cause> {
         let ingress = self.ingress.and_then(|ingress| match ingress {
             IngressState { answers: false, .. } => Some(Cause::IngressSilent),
             IngressState { unreachable_routes: 0, .. } => None,

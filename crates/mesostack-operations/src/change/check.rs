@@ -3,16 +3,15 @@
 use std::{fmt, sync::Arc, time::Duration};
 
 use futures::future::select_ok;
+use mesostack_cluster::{Observed, Obstacle, VolumesAtRisk, inspect, inspect_limits, obstacles_error};
+use mesostack_config::Source;
+use mesostack_messages::UserError;
+use mesostack_node::{Nodes, RefusedLogin, SimulatedNodes};
 use miette::Result;
 use tokio::time::Instant;
 
 use super::Planned;
-use crate::{
-    cluster::{Observed, Obstacle, VolumesAtRisk, inspect, inspect_limits, obstacles_error},
-    config::Source,
-    node::{Nodes, RefusedLogin, SimulatedNodes},
-    operations::{Inventory, OBSERVE_TIMEOUT, Operation, UserError, check_machines_are_real},
-};
+use crate::{Inventory, OBSERVE_TIMEOUT, Operation, check_machines_are_real};
 
 /// Time limit for the login that tries the key in use.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(8);
@@ -42,11 +41,7 @@ impl fmt::Display for Refusal {
 
 impl Operation<'_> {
     /// Adds to a plan what only the nodes know, such as the persistent volumes that it destroys.
-    pub(in crate::operations) async fn inspect(
-        &self,
-        planned: &mut Planned,
-        destroy_volumes: bool,
-    ) -> Result<()> {
+    pub(crate) async fn inspect(&self, planned: &mut Planned, destroy_volumes: bool) -> Result<()> {
         let Planned { desired, observed, plan, .. } = planned;
         let nodes = self.any_nodes(observed).ok();
         let asking = async {
@@ -68,14 +63,14 @@ impl Operation<'_> {
     }
 
     /// Adds the limits that the plan exceeds with its extra agents, or because the account may not expunge.
-    pub(in crate::operations) async fn inspect_limits(&self, planned: &mut Planned) -> Result<()> {
+    pub(crate) async fn inspect_limits(&self, planned: &mut Planned) -> Result<()> {
         let Planned { desired, observed, plan, .. } = planned;
         let reading = async { Ok(inspect_limits(&self.client, plan, (desired, observed), &[]).await?) };
         self.cancellable(OBSERVE_TIMEOUT, reading).await
     }
 
     /// Inspects the plan of a command that works on the nodes, and may destroy no persistent volume.
-    pub(in crate::operations) async fn refusal(&self, planned: &mut Planned) -> Result<Option<Refusal>> {
+    pub(crate) async fn refusal(&self, planned: &mut Planned) -> Result<Option<Refusal>> {
         check_machines_are_real(&planned.observed)?;
         self.inspect(planned, false).await?;
         Ok(match planned.plan.obstacles.as_slice() {
@@ -85,7 +80,7 @@ impl Operation<'_> {
     }
 
     /// Fails with the [refusal](Self::refusal) of a plan. `volumes_help` says what to do about volumes, without `--destroy-volumes`.
-    pub(in crate::operations) async fn check(&self, planned: &mut Planned, volumes_help: &str) -> Result<()> {
+    pub(crate) async fn check(&self, planned: &mut Planned, volumes_help: &str) -> Result<()> {
         match self.refusal(planned).await? {
             None => Ok(()),
             Some(Refusal::Volumes(at_risk)) => Err(UserError::new(at_risk.to_string(), volumes_help).into()),
@@ -103,7 +98,7 @@ impl Operation<'_> {
     }
 
     /// Returns the connections to the nodes, real or simulated.
-    pub(in crate::operations) fn any_nodes(&self, observed: &Observed) -> Result<Arc<dyn Nodes>> {
+    pub(crate) fn any_nodes(&self, observed: &Observed) -> Result<Arc<dyn Nodes>> {
         if observed.is_simulated {
             return Ok(Arc::new(SimulatedNodes));
         }

@@ -3,26 +3,23 @@
 use std::sync::Arc;
 
 use futures::FutureExt;
+use mesostack_cluster::{self as cluster, Applied, Context, Failure, Limits, Observed, Plan};
+use mesostack_config::Access;
+use mesostack_messages::events::{Event, Listener, Outcome};
 use miette::Result;
 
 use super::{Consent, Planned};
-use crate::{
-    cluster::{self, Applied, Context, Failure, Limits, Observed, Plan},
-    config::Access,
-    events::{Event, Listener, Outcome},
-    operations::{Interrupted, Operation},
-    timeline::Estimate,
-};
+use crate::{Interrupted, Operation, timeline::Estimate};
 
 /// An operation that the user has confirmed. Nothing else applies plans.
-pub(in crate::operations) struct Confirmed<'a> {
-    pub(in crate::operations) operation: &'a Operation<'a>,
+pub(crate) struct Confirmed<'a> {
+    pub(crate) operation: &'a Operation<'a>,
     pub(super) consent: Consent,
 }
 
 impl Confirmed<'_> {
     /// Carries out a plan, and writes the journal of the run. Refuses a plan that removes more than the user has confirmed.
-    pub(in crate::operations) async fn apply(&self, planned: Planned) -> Result<Applied> {
+    pub(crate) async fn apply(&self, planned: Planned) -> Result<Applied> {
         let operation = self.operation;
         operation.check_can_run(&planned)?;
         let Planned { desired, observed, mut plan, estimate, .. } = planned;
@@ -67,7 +64,7 @@ impl Confirmed<'_> {
     }
 
     /// Does work on the nodes that is no plan, and writes its journal. The work does not start after an interruption.
-    pub(in crate::operations) async fn with_journal<T>(
+    pub(crate) async fn with_journal<T>(
         &self,
         work: impl AsyncFnOnce(Arc<dyn Listener>) -> Result<T>,
     ) -> Result<T> {

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::{
-    cluster::{Action, Observed, Plan, Sign, VolumeLoss},
-    config::NodeName,
-    operations::UserError,
-};
+use mesostack_cluster::{Action, Observed, Plan, Sign, VolumeLoss};
+use mesostack_config::NodeName;
+use mesostack_messages::UserError;
 
 /// The removals that the user has confirmed.
 #[derive(Debug, Default)]

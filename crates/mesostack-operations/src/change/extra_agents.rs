@@ -1,17 +1,15 @@
 //! Changes with extra agents: these are created first, take tasks while others leave, and are removed at the end.
 
+use mesostack_cluster::{Action, Applied, Desired, RequestedChanges, plan_spreading};
+use mesostack_config::{Node, NodeName};
 use miette::Result;
 
 use super::{Confirmed, Planned};
-use crate::{
-    cluster::{Action, Applied, Desired, RequestedChanges, plan_spreading},
-    config::{Node, NodeName},
-};
 
 /// Calls `reach` for the cluster with the extra agents, and then for the cluster without them. Returns the first result.
 ///
 /// The next apply removes the extra agents that an error leaves.
-pub(in crate::operations) async fn with_extra_agents<T, E>(
+pub(crate) async fn with_extra_agents<T, E>(
     desired: &Desired,
     extra_agents: &[Node],
     note: impl FnOnce(&str),
@@ -27,7 +25,7 @@ pub(in crate::operations) async fn with_extra_agents<T, E>(
 
 impl Confirmed<'_> {
     /// Carries out a plan, with the extra agents that it names. Returns the result of the plan's own steps.
-    pub(in crate::operations) async fn apply_with_extra_agents(&self, planned: Planned) -> Result<Applied> {
+    pub(crate) async fn apply_with_extra_agents(&self, planned: Planned) -> Result<Applied> {
         let Planned { desired, observed, plan, .. } = &planned;
         let extra_agents = &plan.service.extra_agents;
         if extra_agents.is_empty() {

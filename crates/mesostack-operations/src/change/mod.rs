@@ -15,6 +15,11 @@ mod extra_agents;
 mod planned;
 
 use futures::FutureExt;
+use mesostack_cluster::{
+    lease,
+    lease::{Lease, ReleaseOutcome},
+};
+use mesostack_config::NodeName;
 use miette::Result;
 
 use self::consent::Consent;
@@ -29,10 +34,6 @@ pub(super) use self::{
     planned::{running_image, use_image},
 };
 use super::{CONFIRMATION_TIMEOUT, Operation};
-use crate::{
-    cluster::lease::{self, Lease, ReleaseOutcome},
-    config::NodeName,
-};
 
 /// The result of a command's first half, which changes nothing.
 pub(super) enum Proposal<T, F> {

@@ -2,15 +2,13 @@
 
 use std::{collections::BTreeMap, fmt};
 
+use mesostack_cluster::{Action, Desired, Observed, Plan, ResourceRef, plan_keeping_marathon};
+use mesostack_config::Role;
+use mesostack_messages::UserError;
 use miette::Result;
 use serde::Serialize;
 
-use crate::{
-    cluster::{Action, Desired, Observed, Plan, ResourceRef, plan_keeping_marathon},
-    config::Role,
-    operations::{OBSERVE_TIMEOUT, Operation, UserError},
-    timeline::Estimate,
-};
+use crate::{OBSERVE_TIMEOUT, Operation, timeline::Estimate};
 
 /// A plan with the states that it was made from. Its text and its JSON are those of `mesostack plan`.
 #[derive(Clone, Debug, Serialize)]
@@ -26,7 +24,7 @@ pub struct Planned {
     pub estimate: Option<Estimate>,
     /// True for the plan of `apply`. Other commands change no operators, since their file may be outdated.
     #[serde(skip)]
-    pub(in crate::operations) may_change_operators: bool,
+    pub(crate) may_change_operators: bool,
 }
 
 impl Planned {
@@ -42,11 +40,7 @@ impl Planned {
     /// Plans the steps from `observed` to `desired`. New machines get `image`, or else the image that `desired` names.
     ///
     /// In both cases, a new master gets no other version of Marathon than the other masters run.
-    pub(in crate::operations) fn with_image(
-        desired: &Desired,
-        mut observed: Observed,
-        image: Option<ResourceRef>,
-    ) -> Self {
+    pub(crate) fn with_image(desired: &Desired, mut observed: Observed, image: Option<ResourceRef>) -> Self {
         use_image(&mut observed, image);
         let plan = plan_keeping_marathon(desired, &mut observed);
         Self::new(desired, observed, plan)
@@ -71,7 +65,7 @@ impl Planned {
     }
 
     /// Returns true if the nodes refuse the key in use after this plan.
-    pub(in crate::operations) fn removes_key_in_use(&self) -> bool {
+    pub(crate) fn removes_key_in_use(&self) -> bool {
         self.plan.steps.iter().any(|step| matches!(step.action, Action::AdmitOperators(_)))
             && self.desired.lacks_key_in_use(&self.observed)
     }
@@ -86,7 +80,7 @@ impl fmt::Display for Planned {
 
 impl Operation<'_> {
     /// Reads the state of the cloud, with all that a plan for `desired` needs.
-    pub(in crate::operations) async fn observe(&self, desired: &Desired) -> Result<Observed> {
+    pub(crate) async fn observe(&self, desired: &Desired) -> Result<Observed> {
         let reading = async { Ok(Observed::read(&self.client, desired).await?) };
         let observed = self.cancellable(OBSERVE_TIMEOUT, reading).await?;
         if observed.network.is_some() {
@@ -96,24 +90,20 @@ impl Operation<'_> {
     }
 
     /// Reads the state of the cloud, and plans the steps to `desired`. See [`Planned::with_image`].
-    pub(in crate::operations) async fn plan(
-        &self,
-        desired: &Desired,
-        image: Option<ResourceRef>,
-    ) -> Result<Planned> {
+    pub(crate) async fn plan(&self, desired: &Desired, image: Option<ResourceRef>) -> Result<Planned> {
         Ok(Planned::with_image(desired, self.observe(desired).await?, image))
     }
 }
 
 /// Makes `image` the image of new machines, if there is one.
-pub(in crate::operations) fn use_image(observed: &mut Observed, image: Option<ResourceRef>) {
+pub(crate) fn use_image(observed: &mut Observed, image: Option<ResourceRef>) {
     observed.catalogue.template = image.or(observed.catalogue.template.take());
 }
 
 /// Returns the image that the nodes of a role run: the image of the node `preferred`, or else the most frequent one.
 ///
 /// Only images that the cloud still has count.
-pub(in crate::operations) fn running_image(
+pub(crate) fn running_image(
     desired: &Desired,
     observed: &Observed,
     role: Role,

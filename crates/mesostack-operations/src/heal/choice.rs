@@ -2,13 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesostack_config::{NodeName, Role};
+use mesostack_node::{Cause, Status, Unit, ZooKeeperRole};
 use tokio::time::Instant;
 
 use super::{History, NodeFault, Repair};
-use crate::{
-    config::{NodeName, Role},
-    node::{Cause, Status, Unit, ZooKeeperRole},
-};
 
 /// Largest number of restarts before a node counts as broken.
 const MAX_RESTARTS: u32 = 2;

@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
+use mesostack_cluster::Desired;
+use mesostack_config::Document;
 use miette::Result;
 use tokio::time::Instant;
 
 use super::{Healer, Next, events::HealEvent};
-use crate::{cluster::Desired, config::Document, operations::SimulatedMachines};
+use crate::SimulatedMachines;
 
 /// Interval between two readings.
 const INTERVAL: Duration = Duration::from_secs(15);

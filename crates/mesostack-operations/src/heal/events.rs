@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use mesostack_config::NodeName;
 use serde::Serialize;
 
 use super::Repair;
-use crate::{config::NodeName, operations::Operation};
+use crate::Operation;
 
 /// Event of a healing run.
 #[derive(Debug, Serialize)]

@@ -2,15 +2,13 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use mesostack_config::NodeName;
+use mesostack_node::{Status, stopped_services};
 use miette::Result;
 use tokio::time::Instant;
 
 use super::{Case, History, Next, NodeFault, next, node_faults};
-use crate::{
-    config::NodeName,
-    node::{Status, stopped_services},
-    operations::{HEALTH_TIMEOUT, Inventory, KnownCloud, Operation, Services, cancellable},
-};
+use crate::{HEALTH_TIMEOUT, Inventory, KnownCloud, Operation, Services, cancellable};
 
 /// Time that a service has to be broken before it is restarted. A change of leader takes some seconds.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -53,8 +51,7 @@ impl<'a> Healer<'a> {
     /// Reads the health of the nodes that the cluster had, whatever the file says now.
     pub(super) async fn read(&mut self, operation: &Operation<'_>) -> Result<Finding> {
         let (stop, deadline) = (&operation.stop, operation.time_budget.reading_deadline(HEALTH_TIMEOUT));
-        let reading =
-            crate::operations::observe_existing(&operation.client, &operation.desired, &operation.source);
+        let reading = crate::observe_existing(&operation.client, &operation.desired, &operation.source);
         let observed = self.cloud.observe(Box::pin(cancellable(stop, deadline, reading))).await?;
         let existing = operation.desired.existing(&observed);
         let inventory = Inventory { desired: &existing, observed: &observed };

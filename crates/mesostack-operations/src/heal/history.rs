@@ -2,10 +2,10 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use mesostack_config::NodeName;
 use tokio::time::Instant;
 
 use super::{NodeFault, Repair};
-use crate::config::NodeName;
 
 /// Time for a node to recover after a repair, before anything else is done.
 const SETTLING_TIME: Duration = Duration::from_secs(90);

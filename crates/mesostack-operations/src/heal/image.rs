@@ -1,11 +1,10 @@
 //! The image of the virtual machines that a repair creates.
 
+use mesostack_cluster::{Desired, Observed};
+use mesostack_node::Status;
+
 use super::Repair;
-use crate::{
-    cluster::{Desired, Observed},
-    node::Status,
-    operations::change::{running_image, use_image},
-};
+use crate::change::{running_image, use_image};
 
 /// Makes a repair use the image that the cluster runs, as long as the cloud has it.
 ///

@@ -23,10 +23,10 @@ use std::{
     fmt,
 };
 
+use mesostack_config::NodeName;
+use mesostack_node::Unit;
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 
-#[doc(hidden)]
-pub use self::{HealOverview as Overview, NodeFault as Ailment, node_faults as ailments};
 pub use self::{
     choice::{Case, LOST_MASTERS, Next, next, steps},
     events::given_up_text,
@@ -36,7 +36,6 @@ pub use self::{
     node_faults::{NodeFault, node_faults},
     once::{HealOverview, HealPreview, Healed},
 };
-use crate::{config::NodeName, node::Unit};
 
 /// Repair of one or more nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,11 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{
-    cluster::{Desired, MachineState, Observed},
-    config::NodeName,
-    node::{AgentState, Fault, Status, Unit},
-};
+use mesostack_cluster::{Desired, MachineState, Observed};
+use mesostack_config::NodeName;
+use mesostack_node::{AgentState, Fault, Status, Unit};
 
 /// Fault of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,8 +71,9 @@ fn of_daemons(status: &Status, is_marathon_stopped: bool) -> BTreeMap<&str, Node
 
 #[cfg(test)]
 mod tests {
+    use mesostack_node::MarathonStatus;
+
     use super::*;
-    use crate::node::MarathonStatus;
 
     #[test]
     fn marathon_is_not_restarted_while_an_upgrade_keeps_it_stopped() {

@@ -2,6 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesostack_cluster::{Observed, inspect_limits};
+use mesostack_config::NodeName;
+use mesostack_node::{Cause, Problem, Status, host_name_of};
 use miette::Result;
 use serde::Serialize;
 use tokio::time::Instant;
@@ -12,12 +15,7 @@ use super::{
     repair::{Failed, limited_to, plan_repair},
     steps,
 };
-use crate::{
-    cluster::{Observed, inspect_limits},
-    config::NodeName,
-    node::{Cause, Problem, Status, host_name_of},
-    operations::{HEALTH_INTERVAL, OBSERVE_TIMEOUT, Planned},
-};
+use crate::{HEALTH_INTERVAL, OBSERVE_TIMEOUT, Planned};
 
 /// The repairs that are needed, as they are shown before they are made.
 #[derive(Clone, Debug, Default, Serialize)]

@@ -6,19 +6,17 @@ use std::{
 };
 
 use futures::{FutureExt, future::join_all};
+use mesostack_cluster::{Desired, Observed, Plan, RequestedChanges, Unfinished};
+use mesostack_config::NodeName;
+use mesostack_messages::{ErrorContext, UserError, events::Steps};
+use mesostack_node::{Status, Unit};
 use miette::{Report, Result};
 use tokio::time::Instant;
 
 use super::{Healer, LOST_MASTERS, Repair, events::HealEvent, keep_running_image};
 use crate::{
-    cluster::{Desired, Observed, Plan, RequestedChanges, Unfinished},
-    config::NodeName,
-    events::Steps,
-    node::{Status, Unit},
-    operations::{
-        ErrorContext, Inventory, Operation, Planned, Refusal, UserError,
-        change::{Confirmed, Proposal},
-    },
+    Inventory, Operation, Planned, Refusal,
+    change::{Confirmed, Proposal},
 };
 
 /// Time limit for restarting the services of a node.

@@ -2,14 +2,12 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use mesostack_config::{Role, majority};
+use mesostack_node::{Cause, MasterStatus, Problem, Status, ZooKeeperRole, ZooKeeperStatus};
 use proptest::prelude::*;
 use tokio::time::Instant;
 
 use super::*;
-use crate::{
-    config::{Role, majority},
-    node::{Cause, MasterStatus, Problem, Status, ZooKeeperRole, ZooKeeperStatus},
-};
 
 /// Repair that makes a node of the model work again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -269,7 +267,7 @@ fn an_interrupted_set_up_is_left_to_apply() {
 
 #[test]
 fn a_refused_set_up_of_a_working_master_is_not_tried_again_at_once() {
-    use crate::node::{Cause, Problem};
+    use mesostack_node::{Cause, Problem};
     let status =
         Status { problems: vec![Problem::of("master-1", Cause::LoginsOutdated)], ..Status::default() };
     let (faults, mut history, now) = (BTreeMap::new(), History::default(), Instant::now());

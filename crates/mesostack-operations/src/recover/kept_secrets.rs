@@ -8,16 +8,17 @@ use std::{
 };
 
 use futures::future::join_all;
+use mesostack_cluster::Observed;
+use mesostack_config::write_whole;
+use mesostack_messages::{ErrorContext, UserError};
+use mesostack_node::{
+    self as node,
+    protection::{Logins, Protection, Secrets},
+};
 use miette::Result;
 use secrecy::ExposeSecret;
 
-use crate::{
-    cluster::Observed,
-    config::write_whole,
-    node,
-    operations::{ErrorContext, HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, UserError},
-    protection::{Logins, Protection, Secrets},
-};
+use crate::{HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation};
 
 /// Returns the path of the file that belongs to a backup.
 pub(super) fn path(backup: &Path) -> PathBuf {

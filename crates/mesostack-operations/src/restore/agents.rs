@@ -6,15 +6,13 @@
 use std::{sync::Arc, time::Duration};
 
 use futures::FutureExt;
+use mesostack_cluster::Observed;
+use mesostack_messages::events::{Listener, Steps};
+use mesostack_node::{AgentState, AgentStatus};
 use miette::Result;
 use tokio::time::Instant;
 
-use crate::{
-    cluster::Observed,
-    events::{Listener, Steps},
-    node::{AgentState, AgentStatus},
-    operations::{HEALTH_TIMEOUT, Operation, Services},
-};
+use crate::{HEALTH_TIMEOUT, Operation, Services};
 
 const STEP: &str = "check that the masters know the agents";
 /// Time limit for the agents. An agent pauses for up to a minute between two attempts to register.

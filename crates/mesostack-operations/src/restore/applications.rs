@@ -2,17 +2,18 @@
 
 use futures::FutureExt;
 use mesos::Marathon;
+use mesostack_apps::{
+    backup,
+    backup::{Backup, Change, Definitions, Merge, compare, merge},
+};
+use mesostack_cluster::Plan;
+use mesostack_messages::{ErrorContext, UserError, events::Steps};
 use miette::Result;
 use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{LONGEST, MARATHON_TIMEOUT};
-use crate::{
-    backup::{self, Backup, Change, Definitions, Merge, compare, merge},
-    cluster::Plan,
-    events::Steps,
-    operations::{ErrorContext, Operation, Planned, UserError, change::Proposal},
-};
+use crate::{Operation, Planned, change::Proposal};
 
 /// The ids of the definitions that Marathon gets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

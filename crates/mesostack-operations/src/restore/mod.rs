@@ -12,27 +12,27 @@ use std::{
 
 use futures::FutureExt;
 use jiff::Timestamp;
+use mesostack_apps::{
+    backup,
+    backup::{
+        Backup, BackupSource, Definitions, Readiness, RestoreTarget, Summary, Taken, check_masters, compare,
+    },
+};
+use mesostack_cluster::{
+    MachineState, Observed, PersistentVolume, VolumeLoss, VolumeSearch, plan_recovery_end,
+};
+use mesostack_config::{Node, NodeName};
+use mesostack_messages::{ErrorContext, UserError, events::Listener};
+use mesostack_node::{NodeEndpoint, RoleChange, StoredRoles, marathon_role, move_applications};
 use miette::{Report, Result};
 use serde::Serialize;
 use tokio::time::Instant;
 
-#[doc(hidden)]
-pub use self::RestoreRequest as Request;
 pub use self::applications::{Sent, restore_applications};
 use self::overview::RestoreOverview;
 use super::{
-    ErrorContext, Operation, Planned, Services, UserError,
+    Operation, Planned, Services,
     change::{Confirmed, Proposal},
-};
-use crate::{
-    backup::{
-        self, Backup, BackupSource, Definitions, Readiness, RestoreTarget, Summary, Taken, check_masters,
-        compare,
-    },
-    cluster::{MachineState, Observed, PersistentVolume, VolumeLoss, VolumeSearch, plan_recovery_end},
-    config::{Node, NodeName},
-    events::Listener,
-    node::{NodeEndpoint, RoleChange, StoredRoles, marathon_role, move_applications},
 };
 
 /// Time limit for each part of the work in a run without a deadline. Large data takes most of it.

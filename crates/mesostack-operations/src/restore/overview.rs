@@ -2,13 +2,10 @@
 
 use std::fmt::Write;
 
+use mesostack_apps::backup::{Comparison, Summary};
+use mesostack_cluster::VolumeLoss;
+use mesostack_node::RoleChange;
 use serde::Serialize;
-
-use crate::{
-    backup::{Comparison, Summary},
-    cluster::VolumeLoss,
-    node::RoleChange,
-};
 
 /// Effects of a restore, shown before the confirmation.
 #[derive(Debug, Serialize)]

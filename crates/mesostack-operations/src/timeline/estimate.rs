@@ -10,14 +10,12 @@ use std::{
     time::Duration,
 };
 
+use mesostack_cluster as cluster;
+use mesostack_image as image;
+use mesostack_messages::events::{GraphStep, Outcome};
 use serde::Serialize;
 
 use super::recorded_run::{RecordedRun, StepEnd};
-use crate::{
-    cluster,
-    events::{GraphStep, Outcome},
-    image,
-};
 
 /// The remaining part of a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -143,7 +141,7 @@ impl StepDurations {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Estimate {
     /// Expected duration.
-    #[serde(rename = "seconds", with = "crate::events::seconds")]
+    #[serde(rename = "seconds", with = "mesostack_messages::events::seconds")]
     pub takes: Duration,
     /// Number of earlier runs behind the estimate. With 0, it uses only default durations.
     pub runs: usize,
@@ -181,13 +179,11 @@ impl fmt::Display for RoughDuration {
 
 #[cfg(test)]
 mod tests {
+    use mesostack_messages::events::Work;
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{
-        events::Work,
-        timeline::critical::tests::{record, step},
-    };
+    use crate::timeline::critical::tests::{record, step};
 
     fn graph_step(at: usize, group: Option<&str>, after: Vec<usize>) -> GraphStep {
         GraphStep {

@@ -1,5 +1,6 @@
 //! A web page with the drawing of a run and details of each step. The page loads no other files.
 
+use mesostack_messages::drawing::escaped;
 use serde_json::json;
 
 use super::{
@@ -8,7 +9,6 @@ use super::{
     summary::Summary,
     svg::{details, readable, svg, title},
 };
-use crate::drawing::escaped;
 
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");

@@ -8,10 +8,9 @@ use std::{
 };
 
 use jiff::Timestamp;
+use mesostack_messages::events::{Event, Listener, SCHEMA, seconds};
 use serde::Serialize;
 use tokio::time::Instant;
-
-use crate::events::{Event, Listener, SCHEMA, seconds};
 
 /// Writes the events of a run to its journal.
 pub struct JournalWriter {

@@ -124,8 +124,9 @@ impl Journals {
 mod tests {
     use std::os::unix::fs::PermissionsExt;
 
+    use mesostack_messages::events::{Event, Listener, RunInfo, Work};
+
     use super::*;
-    use crate::events::{Event, Listener, RunInfo, Work};
 
     #[test]
     fn the_last_runs_are_kept_and_private() {

@@ -15,8 +15,6 @@ mod recorded_run;
 mod summary;
 mod svg;
 
-#[doc(hidden)]
-pub use self::{JournalWriter as Recorder, RecordedRun as Record};
 pub use self::{
     critical::{PathReason, PathStep, critical_path, path_duration},
     estimate::{Estimate, RoughDuration, StepDurations, StepRemaining, remaining_time},

@@ -6,9 +6,11 @@ use std::{
 };
 
 use jiff::Timestamp;
+use mesostack_messages::{
+    events,
+    events::{Event, Outcome, SCHEMA, Work, seconds},
+};
 use serde::{Deserialize, Serialize};
-
-use crate::events::{self, Event, Outcome, SCHEMA, Work, seconds};
 
 /// A run.
 #[derive(Clone, Debug, Default, PartialEq)]

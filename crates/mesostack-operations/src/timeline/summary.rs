@@ -3,13 +3,13 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use jiff::Timestamp;
+use mesostack_messages::events::{RunInfo, seconds};
 use serde::Serialize;
 
 use super::{
     critical::{PathReason, critical_path, path_duration},
     recorded_run::{Ended, RecordedRun, StepEnd},
 };
-use crate::events::{RunInfo, seconds};
 
 /// The summary of a run.
 #[derive(Clone, Debug, PartialEq, Serialize)]

@@ -2,13 +2,14 @@
 
 use std::{fmt::Write, time::Duration};
 
+use mesostack_messages::{
+    counted, drawing,
+    drawing::{WIDTH, escaped, shortened},
+};
+
 use super::{
     layout::{Bar, Layout, Row},
     recorded_run::{RecordedRun, StepEnd},
-};
-use crate::{
-    counted,
-    drawing::{self, WIDTH, escaped, shortened},
 };
 
 const LABELS: f64 = 250.0;

@@ -2,18 +2,16 @@
 
 use std::{sync::Arc, time::Duration};
 
+use mesostack_cluster::{self as cluster, Desired, Observed, Plan};
+use mesostack_config::NodeName;
+use mesostack_node::{Nodes, host_name_of};
 use tokio::time::Instant;
 
 use super::{Error, UpgradeOverview};
-use crate::{
-    cluster::{self, Desired, Observed, Plan},
-    config::NodeName,
-    node::{Nodes, host_name_of},
-};
 
 /// The effects of [`Rounds`](super::Rounds): connections, questions and the application of plans.
 ///
-/// [`upgrade`](super::upgrade()) provides them with an [`Operation`](crate::operations::Operation), and is the function to call.
+/// [`upgrade`](super::upgrade()) provides them with an [`Operation`](crate::Operation), and is the function to call.
 /// This trait is public because a release had it.
 pub trait Command {
     /// Error of the command.

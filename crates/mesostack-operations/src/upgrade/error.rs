@@ -1,9 +1,11 @@
 //! Reasons why an upgrade stops.
 
+use mesostack_cluster::VolumesAtRisk;
+use mesostack_image as image;
+use mesostack_node::Status;
 use miette::Diagnostic;
 
 use super::NoCapacity;
-use crate::{cluster::VolumesAtRisk, image, node::Status};
 
 /// Next steps of an upgrade that has stopped.
 const CONTINUE: &str = "`mesostack status` shows the last log lines of failing services; `mesostack upgrade` continues, and \

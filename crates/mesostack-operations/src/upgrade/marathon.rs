@@ -7,14 +7,11 @@
 use std::{collections::BTreeMap, fmt};
 
 use cloudstack::Id;
+use mesostack_cluster::{Desired, Observed};
+use mesostack_config::{NodeName, Role};
+use mesostack_image::manifest::Label;
+use mesostack_node::{Status, host_name_of};
 use serde::Serialize;
-
-use crate::{
-    cluster::{Desired, Observed},
-    config::{NodeName, Role},
-    image::manifest::Label,
-    node::{Status, host_name_of},
-};
 
 /// The program's name in the manifests of images.
 const PROGRAM: &str = "marathon";
@@ -121,8 +118,9 @@ impl fmt::Display for MarathonChange {
 
 #[cfg(test)]
 mod tests {
+    use mesostack_node::{Cause, MarathonStatus, Problem};
+
     use super::*;
-    use crate::node::{Cause, MarathonStatus, Problem};
 
     fn names(numbers: &[u16]) -> Vec<NodeName> {
         numbers.iter().map(|number| NodeName { role: Role::Master, number: *number }).collect()

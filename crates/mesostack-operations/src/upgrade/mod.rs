@@ -17,21 +17,17 @@ mod rounds;
 use std::{fmt, net::Ipv4Addr, str::FromStr, time::Duration};
 
 use mesos::AgentResources;
+use mesostack_cluster::{Capacity, Desired, MayLeave, Observed, ResourceRef, Soak, Way};
+use mesostack_config::{NodeName, Role};
+use mesostack_node::Status;
 use serde::Serialize;
 
-#[doc(hidden)]
-pub use self::{UpgradeOverview as Overview, UpgradeRequest as Request};
 pub use self::{
     effects::Command,
     error::Error,
     marathon::MarathonChange,
     operation::{UpgradeRequest, preview, upgrade},
     rounds::{Rounds, UpgradeOverview, Upgraded, previous_image},
-};
-use crate::{
-    cluster::{Capacity, Desired, MayLeave, Observed, ResourceRef, Soak, Way},
-    config::{NodeName, Role},
-    node::Status,
 };
 
 /// Limit of agents that are away at the same time: a number, or a share of all agents.
@@ -290,10 +286,10 @@ mod tests {
     use std::collections::BTreeMap;
 
     use mesos::{Address, RegisteredAgent};
+    use mesostack_node::{ZooKeeperRole, ZooKeeperStatus};
     use proptest::prelude::*;
 
     use super::*;
-    use crate::node::{ZooKeeperRole, ZooKeeperStatus};
 
     const OPTIONS: Options =
         Options { only: None, canary: 1, max_unavailable: MaxUnavailable::Percent(50), soak: None };

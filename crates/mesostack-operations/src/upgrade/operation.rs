@@ -3,19 +3,17 @@
 use std::{sync::Arc, time::Duration};
 
 use futures::FutureExt;
+use mesostack_cluster::{self as cluster, Desired, Observed, Plan};
+use mesostack_config::NodeName;
+use mesostack_node::{Nodes, host_name_of};
 use miette::{Report, Result, miette};
 use tokio::time::Instant;
 
 use super::{Command, Options, Rounds, Upgrade, UpgradeOverview, Upgraded};
 use crate::{
-    cluster::{self, Desired, Observed, Plan},
-    config::NodeName,
-    node::{Nodes, host_name_of},
-    operations::{
-        OBSERVE_TIMEOUT, Operation, Planned, cancellable,
-        change::{Confirmed, Proposal},
-        check_machines_are_real, check_obstacles,
-    },
+    OBSERVE_TIMEOUT, Operation, Planned, cancellable,
+    change::{Confirmed, Proposal},
+    check_machines_are_real, check_obstacles,
 };
 
 const QUESTION: &str = "Upgrade the cluster?";

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use devcloud::ZoneConfig;
-use devcloud::simulator::ApiLatencies;
+use devcloud::{ZoneConfig, simulator::ApiLatencies};
 
 use crate::{
     Outcome,

@@ -17,23 +17,21 @@ use devcloud::{
     simulator::{Capacity, Latencies, Simulator},
 };
 use mesos::AgentResources;
-use mesostack::{
-    cluster::{
-        Context, Desired, Limits, Observed, OperatorKey, Plan, apply,
-        lease::{self, Holder, Lease, LeaseRequest},
-        plan, plan_destruction,
-    },
-    config::{Document, Node},
-    events::NullListener,
-    image::{
-        Builder,
-        build::{Failure, MachineAccess, OnLine, Options, ScriptOutcome, Shell},
-        recipe::{File, Recipe},
-    },
-    node::{
-        self, Configuration, DrainOutcome, DrainedAgent, Health, NodeEndpoint, Nodes, ReportWait, SetUp,
-        Status,
-    },
+use mesostack_cluster::{
+    Context, Desired, Limits, Observed, OperatorKey, Plan, apply, lease,
+    lease::{Holder, Lease, LeaseRequest},
+    plan, plan_destruction,
+};
+use mesostack_config::{Document, Node};
+use mesostack_image::{
+    Builder,
+    build::{Failure, MachineAccess, OnLine, Options, ScriptOutcome, Shell},
+    recipe::{File, Recipe},
+};
+use mesostack_messages::events::NullListener;
+use mesostack_node::{
+    self as node, Configuration, DrainOutcome, DrainedAgent, Health, NodeEndpoint, Nodes, ReportWait, SetUp,
+    Status,
 };
 use remote::{Identity, Target};
 use secrecy::SecretString;

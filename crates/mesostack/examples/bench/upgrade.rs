@@ -4,12 +4,12 @@ use std::{cmp::Reverse, collections::BinaryHeap, fmt, sync::Arc, time::Duration}
 
 use cloudstack::{JobLength, resource::*};
 use mesos::{Address, AgentResources, RegisteredAgent};
-use mesostack::{
-    cluster::{Desired, Observed, Plan, lease::Lease},
-    config::Node,
-    node::{MarathonStatus, MasterStatus, NodeEndpoint, Nodes, Status, ZooKeeperRole, ZooKeeperStatus},
-    upgrade::{Command, MaxUnavailable, Options, Rounds, UpgradeOverview},
+use mesostack_cluster::{Desired, Observed, Plan, lease::Lease};
+use mesostack_config::Node;
+use mesostack_node::{
+    MarathonStatus, MasterStatus, NodeEndpoint, Nodes, Status, ZooKeeperRole, ZooKeeperStatus,
 };
+use mesostack_operations::upgrade::{Command, MaxUnavailable, Options, Rounds, UpgradeOverview};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::{

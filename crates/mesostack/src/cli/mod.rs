@@ -1,89 +1,37 @@
-//! The command line: one file for each command, and their common parts.
-//!
-//! A command parses its arguments, calls the library and prints the result. All decisions are in the library.
+//! The command line. `commands` has a file for each command, and the other folders have what commands share.
 
-mod adopt;
-mod advice;
-mod agent_groups;
-mod apply;
-mod apps;
 mod arguments;
-mod audit;
-mod backup;
-mod changes;
 mod cloud;
 mod cluster;
-mod completion;
-mod config;
-mod confirmation;
-mod connection;
-mod connection_errors;
-mod copy;
-mod credentials;
-mod demo;
-mod doctor;
-mod environment;
-mod exit;
-mod export;
-mod file;
-mod heal;
-mod health;
-mod help;
-mod hints;
-mod holder;
-mod image;
-mod init;
-mod interrupt;
-mod journal;
-mod key_errors;
-mod keypair;
-mod lease;
-mod list;
-mod log;
-mod logs;
-mod man_pages;
-mod open;
-mod output;
-mod paths;
-mod plan;
-mod private_key;
-mod protection;
-mod recover;
-#[cfg(test)]
-mod reference;
-mod report;
-mod restore;
+mod commands;
 mod run;
-mod saved_plan;
-mod secrets;
-mod ssh;
-mod status;
-mod table;
 mod terminal;
-mod timeline;
-mod upgrade;
-mod usage_error;
-mod validate;
-mod verify;
-mod zone;
+mod usage;
 
 use std::{process::ExitCode, time::Duration};
 
 use clap::FromArgMatches;
 use futures::FutureExt;
-use mesostack::{cluster::lease::LeaseError, config::MISPLACED_SECRET_HELP};
+use mesostack_cluster::lease::LeaseError;
+use mesostack_config::MISPLACED_SECRET_HELP;
 use miette::IntoDiagnostic;
-use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::run::name_lookup;
 use self::{
     arguments::{Cli, Command},
-    exit::Exit,
-    interrupt::SignalTexts,
-    report::Interrupted,
-    run::Run,
+    cloud::key_errors,
+    cluster::file,
+    commands::{completion, perform},
+    run::{Run, interrupt, interrupt::SignalTexts, log},
+    terminal::{
+        advice,
+        progress::{OutputMode, Progress},
+        report,
+        report::Interrupted,
+    },
+    usage::{exit::Exit, help, hints, paths, usage_error},
 };
-use crate::progress::{OutputMode, Progress};
 
 /// Runs the command line and returns the exit code.
 pub(crate) fn main() -> ExitCode {
@@ -166,51 +114,4 @@ fn start(cli: Cli) -> miette::Result<Exit> {
     // A thread that still reads the terminal must not keep the process alive.
     runtime.shutdown_timeout(Duration::from_millis(100));
     ended
-}
-
-async fn perform(run: &Run, command: Command) -> miette::Result<Exit> {
-    match command {
-        Command::Init(arguments) => init::init(run, arguments).await,
-        Command::Validate(arguments) => validate::validate(run, arguments).await,
-        Command::Config => config::config(run).await,
-        Command::Doctor => doctor::doctor(run).await,
-        Command::Image(command) => image::image(run, command).await,
-        Command::Plan(arguments) => plan::plan(run, arguments).await,
-        Command::Apply(arguments) => apply::apply(run, arguments).await,
-        Command::Adopt(arguments) => adopt::adopt(run, arguments).await,
-        Command::Replace(arguments) => apply::replace(run, arguments).await,
-        Command::Destroy(arguments) => apply::destroy(run, arguments).await,
-        Command::Upgrade(arguments) => upgrade::upgrade(run, arguments).await,
-        Command::Secrets(command) => secrets::secrets(run, command).await,
-        Command::Credentials(arguments) => credentials::credentials(run, arguments).await,
-        Command::Rotate(arguments) => protection::rotate(run, arguments).await,
-        Command::Renew(arguments) => protection::renew(run, arguments).await,
-        Command::Changes(arguments) => changes::changes(run, arguments).await,
-        Command::Audit => audit::audit(run).await,
-        Command::Backup(arguments) => backup::backup(run, arguments).await,
-        Command::Recover(arguments) => recover::recover(run, arguments).await,
-        Command::Restore(arguments) => restore::restore(run, arguments).await,
-        Command::Heal(arguments) => heal::heal(run, arguments).await,
-        Command::Output => output::output(run).await,
-        Command::Export { format } => export::export(run, format).await,
-        Command::List => list::list(run).await,
-        Command::Logs(arguments) => logs::logs(run, arguments).await,
-        Command::Timeline(arguments) => timeline::timeline(run, &arguments),
-        Command::Status(arguments) => status::status(run, arguments).await,
-        Command::Apps { login_file, command } => apps::apps(run, login_file.as_deref(), command).await,
-        Command::Verify(arguments) => verify::verify(run, arguments).await,
-        Command::Ssh(arguments) => ssh::ssh(run, arguments).await,
-        Command::Copy(arguments) => copy::copy(run, arguments).await,
-        Command::Open(arguments) => open::open(run, arguments).await,
-        Command::Keypair(command) => keypair::keypair(run, command).await,
-        Command::Zone(command) => zone::zone(run, command).await,
-        Command::Demo(arguments) => demo::demo(run, arguments).await,
-        Command::Completions { shell } => completion::print_script(run, shell),
-        Command::Version => {
-            let version = env!("CARGO_PKG_VERSION");
-            run.print_answer(&json!({ "mesostack": version }), || format!("mesostack {version}"))?;
-            Ok(Exit::Done)
-        }
-        Command::ManPages { folder } => man_pages::write(&folder),
-    }
 }

@@ -9,7 +9,8 @@ use std::{
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use mesos::BasicCredentials;
-use mesostack::{apps::GatewayLogin, config::MARATHON_PORT};
+use mesostack_apps::GatewayLogin;
+use mesostack_config::MARATHON_PORT;
 use rustls::{ServerConfig, ServerConnection, StreamOwned, pki_types::PrivateKeyDer};
 use secrecy::ExposeSecret;
 

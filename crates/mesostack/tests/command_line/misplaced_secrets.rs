@@ -1,6 +1,6 @@
 //! A marked secret in each variable, option and key that takes a path or a secret.
 //!
-//! The variables and options come from the page that `cli/reference.rs` generates, and the keys from the reader of the file.
+//! The variables and options come from the page that `cli/usage/reference.rs` generates, and the keys from the reader of the file.
 //! Each place gets some forms of secrets in turn. With `MESOSTACK_TEST_LONG`, each place gets all forms and more commands.
 
 use std::{collections::BTreeSet, fs, path::Path};
@@ -8,7 +8,7 @@ use std::{collections::BTreeSet, fs, path::Path};
 use base64::{Engine, prelude::BASE64_STANDARD};
 use devcloud::Limits;
 use mesos::flags::Program;
-use mesostack::config::{Document, expand_path};
+use mesostack_config::{Document, expand_path};
 use toml::{Table, Value};
 
 use super::{

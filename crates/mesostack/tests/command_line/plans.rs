@@ -10,17 +10,16 @@ use devcloud::{
 };
 use insta::assert_snapshot;
 use ipnet::Ipv4Net;
-use mesostack::{
-    cluster::{self, Context, Desired, Observed, OperatorKey, apply, find_or_make_key, plan},
-    config::{Node, Spec},
-    events::NullListener,
-    node::{
-        self, Configuration, DrainOutcome, DrainedAgent, Health, NodeEndpoint, Nodes, ReportWait, SetUp,
-        Status,
-    },
+use mesostack_cluster::{
+    self as cluster, Context, Desired, Observed, OperatorKey, apply, find_or_make_key, plan,
 };
-use secrecy::ExposeSecret;
-use secrecy::SecretString;
+use mesostack_config::{Node, Spec};
+use mesostack_messages::events::NullListener;
+use mesostack_node::{
+    self as node, Configuration, DrainOutcome, DrainedAgent, Health, NodeEndpoint, Nodes, ReportWait, SetUp,
+    Status,
+};
+use secrecy::{ExposeSecret, SecretString};
 use tempfile::TempDir;
 use tokio::{net::TcpListener, runtime::Runtime, time::Instant};
 use tokio_util::sync::CancellationToken;

@@ -4,7 +4,8 @@ use std::{fs, path::Path, process::Command};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use devcloud::Limits;
-use mesostack::{cluster::find_or_make_key, config::Document};
+use mesostack_cluster::find_or_make_key;
+use mesostack_config::Document;
 use remote::Identity;
 
 use super::{mesostack, plans::TestZone, run};

@@ -8,10 +8,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use mesostack::{
-    config::Measures,
-    protection::{LoginKind, Protection, Secrets},
-};
+use mesostack_config::Measures;
+use mesostack_node::protection::{LoginKind, Protection, Secrets};
 use secrecy::ExposeSecret;
 
 use super::{

@@ -2,7 +2,8 @@
 
 use std::{net::Ipv4Addr, path::Path, process::Command, sync::atomic::Ordering::Relaxed, time::Duration};
 
-use mesostack::{config::Spec, node::render};
+use mesostack_config::Spec;
+use mesostack_node::render;
 
 use crate::{
     Cluster, MARATHON, MESOS, metrics,

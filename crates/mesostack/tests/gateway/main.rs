@@ -22,7 +22,7 @@ use std::{
 };
 
 use daemons::{DaemonKind, NOBODY, Shared, serve};
-use mesostack::node::{Configuration, render};
+use mesostack_node::{Configuration, render};
 use rendered::{facts, file, spec_for_network};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},

@@ -8,10 +8,11 @@ use std::{
 };
 
 use jiff::civil::Date;
-use mesostack::{
-    config::Measures,
-    node::{Configuration, Facts, GATEWAY_USER, render},
+use mesostack_config::Measures;
+use mesostack_node::{
+    Configuration, Facts, GATEWAY_USER,
     protection::{Goal, LoginChanges, LoginKind, Protection, Secrets},
+    render,
 };
 use rustls::{
     ClientConfig, ClientConnection, RootCertStore, StreamOwned,

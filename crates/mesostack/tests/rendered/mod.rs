@@ -2,10 +2,8 @@
 
 use std::{net::Ipv4Addr, path::Path};
 
-use mesostack::{
-    config::Spec,
-    node::{Configuration, Facts},
-};
+use mesostack_config::Spec;
+use mesostack_node::{Configuration, Facts};
 
 pub(crate) fn facts() -> Facts {
     Facts { public_address: Ipv4Addr::new(198, 18, 0, 10), template: None, protection: None }

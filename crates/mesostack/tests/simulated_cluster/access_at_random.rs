@@ -12,15 +12,13 @@ use cloudstack::{
     resource::{RebootVirtualMachine, StopVirtualMachine},
 };
 use futures::FutureExt;
-use mesostack::{
-    cluster::{OperatorKey, host_key_tag},
-    operations::{
-        Inventory, Operation, TimeBudget,
-        apply::{ApplyRequest, apply},
-        logins::{LoginChange, change_logins},
-        task_secrets::put_secret,
-    },
-    protection::{LoginKind, TaskSecret},
+use mesostack_cluster::{OperatorKey, host_key_tag};
+use mesostack_node::protection::{LoginKind, TaskSecret};
+use mesostack_operations::{
+    Inventory, Operation, TimeBudget,
+    apply::{ApplyRequest, apply},
+    logins::{LoginChange, change_logins},
+    task_secrets::put_secret,
 };
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tokio::time::{Instant, sleep, timeout};

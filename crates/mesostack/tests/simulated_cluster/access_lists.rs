@@ -3,10 +3,8 @@
 use std::net::Ipv4Addr;
 
 use cloudstack::resource::*;
-use mesostack::{
-    cluster::RequestedChanges,
-    operations::apply::{ApplyRequest, apply},
-};
+use mesostack_cluster::RequestedChanges;
+use mesostack_operations::apply::{ApplyRequest, apply};
 
 use crate::{
     account::{ALLOW, Account, Place},

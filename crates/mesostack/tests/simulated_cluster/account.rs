@@ -3,14 +3,12 @@
 use std::{sync::Arc, time::Duration};
 
 use cloudstack::{Client, Effect, Id, JobLength, resource::*};
-use mesostack::{
-    cluster::{
-        Context, Desired, Limits, Observed, OperatorKey, Plan, RequestedChanges, apply, plan,
-        plan_destruction, plan_record_repair,
-    },
-    config::Document,
-    events::NullListener,
+use mesostack_cluster::{
+    Context, Desired, Limits, Observed, OperatorKey, Plan, RequestedChanges, apply, plan, plan_destruction,
+    plan_record_repair,
 };
+use mesostack_config::Document;
+use mesostack_messages::events::NullListener;
 use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -145,7 +143,7 @@ impl Account {
 
     /// Creates the network `office`. A tier gets an ACL list that lets everybody use SSH.
     pub(crate) async fn create_network(&self, vpc: Option<&Id>) -> Id {
-        let name = mesostack::config::Network::default_offering(vpc.is_some());
+        let name = mesostack_config::Network::default_offering(vpc.is_some());
         let offerings = self.client.list(&ListNetworkOfferings::new()).await.expect("offerings");
         let offering = offerings.into_iter().find(|offering| offering.name == name).expect(name).id;
         let mut command = CreateNetwork::new("office", offering, &self.zone)

@@ -6,11 +6,9 @@ use cloudstack::{
     Client,
     resource::{ListDiskOfferings, ListVolumes},
 };
-use mesostack::{
-    adopt::{Proposal, TerraformState, propose},
-    cluster::{self, NetworkChoice, Observed, host_key_tag, plan_adoption},
-    operations::{Operation, Planned, apply::apply_plan},
-};
+use mesostack_cluster::{self as cluster, NetworkChoice, Observed, host_key_tag, plan_adoption};
+use mesostack_import::adopt::{Proposal, TerraformState, propose};
+use mesostack_operations::{Operation, Planned, apply::apply_plan};
 use remote::HostKeyPair;
 use serde_json::Value;
 use tokio::time::sleep;

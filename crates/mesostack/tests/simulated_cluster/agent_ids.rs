@@ -2,10 +2,8 @@
 
 use std::{collections::BTreeMap, sync::atomic::Ordering};
 
-use mesostack::{
-    cluster::{Failure, StepError},
-    node::{Configuration, NodeEndpoint},
-};
+use mesostack_cluster::{Failure, StepError};
+use mesostack_node::{Configuration, NodeEndpoint};
 
 use crate::{
     crashes::{Scenario, kill_at_every_poll},

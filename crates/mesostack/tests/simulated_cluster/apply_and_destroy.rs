@@ -13,10 +13,8 @@ use cloudstack::{
         RegisterSshKeyPair,
     },
 };
-use mesostack::{
-    cluster::{Context, Observed, apply, output, validate},
-    events::{Event, Listener},
-};
+use mesostack_cluster::{Context, Observed, apply, output, validate};
+use mesostack_messages::events::{Event, Listener};
 use tokio::time::Instant;
 
 use crate::{
@@ -223,7 +221,7 @@ async fn an_unmanaged_network_of_the_same_name_is_refused() {
         plan.obstacles.iter().any(|obstacle| obstacle.message.contains("does not belong to this cluster"))
     );
     let observed = Observed::read_existing(&client, &desired).await.unwrap();
-    assert!(mesostack::cluster::plan_destruction(&desired, &observed).is_empty());
+    assert!(mesostack_cluster::plan_destruction(&desired, &observed).is_empty());
 }
 
 #[tokio::test(start_paused = true)]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cloudstack::{JobLength, TagList, resource::DeleteTags};
-use mesostack::cluster::{Sign, output};
+use mesostack_cluster::{Sign, output};
 use tokio::time::Instant;
 
 use crate::{

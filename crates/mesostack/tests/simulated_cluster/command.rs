@@ -10,15 +10,13 @@ use std::{
 
 use async_trait::async_trait;
 use cloudstack::Client;
-use mesostack::{
-    cluster::{
-        Observed,
-        lease::{self, Lease, LeaseRequest},
-    },
-    config::{Document, Spec},
-    events::{Event, Listener, NullListener, Outcome},
-    operations::{Command, Journal, Operation, Services, TimeBudget},
+use mesostack_cluster::{
+    Observed, lease,
+    lease::{Lease, LeaseRequest},
 };
+use mesostack_config::{Document, Spec};
+use mesostack_messages::events::{Event, Listener, NullListener, Outcome};
+use mesostack_operations::{Command, Journal, Operation, Services, TimeBudget};
 use miette::Result;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};

@@ -1,12 +1,12 @@
 //! A command that plans again removes only what the user has confirmed. `surge.rs` has the test for `--prune`.
 
-use mesostack::{
-    config::Role,
-    operations::{
-        protect::{Change, protect},
-        recover::{self, recover},
-    },
-    upgrade::{self, Options},
+use mesostack_config::Role;
+use mesostack_operations::{
+    protect::{Change, protect},
+    recover,
+    recover::recover,
+    upgrade,
+    upgrade::Options,
 };
 
 use crate::{

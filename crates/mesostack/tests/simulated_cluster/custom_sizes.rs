@@ -2,7 +2,7 @@
 
 use cloudstack::{Effect, resource::ListVirtualMachines};
 use devcloud::{Limits, ZoneConfig};
-use mesostack::cluster::validate;
+use mesostack_cluster::validate;
 
 use crate::test_cluster::{Request, TestCluster, file, stock_settings};
 

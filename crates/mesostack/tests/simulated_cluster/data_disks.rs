@@ -10,12 +10,9 @@ use cloudstack::{
         Volume,
     },
 };
-use mesostack::{
-    cluster::{Observed, inspect, plan_destruction},
-    config::Role,
-    inventory::kept_disks,
-    upgrade::Options,
-};
+use mesostack_cluster::{Observed, inspect, inventory::kept_disks, plan_destruction};
+use mesostack_config::Role;
+use mesostack_operations::upgrade::Options;
 use secrecy::ExposeSecret;
 use tokio::time::Instant;
 

@@ -7,15 +7,14 @@ use cloudstack::{
     resource::{DeleteTags, ListLoadBalancerRules},
 };
 use jiff::SignedDuration;
-use mesostack::{
-    cluster::{Observed, Sign},
-    inventory,
-    operations::{
-        apply::{self, apply},
-        heal::Healer,
-        protect::{Change, protect},
-        recover::{self, recover, recover_tags},
-    },
+use mesostack_cluster::{Observed, Sign, inventory};
+use mesostack_operations::{
+    apply,
+    apply::apply,
+    heal::Healer,
+    protect::{Change, protect},
+    recover,
+    recover::{recover, recover_tags},
 };
 use tokio::time::{Instant, sleep};
 

@@ -2,12 +2,14 @@
 
 use std::{fs, sync::Arc};
 
-use mesostack::operations::{
+use mesostack_operations::{
     Operation,
     heal::Healer,
     protect::{Change, protect},
-    recover::{self, recover},
-    restore::{self, restore, restore_applications},
+    recover,
+    recover::recover,
+    restore,
+    restore::{restore, restore_applications},
 };
 
 use crate::{

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use cloudstack::{Client, Credentials, Effect, Id, JobLength, resource::*};
 use devcloud::ZoneConfig;
-use mesostack::cluster::{Observed, OperatorKey, RequestedChanges};
+use mesostack_cluster::{Observed, OperatorKey, RequestedChanges};
 use remote::Identity;
 use tokio::time::{Instant, sleep, timeout};
 

@@ -6,11 +6,9 @@ use std::{
 };
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use mesostack::{
-    config::Role,
-    node::{self, Configuration, NodeEndpoint, PeerList},
-    operations::protect::{Change, protect},
-};
+use mesostack_config::Role;
+use mesostack_node::{self as node, Configuration, NodeEndpoint, PeerList};
+use mesostack_operations::protect::{Change, protect};
 use serde_json::Value;
 use tokio::time::Instant;
 
@@ -201,7 +199,8 @@ async fn heal_gives_the_keys_to_an_agent_that_has_missed_all_new_masters() {
     cluster.break_agent("agent-1");
     let command = TestCommand::of(&cluster);
     let mut healer =
-        mesostack::heal::Healer::new(command.operation(&cluster, cluster.client(), file)).expect("a key");
+        mesostack_operations::heal::Healer::new(command.operation(&cluster, cluster.client(), file))
+            .expect("a key");
     let is_restarted = async {
         while cluster.nodes.restarted.lock().expect("no panic").iter().all(|(node, _)| node != "agent-1") {
             tokio::time::sleep(Duration::from_secs(1)).await;

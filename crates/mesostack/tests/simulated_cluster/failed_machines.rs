@@ -19,10 +19,8 @@ use devcloud::{
     faults::{Faults, FaultyTransport, JobFault, MachineFault, When},
     simulator::{Capacity, Latencies},
 };
-use mesostack::{
-    cluster::{Applied, Context, StepError, Unfinished, apply, host_key_tag},
-    events::Event,
-};
+use mesostack_cluster::{Applied, Context, StepError, Unfinished, apply, host_key_tag};
+use mesostack_messages::events::Event;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 

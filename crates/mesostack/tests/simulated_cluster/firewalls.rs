@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use mesostack::{
-    config::Role,
-    node::{Configuration, NodeEndpoint},
-};
+use mesostack_config::Role;
+use mesostack_node::{Configuration, NodeEndpoint};
 
 use crate::test_cluster::{TestCluster, file};
 

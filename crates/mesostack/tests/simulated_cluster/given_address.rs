@@ -7,7 +7,7 @@ use devcloud::{
     Limits, ZoneConfig,
     faults::{Faults, JobFault, When},
 };
-use mesostack::cluster::plan_destruction;
+use mesostack_cluster::plan_destruction;
 
 use crate::test_cluster::{TestCluster, file, stock_settings};
 

@@ -6,10 +6,10 @@ use cloudstack::{
     Client, JobLength, TagList,
     resource::{DeleteTags, StopVirtualMachine},
 };
-use mesostack::{
-    cluster::host_key_tag,
+use mesostack_cluster::host_key_tag;
+use mesostack_operations::{
+    Operation, TimeBudget,
     heal::{Healed, Healer},
-    operations::{Operation, TimeBudget},
 };
 use tokio::time::Instant;
 

@@ -7,7 +7,7 @@ use devcloud::{
     Throttle, ZoneConfig,
     faults::{CallFault, EffectTiming, Faults, FaultyTransport, When},
 };
-use mesostack::cluster::{OperatorKey, apply};
+use mesostack_cluster::{OperatorKey, apply};
 use remote::Identity;
 
 use crate::test_cluster::{TestCluster, file, file_with_bastion};

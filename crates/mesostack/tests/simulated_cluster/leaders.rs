@@ -6,7 +6,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use mesostack::node::{Configuration, MarathonStatus, NodeEndpoint, Status, Unit, ZooKeeperRole};
+use mesostack_node::{Configuration, MarathonStatus, NodeEndpoint, Status, Unit, ZooKeeperRole};
 use tokio::time::Instant;
 
 use crate::{

@@ -20,7 +20,10 @@ use cloudstack::{
 };
 use devcloud::faults::{CallFault, Faults, ReturnedReply, When};
 use jiff::SignedDuration;
-use mesostack::cluster::lease::{self, Holder, Lease, LeaseError, LeaseEvent, LeaseRequest, ReleaseOutcome};
+use mesostack_cluster::{
+    lease,
+    lease::{Holder, Lease, LeaseError, LeaseEvent, LeaseRequest, ReleaseOutcome},
+};
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;

@@ -1,11 +1,9 @@
 //! Named logins on a running cluster.
 
-use mesostack::{
-    operations::{
-        logins::{LoginChange, change_logins},
-        protect::Change,
-    },
-    protection::{LoginKind, Secrets},
+use mesostack_node::protection::{LoginKind, Secrets};
+use mesostack_operations::{
+    logins::{LoginChange, change_logins},
+    protect::Change,
 };
 use secrecy::ExposeSecret;
 

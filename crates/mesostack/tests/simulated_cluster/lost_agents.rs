@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Id;
-use mesostack::cluster::{Action, Plan, output};
+use mesostack_cluster::{Action, Plan, output};
 use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IteratorRandom};
 
 use crate::{
@@ -76,7 +76,7 @@ async fn a_stopped_agent_whose_removal_was_interrupted_does_not_count_as_lost() 
     let last =
         plan.steps.iter().position(|step| matches!(step.action, Action::Discard(_))).expect("a removal");
     plan.steps.truncate(last + 1);
-    mesostack::cluster::apply(&plan, &cluster.context(cluster.client(), desired, observed))
+    mesostack_cluster::apply(&plan, &cluster.context(cluster.client(), desired, observed))
         .await
         .expect("some steps");
     cluster.destroy_machine("mesos-agent-3").await;

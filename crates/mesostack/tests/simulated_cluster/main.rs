@@ -69,7 +69,7 @@ mod routed_ports;
 mod sample;
 mod scheduler;
 #[cfg(test)]
-#[path = "../../src/scripted_http.rs"]
+#[path = "../../../mesostack-node/src/scripted_http.rs"]
 mod scripted_http;
 mod side_effects;
 mod speed;

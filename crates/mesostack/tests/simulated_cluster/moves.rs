@@ -3,12 +3,10 @@
 use std::{sync::atomic::Ordering, time::Duration};
 
 use mesos::DefinitionKind::{App, Pod};
-use mesostack::{
-    cluster::{MoveOptions, Plan, inspect},
-    operations::{
-        apply,
-        upgrade::{self, MaxUnavailable, Options},
-    },
+use mesostack_cluster::{MoveOptions, Plan, inspect};
+use mesostack_operations::{
+    apply, upgrade,
+    upgrade::{MaxUnavailable, Options},
 };
 use tokio::time::{Instant, sleep, timeout};
 

@@ -8,7 +8,7 @@ use devcloud::{
     faults::{CallFault, EffectTiming, Faults, FaultyTransport, JobFault, MachineFault, When},
     simulator::{Capacity, Latencies},
 };
-use mesostack::cluster::{RequestedChanges, apply};
+use mesostack_cluster::{RequestedChanges, apply};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{

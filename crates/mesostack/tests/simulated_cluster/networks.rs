@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use cloudstack::{Id, resource::*};
 use devcloud::{InProcess, ZoneConfig};
-use mesostack::cluster::RequestedChanges;
+use mesostack_cluster::RequestedChanges;
 use tokio::time::sleep;
 
 use crate::{

@@ -15,14 +15,12 @@ use mesos::{
     Address, Marathon,
     zookeeper::{Mode, NodeCounts, SrvrReply},
 };
-use mesostack::{
-    backup::{Error, Masters},
-    node::{
-        Absence, AgentState, AgentStatus, Cause, Condition, Members, NodeEndpoint, Nodes, Problem, Status,
-    },
-    operations::Services,
+use mesostack_apps::backup::{Error, Masters};
+use mesostack_node::{
+    Absence, AgentState, AgentStatus, Cause, Condition, Members, NodeEndpoint, Nodes, Problem, Status,
     protection::DataAccess,
 };
+use mesostack_operations::Services;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 

@@ -12,13 +12,11 @@ use std::{
 
 use async_trait::async_trait;
 use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
-use mesostack::{
-    config::{Node, Role},
-    node::{
-        self, Cause, ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health,
-        LostAgent, NodeEndpoint, Nodes, PeerList, Problem, ReportWait, SetUp, Status, StoredRoles, Unit,
-        WorkloadChange, Workloads,
-    },
+use mesostack_config::{Node, Role};
+use mesostack_node::{
+    self as node, Cause, ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health,
+    LostAgent, NodeEndpoint, Nodes, PeerList, Problem, ReportWait, SetUp, Status, StoredRoles, Unit,
+    WorkloadChange, Workloads,
 };
 use secrecy::SecretString;
 use serde_json::Value;

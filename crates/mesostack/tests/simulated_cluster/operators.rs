@@ -1,16 +1,14 @@
 //! Several operators of one cluster, and the renewal of its secrets after one has left.
 
 use cloudstack::resource::{GetVirtualMachineUserData, ListSshKeyPairs};
-use mesostack::{
-    cluster::{Action, OperatorKey, SavedPlan},
-    operations::{
-        Inventory,
-        apply::{ApplyRequest, apply, preview, saved_plan},
-        logins::LoginChange,
-        protect::{Change, protect},
-        renew::renew,
-    },
-    protection::{LoginKind, Secrets},
+use mesostack_cluster::{Action, OperatorKey, SavedPlan};
+use mesostack_node::protection::{LoginKind, Secrets};
+use mesostack_operations::{
+    Inventory,
+    apply::{ApplyRequest, apply, preview, saved_plan},
+    logins::LoginChange,
+    protect::{Change, protect},
+    renew::renew,
 };
 use remote::Identity;
 use secrecy::ExposeSecret;

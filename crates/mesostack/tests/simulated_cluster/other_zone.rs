@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use cloudstack::Client;
 use devcloud::InProcess;
-use mesostack::cluster::{Observed, Plan, find_zone, plan_destruction};
+use mesostack_cluster::{Observed, Plan, find_zone, plan_destruction};
 
 use crate::{
     rewritten_replies::RewrittenReplies,

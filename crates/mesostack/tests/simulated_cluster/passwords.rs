@@ -5,10 +5,8 @@ use std::{
     time::Duration,
 };
 
-use mesostack::{
-    config::Role,
-    node::{Configuration, NodeEndpoint},
-};
+use mesostack_config::Role;
+use mesostack_node::{Configuration, NodeEndpoint};
 use secrecy::{ExposeSecret, SecretString};
 
 use crate::test_cluster::{TestCluster, file};

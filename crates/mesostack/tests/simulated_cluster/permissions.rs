@@ -1,6 +1,6 @@
 //! The commands that a cluster needs: `mesostack doctor` compares them with the role of the account.
 
-use mesostack::permissions;
+use mesostack_image::permissions;
 
 use crate::{
     data_disks::file_with_disks,

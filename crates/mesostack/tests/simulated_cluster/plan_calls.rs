@@ -8,7 +8,7 @@ use cloudstack::{
     resource::{Algorithm, CreateLoadBalancerRule, DeletePortForwardingRule, ListPortForwardingRules},
 };
 use devcloud::{InProcess, Limits, ZoneConfig};
-use mesostack::cluster::validate;
+use mesostack_cluster::validate;
 use tokio::time::{Instant, sleep};
 
 use crate::test_cluster::{Request, TestCluster, file};

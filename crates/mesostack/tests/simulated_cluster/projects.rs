@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cloudstack::{Client, Effect, JobId, JobLength, resource::*};
-use mesostack::cluster::{in_project, plan};
+use mesostack_cluster::{in_project, plan};
 use tokio::time::Instant;
 
 use crate::test_cluster::{TestCluster, file};

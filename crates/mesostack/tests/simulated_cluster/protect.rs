@@ -1,11 +1,9 @@
 //! Changes of the protection of a running cluster.
 
 use cloudstack::Client;
-use mesostack::{
-    config::Measures,
-    operations::protect::{Change, Protected, protect},
-    protection::{DataAccess, Protection},
-};
+use mesostack_config::Measures;
+use mesostack_node::protection::{DataAccess, Protection};
+use mesostack_operations::protect::{Change, Protected, protect};
 
 use crate::{
     command::TestCommand,

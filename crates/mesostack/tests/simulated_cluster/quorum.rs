@@ -6,7 +6,8 @@ use cloudstack::{
     JobLength, TagList,
     resource::{CreateTags, DeleteTags},
 };
-use mesostack::{cluster::host_key_tag, node::Unit};
+use mesostack_cluster::host_key_tag;
+use mesostack_node::Unit;
 use tokio::time::{Instant, sleep};
 
 use crate::{

@@ -2,12 +2,10 @@
 
 use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf};
 
-use mesostack::{
-    operations::{
-        logins::{LoginChange, change_logins},
-        task_secrets::put_secret,
-    },
-    protection::{LoginKind, Secrets, TaskSecret},
+use mesostack_node::protection::{LoginKind, Secrets, TaskSecret};
+use mesostack_operations::{
+    logins::{LoginChange, change_logins},
+    task_secrets::put_secret,
 };
 use secrecy::ExposeSecret;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cloudstack::Effect;
-use mesostack::cluster::{Observed, plan_destruction, validate};
+use mesostack_cluster::{Observed, plan_destruction, validate};
 use tokio::time::Instant;
 
 use crate::test_cluster::{Request, TestCluster, file, stock_settings};
@@ -35,7 +35,7 @@ async fn a_data_disk_above_the_largest_custom_size_stops_the_plan() {
     let obstacles = async |size| {
         cluster.plan(&cluster.client(), format!("{}agent_data_disk = '{size}'", file(1, 1))).await.0.obstacles
     };
-    let is_about_size = |one: &mesostack::cluster::Obstacle| {
+    let is_about_size = |one: &mesostack_cluster::Obstacle| {
         one.path == "cluster.agent_data_disk" && one.message.contains("to 1024GB")
     };
     assert!(obstacles("2TB").await.iter().any(is_about_size));

@@ -8,16 +8,13 @@ use std::{
 use devcloud::{MemoryRecords, PublicRange, Zone, ZoneConfig, simulator::Simulator};
 use flate2::read::GzDecoder;
 use jiff::Timestamp;
-use mesostack::{
-    apps::GatewayLogin,
-    backup::Backup,
-    cluster::{OperatorKey, SavedPlan},
-    events::Outcome,
-    operations::{
-        Inventory,
-        apply::{ApplyRequest, apply},
-        restore::restore_applications,
-    },
+use mesostack_apps::{GatewayLogin, backup::Backup};
+use mesostack_cluster::{OperatorKey, SavedPlan};
+use mesostack_messages::events::Outcome;
+use mesostack_operations::{
+    Inventory,
+    apply::{ApplyRequest, apply},
+    restore::restore_applications,
     timeline::RecordedRun,
 };
 use secrecy::ExposeSecret;

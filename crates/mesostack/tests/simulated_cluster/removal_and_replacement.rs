@@ -10,7 +10,7 @@ use cloudstack::{
         StopVirtualMachine,
     },
 };
-use mesostack::cluster::{Observed, apply, host_key_tag, output};
+use mesostack_cluster::{Observed, apply, host_key_tag, output};
 use tokio::time::{Instant, sleep};
 
 use crate::test_cluster::{Request, TestCluster, file, file_with_bastion};

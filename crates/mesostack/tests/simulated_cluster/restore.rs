@@ -3,13 +3,11 @@
 use std::{fs, path::PathBuf, sync::Arc};
 
 use cloudstack::Client;
-use mesostack::{
-    backup::{Backup, BackupSource},
-    events::NullListener,
-    operations::{
-        Inventory,
-        restore::{RestoreRequest, Restored, restore, restore_applications},
-    },
+use mesostack_apps::backup::{Backup, BackupSource};
+use mesostack_messages::events::NullListener;
+use mesostack_operations::{
+    Inventory,
+    restore::{RestoreRequest, Restored, restore, restore_applications},
 };
 
 use crate::{

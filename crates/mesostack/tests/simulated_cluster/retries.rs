@@ -7,7 +7,7 @@ use devcloud::{
     faults::{CallFault, EffectTiming, Faults, FaultyTransport, When},
     simulator::Operation,
 };
-use mesostack::cluster::apply;
+use mesostack_cluster::apply;
 use tokio::time::sleep;
 
 use crate::{

@@ -2,10 +2,8 @@
 
 use std::{collections::BTreeMap, sync::MutexGuard, time::Duration};
 
-use mesostack::{
-    cluster::{RequestedChanges, inspect, plan},
-    node::{Configuration, NodeEndpoint, StoredRoles},
-};
+use mesostack_cluster::{RequestedChanges, inspect, plan};
+use mesostack_node::{Configuration, NodeEndpoint, StoredRoles};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 

@@ -7,7 +7,7 @@ use cloudstack::{
     resource::{ListVolumes, ListZones},
 };
 use devcloud::{CloudStackVersion, ZoneConfig};
-use mesostack::cluster::Obstacle;
+use mesostack_cluster::Obstacle;
 
 use crate::{
     test_cluster::{Request, TestCluster, file, stock_settings},

@@ -13,7 +13,7 @@ use mesos::{
     Address, AgentCapacity, Amounts, Capacity, Constraint, DefinitionKind, Instance, Needs, RegisteredAgent,
     RunSpec,
 };
-use mesostack::node::{ChangeOutcome, NodeEndpoint, WorkloadChange, Workloads};
+use mesostack_node::{ChangeOutcome, NodeEndpoint, WorkloadChange, Workloads};
 use tokio::time::Instant;
 
 /// The processors of each agent. Each instance takes one.

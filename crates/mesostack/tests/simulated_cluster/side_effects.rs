@@ -1,14 +1,12 @@
 //! The commands that change secrets, logins and passwords, with a file that differs from the cluster.
 
 use futures::FutureExt;
-use mesostack::{
-    operations::{
-        logins::{LoginChange, change_logins},
-        protect::{Change, protect},
-        renew::renew,
-        task_secrets::put_secret,
-    },
-    protection::{LoginKind, TaskSecret},
+use mesostack_node::protection::{LoginKind, TaskSecret};
+use mesostack_operations::{
+    logins::{LoginChange, change_logins},
+    protect::{Change, protect},
+    renew::renew,
+    task_secrets::put_secret,
 };
 
 use crate::{

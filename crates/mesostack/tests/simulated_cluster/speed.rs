@@ -6,7 +6,7 @@ use devcloud::{
     ZoneConfig,
     simulator::{ApiLatencies, Capacity, Latencies},
 };
-use mesostack::cluster::{apply, lease::Lease};
+use mesostack_cluster::{apply, lease::Lease};
 use tokio::time::Instant;
 
 use crate::test_cluster::{TestCluster, file, stock_settings};

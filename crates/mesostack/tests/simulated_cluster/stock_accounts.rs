@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cloudstack::{Effect, JobLength, resource::*};
 use devcloud::faults::{Faults, JobFault, When};
-use mesostack::cluster::{Obstacle, apply};
+use mesostack_cluster::{Obstacle, apply};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{

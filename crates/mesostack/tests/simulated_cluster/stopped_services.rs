@@ -1,6 +1,6 @@
 //! Services that are no daemons, and that have stopped on a node.
 
-use mesostack::node::{Service, Unit};
+use mesostack_node::{Service, Unit};
 
 use crate::test_cluster::{TestCluster, file};
 

@@ -7,12 +7,9 @@ use cloudstack::{
     resource::{CreateFirewallRule, ListFirewallRules, Protocol},
 };
 use mesos::DefinitionKind::App;
-use mesostack::{
-    cluster::{MoveOptions, Plan},
-    config::Role,
-    operations::{Operation, apply},
-    upgrade::Options,
-};
+use mesostack_cluster::{MoveOptions, Plan};
+use mesostack_config::Role;
+use mesostack_operations::{Operation, apply, upgrade::Options};
 use tokio::time::Instant;
 
 use crate::{

@@ -1,10 +1,8 @@
 //! Secrets of applications on a running cluster.
 
 use cloudstack::Client;
-use mesostack::{
-    operations::{protect::Change, task_secrets::put_secret},
-    protection::TaskSecret,
-};
+use mesostack_node::protection::TaskSecret;
+use mesostack_operations::{protect::Change, task_secrets::put_secret};
 
 use crate::{
     command::TestCommand,

@@ -18,17 +18,15 @@ use devcloud::{
     simulator::{Capacity, Latencies, Simulator},
 };
 use jiff::SignedDuration;
-use mesostack::{
-    cluster::{
-        Applied, Context, Desired, Limits, Observed, OperatorKey, Plan, RequestedChanges, Unfinished, apply,
-        host_key_tag,
-        lease::{self, Holder, Lease, LeaseError, LeaseRequest},
-        plan_destruction, plan_keeping_marathon,
-    },
-    config::{Document, NodeName},
-    events::NullListener,
-    operations::{self, Operation},
+use mesostack_cluster::{
+    Applied, Context, Desired, Limits, Observed, OperatorKey, Plan, RequestedChanges, Unfinished, apply,
+    host_key_tag, lease,
+    lease::{Holder, Lease, LeaseError, LeaseRequest},
+    plan_destruction, plan_keeping_marathon,
 };
+use mesostack_config::{Document, NodeName};
+use mesostack_messages::events::NullListener;
+use mesostack_operations::{self as operations, Operation};
 use remote::Identity;
 use secrecy::ExposeSecret;
 use tokio_util::sync::CancellationToken;

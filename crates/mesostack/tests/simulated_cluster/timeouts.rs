@@ -2,12 +2,12 @@
 
 use std::{sync::Arc, time::Duration};
 
-use devcloud::faults::{CallFault, EffectTiming, Faults, FaultyTransport, JobFault, MachineFault, When};
-use devcloud::simulator::{Capacity, Latencies};
-use mesostack::{
-    cluster::{Context, apply},
-    events::{Event, StopReason},
+use devcloud::{
+    faults::{CallFault, EffectTiming, Faults, FaultyTransport, JobFault, MachineFault, When},
+    simulator::{Capacity, Latencies},
 };
+use mesostack_cluster::{Context, apply};
+use mesostack_messages::events::{Event, StopReason};
 use tokio::time::{Instant, sleep};
 
 use crate::{

@@ -3,16 +3,17 @@
 use std::time::Duration;
 
 use cloudstack::{JobLength, TagList, resource::CreateTags};
-use mesostack::{
-    operations::{
-        apply::{self, apply},
-        heal::Healer,
-        logins::{LoginChange, change_logins},
-        protect::{Change, protect},
-        recover::{self, recover},
-        restore::{self, restore, restore_applications},
-    },
-    protection::LoginKind,
+use mesostack_node::protection::LoginKind;
+use mesostack_operations::{
+    apply,
+    apply::apply,
+    heal::Healer,
+    logins::{LoginChange, change_logins},
+    protect::{Change, protect},
+    recover,
+    recover::recover,
+    restore,
+    restore::{restore, restore_applications},
 };
 use tokio::time::Instant;
 

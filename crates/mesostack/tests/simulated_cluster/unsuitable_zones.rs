@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use cloudstack::{Effect, resource::ListZones};
 use devcloud::{InProcess, ZoneConfig};
-use mesostack::cluster::{Obstacle, validate};
+use mesostack_cluster::{Obstacle, validate};
 
 use crate::{
     rewritten_replies::RewrittenReplies,

@@ -9,10 +9,10 @@ use cloudstack::{
         StopVirtualMachine, Template, TemplateFilter,
     },
 };
-use mesostack::{
-    cluster::{RequestedChanges, Unfinished},
-    config::{NodeName, Role},
-    operations::Operation,
+use mesostack_cluster::{RequestedChanges, Unfinished};
+use mesostack_config::{NodeName, Role};
+use mesostack_operations::{
+    Operation,
     upgrade::{MaxUnavailable, Options, UpgradeRequest, previous_image, upgrade},
 };
 use miette::Report;

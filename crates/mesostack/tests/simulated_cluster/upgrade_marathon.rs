@@ -1,7 +1,8 @@
 //! Upgrades to another version of Marathon, in clusters whose masters are not all as they should be.
 
 use cloudstack::Id;
-use mesostack::{config::Role, upgrade::Options};
+use mesostack_config::Role;
+use mesostack_operations::upgrade::Options;
 
 use crate::{
     test_cluster::{Request, TestCluster, file},

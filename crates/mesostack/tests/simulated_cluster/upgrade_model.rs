@@ -3,10 +3,8 @@
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use mesos::{Address, AgentResources, RegisteredAgent};
-use mesostack::{
-    config::Role,
-    node::{MarathonStatus, NodeEndpoint},
-};
+use mesostack_config::Role;
+use mesostack_node::{MarathonStatus, NodeEndpoint};
 
 /// The agents and the instances of Marathon. Both are checked at each change.
 #[derive(Clone, Debug, Default)]

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use cloudstack::Id;
-use mesostack::{config::Role, upgrade::Options};
+use mesostack_config::Role;
+use mesostack_operations::upgrade::Options;
 use tokio::time::{Instant, timeout};
 
 use crate::{

@@ -13,7 +13,7 @@ use devcloud::{
     faults::{Faults, MachineFault},
 };
 use mesos::DefinitionKind;
-use mesostack::upgrade::previous_image;
+use mesostack_operations::upgrade::previous_image;
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tokio::time::{sleep, timeout};
 

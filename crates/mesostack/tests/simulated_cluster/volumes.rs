@@ -4,13 +4,10 @@ use std::{collections::BTreeSet, net::Ipv4Addr, sync::MutexGuard, time::Duration
 
 use cloudstack::{JobLength, resource::StopVirtualMachine};
 use mesos::{Address, AgentVolumes, DefinitionKind, LocalVolume, RegisteredAgent};
-use mesostack::{
-    cluster::{
-        Desired, Observed, Plan, SavedPlan, StepError, Unfinished, apply, inspect, lease::Lease,
-        plan_destruction,
-    },
-    node::FrameworkVolumes,
+use mesostack_cluster::{
+    Desired, Observed, Plan, SavedPlan, StepError, Unfinished, apply, inspect, lease::Lease, plan_destruction,
 };
+use mesostack_node::FrameworkVolumes;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
@@ -290,7 +287,8 @@ async fn an_upgrade_is_refused_before_its_first_agent_leaves() {
     let cluster = TestCluster::with_upgrade_model(&file).await;
     cluster.build_newer_image("mesos-agent-1", "1.11.24").await;
     cluster.create_volume(DATABASE);
-    let options = mesostack::upgrade::Options { only: Some(mesostack::config::Role::Agent), ..OPTIONS };
+    let options =
+        mesostack_operations::upgrade::Options { only: Some(mesostack_config::Role::Agent), ..OPTIONS };
     let stopped = cluster.try_upgrade(cluster.client(), &file, &options).await.expect_err("a volume");
     assert_eq!(
         stopped.to_string(),

@@ -11,7 +11,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use mesostack::node::{Configuration, MasterStatus, NodeEndpoint, Unit, ZooKeeperRole, ZooKeeperStatus};
+use mesostack_node::{Configuration, MasterStatus, NodeEndpoint, Unit, ZooKeeperRole, ZooKeeperStatus};
 use tokio::time::Instant;
 
 /// The time in which a replica catches up.

@@ -4,9 +4,9 @@ use std::{fs, path::Path};
 
 use regex_lite::Regex;
 
-/// The modules of `cluster`. Each may import only earlier ones.
+/// The modules of `mesostack-cluster`. Each may import only earlier ones.
 const ORDER: &str = "state error engine record convert desired networks operator_key volumes moves discovery steps plan planner instances \
-                     inspection validation graph apply document saved_plan output lease";
+                     inspection validation graph apply document saved_plan output lease export inventory";
 
 /// Lists the product's source files below `folder`: each with its path, and its text without comments and tests.
 fn sources(folder: &Path) -> Vec<(String, String)> {
@@ -28,6 +28,13 @@ fn sources(folder: &Path) -> Vec<(String, String)> {
     found
 }
 
+/// Lists the source files of the crate `mesostack` and of its internal crates.
+fn product_sources() -> Vec<(String, String)> {
+    let crates = fs::read_dir("..").expect("a folder").map(|entry| entry.expect("an entry"));
+    let product = crates.filter(|entry| entry.file_name().to_string_lossy().starts_with("mesostack"));
+    product.flat_map(|entry| sources(&entry.path().join("src"))).collect()
+}
+
 #[test]
 fn only_the_record_reads_and_spells_tags() {
     let raw = Regex::new(concat!(
@@ -35,8 +42,9 @@ fn only_the_record_reads_and_spells_tags() {
         r#"|(Create|Delete|List)Tags::new|"mesostack\.(\{|[a-z]+\.)"#
     ))
     .expect("a pattern");
-    let (inside, outside): (Vec<_>, Vec<_>) =
-        sources(Path::new("src")).into_iter().partition(|(path, _)| path.starts_with("src/cluster/record/"));
+    let (inside, outside): (Vec<_>, Vec<_>) = product_sources()
+        .into_iter()
+        .partition(|(path, _)| path.starts_with("../mesostack-cluster/src/record/"));
     assert!(inside.iter().any(|(_, code)| raw.is_match(code)), "the pattern finds nothing");
     let uses =
         outside.iter().filter_map(|(path, code)| Some(format!("{path}: {}", raw.find(code)?.as_str())));
@@ -46,15 +54,17 @@ fn only_the_record_reads_and_spells_tags() {
 #[test]
 fn the_modules_of_the_cluster_import_each_other_in_one_direction() {
     let order = ORDER.split(' ').collect::<Vec<_>>();
-    let first_segment = Regex::new(r"(?:cluster::|super::|[{,]\s*)(\w+)::").expect("a pattern");
+    let first_segment = Regex::new(r"(?:crate::|super::|[{,]\s*)(\w+)::").expect("a pattern");
     let mut wrong = Vec::new();
-    for (path, code) in
-        sources(Path::new("src/cluster")).into_iter().filter(|(path, _)| path != "src/cluster/mod.rs")
+    for (path, code) in sources(Path::new("../mesostack-cluster/src"))
+        .into_iter()
+        .filter(|(path, _)| path != "../mesostack-cluster/src/lib.rs")
     {
-        let module = path.split(['/', '.']).nth(2).expect("a module");
+        let module = path.split('/').nth(3).map(|name| name.trim_end_matches(".rs")).expect("a module");
         let position = order.iter().position(|other| *other == module).expect(module);
         // A module can have a part with the name of a later module.
-        let is_part = |name: &str| Path::new(&format!("src/cluster/{module}/{name}.rs")).exists();
+        let is_part =
+            |name: &str| Path::new(&format!("../mesostack-cluster/src/{module}/{name}.rs")).exists();
         let named = first_segment.captures_iter(&code).map(|found| found[1].to_owned());
         let later = named.filter(|name| order[position + 1..].contains(&name.as_str()) && !is_part(name));
         wrong.extend(later.map(|name| format!("{path} imports {name}")));
@@ -69,16 +79,25 @@ fn the_planner_and_the_image_build_do_not_ask_for_the_kind_of_a_network() {
         r"|(network|wanted)\s*\.(existing|vpc|tier)\b|\b(vpc|tier)\s*\.(is_some|is_none)|(if|match|!|&&|\|\|) *(\w+\.)?is_acl"
     ))
     .expect("a pattern");
-    let all = sources(Path::new("src"));
+    let all = product_sources();
     let uses_in = |folders: &[&str]| {
         let chosen = all.iter().filter(|(path, _)| folders.iter().any(|folder| path.starts_with(folder)));
         chosen
             .filter_map(|(path, code)| Some(format!("{path}: {}", asks.find(code)?.as_str())))
             .collect::<Vec<_>>()
     };
-    assert_ne!(uses_in(&["src/cluster/networks/"]), [] as [String; 0], "the pattern finds nothing");
+    assert_ne!(
+        uses_in(&["../mesostack-cluster/src/networks/"]),
+        [] as [String; 0],
+        "the pattern finds nothing"
+    );
     assert_eq!(
-        uses_in(&["src/cluster/planner", "src/image/build", "src/image/limits", "src/image/lookup"]),
+        uses_in(&[
+            "../mesostack-cluster/src/planner",
+            "../mesostack-image/src/build",
+            "../mesostack-image/src/limits",
+            "../mesostack-image/src/lookup"
+        ]),
         [] as [String; 0]
     );
 }

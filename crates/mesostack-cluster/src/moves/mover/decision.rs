@@ -7,21 +7,19 @@ use std::{
 };
 
 use mesos::{AgentCapacity, Amounts, DefinitionKind, Instance, RunSpec};
+use mesostack_messages::counted;
+use mesostack_node::{WorkloadChange, Workloads};
 use tokio::time::Instant;
 
 use super::{MoveFailure, Mover, Stage};
 use crate::{
-    cluster::{
-        moves::{
-            applications::{Application, PLACEMENT_TIMEOUT},
-            forecast::is_unmovable,
-            room::{Move, Room, address_of, by_id, largest_first},
-            spread::{half_of_one_agent, stays_spread},
-        },
-        record::{MoveRecord, application_digest},
+    moves::{
+        applications::{Application, PLACEMENT_TIMEOUT},
+        forecast::is_unmovable,
+        room::{Move, Room, address_of, by_id, largest_first},
+        spread::{half_of_one_agent, stays_spread},
     },
-    counted,
-    node::{WorkloadChange, Workloads},
+    record::{MoveRecord, application_digest},
 };
 
 /// The time that agents have to register with a new leader.
@@ -60,11 +58,7 @@ struct MoveProgress<'a> {
 
 impl Mover {
     /// Returns the next requests. `workloads` is `None` if no master leads.
-    pub(in crate::cluster) fn decide(
-        &mut self,
-        workloads: Option<&Workloads>,
-        now: Instant,
-    ) -> Vec<WorkloadChange> {
+    pub(crate) fn decide(&mut self, workloads: Option<&Workloads>, now: Instant) -> Vec<WorkloadChange> {
         let Some(Workloads { capacity, run_specs }) = workloads else {
             self.block("a master to lead", now);
             return Vec::new();

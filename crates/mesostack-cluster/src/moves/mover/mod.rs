@@ -10,6 +10,8 @@ use std::{
 };
 
 use mesos::RunSpec;
+use mesostack_config::Ingress;
+use mesostack_node::{ChangeOutcome, WorkloadChange, Workloads};
 use tokio::time::Instant;
 
 use super::{
@@ -18,15 +20,11 @@ use super::{
     room::address_of,
     routed_ports::{RoutedPort, RoutedPorts},
 };
-use crate::{
-    cluster::record::{MoveRecord, application_digest},
-    config::Ingress,
-    node::{ChangeOutcome, WorkloadChange, Workloads},
-};
+use crate::record::{MoveRecord, application_digest};
 
 /// The reason why no further agent leaves.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::cluster) enum MoveFailure {
+pub(crate) enum MoveFailure {
     /// The tasks of this application have no place.
     NoRoom(String),
     /// Anything else, as a clause.
@@ -35,11 +33,11 @@ pub(in crate::cluster) enum MoveFailure {
 
 /// An agent that is to leave.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::cluster) struct Departure {
+pub(crate) struct Departure {
     /// True if an agent comes back in its place.
-    pub(in crate::cluster) returns: bool,
+    pub(crate) returns: bool,
     /// True if it has its tag already, and so leaves together with the others that have one.
-    pub(in crate::cluster) is_marked: bool,
+    pub(crate) is_marked: bool,
 }
 
 /// The progress of an agent that leaves.
@@ -59,7 +57,7 @@ enum Stage {
 
 /// The state of the moves.
 #[derive(Debug)]
-pub(in crate::cluster) struct Mover {
+pub(crate) struct Mover {
     /// The time that an application or a daemon has for each step.
     time_limit: Duration,
     departures: BTreeMap<Ipv4Addr, (Departure, Stage)>,
@@ -87,7 +85,7 @@ pub(in crate::cluster) struct Mover {
 
 impl Mover {
     /// Continues from the records of earlier runs.
-    pub(in crate::cluster) fn new(records: BTreeSet<MoveRecord>, time_limit: Duration, now: Instant) -> Self {
+    pub(crate) fn new(records: BTreeSet<MoveRecord>, time_limit: Duration, now: Instant) -> Self {
         Self {
             time_limit,
             departures: BTreeMap::new(),
@@ -107,22 +105,22 @@ impl Mover {
     }
 
     /// Prefers other agents to these.
-    pub(in crate::cluster) fn avoid(&mut self, agents: BTreeSet<Ipv4Addr>) {
+    pub(crate) fn avoid(&mut self, agents: BTreeSet<Ipv4Addr>) {
         self.outdated = agents;
     }
 
     /// Lets agents without room for their tasks wait for these new ones, and for those that are replaced.
-    pub(in crate::cluster) fn expect(&mut self, agents: BTreeSet<Ipv4Addr>, until: Instant) {
+    pub(crate) fn expect(&mut self, agents: BTreeSet<Ipv4Addr>, until: Instant) {
         self.coming = (agents, until);
     }
 
     /// Keeps new tasks from a marked agent whose step has not begun.
-    pub(in crate::cluster) fn plan(&mut self, agent: Ipv4Addr, departure: Departure) {
+    pub(crate) fn plan(&mut self, agent: Ipv4Addr, departure: Departure) {
         self.departures.insert(agent, (departure, Stage::Planned));
     }
 
     /// Begins the departure of an agent, unless that has begun.
-    pub(in crate::cluster) fn depart(&mut self, agent: Ipv4Addr, departure: Departure, now: Instant) {
+    pub(crate) fn depart(&mut self, agent: Ipv4Addr, departure: Departure, now: Instant) {
         self.resume(now);
         if self.failure.is_none()
             && self.departures.get(&agent).is_none_or(|(_, stage)| *stage == Stage::Planned)
@@ -133,7 +131,7 @@ impl Mover {
 
     /// Begins to move half of the instances of these applications from their agents, which are free afterwards. No other departure may
     /// be under way.
-    pub(in crate::cluster) fn spread(&mut self, crowded: &[Crowded], now: Instant) {
+    pub(crate) fn spread(&mut self, crowded: &[Crowded], now: Instant) {
         self.resume(now);
         self.spreading = crowded.iter().map(|one| one.id.clone()).collect();
         let moving = (Departure { returns: true, is_marked: false }, Stage::Moving);
@@ -141,25 +139,25 @@ impl Mover {
     }
 
     /// Lets an agent stay, or counts it as being back.
-    pub(in crate::cluster) fn keep(&mut self, agent: Ipv4Addr) {
+    pub(crate) fn keep(&mut self, agent: Ipv4Addr) {
         self.departures.remove(&agent);
         self.outdated.remove(&agent);
     }
 
     /// Counts all drained and all new agents as being there.
-    pub(in crate::cluster) fn keep_drained(&mut self) {
+    pub(crate) fn keep_drained(&mut self) {
         self.coming.0.clear();
         self.departures.retain(|_, (_, stage)| *stage != Stage::Away);
     }
 
     /// Counts an agent as drained. It is not reactivated any more.
-    pub(in crate::cluster) fn note_drained(&mut self, agent: Ipv4Addr) {
+    pub(crate) fn note_drained(&mut self, agent: Ipv4Addr) {
         self.departures.entry(agent).and_modify(|(_, stage)| *stage = Stage::Away);
         self.records.remove(&MoveRecord::Deactivated(agent));
     }
 
     /// Stops all departures that are not free yet. The next requests take their changes back.
-    pub(in crate::cluster) fn fail(&mut self, failure: MoveFailure, now: Instant) {
+    pub(crate) fn fail(&mut self, failure: MoveFailure, now: Instant) {
         if self.failure.is_none() {
             self.failure = Some(failure);
             self.departures.retain(|_, (_, stage)| *stage >= Stage::Free);
@@ -167,44 +165,44 @@ impl Mover {
         }
     }
 
-    pub(in crate::cluster) fn failure(&self) -> Option<&MoveFailure> {
+    pub(crate) fn failure(&self) -> Option<&MoveFailure> {
         self.failure.as_ref()
     }
 
-    pub(in crate::cluster) fn records(&self) -> &BTreeSet<MoveRecord> {
+    pub(crate) fn records(&self) -> &BTreeSet<MoveRecord> {
         &self.records
     }
 
     /// Describes what the last decision waits for.
-    pub(in crate::cluster) fn waits_for(&self) -> &str {
+    pub(crate) fn waits_for(&self) -> &str {
         &self.waits_for
     }
 
     /// Takes the warnings of the decisions so far.
-    pub(in crate::cluster) fn take_warnings(&mut self) -> Vec<String> {
+    pub(crate) fn take_warnings(&mut self) -> Vec<String> {
         std::mem::take(&mut self.warnings)
     }
 
     /// Returns true if the agent may be drained.
-    pub(in crate::cluster) fn is_free(&self, agent: Ipv4Addr) -> bool {
+    pub(crate) fn is_free(&self, agent: Ipv4Addr) -> bool {
         self.stage(agent) >= Some(Stage::Free)
     }
 
     /// Returns true if no change is left to take back, or if the step of another agent goes on with them.
-    pub(in crate::cluster) fn can_rest(&self) -> bool {
+    pub(crate) fn can_rest(&self) -> bool {
         let stays =
             |record: &MoveRecord| matches!(record, MoveRecord::Deactivated(agent) if self.is_closed(*agent));
         self.has_stage(Stage::Waiting) || self.has_stage(Stage::Moving) || self.records.iter().all(stays)
     }
 
     /// Returns true if an application lacks instances that an agent, which is back by now, has taken along.
-    pub(in crate::cluster) fn awaits_recovery(&self) -> bool {
+    pub(crate) fn awaits_recovery(&self) -> bool {
         let is_back = |agent| self.stage(agent) < Some(Stage::Free);
         self.failure.is_none() && self.applications.values().any(|one| one.awaited_agent.is_some_and(is_back))
     }
 
     /// Lets all time limits begin now, unless another departure is under way. Nobody has asked in between.
-    pub(in crate::cluster) fn resume(&mut self, now: Instant) {
+    pub(crate) fn resume(&mut self, now: Instant) {
         if !self.has_stage(Stage::Waiting) && !self.has_stage(Stage::Moving) {
             self.blocked_since = None;
             self.applications.values_mut().for_each(|application| application.since = now);
@@ -212,20 +210,12 @@ impl Mover {
     }
 
     /// Lists the routed ports of instances without a health check that have not accepted a connection yet.
-    pub(in crate::cluster) fn ports_to_try(
-        &self,
-        workloads: &Workloads,
-        ingress: &Ingress,
-    ) -> Vec<RoutedPort> {
+    pub(crate) fn ports_to_try(&self, workloads: &Workloads, ingress: &Ingress) -> Vec<RoutedPort> {
         self.ports.unsettled(workloads, ingress)
     }
 
     /// Notes whether these ports accept connections. New instances count as ready only when theirs do.
-    pub(in crate::cluster) fn judge_ports(
-        &mut self,
-        run_specs: &mut [RunSpec],
-        answers: Vec<(RoutedPort, bool)>,
-    ) {
+    pub(crate) fn judge_ports(&mut self, run_specs: &mut [RunSpec], answers: Vec<(RoutedPort, bool)>) {
         let is_raised = |id: &str| {
             let own = application_digest(id);
             self.records
@@ -236,7 +226,7 @@ impl Mover {
     }
 
     /// Notes the answer to a request that [`Self::decide`] has returned for `workloads`.
-    pub(in crate::cluster) fn note_outcome(
+    pub(crate) fn note_outcome(
         &mut self,
         workloads: &Workloads,
         change: &WorkloadChange,

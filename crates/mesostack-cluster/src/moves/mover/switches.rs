@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use mesostack_node::WorkloadChange;
+
 use super::{Mover, Stage, decision::View};
-use crate::{
-    cluster::{moves::room::address_of, record::MoveRecord},
-    node::WorkloadChange,
-};
+use crate::{moves::room::address_of, record::MoveRecord};
 
 impl Mover {
     /// Returns the requests that deactivate the agents that leave, and that reactivate the others.

@@ -1,29 +1,28 @@
 //! Masters that leave the ensemble because the file asks for fewer.
 
+use mesostack_config::{NodeName, Role, majority};
+use mesostack_node as node;
+
 use super::{EnsembleState, not_manageable, not_serving};
 use crate::{
-    cluster::{
-        desired::Desired,
-        plan::Plan,
-        planner::{
-            machines::{AccessSteps, MachineChanges},
-            reasons,
-        },
-        record::PendingRemoval,
-        state::{MachineState, Observed, Obstacle, identity},
-        steps::{Discard, RemoveMaster},
+    desired::Desired,
+    plan::Plan,
+    planner::{
+        machines::{AccessSteps, MachineChanges},
+        reasons,
     },
-    config::{NodeName, Role, majority},
-    node,
+    record::PendingRemoval,
+    state::{MachineState, Observed, Obstacle, identity},
+    steps::{Discard, RemoveMaster},
 };
 
 /// Steps after which masters are gone.
 #[derive(Debug, Default)]
-pub(in crate::cluster::planner) struct RemovalSteps {
+pub(in crate::planner) struct RemovalSteps {
     /// Steps after which a master has left the ensemble.
-    pub(in crate::cluster::planner) left: Vec<usize>,
+    pub(in crate::planner) left: Vec<usize>,
     /// Steps that destroy their machines.
-    pub(in crate::cluster::planner) discarded: Vec<usize>,
+    pub(in crate::planner) discarded: Vec<usize>,
 }
 
 fn master(number: u16) -> NodeName {
@@ -31,7 +30,7 @@ fn master(number: u16) -> NodeName {
 }
 
 /// Reports what prevents the removal of masters.
-pub(in crate::cluster::planner) fn check_fewer(
+pub(in crate::planner) fn check_fewer(
     desired: &Desired,
     observed: &Observed,
     (machines, ensemble_state): (&MachineChanges<'_>, &EnsembleState),
@@ -105,7 +104,7 @@ pub(in crate::cluster::planner) fn check_fewer(
 
 /// Sorts the masters that are not in the file any more. Those that are not part of the ensemble, or do not run,
 /// are destroyed before the others are configured.
-pub(in crate::cluster::planner) fn remove_others_at_once(
+pub(in crate::planner) fn remove_others_at_once(
     desired: &Desired,
     machines: &mut MachineChanges<'_>,
     ensemble_state: &EnsembleState,
@@ -120,7 +119,7 @@ pub(in crate::cluster::planner) fn remove_others_at_once(
 }
 
 /// Adds the steps that take masters out of the ensemble, the highest number first, and destroy their machines.
-pub(in crate::cluster::planner) fn removal_steps(
+pub(in crate::planner) fn removal_steps(
     desired: &Desired,
     (machines, ensemble_state): (&MachineChanges<'_>, &EnsembleState),
     access_steps: &AccessSteps,

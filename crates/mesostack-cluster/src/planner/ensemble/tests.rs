@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::cluster::{
+use crate::{
     plan,
     record::Entry,
     state::MachineState,
@@ -11,7 +11,7 @@ use crate::cluster::{
     test_model::{complete_cluster, desired, empty_zone, simulate_step},
 };
 
-fn steps(plan: &crate::cluster::Plan) -> Vec<&Action> {
+fn steps(plan: &crate::Plan) -> Vec<&Action> {
     plan.steps.iter().map(|step| &step.action).collect()
 }
 
@@ -147,7 +147,7 @@ fn single_master_grows_to_two_in_one_step() {
 
 #[test]
 fn registry_of_an_even_number_is_initialized_once_by_its_first_masters() {
-    let begins = |plan: &crate::cluster::Plan| {
+    let begins = |plan: &crate::Plan| {
         steps(plan).into_iter().any(|action| matches!(action, Action::InitializeRegistry(_)))
     };
     let wanted = desired(4, 1);

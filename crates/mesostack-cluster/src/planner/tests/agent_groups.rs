@@ -4,11 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::*;
 use crate::{
-    cluster::{
-        Desired,
-        steps::{Discard, SetUp},
-    },
+    Desired,
     export::{Export, Format},
+    steps::{Discard, SetUp},
 };
 
 /// Returns a cluster with agents without a group, and with these groups.

@@ -1,7 +1,7 @@
 //! Plans with and without `ingress.client_addresses`.
 
 use super::*;
-use crate::cluster::Desired;
+use crate::Desired;
 
 const ON: &str = "client_addresses = true";
 const OFF: &str = "client_addresses = false";

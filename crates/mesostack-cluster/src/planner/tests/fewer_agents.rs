@@ -1,7 +1,7 @@
 //! Removal of agents by number or by name.
 
 use super::*;
-use crate::cluster::steps::Discard;
+use crate::steps::Discard;
 
 #[test]
 fn removal_of_a_drained_agent_is_finished_by_the_next_run() {

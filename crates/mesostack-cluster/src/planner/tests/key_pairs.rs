@@ -3,11 +3,11 @@
 use super::*;
 
 /// Creates a cluster whose file names that key pair, with an optional node to replace.
-fn with_pair(name: &str, agents: u16, replace: Option<&str>) -> crate::cluster::Desired {
+fn with_pair(name: &str, agents: u16, replace: Option<&str>) -> crate::Desired {
     let mut spec = desired(3, agents).spec;
     spec.access.key_pair = name.to_owned();
     let replace = replace.iter().map(|node| node.parse().expect("a node's name")).collect();
-    crate::cluster::Desired::of(&spec, Some(operator_key()))
+    crate::Desired::of(&spec, Some(operator_key()))
         .with_changes(RequestedChanges { replace, ..RequestedChanges::default() })
 }
 
@@ -76,11 +76,11 @@ fn destruction_deletes_all_registered_key_pairs() {
     let grown = with_pair("new", 2, None);
     let next = plan(&grown, &observed);
     simulate_plan(&grown, &mut observed, &next);
-    let down = crate::cluster::plan_destruction(&grown, &observed);
+    let down = crate::plan_destruction(&grown, &observed);
     let deleted = lines(&down).into_iter().filter(|line| line.starts_with("- key pair")).collect::<Vec<_>>();
     assert_eq!(deleted, ["- key pair new (the private key stays)", "- key pair ops (the private key stays)"]);
     // Also if the file names a key pair that was never registered.
-    let down = crate::cluster::plan_destruction(&with_pair("other", 2, None), &seen_for_another(&observed));
+    let down = crate::plan_destruction(&with_pair("other", 2, None), &seen_for_another(&observed));
     let deleted = lines(&down).into_iter().filter(|line| line.starts_with("- key pair")).count();
     assert_eq!(deleted, 2, "{down}");
 }

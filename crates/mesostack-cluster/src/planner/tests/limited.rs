@@ -1,7 +1,7 @@
 //! Plans for repairs: only the named nodes change, whatever the file says.
 
 use super::*;
-use crate::cluster::{Desired, steps::Destroy};
+use crate::{Desired, steps::Destroy};
 
 fn names(nodes: &[&str]) -> std::collections::BTreeSet<NodeName> {
     nodes.iter().map(|name| name.parse().expect("a node's name")).collect()

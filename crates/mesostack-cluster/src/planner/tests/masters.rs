@@ -1,7 +1,7 @@
 //! Masters are reconfigured, added and replaced.
 
 use super::*;
-use crate::cluster::steps::RollOut;
+use crate::steps::RollOut;
 
 #[test]
 fn masters_are_added_one_at_a_time_before_agents_are_reconfigured() {

@@ -1,7 +1,7 @@
 //! Missing, stopped and outdated resources are repaired, and nothing else is changed.
 
 use super::*;
-use crate::cluster::steps::{
+use crate::steps::{
     AssignLoadBalancerRule, AwaitHealth, Destroy, MarkSetUp, RecordsWritten, SetUp, Start, WriteTags,
 };
 

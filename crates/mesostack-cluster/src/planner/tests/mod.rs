@@ -18,23 +18,18 @@ mod tasks;
 mod unreadable_tags;
 
 use cloudstack::Id;
+use mesostack_config::{AgentAccess, AgentAccess::Bastion, NodeName, Role};
 use proptest::prelude::*;
 
 use super::{plan, plan_agent_replacements};
 use crate::{
-    cluster::{
-        OperatorKey, RequestedChanges,
-        engine::ConcurrencyGroup,
-        plan::Plan,
-        record::TagKind,
-        state::*,
-        steps::{Action, MarkSetUp, Phase, RecordsWritten, Sign},
-        test_model::*,
-    },
-    config::{
-        AgentAccess::{self, Bastion},
-        NodeName, Role,
-    },
+    OperatorKey, RequestedChanges,
+    engine::ConcurrencyGroup,
+    plan::Plan,
+    record::TagKind,
+    state::*,
+    steps::{Action, MarkSetUp, Phase, RecordsWritten, Sign},
+    test_model::*,
 };
 
 fn has(plan: &Plan, what: impl Fn(&Action) -> bool) -> bool {
@@ -56,11 +51,11 @@ fn operator_key() -> OperatorKey {
 }
 
 /// Creates a cluster whose agents are reached in that way.
-fn with_access(agents_by: AgentAccess, masters: u16, agents: u16) -> crate::cluster::Desired {
+fn with_access(agents_by: AgentAccess, masters: u16, agents: u16) -> crate::Desired {
     let nodes = format!("masters = {masters}\nagents = {agents}");
     let mut spec = desired_from_toml(&nodes, "\"10.0.0.0/8\"").spec;
     spec.access.agents = agents_by;
-    crate::cluster::Desired::of(&spec, Some(operator_key()))
+    crate::Desired::of(&spec, Some(operator_key()))
 }
 
 /// Returns the names of the steps from the first one on a node.
@@ -70,18 +65,18 @@ fn on_nodes(plan: &Plan) -> Vec<String> {
 }
 
 /// Creates a cluster with a node to replace.
-fn replacing(masters: u16, agents: u16, node: &str) -> crate::cluster::Desired {
+fn replacing(masters: u16, agents: u16, node: &str) -> crate::Desired {
     let replace = [node.parse().expect("a node's name")].into();
     desired(masters, agents).with_changes(RequestedChanges { replace, ..RequestedChanges::default() })
 }
 
 /// Adds the option `--prune`.
-fn pruning(desired: &crate::cluster::Desired) -> crate::cluster::Desired {
+fn pruning(desired: &crate::Desired) -> crate::Desired {
     desired.clone().with_changes(RequestedChanges { prune: true, ..desired.changes.clone() })
 }
 
 /// Creates a cluster with agents to remove by name.
-fn without(masters: u16, agents: u16, remove: &[&str]) -> crate::cluster::Desired {
+fn without(masters: u16, agents: u16, remove: &[&str]) -> crate::Desired {
     let remove = remove.iter().map(|name| name.parse().expect("a node's name")).collect();
     desired(masters, agents).with_changes(RequestedChanges { remove, ..RequestedChanges::default() })
 }
@@ -109,7 +104,7 @@ fn network(observed: &mut Observed) -> &mut Network {
 
 /// Simulates an interrupted run. Any step can be missing, and then so are the steps that depend on it.
 fn carry_out_some(
-    desired: &crate::cluster::Desired,
+    desired: &crate::Desired,
     observed: &mut Observed,
     plan: &Plan,
     done: impl Fn(usize) -> bool,

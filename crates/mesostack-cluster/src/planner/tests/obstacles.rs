@@ -44,7 +44,7 @@ fn obstacles_are_reported_and_no_step_is_planned() {
     );
     let group = AffinityGroup { id: Id::from("g"), name: desired.affinity_group.clone(), managed: false };
     blocked(&plan(&desired, &Observed { affinity_group: Some(group), ..fresh.clone() }), "affinity group");
-    let keyless = crate::cluster::Desired { key: None, ..desired.clone() };
+    let keyless = crate::Desired { key: None, ..desired.clone() };
     blocked(&plan(&keyless, &Observed { key_pair: Some("cc:dd".to_owned()), ..fresh }), "is missing");
 }
 
@@ -63,7 +63,7 @@ fn missing_offerings_matter_only_if_something_is_created_from_them() {
 #[test]
 fn key_pair_with_too_long_a_name_is_refused() {
     let mut desired = desired(1, 1);
-    let longest = crate::cluster::record::LONGEST_KEY_PAIR_NAME;
+    let longest = crate::record::LONGEST_KEY_PAIR_NAME;
     desired.spec.access.key_pair = "k".repeat(longest);
     assert!(plan(&desired, &empty_zone(&desired)).obstacles.is_empty());
     desired.spec.access.key_pair.push('k');

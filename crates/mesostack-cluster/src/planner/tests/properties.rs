@@ -202,7 +202,7 @@ proptest! {
     #[test]
     fn steps_depend_only_on_earlier_ones(masters in 1u16..5, agents in 0u16..5) {
         let desired = desired(masters, agents);
-        for plan in [plan(&desired, &empty_zone(&desired)), crate::cluster::plan_destruction(&desired, &complete_cluster(&desired))] {
+        for plan in [plan(&desired, &empty_zone(&desired)), crate::plan_destruction(&desired, &complete_cluster(&desired))] {
             for (at, step) in plan.steps.iter().enumerate() {
                 prop_assert!(step.after.iter().chain(&step.once_over).all(|before| *before < at));
             }

@@ -1,7 +1,7 @@
 //! Recovery of a cluster that has lost most of its masters.
 
 use super::{limited::lose, *};
-use crate::cluster::{has_lost_masters, plan_masters_removal, plan_recovery_end};
+use crate::{has_lost_masters, plan_masters_removal, plan_recovery_end};
 
 #[test]
 fn an_interrupted_recovery_is_continued_before_anything_else() {

@@ -1,7 +1,7 @@
 //! Replacement of a node.
 
 use super::*;
-use crate::cluster::{
+use crate::{
     record::{Entry, SetUpMark},
     steps::{Destroy, Drain, RollOut},
 };

@@ -1,10 +1,9 @@
 //! A running cluster that takes `[tasks]` on.
 
+use mesostack_config::{TaskFeatures, Tasks};
+
 use super::*;
-use crate::{
-    cluster::Desired,
-    config::{TaskFeatures, Tasks},
-};
+use crate::Desired;
 
 fn with_tasks(mut wanted: Desired) -> Desired {
     let (user, role) = ("nobody".to_owned(), "marathon".to_owned());

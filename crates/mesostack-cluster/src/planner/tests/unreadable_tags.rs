@@ -1,9 +1,7 @@
 //! Tags that a later version has written.
 
 use super::*;
-use crate::cluster::{
-    plan_destruction, plan_marathon, plan_masters_removal, plan_recovery_end, plan_upgrade_tags,
-};
+use crate::{plan_destruction, plan_marathon, plan_masters_removal, plan_recovery_end, plan_upgrade_tags};
 
 #[test]
 fn an_unknown_measure_of_protection_is_an_obstacle_to_every_plan() {

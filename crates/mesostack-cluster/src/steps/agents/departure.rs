@@ -8,6 +8,9 @@ use std::{
 };
 
 use mesos::AgentResources;
+use mesostack_config::{Node, Role};
+use mesostack_messages::events::Work;
+use mesostack_node::{NodeEndpoint, agent_address};
 use tokio::{
     sync::{Mutex as AsyncMutex, Notify},
     time::Instant,
@@ -15,13 +18,8 @@ use tokio::{
 
 use super::{Check, Deadline, RunContext, Wait, move_tasks::marked_departure};
 use crate::{
-    cluster::{
-        engine::StepError,
-        moves::{Capacity, Departure, MayLeave, Way, resources_of_other_frameworks},
-    },
-    config::{Node, Role},
-    events::Work,
-    node::{NodeEndpoint, agent_address},
+    engine::StepError,
+    moves::{Capacity, Departure, MayLeave, Way, resources_of_other_frameworks},
 };
 
 /// The time for which an answer of the masters counts.

@@ -2,19 +2,17 @@
 
 use std::time::Duration;
 
+use mesostack_config::Node;
+use mesostack_messages::events::Work;
+use mesostack_node::{DrainOutcome, DrainedAgent};
 use serde::Serialize;
 
 use super::{RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        engine::{ConcurrencyGroup, StepError},
-        moves::Way,
-    },
-    config::Node,
-    events::Work,
-    node::{DrainOutcome, DrainedAgent},
+    engine::{ConcurrencyGroup, StepError},
+    moves::Way,
 };
 
 /// Writes tags that say which agents are about to be removed. A drained agent cannot return to service, so the next run has

@@ -3,10 +3,12 @@
 //! An agent with a data disk is never marked as gone, since Marathon would give up the agent's volumes. Such an agent
 //! keeps its id after the loss of its machine, since only that id can report the end of the agent's tasks.
 
+use mesostack_config::Node;
+use mesostack_messages::events::Work;
+use mesostack_node::LostAgent;
 use serde::Serialize;
 
 use super::{RunContext, StepKind, StepResult};
-use crate::{config::Node, events::Work, node::LostAgent};
 
 /// Removes an agent whose machine no longer runs from the leading master, so that its tasks start elsewhere at once.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -7,23 +7,21 @@ use std::{
     time::Duration,
 };
 
+use mesostack_config::{Node, Role};
+use mesostack_messages::events::{Event, Work};
+use mesostack_node::{NodeEndpoint, Nodes, Workloads};
 use serde::Serialize;
 use tokio::{sync::Mutex as AsyncMutex, time::Instant};
 
 use super::{Action, Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult, Wait};
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        desired::Desired,
-        engine::{Limits, StepError},
-        moves::{Departure, MoveFailure, Mover, address_of},
-        record::{MoveRecord, TagKind},
-        state::Observed,
-    },
-    config::{Node, Role},
-    events::{Event, Work},
-    node::{NodeEndpoint, Nodes, Workloads},
+    desired::Desired,
+    engine::{Limits, StepError},
+    moves::{Departure, MoveFailure, Mover, address_of},
+    record::{MoveRecord, TagKind},
+    state::Observed,
 };
 
 /// The pause between two questions to Mesos and Marathon.

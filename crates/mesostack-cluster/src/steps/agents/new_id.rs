@@ -6,18 +6,16 @@
 use std::time::Duration;
 
 use mesos::AgentResources;
+use mesostack_config::{Node, Role};
+use mesostack_messages::events::Work;
+use mesostack_node::{
+    self as node, AgentInfo, Configuration, DrainOutcome, NodeEndpoint, RestartEffect, agent_address,
+    keeps_id, restart_effect,
+};
 use tokio::time::Instant;
 
 use super::{Check, Deadline, RunContext, departure::CHECK_INTERVAL};
-use crate::{
-    cluster::{engine::StepError, moves::Way},
-    config::{Node, Role},
-    events::Work,
-    node::{
-        self, AgentInfo, Configuration, DrainOutcome, NodeEndpoint, RestartEffect, agent_address, keeps_id,
-        restart_effect,
-    },
-};
+use crate::{engine::StepError, moves::Way};
 
 /// The time that an agent has to register with a new leader.
 const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(60);

@@ -3,17 +3,15 @@
 
 use std::time::Duration;
 
+use mesostack_config::Node;
+use mesostack_messages::events::{Event, Work};
+use mesostack_node::Ensemble;
 use serde::Serialize;
 
 use super::{Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
-use crate::{
-    cluster::{engine::ConcurrencyGroup, moves::Way, record::TagKind},
-    config::Node,
-    events::{Event, Work},
-    node::Ensemble,
-};
+use crate::test_model::TestCloud;
+use crate::{engine::ConcurrencyGroup, moves::Way, record::TagKind};
 
 /// Moves an agent's tasks when the cluster can do without it, and writes the tag that it leaves. A drained agent cannot return to
 /// service, so the next run has to continue from there.
@@ -86,7 +84,7 @@ impl StepKind for RenewHostKey {
     #[cfg(test)]
     fn simulate(&self, cloud: &mut TestCloud<'_>) {
         assert!(cloud.observed.machine(&self.host_name).is_none(), "{} needs its host key", self.host_name);
-        let key = crate::cluster::record::Entry::HostKey(&self.host_name, "ssh-ed25519 AAAA").tag();
+        let key = crate::record::Entry::HostKey(&self.host_name, "ssh-ed25519 AAAA").tag();
         cloud.update_tags(&[key], &self.old_tags());
     }
 }

@@ -2,17 +2,15 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use mesostack_messages::events::{Event, Work};
 use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 use crate::{
-    cluster::{
-        engine::StepError,
-        moves::{Crowded, MoveFailure, Mover, crowded},
-        state::join_first_few,
-    },
-    events::{Event, Work},
+    engine::StepError,
+    moves::{Crowded, MoveFailure, Mover, crowded},
+    state::join_first_few,
 };
 
 /// At most one of this many agents is deactivated at a time. The others take the instances.

@@ -1,7 +1,10 @@
 //! The check for persistent volumes right before an agent is drained or destroyed. A volume can appear after the plan.
 
+use mesostack_config::Node;
+use mesostack_messages::events::Work;
+
 use super::RunContext;
-use crate::{cluster::engine::StepError, config::Node, events::Work};
+use crate::engine::StepError;
 
 impl RunContext<'_> {
     /// Checks that these machines have no persistent volumes but those that the user has given up.

@@ -1,17 +1,15 @@
 //! The ACL list of the cluster's own tier. It has no tags, so its description names the cluster.
 
 use cloudstack::{Id, resource::*};
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        engine::OnDuplicate,
-        state::{ResourceRef, identity},
-    },
-    events::Work,
+    engine::OnDuplicate,
+    state::{ResourceRef, identity},
 };
 
 /// Creates the cluster's ACL list unless it exists, and gives it to the tier if the tier exists.

@@ -1,11 +1,11 @@
 //! A network that others made, and that becomes the cluster's.
 
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
-use crate::events::Work;
+use crate::test_model::TestCloud;
 
 /// Writes the tags by which later runs know the cluster. Nothing else is changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

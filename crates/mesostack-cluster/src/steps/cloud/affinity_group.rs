@@ -4,20 +4,19 @@ use cloudstack::{
     Id, JobLength,
     resource::{self, ListAffinityGroups},
 };
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::{
-    state::AffinityGroup,
-    test_model::{TestCloud, named},
-};
+use crate::state::AffinityGroup;
+#[cfg(test)]
+use crate::test_model::TestCloud;
+#[cfg(test)]
+use crate::test_model::named;
 use crate::{
-    cluster::{
-        engine::{StepError, absent_as_found, accept_not_found},
-        state::identity,
-    },
-    events::Work,
+    engine::{StepError, absent_as_found, accept_not_found},
+    state::identity,
 };
 
 /// Creates the masters' anti-affinity group.

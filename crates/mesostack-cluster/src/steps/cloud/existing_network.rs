@@ -1,18 +1,16 @@
 //! The tags by which a cluster is in a network of the user's. Nothing else of that network is changed.
 
 use cloudstack::resource::ListNetworks;
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        engine::StepError,
-        record::{Entry, Record, TagKind, tags_of},
-        state::ResourceRef,
-    },
-    events::Work,
+    engine::StepError,
+    record::{Entry, Record, TagKind, tags_of},
+    state::ResourceRef,
 };
 
 /// Writes the tag that says which cluster is in the network.

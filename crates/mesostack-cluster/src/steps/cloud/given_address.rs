@@ -6,17 +6,17 @@ use cloudstack::{
     Id,
     resource::{ListPublicIpAddresses, PublicIpAddress, ReleaseIpAddress, ReserveIpAddress},
 };
+use mesostack_messages::events::{Event, Work};
 use serde::Serialize;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::{state::PublicAddress, test_model::TestCloud};
+use crate::state::PublicAddress;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy},
-        state::GivenAddress,
-    },
-    events::{Event, Work},
+    engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy},
+    state::GivenAddress,
 };
 
 /// Makes the given address the network's source NAT address.

@@ -1,15 +1,13 @@
 //! The SSH key pair that the machines are created with.
 
 use cloudstack::resource::*;
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use crate::engine::{StepError, absent_as_found, accept_not_found};
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
-use crate::{
-    cluster::engine::{StepError, absent_as_found, accept_not_found},
-    events::Work,
-};
+use crate::test_model::TestCloud;
 
 /// Registers the operator's public key. The key is generated first if this machine has none.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

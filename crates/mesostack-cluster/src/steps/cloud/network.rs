@@ -7,25 +7,25 @@ use cloudstack::{
     resource::{self, ListNetworks, ListVirtualMachines},
 };
 use ipnet::Ipv4Net;
+use mesostack_messages::events::{Event, Work};
 use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::{
-    state::{Network, Observed, Tier},
-    test_model::{TestCloud, named},
-};
+use crate::state::Network;
+#[cfg(test)]
+use crate::state::Observed;
+#[cfg(test)]
+use crate::state::Tier;
+#[cfg(test)]
+use crate::test_model::TestCloud;
+#[cfg(test)]
+use crate::test_model::named;
 use crate::{
-    cluster::{
-        engine::{
-            OnDuplicate, StepError, accept_not_found,
-            retry_policy::{self, Verdict},
-        },
-        record,
-        state::{MachineState, NetworkState, ResourceRef, identity},
-    },
-    events::{Event, Work},
+    engine::{OnDuplicate, StepError, accept_not_found, retry_policy, retry_policy::Verdict},
+    record,
+    state::{MachineState, NetworkState, ResourceRef, identity},
 };
 
 /// Waits until the network's router runs or is gone.

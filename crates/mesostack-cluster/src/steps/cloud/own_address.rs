@@ -9,17 +9,17 @@ use cloudstack::{
     Id,
     resource::{ListPublicIpAddresses, PublicIpAddress},
 };
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::{state::PublicAddress, test_model::TestCloud};
+use crate::state::PublicAddress;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        engine::{ConcurrencyGroup, StepError},
-        record::{Entry, TagKind},
-    },
-    events::Work,
+    engine::{ConcurrencyGroup, StepError},
+    record::{Entry, TagKind},
 };
 
 /// The number of free addresses that are tried. Another account can take one between the list and the call.

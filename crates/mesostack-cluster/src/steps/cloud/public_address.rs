@@ -10,15 +10,15 @@ use std::{
 };
 
 use cloudstack::{Id, resource::*};
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{RunContext, Sign, StepKind, StepResult};
+use crate::engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy};
 #[cfg(test)]
-use crate::cluster::{state::PublicAddress, test_model::TestCloud};
-use crate::{
-    cluster::engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy},
-    events::Work,
-};
+use crate::state::PublicAddress;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// Acquires the network's public address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

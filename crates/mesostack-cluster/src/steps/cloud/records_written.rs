@@ -2,10 +2,10 @@
 
 use std::{sync::atomic::Ordering, time::Duration};
 
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{RunContext, StepKind, StepResult};
-use crate::events::Work;
 
 /// Makes no call: it ends when every step before it has ended, well or not. Until then the network is only
 /// `Allocated`, and creating a rule is quick. The first machine that starts also starts the router, which accepts no rules

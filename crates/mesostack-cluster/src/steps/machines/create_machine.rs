@@ -3,23 +3,20 @@
 use std::time::Duration;
 
 use cloudstack::{Id, JobLength, resource::*};
+use mesostack_config::{CustomSize, Node, Role};
+use mesostack_messages::events::Work;
 use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{RunContext, Sign, StepKind, StepResult, context::KnownMachine};
 #[cfg(test)]
-use crate::cluster::{state::NetworkState, test_model::TestCloud};
+use crate::state::NetworkState;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        engine::{
-            ConcurrencyGroup, StepError,
-            retry_policy::{self, Verdict},
-        },
-        record,
-        state::{MachineState, ResourceRef},
-    },
-    config::{CustomSize, Node, Role},
-    events::Work,
+    engine::{ConcurrencyGroup, StepError, retry_policy, retry_policy::Verdict},
+    record,
+    state::{MachineState, ResourceRef},
 };
 
 /// The number of deployments with a wrong address after which the step fails.
@@ -370,7 +367,7 @@ impl RunContext<'_> {
         Ok(command.affinity_group_ids([group]))
     }
 
-    pub(in crate::cluster::steps) fn zone_id(&self) -> Result<Id, StepError> {
+    pub(in crate::steps) fn zone_id(&self) -> Result<Id, StepError> {
         let zone = self.observed.catalogue.zone.as_ref().map(|zone| zone.id.clone());
         zone.ok_or_else(|| StepError::unknown("the zone"))
     }

@@ -3,16 +3,14 @@
 use std::time::Duration;
 
 use cloudstack::{Id, JobLength, resource::*};
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 use crate::{
-    cluster::{
-        engine::{ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found, retry_policy},
-        record::data_disks,
-        state::{DataDisk, DataDisks, ResourceRef},
-    },
-    events::Work,
+    engine::{ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found, retry_policy},
+    record::data_disks,
+    state::{DataDisk, DataDisks, ResourceRef},
 };
 
 /// Creates an agent's data disk, unless an interrupted run has, and gives it its tag.
@@ -148,7 +146,7 @@ impl StepKind for DeleteDataDisk {
 
 impl RunContext<'_> {
     /// Gives an agent's data disk its tag.
-    pub(in crate::cluster::steps) async fn tag_data_disk(
+    pub(in crate::steps) async fn tag_data_disk(
         &self,
         work: &Work,
         host_name: &str,
@@ -163,13 +161,13 @@ impl RunContext<'_> {
     }
 
     /// Returns the data disk that an agent's next machine mounts. Returns `None` if it gets none.
-    pub(in crate::cluster::steps) fn next_data_disk(&self, host_name: &str) -> Option<Id> {
+    pub(in crate::steps) fn next_data_disk(&self, host_name: &str) -> Option<Id> {
         let gets_one = self.desired.gets_data_disk(self.desired.machine(host_name)?, self.observed);
         self.known().data_disks.get(host_name).filter(|_| gets_one).cloned()
     }
 
     /// Returns the id of the disk that the agent's machine mounts.
-    pub(in crate::cluster::steps) fn mounted_data_disk(&self, host_name: &str) -> Option<Id> {
+    pub(in crate::steps) fn mounted_data_disk(&self, host_name: &str) -> Option<Id> {
         let disk = self.known().data_disks.get(host_name).cloned();
         disk.filter(|disk| self.record.read(|record| record.data_disk(host_name) == Some(disk.as_str())))
     }

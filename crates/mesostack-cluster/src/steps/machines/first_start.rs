@@ -12,15 +12,13 @@ use std::{
 };
 
 use cloudstack::{AsyncCommand, Id, JobLength, resource::*};
+use mesostack_messages::events::Work;
 use tokio::time::Instant;
 
 use super::{Check, Deadline, RunContext};
 use crate::{
-    cluster::{
-        engine::StepError,
-        state::{MachineState, NetworkState},
-    },
-    events::Work,
+    engine::StepError,
+    state::{MachineState, NetworkState},
 };
 
 /// The shortest pause before a list of the network. It grows to a second for each minute that the router has taken.

@@ -5,18 +5,16 @@
 //! account may expunge, and checks the limits of the whole command with that answer.
 
 use cloudstack::{Id, JobLength, resource::*};
+use mesostack_config::{DiskSize, Node, Role};
+use mesostack_messages::events::Work;
 
 use super::{Deploy, RunContext, context::KnownMachine};
 use crate::{
-    cluster::{
-        convert,
-        desired::{Needs, Removal},
-        engine::{StepError, retry_policy},
-        record::{self},
-        state::MachineState,
-    },
-    config::{DiskSize, Node, Role},
-    events::Work,
+    convert,
+    desired::{Needs, Removal},
+    engine::{StepError, retry_policy},
+    record,
+    state::MachineState,
 };
 
 impl RunContext<'_> {

@@ -3,17 +3,16 @@
 use std::time::Duration;
 
 use cloudstack::{Id, JobLength, resource::*};
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        engine::{ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found},
-        state::{self, MachineState},
-    },
-    events::Work,
+    engine::{ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found},
+    state,
+    state::MachineState,
 };
 
 /// Removes a machine from a cluster that continues to exist. Where users may not expunge, a machine that is replaced is
@@ -70,7 +69,7 @@ pub struct Destroy {
 }
 
 impl Destroy {
-    pub(in crate::cluster) fn of(machine: &state::VirtualMachine) -> Self {
+    pub(crate) fn of(machine: &state::VirtualMachine) -> Self {
         Self { host_name: machine.reference.name.clone(), machine: machine.reference.id.clone() }
     }
 }

@@ -1,15 +1,13 @@
 //! The removal of a machine where users may not expunge: it is retired, and gives up what it would keep when destroyed.
 
 use cloudstack::{Id, JobLength, resource::*};
+use mesostack_messages::events::Work;
 
 use super::RunContext;
 use crate::{
-    cluster::{
-        engine::{OnDuplicate, StepError},
-        record::{self},
-        state::{MachineState, removed},
-    },
-    events::Work,
+    engine::{OnDuplicate, StepError},
+    record,
+    state::{MachineState, removed},
 };
 
 impl RunContext<'_> {

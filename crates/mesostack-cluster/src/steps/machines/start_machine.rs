@@ -3,24 +3,20 @@
 use std::time::Duration;
 
 use cloudstack::{Id, resource::*};
+use mesostack_config::AntiAffinity;
+use mesostack_messages::{counted, events::Work};
 use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{Check, Deploy, RunContext, SSH, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::{state::NetworkState, test_model::TestCloud};
+use crate::state::NetworkState;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        engine::{
-            ConcurrencyGroup, StepError,
-            retry_policy::{self, Verdict},
-        },
-        record::{Entry, SetUpMark, TagKind},
-        state::MachineState,
-    },
-    config::AntiAffinity,
-    counted,
-    events::Work,
+    engine::{ConcurrencyGroup, StepError, retry_policy, retry_policy::Verdict},
+    record::{Entry, SetUpMark, TagKind},
+    state::MachineState,
 };
 
 /// The number of times that a machine is recreated.

@@ -7,14 +7,12 @@
 use std::collections::BTreeSet;
 
 use cloudstack::resource::DeployVirtualMachine;
+use mesostack_messages::events::Work;
 
 use super::{Action, RunContext};
 use crate::{
-    cluster::{
-        desired::{Needs, WantedMachine},
-        engine::StepError,
-    },
-    events::Work,
+    desired::{Needs, WantedMachine},
+    engine::StepError,
 };
 
 /// The name of a key pair that no account has.
@@ -22,7 +20,7 @@ const MISSING_KEY_PAIR: &str = "mesostack checks the limits, and creates nothing
 
 impl RunContext<'_> {
     /// Checks the unread limits for the machines of these steps, if the steps replace a machine.
-    pub(in crate::cluster) async fn check_unread_limits<'a>(
+    pub(crate) async fn check_unread_limits<'a>(
         &self,
         work: &Work,
         actions: impl Iterator<Item = &'a Action>,
@@ -39,7 +37,7 @@ impl RunContext<'_> {
     }
 
     /// Checks the unread limits for these machines. `with_disks` is true while their new data disks do not exist.
-    pub(in crate::cluster::steps) async fn check_unread_limits_for(
+    pub(in crate::steps) async fn check_unread_limits_for(
         &self,
         work: &Work,
         machines: &[&WantedMachine],

@@ -1,13 +1,11 @@
 //! The user-data of new machines, with their host keys.
 
 use cloudstack::{Id, UserData};
+use mesostack_config::Node;
+use mesostack_node as node;
 
 use super::RunContext;
-use crate::{
-    cluster::{discovery::separated_machines::read_user_data, engine::StepError},
-    config::Node,
-    node,
-};
+use crate::{discovery::separated_machines::read_user_data, engine::StepError};
 
 impl RunContext<'_> {
     /// Returns the user-data of a node's new machine, with the host key that this run has generated.

@@ -2,18 +2,16 @@
 
 use std::time::Duration;
 
+use mesostack_config::{Node, Role};
+use mesostack_messages::events::Work;
+use mesostack_node::Status;
 use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{RunContext, Sign, StepKind, StepResult};
+use crate::engine::StepError;
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
-use crate::{
-    cluster::engine::StepError,
-    config::{Node, Role},
-    events::Work,
-    node::Status,
-};
+use crate::test_model::TestCloud;
 
 /// The time in which all masters have to answer.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(30);

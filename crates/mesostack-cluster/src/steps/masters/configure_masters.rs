@@ -5,18 +5,18 @@
 
 use std::time::Duration;
 
+use mesostack_config::{Node, Role};
+use mesostack_messages::events::Work;
+use mesostack_node::{self as node, Ensemble, RestartedServices, Status};
 use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult};
+use crate::engine::StepError;
 #[cfg(test)]
-use crate::cluster::{state::MachineState, test_model::TestCloud};
-use crate::{
-    cluster::engine::StepError,
-    config::{Node, Role},
-    events::Work,
-    node::{self, Ensemble, RestartedServices, Status},
-};
+use crate::state::MachineState;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// The pause between two requests for the masters' status.
 pub(super) const STATUS_INTERVAL: Duration = Duration::from_secs(1);
@@ -254,7 +254,7 @@ impl RunContext<'_> {
         self.deliver(work, &at, &configuration).await.map(drop)
     }
 
-    /// Waits until a master votes in ZooKeeper and in the registry. The step [`AwaitHealth`](crate::cluster::steps::AwaitHealth) waits for its
+    /// Waits until a master votes in ZooKeeper and in the registry. The step [`AwaitHealth`](crate::steps::AwaitHealth) waits for its
     /// other services.
     async fn wait_until_serving(&self, work: &Work, node: &Node, masters: u16) -> Result<(), StepError> {
         let lacks = async || Ok(self.masters_status(masters).await?.missing_for_vote(&node.name()));

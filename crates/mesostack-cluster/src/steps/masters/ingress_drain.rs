@@ -4,15 +4,13 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use mesos::{DefinitionKind, RunSpec};
+use mesostack_config::Role;
+use mesostack_messages::events::Work;
+use mesostack_node::{NodeEndpoint, WorkloadChange, Workloads};
 use tokio::time::Instant;
 
 use super::{Check, Deadline, RunContext, configure_masters::STATUS_INTERVAL};
-use crate::{
-    cluster::engine::StepError,
-    config::Role,
-    events::Work,
-    node::{NodeEndpoint, WorkloadChange, Workloads},
-};
+use crate::engine::StepError;
 
 impl RunContext<'_> {
     /// Lets the ingress of a running master finish its requests. Does nothing for other machines, or without `[ingress]`.

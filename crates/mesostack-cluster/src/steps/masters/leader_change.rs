@@ -8,15 +8,13 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use mesostack_config::Node;
+use mesostack_messages::events::{Event, Work};
+use mesostack_node::{Status, Unit};
 use tokio::time::Instant;
 
 use super::{Check, Deadline, RunContext, configure_masters::STATUS_INTERVAL};
-use crate::{
-    cluster::engine::StepError,
-    config::Node,
-    events::{Event, Work},
-    node::{Status, Unit},
-};
+use crate::engine::StepError;
 
 /// Time limit for a restart, and for the election after it.
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -2,13 +2,16 @@
 
 use std::time::Duration;
 
+use mesostack_config::Node;
+use mesostack_messages::events::Work;
+use mesostack_node as node;
 use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult, configure_masters::STATUS_INTERVAL};
+use crate::state::join_first_few;
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
-use crate::{cluster::state::join_first_few, config::Node, events::Work, node};
+use crate::test_model::TestCloud;
 
 /// Starts Marathon on a master and waits until it answers, or stops it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -3,17 +3,15 @@
 use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt, stream};
+use mesostack_messages::events::Work;
+use mesostack_node as node;
 use tokio::time::Instant;
 
 use super::RunContext;
 use crate::{
-    cluster::{
-        desired::{WantedMachine, adopted},
-        engine::StepError,
-        state::MachineState,
-    },
-    events::Work,
-    node,
+    desired::{WantedMachine, adopted},
+    engine::StepError,
+    state::MachineState,
 };
 
 /// Time limit for the firewall of one node.

@@ -1,15 +1,13 @@
 //! Masters that miss the removal of a login. They are out of the load balancer rules of the gateways until they are set up again.
 
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{RunContext, Sign, StepKind, StepResult};
 use crate::{
-    cluster::{
-        desired::WantedMachine,
-        engine::{ConcurrencyGroup, StepError},
-        record::{Entry, TagKind},
-    },
-    events::Work,
+    desired::WantedMachine,
+    engine::{ConcurrencyGroup, StepError},
+    record::{Entry, TagKind},
 };
 
 /// Records that a master's logins are outdated, and removes it from the rules of Mesos and Marathon.
@@ -48,7 +46,7 @@ impl StepKind for ExcludeMaster {
 
 impl RunContext<'_> {
     /// Returns those of these nodes to the rules that were excluded. This run has given them the present logins.
-    pub(in crate::cluster::steps) async fn readmit_masters(
+    pub(in crate::steps) async fn readmit_masters(
         &self,
         work: &Work,
         set_up: &[&WantedMachine],

@@ -7,24 +7,22 @@
 use std::time::Duration;
 
 use futures::{StreamExt, future::try_join_all, stream::FuturesUnordered};
+use mesostack_config::majority;
+use mesostack_messages::{counted, events::Work};
 use serde::Serialize;
 use tokio::time::{Instant, timeout_at};
 
 use super::{Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::{
-    state::{MachineState, ResourceRef},
-    test_model::TestCloud,
-};
+use crate::state::MachineState;
+#[cfg(test)]
+use crate::state::ResourceRef;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        desired::WantedMachine,
-        engine::StepError,
-        record::{Entry, Tag, TagKind},
-    },
-    config::majority,
-    counted,
-    events::Work,
+    desired::WantedMachine,
+    engine::StepError,
+    record::{Entry, Tag, TagKind},
 };
 
 /// The time that the other masters have to answer once a majority answers. Later ones copy the registry from the others.

@@ -3,6 +3,9 @@
 use std::time::Duration;
 
 use futures::future::try_join_all;
+use mesostack_config::{Node, Role};
+use mesostack_messages::events::Work;
+use mesostack_node::{self as node, Configuration, Ensemble, NodeEndpoint, Status, Unit};
 use serde::Serialize;
 use tokio::time::Instant;
 
@@ -11,13 +14,12 @@ use super::{
     configure_masters::{MARATHON_TIMEOUT, STATUS_INTERVAL, quorum_at_risk},
 };
 #[cfg(test)]
-use crate::cluster::{record::TagKind, state::MachineState, test_model::TestCloud};
-use crate::{
-    cluster::{engine::StepError, record::Entry},
-    config::{Node, Role},
-    events::Work,
-    node::{self, Configuration, Ensemble, NodeEndpoint, Status, Unit},
-};
+use crate::record::TagKind;
+#[cfg(test)]
+use crate::state::MachineState;
+#[cfg(test)]
+use crate::test_model::TestCloud;
+use crate::{engine::StepError, record::Entry};
 
 /// The time in which the leaving master's ZooKeeper server votes again after a restart, unless it is broken.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(20);

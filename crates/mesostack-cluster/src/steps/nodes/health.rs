@@ -3,20 +3,18 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use futures::{StreamExt, stream::FuturesUnordered};
+use mesostack_messages::events::{Event, Work};
+use mesostack_node::{Ensemble, Health, NodeEndpoint};
 use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{Phase, RunContext, StepKind, StepResult, context::KnownResources};
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        desired::WantedMachine,
-        engine::StepError,
-        record::{Entry, Tag, TagKind},
-    },
-    events::{Event, Work},
-    node::{Ensemble, Health, NodeEndpoint},
+    desired::WantedMachine,
+    engine::StepError,
+    record::{Entry, Tag, TagKind},
 };
 
 /// The time that one health check may take. A master answers several requests, each within 5 s.

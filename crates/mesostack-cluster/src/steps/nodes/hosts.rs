@@ -3,17 +3,15 @@
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
+use mesostack_messages::events::Work;
 use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 use crate::{
-    cluster::{
-        desired::{WantedMachine, adopted, hosts_mark},
-        engine::StepError,
-        record::{Entry, TagKind},
-    },
-    events::Work,
+    desired::{WantedMachine, adopted, hosts_mark},
+    engine::StepError,
+    record::{Entry, TagKind},
 };
 
 /// Time limit for the file of one node.

@@ -3,20 +3,17 @@
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
+use mesostack_config::Operator;
+use mesostack_messages::{counted, events::Work};
+use mesostack_node::NodeEndpoint;
 use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 use crate::{
-    cluster::{
-        desired::WantedMachine,
-        engine::StepError,
-        record::{OperatorList, TagKind},
-    },
-    config::Operator,
-    counted,
-    events::Work,
-    node::NodeEndpoint,
+    desired::WantedMachine,
+    engine::StepError,
+    record::{OperatorList, TagKind},
 };
 
 /// Time limit for one node.

@@ -4,18 +4,16 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use futures::{StreamExt, stream};
 use jiff::Timestamp;
+use mesostack_messages::events::Work;
+use mesostack_node::{NodeEndpoint, PeerList};
 use serde::Serialize;
 use tokio::time::{Instant, timeout};
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
 use crate::{
-    cluster::{
-        desired::WantedMachine,
-        engine::StepError,
-        record::{PublicKey, Published, TagKind},
-    },
-    events::Work,
-    node::{NodeEndpoint, PeerList},
+    desired::WantedMachine,
+    engine::StepError,
+    record::{PublicKey, Published, TagKind},
 };
 
 /// Time limit for the list of one node. A node that misses it fetches the list from a master later.

@@ -8,17 +8,17 @@ use futures::{
     stream::{self, FuturesUnordered},
 };
 use jiff::Zoned;
+use mesostack_config::{Node, Role};
+use mesostack_messages::events::{Event, Work};
+use mesostack_node::{
+    self as node, Configuration, Ensemble,
+    protection::{Protection, Secrets, TaskSecrets},
+};
 use secrecy::{ExposeSecret, SecretString};
 use tokio::time::{Instant, timeout_at};
 
 use super::{Check, Deadline, RunContext};
-use crate::{
-    cluster::{desired::WantedMachine, engine::StepError, state::MachineState},
-    config::{Node, Role},
-    events::{Event, Work},
-    node::{self, Configuration, Ensemble},
-    protection::{Protection, Secrets, TaskSecrets},
-};
+use crate::{desired::WantedMachine, engine::StepError, state::MachineState};
 
 /// Time for the other masters to answer after the first one did.
 const SLOW_MASTER_TIMEOUT: Duration = Duration::from_secs(10);

@@ -2,18 +2,18 @@
 
 use std::{pin::pin, time::Duration};
 
+use mesostack_config::Node;
+use mesostack_messages::events::Work;
+use mesostack_node::{self as node, Ensemble};
 use serde::Serialize;
 use tokio::time::{Instant, timeout};
 
 use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use crate::engine::{ConcurrencyGroup, StepError};
 #[cfg(test)]
-use crate::cluster::{state::MachineState, test_model::TestCloud};
-use crate::{
-    cluster::engine::{ConcurrencyGroup, StepError},
-    config::Node,
-    events::Work,
-    node::{self, Ensemble},
-};
+use crate::state::MachineState;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 
 /// The time after which a set-up is slow: usually it takes less, counted from the machine's start.
 const SLOW_SET_UP: Duration = Duration::from_secs(60);

@@ -2,25 +2,24 @@
 
 use cloudstack::{Id, resource::*};
 use ipnet::Ipv4Net;
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::{
-    state::{self, EgressRule},
-    test_model::TestCloud,
-};
+use crate::state;
+#[cfg(test)]
+use crate::state::EgressRule;
+#[cfg(test)]
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        convert,
-        engine::{ConcurrencyGroup, StepError, accept_not_found},
-        state::OpenPortRange,
-    },
-    events::Work,
+    convert,
+    engine::{ConcurrencyGroup, StepError, accept_not_found},
+    state::OpenPortRange,
 };
 
 /// Returns the name of a rule in plans.
-pub(in crate::cluster) fn rule_name(is_acl: bool) -> &'static str {
+pub(crate) fn rule_name(is_acl: bool) -> &'static str {
     if is_acl { "ACL rule" } else { "firewall rule" }
 }
 

@@ -8,22 +8,21 @@ use cloudstack::{
     },
 };
 use ipnet::Ipv4Net;
+use mesostack_config::{Ingress, MESOS_PORT};
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::{
-    state::LoadBalancerRule,
-    test_model::{TestCloud, named},
-};
+use crate::state::LoadBalancerRule;
+#[cfg(test)]
+use crate::test_model::TestCloud;
+#[cfg(test)]
+use crate::test_model::named;
 use crate::{
-    cluster::{
-        engine::{ConcurrencyGroup, StepError, absent_as_found, accept_not_found},
-        networks::cidr_list,
-        state::open_ports::join_ranges,
-    },
-    config::{Ingress, MESOS_PORT},
-    events::Work,
+    engine::{ConcurrencyGroup, StepError, absent_as_found, accept_not_found},
+    networks::cidr_list,
+    state::open_ports::join_ranges,
 };
 
 /// Creates a load balancer rule. The rule for Mesos also gets the copy of the network's tags.

@@ -2,12 +2,13 @@
 
 use std::net::Ipv4Addr;
 
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{RunContext, Sign, StepKind, StepResult};
+use crate::record::TagKind;
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
-use crate::{cluster::record::TagKind, events::Work};
+use crate::test_model::TestCloud;
 
 /// Removes the tag that keeps others' rules and names their public address. The cluster's address is the source NAT
 /// address then, and its firewall rules follow `access.allow`.

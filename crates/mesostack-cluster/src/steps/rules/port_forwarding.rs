@@ -4,19 +4,17 @@ use cloudstack::{
     Id,
     resource::{self, ListPortForwardingRules, Protocol},
 };
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
+use crate::test_model::TestCloud;
 use crate::{
-    cluster::{
-        convert,
-        engine::{ConcurrencyGroup, StepError},
-        networks::{SSH, cidr_list},
-        state::PortForwardingRule,
-    },
-    events::Work,
+    convert,
+    engine::{ConcurrencyGroup, StepError},
+    networks::{SSH, cidr_list},
+    state::PortForwardingRule,
 };
 
 /// Forwards a port of the public address to a machine's port.

@@ -1,12 +1,13 @@
 //! Rules that the file does not ask for, removed with `--prune`.
 
 use cloudstack::{Id, resource::*};
+use mesostack_messages::events::Work;
 use serde::Serialize;
 
 use super::{RunContext, Sign, StepKind, StepResult};
+use crate::engine::ConcurrencyGroup;
 #[cfg(test)]
-use crate::cluster::test_model::TestCloud;
-use crate::{cluster::engine::ConcurrencyGroup, events::Work};
+use crate::test_model::TestCloud;
 
 /// Deletes an unmanaged rule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -1,9 +1,9 @@
 //! Builds for a cluster in a VPC or in an existing network.
 
 use cloudstack::{Effect, Id, JobLength, resource::*};
+use mesostack_config::Network;
 
 use super::{existing_network::network_in_use, *};
-use crate::config::Network;
 
 async fn create_vpc(cloud: &SimulatedCloud) -> Id {
     let client = &cloud.client;

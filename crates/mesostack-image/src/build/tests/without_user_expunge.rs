@@ -5,7 +5,7 @@
 use cloudstack::resource::ListNetworks;
 
 use super::*;
-use crate::image::testing::{EXPUNGE_DELAY, RecordedEvents};
+use crate::testing::{EXPUNGE_DELAY, RecordedEvents};
 
 #[tokio::test(start_paused = true)]
 async fn a_build_succeeds_and_its_network_is_removed_later() {

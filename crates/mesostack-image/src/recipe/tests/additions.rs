@@ -2,11 +2,10 @@
 
 use std::{fs, os::unix::fs::PermissionsExt as _};
 
+use mesostack_config::{AddedFile, AddedPackage};
+
 use super::*;
-use crate::{
-    config::{AddedFile, AddedPackage},
-    image::Error,
-};
+use crate::Error;
 
 /// Writes these files, and returns the additions that name them.
 fn additions(folder: &Path, scripts: &[(&str, &str)]) -> config::Additions {

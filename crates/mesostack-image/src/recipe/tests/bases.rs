@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::node;
+use mesostack_node as node;
 
 /// A distribution's package of ZooKeeper.
 struct Base {
@@ -32,7 +32,7 @@ const BASES: [Base; 4] = [
 
 #[test]
 fn zookeeper_starts_with_the_classes_that_each_base_has() {
-    let units = node::units(&crate::config::Packages::StandIn);
+    let units = node::units(&mesostack_config::Packages::StandIn);
     let unit = units.iter().find(|unit| unit.path.ends_with("/zookeeper.service")).unwrap();
     for base in &BASES {
         for jar in base.unnamed_jars.iter().chain(&["zookeeper.jar", "slf4j-simple.jar"]) {
@@ -61,7 +61,7 @@ fn clusterd_source(id: &str, codename: &str) -> Result<String, String> {
     let body = include_str!("../scripts/clusterd_source.sh")
         .replace("/etc/os-release", &release.display().to_string())
         .replace("/etc/apt/sources.list.d", &lists);
-    let archive = crate::config::Archive::default();
+    let archive = mesostack_config::Archive::default();
     let variables = [
         ("CLUSTERD_ARCHIVE", archive.base_url.as_str()),
         ("CLUSTERD_KEY_URL", &archive.key),

@@ -2,11 +2,12 @@
 
 use std::{path::Path, process::Command};
 
+use mesostack_config::Spec;
 use sha2::{Digest as _, Sha256};
 use tempfile::TempDir;
 
 use super::{Recipe, Step, circumstances, sandbox};
-use crate::{config::Spec, image::testing::file_server::Server};
+use crate::testing::file_server::Server;
 
 /// Creates `$1/Debian` with Mesos and an entry of another package, signed by a new key. `$2` is the key's expiry. The other arguments
 /// are the paths of the daemons.

@@ -56,5 +56,5 @@ fn an_interface_of_another_shape_is_left_as_it_is_with_a_warning() {
     let other = "function address(agent) { return agent.url; }\n";
     let (changed, said) = change(other);
     assert_eq!(changed, other);
-    assert!(said.starts_with(crate::image::recipe::WARNING) && said.contains("task logs"), "{said}");
+    assert!(said.starts_with(crate::recipe::WARNING) && said.contains("task logs"), "{said}");
 }

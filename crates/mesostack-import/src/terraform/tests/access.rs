@@ -1,7 +1,7 @@
 //! Networks that could reach the cluster, and the keys for its machines.
 
 use super::{assert_allow, read};
-use crate::import::{Proposal, tests::assert_remark};
+use crate::{Proposal, tests::assert_remark};
 
 const ADDRESSES: &str = "resource \"cloudstack_ipaddress\" \"shop\" {}\nresource \"cloudstack_ipaddress\" \"lab\" {}\n\
                          resource \"cloudstack_instance\" \"db\" {\n  name = \"db\"\n}\n";

@@ -3,7 +3,7 @@
 use proptest::{prelude::*, sample::select};
 
 use super::*;
-use crate::import::to_toml;
+use crate::to_toml;
 
 /// Values at the edges of their types, and references to the other parts of the file.
 const OPERANDS: &str = r#"0 1 -1 0.5 300 1000 1e308 9223372036854775807 18446744073709551615 -9223372036854775808 "" "0" "ä%s"

@@ -1,7 +1,7 @@
 //! Blocks of all spellings: as attributes, in JSON, and repeated ones.
 
 use super::{assert_allow, number, read};
-use crate::import::tests::{assert_remark, terraform};
+use crate::tests::{assert_remark, terraform};
 
 fn forwards(text: &str) -> String {
     format!("resource \"cloudstack_port_forward\" \"a\" {{\n  ip_address_id = \"x\"\n{text}}}\n")

@@ -1,10 +1,9 @@
 //! Roles, offerings, disks and templates of machines.
 
+use mesostack_config::{Document, Spec};
+
 use super::*;
-use crate::{
-    config::{Document, Spec},
-    import::to_toml,
-};
+use crate::to_toml;
 
 fn machine(label: &str, count: usize, lines: &str) -> String {
     format!("resource \"cloudstack_instance\" \"{label}\" {{\n  count = {count}\n  {lines}\n}}\n")

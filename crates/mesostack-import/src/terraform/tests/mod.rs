@@ -10,7 +10,7 @@ mod values;
 
 use toml::Value;
 
-use crate::import::{
+use crate::{
     Proposal, Sources, import,
     tests::{assert_remark, folder, terraform},
 };

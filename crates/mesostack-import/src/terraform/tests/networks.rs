@@ -1,7 +1,7 @@
 //! The cluster's network among those of the files.
 
 use super::{number, read};
-use crate::import::tests::{assert_remark, terraform};
+use crate::tests::{assert_remark, terraform};
 
 const NETWORKS: &str = "resource \"cloudstack_network\" \"dmz\" {\n  name = \"dmz\"\n  cidr = \"10.1.0.0/24\"\n  zone = \"z1\"\n  project = \"shop\"\n}\n\
                         resource \"cloudstack_network\" \"inner\" {\n  name = \"inner\"\n  cidr = \"10.2.0.0/24\"\n  zone = \"z2\"\n}\n";

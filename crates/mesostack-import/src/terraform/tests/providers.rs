@@ -2,7 +2,7 @@
 
 use secrecy::ExposeSecret;
 
-use crate::import::{
+use crate::{
     Proposal, Sources, import,
     tests::{assert_remark, folder, terraform},
 };

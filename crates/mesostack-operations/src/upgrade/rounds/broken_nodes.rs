@@ -4,14 +4,12 @@
 
 use std::time::Duration;
 
+use mesostack_cluster::{self as cluster, MachineState, Observed, Plan, RequestedChanges, VolumeLoss};
+use mesostack_config::{NodeName, Role};
+use mesostack_node::host_name_of;
 use tokio::time::Instant;
 
 use super::{Batch, Command, HEALTH_INTERVAL, Rounds, Upgrade};
-use crate::{
-    cluster::{self, MachineState, Observed, Plan, RequestedChanges, VolumeLoss},
-    config::{NodeName, Role},
-    node::host_name_of,
-};
 
 /// Time without an answer after which a node counts as broken. Restarts and elections take less.
 const BROKEN_AFTER: Duration = Duration::from_secs(60);

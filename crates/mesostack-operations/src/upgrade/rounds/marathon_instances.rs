@@ -1,12 +1,11 @@
 //! Starting and stopping the instances of Marathon, so that two versions of it do not lead in turn.
 
+use mesostack_cluster::{Observed, Plan, ResourceRef, plan_marathon};
+use mesostack_config::{NodeName, Role};
+use mesostack_node::Status;
+
 use super::{Command, Rounds, Upgrade};
-use crate::{
-    cluster::{Observed, Plan, ResourceRef, plan_marathon},
-    config::{NodeName, Role},
-    node::Status,
-    operations::change::running_image,
-};
+use crate::change::running_image;
 
 /// Number of times that Marathon is started or stopped on a master.
 const MAX_SWITCHES: usize = 3;

@@ -7,22 +7,20 @@ mod marathon_instances;
 use std::{collections::BTreeMap, time::Duration};
 
 use cloudstack::{Client, Id, is_same_name};
+use mesostack_cluster::{
+    self as cluster, Desired, Observed, Plan, RequestedChanges, ResourceRef, VolumeLoss,
+    plan_agent_replacements, plan_upgrade_tags, resources_of_other_frameworks, upgrade_target_remark,
+};
+use mesostack_config::{Node, NodeName, Role, Spec};
+use mesostack_image::{catalogue, manifest::Label};
+use mesostack_messages::counted;
+use mesostack_node::{self as node, NodeEndpoint, Status};
 use serde::Serialize;
 use tokio::time::{Instant, timeout};
 
 use self::marathon_instances::Switches;
 use super::{Batch, Command, Error, MarathonChange, Options, Upgrade, list};
-use crate::{
-    cluster::{
-        self, Desired, Observed, Plan, RequestedChanges, ResourceRef, VolumeLoss, plan_agent_replacements,
-        plan_upgrade_tags, resources_of_other_frameworks, upgrade_target_remark,
-    },
-    config::{Node, NodeName, Role, Spec},
-    counted,
-    image::{catalogue, manifest::Label},
-    node::{self, NodeEndpoint, Status},
-    operations::{HEALTH_INTERVAL, HEALTH_TIMEOUT, Inventory, Planned, Repairs, change::with_extra_agents},
-};
+use crate::{HEALTH_INTERVAL, HEALTH_TIMEOUT, Inventory, Planned, Repairs, change::with_extra_agents};
 
 /// The manifests of the images, once they were listed.
 type Labels = Option<BTreeMap<Id, Label>>;

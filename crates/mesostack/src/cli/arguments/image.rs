@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Subcommand, ValueEnum};
-use mesostack::image::build::BuildId;
+use mesostack_image::build::BuildId;
 
 use super::{Confirmation, names};
 

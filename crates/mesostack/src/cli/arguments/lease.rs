@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use mesostack::cluster::lease;
+use mesostack_cluster::lease;
 
 use super::duration;
 

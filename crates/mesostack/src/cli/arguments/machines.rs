@@ -3,11 +3,9 @@
 use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, ValueEnum};
-use mesostack::{
-    adopt::GivenHostKey,
-    config::{InvalidNodeName, NodeName},
-    upgrade::MaxUnavailable,
-};
+use mesostack_config::{InvalidNodeName, NodeName};
+use mesostack_import::adopt::GivenHostKey;
+use mesostack_operations::upgrade::MaxUnavailable;
 
 use super::{Moves, OperationOptions, duration, names};
 

@@ -17,7 +17,7 @@ mod zone;
 use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Parser, Subcommand};
-use mesostack::config::LocalFiles;
+use mesostack_config::LocalFiles;
 
 pub(crate) use self::{
     apps::{Apps, ChangeOptions, TaskLogs},
@@ -37,7 +37,7 @@ pub(crate) use self::{
         ZoneMachine, ZoneName, ZoneUp,
     },
 };
-use super::{completion::names, environment};
+use crate::cli::{commands::completion::names, usage::environment};
 
 /// Builds a Mesos image on Apache CloudStack and deploys a cluster from it
 ///

@@ -97,7 +97,7 @@ pub(crate) struct Logs {
     #[arg(add = names::nodes())]
     pub(crate) node: String,
     /// Only this service; can be used several times
-    #[arg(long, value_parser = crate::cli::logs::service_names(), value_name = "NAME")]
+    #[arg(long, value_parser = crate::cli::commands::logs::service_names(), value_name = "NAME")]
     pub(crate) service: Vec<String>,
     /// Print this many lines
     #[arg(long, short = 'n', value_name = "NUMBER", default_value_t = 100)]

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use mesostack::protection::{LoginGroup, LoginKind, LoginName, SecretName};
+use mesostack_node::protection::{LoginGroup, LoginKind, LoginName, SecretName};
 
 use super::OperationOptions;
 

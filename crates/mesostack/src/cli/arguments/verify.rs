@@ -1,7 +1,7 @@
 //! Options of `mesostack verify`.
 
 use clap::Args;
-use mesostack::verify::DEFAULT_IMAGE;
+use mesostack_apps::verify::DEFAULT_IMAGE;
 
 use super::names;
 

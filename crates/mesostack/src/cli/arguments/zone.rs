@@ -6,7 +6,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use devcloud::{CloudStackVersion, host};
 use serde::Serialize;
 
-use crate::cli::{completion::names, file::DEMO_FOLDER};
+use crate::cli::{cluster::file::DEMO_FOLDER, commands::completion::names};
 
 /// `mesostack zone …`
 #[derive(Debug, Subcommand)]

@@ -5,21 +5,21 @@
 use std::{fmt, path::PathBuf, time::Duration};
 
 use cloudstack::credentials::{self, Connection};
-use mesostack::config::{Cloud, Credentials, Document, expand_path, looks_like_secret, without_passwords};
+use mesostack_config::{Cloud, Credentials, Document, expand_path, looks_like_secret, without_passwords};
 use serde::Serialize;
 use url::{Host, Url};
 
-use super::{environment, report::ErrorContext};
+use crate::cli::{terminal::report::ErrorContext, usage::environment};
 
 /// Time limit for a program that prints keys. It can wait for a person, for example to touch a security key.
 const KEY_COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A value and where it is from.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Sourced<T> {
-    pub(super) value: T,
+pub(crate) struct Sourced<T> {
+    pub(crate) value: T,
     /// Such as `mesostack.toml:3`, `default` or `url in profile "lab" in /home/ada/.cmk/config`.
-    pub(super) source: String,
+    pub(crate) source: String,
 }
 
 impl<T> Sourced<T> {
@@ -30,33 +30,33 @@ impl<T> Sourced<T> {
 
 /// The settings of a connection.
 #[derive(Clone, Debug)]
-pub(super) struct ConnectionSettings {
-    pub(super) endpoint: Sourced<Url>,
-    pub(super) credentials: Sourced<cloudstack::Credentials>,
-    pub(super) verify_tls: Sourced<bool>,
-    pub(super) ca_file: Option<Sourced<PathBuf>>,
-    pub(super) unused: Vec<Unused>,
+pub(crate) struct ConnectionSettings {
+    pub(crate) endpoint: Sourced<Url>,
+    pub(crate) credentials: Sourced<cloudstack::Credentials>,
+    pub(crate) verify_tls: Sourced<bool>,
+    pub(crate) ca_file: Option<Sourced<PathBuf>>,
+    pub(crate) unused: Vec<Unused>,
     /// Warning about an address that the file has, and the source of the keys has not.
-    pub(super) address_warning: Option<String>,
+    pub(crate) address_warning: Option<String>,
 }
 
 /// A setting that is there, while another one is used.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(super) struct Unused {
-    pub(super) name: String,
+pub(crate) struct Unused {
+    pub(crate) name: String,
     /// The value. `None` for a secret.
-    pub(super) value: Option<String>,
+    pub(crate) value: Option<String>,
 }
 
 impl ConnectionSettings {
     /// Finds the keys and the address for a file.
-    pub(super) async fn find(document: &Document) -> miette::Result<Self> {
+    pub(crate) async fn find(document: &Document) -> miette::Result<Self> {
         let found = find_credentials(&document.spec.cloud.credentials).await;
         Self::of(document, found.context("could not get the API keys")?, &environment::value)
     }
 
     /// Returns the settings for an address and keys that the user has entered.
-    pub(super) fn entered(cloud: &Cloud, endpoint: Url, credentials: cloudstack::Credentials) -> Self {
+    pub(crate) fn entered(cloud: &Cloud, endpoint: Url, credentials: cloudstack::Credentials) -> Self {
         Self {
             endpoint: Sourced::new(endpoint, "the terminal"),
             credentials: Sourced::new(credentials, "the terminal"),
@@ -140,7 +140,7 @@ impl ConnectionSettings {
     }
 
     /// Returns a warning if the certificate of the API is not checked, and the file does not say so.
-    pub(super) fn warning(&self) -> Option<String> {
+    pub(crate) fn warning(&self) -> Option<String> {
         let is_hidden =
             self.verify_tls.source.contains("verify") || self.verify_tls.source.contains("VERIFY");
         (is_hidden && !self.verify_tls.value && self.endpoint.value.scheme() == "https").then(|| {

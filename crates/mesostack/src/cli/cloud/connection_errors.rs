@@ -8,13 +8,13 @@ const API_PATH: &str = "/client/api";
 
 /// Cause of failed calls, and the cure.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Explanation {
-    pub(super) message: String,
-    pub(super) help: String,
+pub(crate) struct Explanation {
+    pub(crate) message: String,
+    pub(crate) help: String,
 }
 
 /// Explains why the API at `endpoint` did not answer. Returns `None` for its own refusals.
-pub(super) fn explain(error: &Error, endpoint: &Url) -> Option<Explanation> {
+pub(crate) fn explain(error: &Error, endpoint: &Url) -> Option<Explanation> {
     let (message, help) = match error {
         Error::Transport { source, .. } | Error::UnknownOutcome { cause: Failure::Transport(source), .. } => {
             match source.obstruction() {
@@ -111,7 +111,7 @@ fn explain_page(status: u16, text: &str, endpoint: &Url) -> (String, String) {
 }
 
 /// Returns the address with the path of the API. Returns `None` if the address has that path already.
-pub(super) fn with_api_path(endpoint: &Url) -> Option<Url> {
+pub(crate) fn with_api_path(endpoint: &Url) -> Option<Url> {
     let has_path = endpoint.path().trim_end_matches('/').ends_with(API_PATH);
     let mut url = endpoint.clone();
     url.set_path(API_PATH);

@@ -4,19 +4,15 @@
 use std::error::Error;
 
 use cloudstack::credentials;
-use mesostack::{
-    cluster::Unfinished,
-    config::{Credentials, Document, Mistake},
-};
+use mesostack_cluster::Unfinished;
+use mesostack_config::{Credentials, Document, Mistake};
 
-use super::{
-    connection_errors::explain,
-    run::{Connected, Run},
-};
+use super::connection_errors::explain;
+use crate::cli::run::{Connected, Run};
 
 /// Adds the line of the file to an error about API keys or the address of the API, and replaces an error that follows from a refused
 /// login on the nodes. Returns other errors unchanged, and so the list of a run's failed steps.
-pub(super) fn locate_key_error(complaint: miette::Report, run: &Run) -> miette::Report {
+pub(crate) fn locate_key_error(complaint: miette::Report, run: &Run) -> miette::Report {
     if let Some(refused) = run.logins.refusal_of_cluster().filter(|_| !complaint.is::<Unfinished>()) {
         return refused.into();
     }
@@ -76,7 +72,7 @@ fn credentials_key(credentials: &Credentials) -> &'static str {
 }
 
 /// Returns the first cause with the type `T`, in a box or without.
-pub(super) fn cause<T: Error + 'static>(complaint: &miette::Report) -> Option<&T> {
+pub(crate) fn cause<T: Error + 'static>(complaint: &miette::Report) -> Option<&T> {
     complaint.chain().find_map(|cause| {
         let boxed = || cause.downcast_ref::<Box<T>>().map(|boxed| &**boxed);
         cause.downcast_ref::<T>().or_else(boxed)

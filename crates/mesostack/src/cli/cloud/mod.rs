@@ -1,17 +1,17 @@
 //! Makes the API client for the section `[cloud]` of a file.
 
+pub(super) mod connection;
+pub(super) mod connection_errors;
+pub(super) mod key_errors;
+
 use cloudstack::{BuildError, Client, SharedWriteDeadline, WriteDeadline};
-use mesostack::{
-    cluster::{Obstacle, find_zone, in_project},
-    config::{Cloud, Document},
-};
+use mesostack_cluster::{Obstacle, find_zone, in_project};
+use mesostack_config::{Cloud, Document};
 use tokio::time::Instant;
 
-use super::{
-    connection::ConnectionSettings,
-    report::{ErrorContext, UserError},
-    run::{Connected, Run},
-};
+use self::connection::ConnectionSettings;
+use super::run::{Connected, Run};
+use crate::cli::terminal::report::{ErrorContext, UserError};
 
 /// Makes the client for a file's cloud and project. A project costs one API call.
 pub(crate) async fn connect(run: &Run, document: &Document) -> miette::Result<Client> {

@@ -5,18 +5,20 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use mesostack::{config::Document, export::shell_quote};
+use mesostack_cluster::export::shell_quote;
+use mesostack_config::Document;
 use miette::MietteDiagnostic;
 
-use super::{environment, private_key, run::Run};
+use super::private_key;
+use crate::cli::{run::Run, usage::environment};
 
 /// Folder of `mesostack demo`, unless another one is named.
-pub(super) const DEMO_FOLDER: &str = ".mesostack/demo";
+pub(crate) const DEMO_FOLDER: &str = ".mesostack/demo";
 /// Name of the file, unless an option or a variable names another one.
 const NAME: &str = "mesostack.toml";
 
 /// Returns the path of the file for a command that names none: in the current folder, or else in the nearest parent folder.
-pub(super) fn default_file() -> PathBuf {
+pub(crate) fn default_file() -> PathBuf {
     find_upwards(Path::new(NAME)).unwrap_or_else(|| PathBuf::from(NAME))
 }
 

@@ -3,20 +3,18 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-pub(super) use mesostack::operations::{HEALTH_INTERVAL as INTERVAL, HEALTH_TIMEOUT as TIMEOUT};
-use mesostack::{
-    cluster::Observed,
-    node::{
-        self, ApplicationProblem, Cause, Condition, FailingService, NodeEndpoint, Problem, RefusedLogin,
-        SshNodes, Status, Usage, condition_problems, image_problem,
-    },
-    operations::{Inventory, KnownCloud},
-    transfer::NodeSelection,
+use mesostack_cluster::Observed;
+use mesostack_node::{
+    self as node, ApplicationProblem, Cause, Condition, FailingService, NodeEndpoint, Problem, RefusedLogin,
+    SshNodes, Status, Usage, condition_problems, transfer::NodeSelection,
 };
+pub(crate) use mesostack_operations::{HEALTH_INTERVAL as INTERVAL, HEALTH_TIMEOUT as TIMEOUT};
+use mesostack_operations::{Inventory, KnownCloud, image_problem};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{cluster::Cluster, report::Interrupted, run::Run};
+use super::Cluster;
+use crate::cli::{run::Run, terminal::report::Interrupted};
 
 /// Interval for reading disks and clocks.
 const CONDITION_INTERVAL: Duration = Duration::from_secs(60);
@@ -25,21 +23,21 @@ const CONDITION_INTERVAL: Duration = Duration::from_secs(60);
 const APPLICATIONS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Result of the question for applications that lack healthy instances; `None` if no Marathon leads.
-pub(super) type Applications = Option<Result<Vec<ApplicationProblem>, String>>;
+pub(crate) type Applications = Option<Result<Vec<ApplicationProblem>, String>>;
 
 /// Health of a cluster, with what is worth knowing besides.
 #[derive(Clone, Debug, Default, Serialize)]
-pub(super) struct HealthReport {
+pub(crate) struct HealthReport {
     #[serde(flatten)]
-    pub(super) status: Status,
-    pub(super) failing: Vec<FailingService>,
+    pub(crate) status: Status,
+    pub(crate) failing: Vec<FailingService>,
     /// Texts about a cluster that can still be healthy: those of warnings, and the notes.
-    pub(super) remarks: Vec<String>,
+    pub(crate) remarks: Vec<String>,
     /// The problems and the warnings, each with its next step.
-    pub(super) advice: Vec<Problem>,
+    pub(crate) advice: Vec<Problem>,
     /// Remarks without a next step of their own.
     #[serde(skip)]
-    pub(super) notes: Vec<String>,
+    pub(crate) notes: Vec<String>,
 }
 
 impl HealthReport {
@@ -52,7 +50,7 @@ impl HealthReport {
 
 /// Reads the health of a cluster repeatedly. Keeps the connections to the nodes and the state of the cloud.
 #[derive(Debug)]
-pub(super) struct HealthReader<'a> {
+pub(crate) struct HealthReader<'a> {
     run: &'a Run,
     nodes: SshNodes,
     /// True to read the disks and clocks of all agents.
@@ -75,20 +73,20 @@ struct KnownConditions {
 }
 
 impl<'a> HealthReader<'a> {
-    pub(super) fn new(run: &'a Run, cluster: &Cluster, deep: bool) -> miette::Result<Self> {
+    pub(crate) fn new(run: &'a Run, cluster: &Cluster, deep: bool) -> miette::Result<Self> {
         let (cloud, conditions) = (KnownCloud::default(), None);
         Ok(Self { run, nodes: cluster.nodes()?, deep, cloud, conditions })
     }
 
     /// Reads the health of the cluster, and the last log lines of failing services.
-    pub(super) async fn read(&mut self, cluster: &Cluster) -> miette::Result<HealthReport> {
+    pub(crate) async fn read(&mut self, cluster: &Cluster) -> miette::Result<HealthReport> {
         let (run, deadline) = (self.run, self.run.deadline(TIMEOUT));
         // A cloud that does not answer leaves the last state. A destroyed cluster ends the command.
         let reading = run.run_cancellable(deadline, cluster.observe_any());
         let is_first = self.cloud.observed().is_none();
         let observed = cluster.check_exists(self.cloud.observe(reading).await?)?;
         if is_first {
-            super::cluster::note_deleted_tags(run, &observed);
+            super::note_deleted_tags(run, &observed);
         }
         let read = run.run_cancellable(deadline, self.ask_nodes(cluster, &observed, deadline)).await;
         let problems = read.as_ref().ok().map(|report| report.status.problems.as_slice());
@@ -98,7 +96,7 @@ impl<'a> HealthReader<'a> {
 
     /// Reads which applications lack healthy instances, after [`read`](Self::read) has found the leading Marathon.
     /// The inner error says why they are not known.
-    pub(super) async fn read_applications(
+    pub(crate) async fn read_applications(
         &self,
         cluster: &Cluster,
         status: &Status,
@@ -111,7 +109,7 @@ impl<'a> HealthReader<'a> {
     }
 
     /// Reads how full the agents are, after [`read`](Self::read) has found the leading master.
-    pub(super) async fn read_usage(&self, cluster: &Cluster, status: &Status) -> Option<Usage> {
+    pub(crate) async fn read_usage(&self, cluster: &Cluster, status: &Status) -> Option<Usage> {
         let leader =
             NodeSelection::One(status.leading_master.clone().filter(|_| status.leading_marathon.is_some())?);
         let leader = cluster.select_endpoints(self.cloud.observed()?, &leader).ok()?.pop()?;

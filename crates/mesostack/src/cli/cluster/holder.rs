@@ -15,7 +15,7 @@ pub(crate) fn holder() -> String {
 }
 
 /// Returns the name of the account that this process runs as. Services have no variable with it.
-pub(super) fn account_name() -> Option<String> {
+pub(crate) fn account_name() -> Option<String> {
     let id = std::fs::metadata("/proc/self").ok()?.uid().to_string();
     let accounts = std::fs::read_to_string("/etc/passwd").ok()?;
     accounts.lines().find_map(|line| {

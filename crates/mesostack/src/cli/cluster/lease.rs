@@ -7,14 +7,17 @@ use std::{
     time::Duration,
 };
 
-use mesostack::cluster::lease::{self, HeldLease, Holder, Lease, LeaseError, LeaseEvent, LeaseRequest};
+use mesostack_cluster::{
+    lease,
+    lease::{HeldLease, Holder, Lease, LeaseError, LeaseEvent, LeaseRequest},
+};
 use tokio::time::{Instant, sleep_until};
 
-use super::{
+use super::holder::holder;
+use crate::cli::{
     arguments::LeaseOptions,
-    holder::holder,
-    report::{DeadlinePassed, Interrupted},
     run::Run,
+    terminal::report::{DeadlinePassed, Interrupted},
 };
 
 /// Longest wait for another run if neither `--wait` nor `--deadline` limits it. The largest clusters take hours.
@@ -25,7 +28,7 @@ fn wait_limit(options: LeaseOptions, left: Option<Duration>) -> Duration {
     options.wait.map_or(Duration::ZERO, |wait| wait.or(left).unwrap_or(MAX_WAIT))
 }
 
-pub(super) async fn acquire(
+pub(crate) async fn acquire(
     run: &Run,
     client: &cloudstack::Client,
     cluster: &str,

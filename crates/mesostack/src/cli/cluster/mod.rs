@@ -1,5 +1,12 @@
 //! The cluster of a command: its file, the operator's key, the API client and the desired state.
 
+pub(super) mod file;
+pub(super) mod health;
+pub(super) mod holder;
+pub(super) mod lease;
+pub(super) mod private_key;
+pub(super) mod saved_plan;
+
 use std::{
     net::Ipv4Addr,
     sync::{Arc, OnceLock},
@@ -7,18 +14,18 @@ use std::{
 };
 
 use futures::{FutureExt, future::select_ok};
-pub(super) use mesostack::operations::allowed_networks_hint;
-use mesostack::{
-    cluster::{Desired, MachineState, Observed, Obstacle, OperatorKey, RequestedChanges},
-    config::{Access, Document, InvalidNodeName, Node, NodeName, Spec},
-    node::{self, FailingService, LoginResults, NodeEndpoint, SshNodes, Status},
-    operations::{self, Inventory},
-    transfer::NodeSelection,
+use mesostack_cluster::{Desired, MachineState, Observed, Obstacle, OperatorKey, RequestedChanges};
+use mesostack_config::{Access, Document, InvalidNodeName, Node, NodeName, Spec};
+use mesostack_node::{
+    self as node, FailingService, LoginResults, NodeEndpoint, SshNodes, Status, transfer::NodeSelection,
 };
+pub(super) use mesostack_operations::allowed_networks_hint;
+use mesostack_operations::{self as operations, Inventory};
 use remote::{Identity, Session};
 use tokio::time::Instant;
 
-use super::{arguments, cloud::connect, private_key, report::UserError, run::Run};
+use super::{arguments, cloud::connect, run::Run};
+use crate::cli::terminal::report::UserError;
 
 /// Time that is left for an error message when a node does not answer.
 const ANSWER_TIME: Duration = Duration::from_secs(1);

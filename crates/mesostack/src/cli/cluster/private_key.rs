@@ -2,14 +2,11 @@
 
 use std::path::Path;
 
-use mesostack::{
-    cluster::find_key,
-    config::{Access, expand_path},
-    export::shell_quote,
-};
+use mesostack_cluster::{export::shell_quote, find_key};
+use mesostack_config::{Access, expand_path};
 use remote::{Identity, KeyError, OpenSshObstacle, ask_passphrase};
 
-use super::{environment, report::ErrorContext, run::Run};
+use crate::cli::{run::Run, terminal::report::ErrorContext, usage::environment};
 
 /// Number of times that a passphrase is asked for.
 const ATTEMPTS: usize = 3;
@@ -22,7 +19,7 @@ fn is_listed(access: &Access, file: &Path) -> bool {
 
 /// Sets `access.private_key` to the file that the variable names. Without the variable, it chooses the first file with a listed key:
 /// the file's own, or one of OpenSSH's default keys.
-pub(super) fn choose_file(access: &mut Access) -> miette::Result<()> {
+pub(crate) fn choose_file(access: &mut Access) -> miette::Result<()> {
     let defaults = ["~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"].map(expand_path);
     let mut files =
         [access.private_key.clone()].into_iter().chain(defaults).filter(|_| !access.operators.is_empty());
@@ -34,7 +31,7 @@ pub(super) fn choose_file(access: &mut Access) -> miette::Result<()> {
 }
 
 /// Finds a listed key in the SSH agent, if [`choose_file`] has found no file.
-pub(super) async fn listed_in_agent(access: &Access) -> Option<Identity> {
+pub(crate) async fn listed_in_agent(access: &Access) -> Option<Identity> {
     let keys = access.operators.iter().filter_map(|one| one.key().cloned()).collect::<Vec<_>>();
     let is_named = environment::value(environment::SSH_KEY.name).is_some();
     if keys.is_empty() || is_named || is_listed(access, &access.private_key) {
@@ -45,7 +42,7 @@ pub(super) async fn listed_in_agent(access: &Access) -> Option<Identity> {
 
 /// Loads the operator's key; none if its file does not exist. A key with a passphrase is used through the SSH agent, or
 /// its passphrase is asked for on the terminal.
-pub(super) async fn load(run: &Run, access: &Access) -> miette::Result<Option<Identity>> {
+pub(crate) async fn load(run: &Run, access: &Access) -> miette::Result<Option<Identity>> {
     if let Some(identity) = listed_in_agent(access).await {
         return Ok(Some(identity));
     }
@@ -76,7 +73,7 @@ pub(super) async fn load(run: &Run, access: &Access) -> miette::Result<Option<Id
 }
 
 /// Says that OpenSSH cannot read the file of this key, and what to do. Returns `None` if it can.
-pub(super) fn openssh_remark(identity: &Identity, path: &Path) -> Option<String> {
+pub(crate) fn openssh_remark(identity: &Identity, path: &Path) -> Option<String> {
     let (reason, can_be_converted) = match identity.openssh_obstacle(path)? {
         OpenSshObstacle::Putty => ("it is in PuTTY's format", true),
         OpenSshObstacle::LineEnds => ("its line ends are not those of Unix", true),

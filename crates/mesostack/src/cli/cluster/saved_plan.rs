@@ -6,17 +6,15 @@ use std::{
     path::Path,
 };
 
-use mesostack::{
-    cluster::{LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
-    config::{decode_text, write_whole},
-};
+use mesostack_cluster::{LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError};
+use mesostack_config::{decode_text, write_whole};
 
-use super::report::{ErrorContext, UserError};
+use crate::cli::terminal::report::{ErrorContext, UserError};
 
 /// Writes a plan to a file, completely or not at all. It can replace only another saved plan.
 ///
 /// A plan has no secrets, so the umask decides who can read the file.
-pub(super) fn write(path: &Path, plan: &SavedPlan) -> miette::Result<()> {
+pub(crate) fn write(path: &Path, plan: &SavedPlan) -> miette::Result<()> {
     let failure = || format!("could not save the plan to {}", path.display());
     match std::fs::symlink_metadata(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => {}
@@ -32,7 +30,7 @@ pub(super) fn write(path: &Path, plan: &SavedPlan) -> miette::Result<()> {
 }
 
 /// Reads a saved plan.
-pub(super) fn read(path: &Path) -> miette::Result<SavedPlan> {
+pub(crate) fn read(path: &Path) -> miette::Result<SavedPlan> {
     let text = read_all(path).context(format!("could not read the plan {}", path.display()))?;
     if text.len() as u64 > LARGEST_SAVED_PLAN {
         let message = format!("{} is too large to be a saved plan", path.display());

@@ -4,25 +4,27 @@ use std::{collections::BTreeMap, io::IsTerminal, net::Ipv4Addr, time::Duration};
 
 use cloudstack::Id;
 use futures::future::join_all;
-use mesostack::{
-    adopt::{GivenHostKey, KnownHosts, Proposal, ProposedNode, TerraformState, fits_into_tag, propose},
-    cluster::{AdoptedNode, NetworkChoice, Observed, plan_adoption},
-    config::{Node, Role},
-    node::NodeEndpoint,
-    operations::{OBSERVE_TIMEOUT, Operation, Planned, apply::apply_plan, check_obstacles},
+use mesostack_cluster::{AdoptedNode, NetworkChoice, Observed, plan_adoption};
+use mesostack_config::{Node, Role};
+use mesostack_import::adopt::{
+    GivenHostKey, KnownHosts, Proposal, ProposedNode, TerraformState, fits_into_tag, propose,
 };
+use mesostack_node::NodeEndpoint;
+use mesostack_operations::{OBSERVE_TIMEOUT, Operation, Planned, apply::apply_plan, check_obstacles};
 use remote::{HostKey, Session, shown_host_key, shown_host_key_through};
 use tokio::time::Instant;
 
-use super::{
-    apply::{Scope, print_outcome},
+use super::apply::{Scope, print_outcome};
+use crate::cli::{
     arguments::Adopt,
     cluster::Cluster,
-    confirmation::ask_yes_or_no,
-    exit::Exit,
-    report::{ErrorContext, UserError, check_machines_are_real},
     run::{Run, TimeBudget},
-    terminal::Terminal,
+    terminal::{
+        Terminal,
+        confirmation::ask_yes_or_no,
+        report::{ErrorContext, UserError, check_machines_are_real},
+    },
+    usage::exit::Exit,
 };
 
 /// Time limit for reading the host keys. All machines are asked at the same time.

@@ -2,27 +2,22 @@
 
 use std::time::Duration;
 
-use mesostack::{
-    cluster::{Applied, Observed, interface_url},
-    config::{MARATHON_PORT, MESOS_PORT},
-    counted,
-    operations::{Planned, apply, protect::Change},
-};
+use mesostack_cluster::{Applied, Observed, interface_url};
+use mesostack_config::{MARATHON_PORT, MESOS_PORT};
+use mesostack_messages::counted;
+use mesostack_operations::{Planned, apply, protect::Change};
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::{
+use super::{plan::print_plan, protection};
+use crate::cli::{
     arguments::{Apply, Destroy, OperationOptions, Replace},
     cloud::check_zone,
-    exit::Exit,
-    plan::print_plan,
-    protection,
-    report::Interrupted,
+    cluster::saved_plan,
     run::Run,
-    saved_plan,
-    terminal::Terminal,
+    terminal::{Terminal, progress::readable, report::Interrupted},
+    usage::exit::Exit,
 };
-use crate::progress::readable;
 
 /// Time limit for the health check of a cluster without changes.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(15);

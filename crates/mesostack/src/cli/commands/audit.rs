@@ -3,11 +3,10 @@
 use std::{fmt::Write, net::Ipv4Addr, time::Duration};
 
 use futures::{StreamExt, stream};
-use mesostack::{
-    config::{MARATHON_PORT, MESOS_PORT, Node, Role},
-    counted,
-    node::{self, AuditFacts, IngressReport, NodeEndpoint, SshNodes, ZooKeeperData},
-    protection::Protection,
+use mesostack_config::{MARATHON_PORT, MESOS_PORT, Node, Role};
+use mesostack_messages::counted;
+use mesostack_node::{
+    self as node, AuditFacts, IngressReport, NodeEndpoint, SshNodes, ZooKeeperData, protection::Protection,
     transfer::NodeSelection,
 };
 use remote::Command;
@@ -18,7 +17,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use super::{cluster::Cluster, exit::Exit, report::UserError, run::Run};
+use crate::cli::{cluster::Cluster, run::Run, terminal::report::UserError, usage::exit::Exit};
 
 /// Time limit for all nodes together.
 const TIMEOUT: Duration = Duration::from_secs(300);

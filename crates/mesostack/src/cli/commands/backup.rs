@@ -8,15 +8,21 @@ use std::{
 };
 
 use jiff::Timestamp;
-use mesostack::{
-    backup::{self, BackupSource, Summary},
-    node::NodeEndpoint,
-    operations::restore::read_backup,
+use mesostack_apps::{
+    backup,
+    backup::{BackupSource, Summary},
 };
+use mesostack_node::NodeEndpoint;
+use mesostack_operations::restore::read_backup;
 use serde::Serialize;
 
-use super::{arguments::Backup, cluster::Cluster, exit::Exit, report::ErrorContext, run::Run};
-use crate::progress::size;
+use crate::cli::{
+    arguments::Backup,
+    cluster::Cluster,
+    run::Run,
+    terminal::{progress::size, report::ErrorContext},
+    usage::exit::Exit,
+};
 
 /// Time limit without `--deadline`.
 const LONGEST: Duration = Duration::from_secs(60 * 60);

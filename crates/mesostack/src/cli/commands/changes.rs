@@ -3,9 +3,15 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use mesostack::node::LoggedChange;
+use mesostack_node::LoggedChange;
 
-use super::{arguments::Changes, cluster::Cluster, exit::Exit, report::UserError, run::Run, table::table};
+use crate::cli::{
+    arguments::Changes,
+    cluster::Cluster,
+    run::Run,
+    terminal::{report::UserError, table::table},
+    usage::exit::Exit,
+};
 
 /// Time limit for the cloud, and then for the masters.
 const TIMEOUT: Duration = Duration::from_secs(30);

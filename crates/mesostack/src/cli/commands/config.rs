@@ -3,18 +3,15 @@
 use std::{fmt::Write, time::Duration};
 
 use cloudstack::Proxy;
-use mesostack::{
-    config::{Document, Setting, looks_like_secret, without_passwords},
-    node::replaced_flags,
-};
+use mesostack_config::{Document, Setting, looks_like_secret, without_passwords};
+use mesostack_node::replaced_flags;
 use serde::Serialize;
 
-use super::{
-    connection::{ConnectionSettings, Unused},
-    environment,
-    exit::Exit,
+use crate::cli::{
+    cloud::connection::{ConnectionSettings, Unused},
     run::Run,
-    table::table,
+    terminal::table::table,
+    usage::{environment, exit::Exit},
 };
 
 /// Time limit for a program that prints the API keys.

@@ -6,24 +6,28 @@ use std::{
 };
 
 use futures::{FutureExt, StreamExt, stream};
-use mesostack::{
+use mesostack_messages::{
     counted,
     events::{Event, Steps, Work},
-    node::{NodeEndpoint, SshNodes},
-    transfer::{self, Count, Download, NodeSelection, Place, Upload},
+};
+use mesostack_node::{
+    NodeEndpoint, SshNodes, transfer,
+    transfer::{Count, Download, NodeSelection, Place, Upload},
 };
 use miette::Report;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{
+use crate::cli::{
     arguments::CopyFiles,
     cluster::Cluster,
-    exit::Exit,
-    report::{ErrorContext, UserError},
     run::Run,
+    terminal::{
+        progress::size,
+        report::{ErrorContext, UserError},
+    },
+    usage::exit::Exit,
 };
-use crate::progress::size;
 
 const PHASE: &str = "copy";
 /// Time limit for each connection. A copy itself has no limit without `--deadline`.

@@ -6,25 +6,27 @@
 use std::{path::Path, time::Duration};
 
 use mesos::BasicCredentials;
-use mesostack::{
-    apps::GatewayLogin,
-    cluster::{self, Output},
-    config::write_whole,
-    node::{GATEWAY_USER, Nodes as _},
-    operations::logins::{LoginChange, change_logins},
+use mesostack_apps::GatewayLogin;
+use mesostack_cluster::{self as cluster, Output};
+use mesostack_config::write_whole;
+use mesostack_node::{
+    GATEWAY_USER, Nodes as _,
     protection::{LoginKind, LoginName, Protection, Secrets},
 };
+use mesostack_operations::logins::{LoginChange, change_logins};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Value, json};
 
-use super::{
+use crate::cli::{
     arguments::{Credentials, LoginFiles, Logins},
     cluster::Cluster,
-    exit::Exit,
-    report::{ErrorContext, UserError},
     run::Run,
-    table::table,
-    terminal::Terminal,
+    terminal::{
+        Terminal,
+        report::{ErrorContext, UserError},
+        table::table,
+    },
+    usage::exit::Exit,
 };
 
 /// Time limit for the command.

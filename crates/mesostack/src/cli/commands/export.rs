@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use mesostack::export::{Export, Format};
+use mesostack_cluster::export::{Export, Format};
 use serde_json::json;
 
-use super::{arguments::ExportFormat, cluster::Cluster, exit::Exit, run::Run};
+use crate::cli::{arguments::ExportFormat, cluster::Cluster, run::Run, usage::exit::Exit};
 
 /// The longest time for the cloud's answers.
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -2,15 +2,17 @@
 
 use std::time::Duration;
 
-use mesostack::key_pair::{self, KeyOrigin, KeyPair};
+use mesostack_image::{
+    key_pair,
+    key_pair::{KeyOrigin, KeyPair},
+};
 
-use super::{
+use crate::cli::{
     arguments::Keypair,
     cloud::{check_zone, connect},
-    exit::Exit,
-    report::ErrorContext,
     run::Run,
-    table::table,
+    terminal::{report::ErrorContext, table::table},
+    usage::exit::Exit,
 };
 
 const TIMEOUT: Duration = Duration::from_secs(60);

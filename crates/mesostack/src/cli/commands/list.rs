@@ -3,22 +3,23 @@
 use std::{path::Path, time::Duration};
 
 use cloudstack::{Client, resource::ListZones};
-use mesostack::{
-    config::Document,
-    image::catalogue,
-    inventory::{self, ClusterSummary, KeptDisk, LeftNetwork},
+use mesostack_cluster::{
+    inventory,
+    inventory::{ClusterSummary, KeptDisk, LeftNetwork},
 };
+use mesostack_config::Document;
+use mesostack_image::catalogue;
 
-use super::{
-    agent_groups::in_groups,
-    cloud::connect,
-    config::messages,
-    connection::ConnectionSettings,
-    exit::Exit,
-    image::image_table,
-    report::{ErrorContext, UserError},
+use super::{config::messages, image::image_table};
+use crate::cli::{
+    cloud::{connect, connection::ConnectionSettings},
     run::Run,
-    table::table,
+    terminal::{
+        agent_groups::in_groups,
+        report::{ErrorContext, UserError},
+        table::table,
+    },
+    usage::exit::Exit,
 };
 
 /// The longest time for the cloud's answers.

@@ -1,12 +1,13 @@
 //! `mesostack logs`: the journal of a node's services.
 
 use clap::builder::{PossibleValue, PossibleValuesParser};
-use mesostack::node::Service;
+use mesostack_node::Service;
 
-use super::{arguments::Logs, exit::Exit, report::UserError, run::Run, ssh::attach};
+use super::ssh::attach;
+use crate::cli::{arguments::Logs, run::Run, terminal::report::UserError, usage::exit::Exit};
 
 /// Returns the parser for the values of `--service`.
-pub(super) fn service_names() -> PossibleValuesParser {
+pub(crate) fn service_names() -> PossibleValuesParser {
     Service::all().map(|service| PossibleValue::new(service.name).help(service.about)).into()
 }
 

@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
-use super::{exit::Exit, help, report::ErrorContext};
+use crate::cli::{
+    terminal::report::ErrorContext,
+    usage::{exit::Exit, help},
+};
 
 pub(super) fn write(folder: &Path) -> miette::Result<Exit> {
     let failure = || format!("could not write manual pages to {}", folder.display());

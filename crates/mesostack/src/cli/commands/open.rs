@@ -6,16 +6,17 @@ use std::{
     time::Duration,
 };
 
-use mesostack::{events::Event, node::Tunnel, transfer::NodeSelection};
+use mesostack_messages::events::Event;
+use mesostack_node::{Tunnel, transfer::NodeSelection};
 use serde_json::json;
 use tokio::net::TcpListener;
 
-use super::{
+use crate::cli::{
     arguments::Open,
     cluster::Cluster,
-    exit::Exit,
-    report::{ErrorContext, UserError},
     run::Run,
+    terminal::report::{ErrorContext, UserError},
+    usage::exit::Exit,
 };
 
 /// Time limit for the first connection.
@@ -46,7 +47,7 @@ pub(super) async fn open(run: &Run, arguments: Open) -> miette::Result<Exit> {
         open_browser(&url);
     }
     let listener_of_events = run.progress.listener();
-    let report = move |error: &mesostack::node::Error| {
+    let report = move |error: &mesostack_node::Error| {
         listener_of_events.on_event(Event::Warning { message: error.to_string() });
     };
     tokio::select! {

@@ -2,17 +2,15 @@
 
 use std::time::Duration;
 
-use mesostack::{
-    cluster::lease,
-    operations::{Command as _, Planned, apply, check_obstacles},
-};
+use mesostack_cluster::lease;
+use mesostack_operations::{Command as _, Planned, apply, check_obstacles};
 
-use super::{
+use crate::cli::{
     arguments::{GraphFormat, OperationOptions, Part, Plan, RemovalOptions},
-    exit::Exit,
+    cluster::saved_plan,
     run::Run,
-    saved_plan,
     terminal::Terminal,
+    usage::exit::Exit,
 };
 
 /// Time limit for the calls to the cloud.

@@ -1,19 +1,17 @@
 //! `mesostack apply --secure`, `rotate` and `renew`: change the protection of a running cluster.
 
-use mesostack::{
-    operations::{
-        protect::{Change, Protected, protect},
-        renew,
-    },
-    protection::Goal,
+use mesostack_node::protection::Goal;
+use mesostack_operations::{
+    protect::{Change, Protected, protect},
+    renew,
 };
 use serde_json::json;
 
-use super::{
+use crate::cli::{
     arguments::{Renew, Rotate},
-    exit::Exit,
     run::Run,
     terminal::Terminal,
+    usage::exit::Exit,
 };
 
 pub(super) async fn rotate(run: &Run, arguments: Rotate) -> miette::Result<Exit> {

@@ -2,17 +2,17 @@
 
 use std::path::Path;
 
-use mesostack::operations::recover::{self, RecoverRequest, Recovered};
+use mesostack_operations::{
+    recover,
+    recover::{RecoverRequest, Recovered},
+};
 use serde_json::json;
 
 use super::{
     apply::{Scope, print_outcome},
-    arguments::Recover,
-    exit::Exit,
     restore::print_restored,
-    run::Run,
-    terminal::Terminal,
 };
+use crate::cli::{arguments::Recover, run::Run, terminal::Terminal, usage::exit::Exit};
 
 pub(super) async fn recover(run: &Run, arguments: Recover) -> miette::Result<Exit> {
     let terminal = Terminal::open(run, arguments.options).await?;

@@ -2,12 +2,18 @@
 
 use std::path::Path;
 
-use mesostack::{
-    counted,
-    operations::restore::{self, LONGEST, RestoreRequest, Restored, read_backup, restore_applications},
+use mesostack_messages::counted;
+use mesostack_operations::{
+    restore,
+    restore::{LONGEST, RestoreRequest, Restored, read_backup, restore_applications},
 };
 
-use super::{arguments::Restore, exit::Exit, report::UserError, run::Run, terminal::Terminal};
+use crate::cli::{
+    arguments::Restore,
+    run::Run,
+    terminal::{Terminal, report::UserError},
+    usage::exit::Exit,
+};
 
 pub(super) async fn restore(run: &Run, arguments: Restore) -> miette::Result<Exit> {
     let (file, time_budget) = (&arguments.backup, run.time_budget());

@@ -6,22 +6,24 @@ use std::{
     path::PathBuf,
 };
 
-use mesostack::{
-    node::TASK_SECRETS_FOLDER,
-    operations::task_secrets::put_secret,
+use mesostack_node::{
+    TASK_SECRETS_FOLDER,
     protection::{SecretName, TaskSecret},
 };
+use mesostack_operations::task_secrets::put_secret;
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
-use super::{
+use super::credentials;
+use crate::cli::{
     arguments::Secrets,
-    credentials,
-    exit::Exit,
-    report::{ErrorContext, UserError},
     run::Run,
-    table::table,
-    terminal::Terminal,
+    terminal::{
+        Terminal,
+        report::{ErrorContext, UserError},
+        table::table,
+    },
+    usage::exit::Exit,
 };
 
 pub(super) async fn secrets(run: &Run, command: Secrets) -> miette::Result<Exit> {

@@ -5,12 +5,12 @@ use std::{io::ErrorKind, time::Duration};
 use remote::{ExitStatus, Session};
 use serde::Serialize;
 
-use super::{
+use crate::cli::{
     arguments,
     cluster::Cluster,
-    exit::Exit,
-    report::{ErrorContext, UserError},
     run::Run,
+    terminal::report::{ErrorContext, UserError},
+    usage::exit::Exit,
 };
 
 /// Time limit for the connection. The session itself has no limit.

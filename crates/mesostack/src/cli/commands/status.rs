@@ -5,21 +5,21 @@ mod usage;
 use std::{fmt::Write, time::Duration};
 
 use jiff::Zoned;
-use mesostack::node::{ApplicationProblem, FailingService, Usage, ZooKeeperRole};
+use mesostack_node::{ApplicationProblem, FailingService, Usage, ZooKeeperRole};
 use miette::IntoDiagnostic;
 use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::{
-    advice::advice_text,
-    agent_groups::ready_in_groups,
+use crate::cli::{
     arguments,
-    cluster::Cluster,
-    exit::Exit,
-    health::{Applications, HealthReader, HealthReport, INTERVAL, TIMEOUT},
-    report::SimulatedMachines,
+    cluster::{
+        Cluster,
+        health::{Applications, HealthReader, HealthReport, INTERVAL, TIMEOUT},
+    },
     run::{Run, print},
+    terminal::{advice::advice_text, agent_groups::ready_in_groups, report::SimulatedMachines},
+    usage::exit::Exit,
 };
 
 /// Free space in MiB below which a disk counts as full.
@@ -230,7 +230,7 @@ fn leadership<'a>(instances: impl Iterator<Item = (&'a str, bool, bool)>) -> Str
 
 #[cfg(test)]
 mod tests {
-    use mesostack::node::{
+    use mesostack_node::{
         AgentState, AgentStatus, ApplicationCause, Cause, MarathonStatus, MasterStatus, Problem, Status,
         ZooKeeperStatus,
     };

@@ -3,25 +3,22 @@
 use std::{fmt::Write, path::Path, time::Duration};
 
 use console::Term;
-use mesostack::{
-    config::{Cloud, Credentials},
-    counted,
-    events::Outcome,
-    shortened,
-    timeline::{Journals, PathReason, RecordedRun, Summary, html, svg},
-};
+use mesostack_config::{Cloud, Credentials};
+use mesostack_messages::{counted, drawing::shortened, events::Outcome};
+use mesostack_operations::timeline::{Journals, PathReason, RecordedRun, Summary, html, svg};
 use serde_json::json;
 use url::Url;
 
-use super::{
+use crate::cli::{
     arguments::Timeline,
-    environment,
-    exit::Exit,
-    report::{ErrorContext, UserError},
     run::Run,
-    table::first_few,
+    terminal::{
+        progress::readable,
+        report::{ErrorContext, UserError},
+        table::first_few,
+    },
+    usage::{environment, exit::Exit},
 };
-use crate::progress::readable;
 
 /// Largest width of a line.
 const MAX_LINE_WIDTH: usize = 120;

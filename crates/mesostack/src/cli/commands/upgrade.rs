@@ -1,17 +1,13 @@
 //! `mesostack upgrade`: replaces the nodes that were created from another image, and keeps the cluster in service.
 
-use mesostack::{
-    config::Role,
-    counted,
-    operations::upgrade::{self, Options, UpgradeOverview, UpgradeRequest, Upgraded, previous_image},
+use mesostack_config::Role;
+use mesostack_messages::counted;
+use mesostack_operations::{
+    upgrade,
+    upgrade::{Options, UpgradeOverview, UpgradeRequest, Upgraded, previous_image},
 };
 
-use super::{
-    arguments::{self, UpgradedNodes},
-    exit::Exit,
-    run::Run,
-    terminal::Terminal,
-};
+use crate::cli::{arguments, arguments::UpgradedNodes, run::Run, terminal::Terminal, usage::exit::Exit};
 
 pub(super) async fn upgrade(run: &Run, arguments: arguments::Upgrade) -> miette::Result<Exit> {
     let options = Options {

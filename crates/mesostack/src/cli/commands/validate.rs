@@ -2,15 +2,16 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use mesostack::{
-    cluster, counted,
-    image::{Error as ImageError, recipe::Additions},
-    node::replaced_flags,
-    operations::check_obstacles,
-};
+use mesostack_cluster as cluster;
+use mesostack_image::{Error as ImageError, recipe::Additions};
+use mesostack_messages::counted;
+use mesostack_node::replaced_flags;
+use mesostack_operations::check_obstacles;
 use serde::Serialize;
 
-use super::{agent_groups::in_groups, arguments, cluster::Cluster, exit::Exit, run::Run};
+use crate::cli::{
+    arguments, cluster::Cluster, run::Run, terminal::agent_groups::in_groups, usage::exit::Exit,
+};
 
 /// Time limit for the calls to the cloud.
 const TIMEOUT: Duration = Duration::from_secs(60);

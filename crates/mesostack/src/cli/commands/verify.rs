@@ -2,20 +2,23 @@
 
 use std::{fmt::Write, time::Duration};
 
-use mesostack::{
-    config::{Node, Role},
-    verify::{self, Check, CheckOutcome, Report, VerifyRequest},
+use mesostack_apps::{
+    verify,
+    verify::{Check, CheckOutcome, Report, VerifyRequest},
 };
+use mesostack_config::{Node, Role};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{
+use crate::cli::{
     arguments,
     cluster::Cluster,
-    exit::Exit,
-    report::{Interrupted, UserError},
     run::Run,
-    table::table,
+    terminal::{
+        report::{Interrupted, UserError},
+        table::table,
+    },
+    usage::exit::Exit,
 };
 
 /// Time limit for the checks. Agents pull an image in it.

@@ -9,8 +9,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::{arguments::Command, exit::Exit};
-use crate::progress::Progress;
+use crate::cli::{arguments::Command, terminal::progress::Progress, usage::exit::Exit};
 
 /// Signals within this time after the first one belong to the same request. For example, `timeout` sends a signal to the
 /// process and another one to its group.
@@ -34,7 +33,7 @@ impl SignalTexts {
             // Ctrl-C is the usual end of a tunnel.
             Command::Open(_) => return Self::default(),
             Command::Apply(_) | Command::Replace(_) | Command::Upgrade(_) | Command::Destroy(_) => {
-                match super::advice::other_continuation(command) {
+                match crate::cli::terminal::advice::other_continuation(command) {
                     Some(_) => {
                         "stopped at once; jobs continue in the cloud. `mesostack apply --wait` finishes what has begun"
                     }

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use cloudstack::Client;
-use mesostack::{
-    config::Spec,
-    events::{Listener, TeeListener},
-    operations::Journal,
+use mesostack_config::Spec;
+use mesostack_messages::events::{Listener, TeeListener};
+use mesostack_operations::{
+    Journal,
     timeline::{Journals, StepDurations},
 };
 
-use super::run::Run;
+use super::Run;
 
 /// Starts a journal. If no file can be written, the progress is still shown.
 pub(crate) fn start_journal(run: &Run, command: &str, spec: &Spec, client: &Client) -> Journal {

@@ -8,7 +8,14 @@ use tracing_subscriber::{
     util::SubscriberInitExt as _,
 };
 
-use super::{arguments::GlobalOptions, environment};
+use crate::cli::{arguments::GlobalOptions, usage::environment};
+
+/// The modules that log, with the paths that users' filters have from earlier releases.
+const RELEASED_TARGETS: [(&str, &str); 3] = [
+    ("mesostack::cluster", "mesostack_cluster"),
+    ("mesostack::node", "mesostack_node"),
+    ("mesostack::cli::journal", "mesostack::cli::run::journal"),
+];
 
 /// Starts logging. Returns whether more than errors is logged; a live tree would overwrite it.
 pub(crate) fn start(options: &GlobalOptions) -> bool {
@@ -29,6 +36,9 @@ pub(crate) fn start(options: &GlobalOptions) -> bool {
 
 /// Reads a filter such as `info,cloudstack=trace`. Leaves out parts that are not of this form, such as names of spans.
 fn targets(filter: &str) -> Targets {
+    let filter = RELEASED_TARGETS
+        .iter()
+        .fold(filter.to_owned(), |filter, (released, now)| filter.replace(released, now));
     let parts = filter.split(',').map(str::trim).filter(|part| !part.is_empty());
     parts.fold(Targets::new(), |all, part| match (part.parse::<LevelFilter>(), part.parse::<Targets>()) {
         (Ok(level), _) => all.with_default(level),
@@ -50,7 +60,11 @@ mod tests {
             filter.would_enable("mesostack", &Level::WARN) && !filter.would_enable("mesostack", &Level::INFO)
         );
         assert!(filter.would_enable("cloudstack::calls", &Level::TRACE));
-        assert!(targets("mesostack").would_enable("mesostack::cluster", &Level::TRACE));
+        assert!(targets("mesostack").would_enable("mesostack_cluster", &Level::TRACE));
+        assert!(
+            targets("mesostack::cluster::lease")
+                .would_enable("mesostack_cluster::lease::held", &Level::TRACE)
+        );
         assert!(!targets("").would_enable("mesostack", &Level::ERROR));
     }
 }

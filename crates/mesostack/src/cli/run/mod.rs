@@ -1,5 +1,10 @@
 //! Common parts of all commands: options, interruption, deadline and output.
 
+pub(super) mod interrupt;
+pub(super) mod journal;
+pub(super) mod log;
+pub(crate) mod name_lookup;
+
 use std::{
     io::Write,
     path::PathBuf,
@@ -7,21 +12,22 @@ use std::{
     time::Duration,
 };
 
-pub(crate) use mesostack::operations::TimeBudget;
-use mesostack::{
-    config::{Document, LocalFiles},
-    events::{Event, SCHEMA},
-    node::LoginResults,
-    operations::cancellable,
-};
+use mesostack_config::{Document, LocalFiles};
+use mesostack_messages::events::{Event, SCHEMA};
+use mesostack_node::LoginResults;
+pub(crate) use mesostack_operations::TimeBudget;
+use mesostack_operations::cancellable;
 use miette::IntoDiagnostic;
 use serde::Serialize;
 use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::{arguments::GlobalOptions, exit::Exit, report::Interrupted};
-use crate::progress::Progress;
+use super::arguments::GlobalOptions;
+use crate::cli::{
+    terminal::{progress::Progress, report::Interrupted},
+    usage::exit::Exit,
+};
 
 /// A run of the program.
 #[derive(Clone, Debug)]
@@ -229,9 +235,9 @@ mod tests {
     use clap::Parser as _;
 
     use super::*;
-    use crate::{
-        cli::{arguments::Cli, report::DeadlinePassed},
-        progress::OutputMode,
+    use crate::cli::{
+        arguments::Cli,
+        terminal::{progress::OutputMode, report::DeadlinePassed},
     };
 
     fn run() -> Run {

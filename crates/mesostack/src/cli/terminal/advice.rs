@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeSet, fmt::Write};
 
-use mesostack::node::Problem;
+use mesostack_node::Problem;
 
-use super::arguments::Command;
+use crate::cli::arguments::Command;
 
 /// Lists problems, each on a line. Those with the same next step are listed together, and the step follows them.
-pub(super) fn advice_text(problems: &[Problem]) -> String {
+pub(crate) fn advice_text(problems: &[Problem]) -> String {
     let advice =
         problems.iter().map(|problem| (problem.to_string(), problem.next_step())).collect::<Vec<_>>();
     let (mut text, mut shown) = (String::new(), BTreeSet::new());
@@ -22,7 +22,7 @@ pub(super) fn advice_text(problems: &[Problem]) -> String {
 }
 
 /// Returns the advice that replaces "the same command", for commands whose repetition would not continue an unfinished run.
-pub(super) fn other_continuation(command: &Command) -> Option<&'static str> {
+pub(crate) fn other_continuation(command: &Command) -> Option<&'static str> {
     match command {
         // A repetition would replace the node again, even if the node has its new machine.
         Command::Replace(_) => Some("`mesostack apply` finishes a replacement that has begun"),

@@ -2,16 +2,16 @@
 
 use std::{collections::BTreeMap, fmt::Display};
 
-use mesostack::node::AgentStatus;
+use mesostack_node::AgentStatus;
 
 /// Returns the numbers of agents in groups, such as ` (gpu 2, ssd 3)`. The text is empty without groups.
-pub(super) fn in_groups<T: Display>(groups: &BTreeMap<String, T>) -> String {
+pub(crate) fn in_groups<T: Display>(groups: &BTreeMap<String, T>) -> String {
     let groups = groups.iter().map(|(name, agents)| format!("{name} {agents}")).collect::<Vec<_>>();
     if groups.is_empty() { String::new() } else { format!(" ({})", groups.join(", ")) }
 }
 
 /// Returns how many agents of each group are ready, such as ` (gpu 1 of 2)`.
-pub(super) fn ready_in_groups(agents: &[AgentStatus]) -> String {
+pub(crate) fn ready_in_groups(agents: &[AgentStatus]) -> String {
     let mut groups = BTreeMap::<_, (usize, usize)>::new();
     for agent in agents {
         if let Some(group) = &agent.group {

@@ -2,11 +2,8 @@
 
 use std::io::{BufRead, IsTerminal, Write};
 
-use super::{
-    arguments::Confirmation,
-    report::{ErrorContext, UserError},
-    run::Run,
-};
+use super::report::{ErrorContext, UserError};
+use crate::cli::{arguments::Confirmation, run::Run};
 
 impl Confirmation {
     /// Asks for confirmation, unless `--yes` was given. Returns the answer, which is no in a dry run.

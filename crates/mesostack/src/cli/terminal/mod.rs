@@ -1,24 +1,30 @@
 //! The command line's part of an operation: questions, output, the lease's options and the operator's key.
 
+pub(super) mod advice;
+pub(super) mod agent_groups;
+pub(super) mod confirmation;
+pub(super) mod progress;
+pub(super) mod report;
+pub(super) mod table;
+
 use std::{net::Ipv4Addr, sync::Arc};
 
 use async_trait::async_trait;
-use mesostack::{
-    cluster::{Limits, Observed, OperatorKey, Plan, find_or_make_key, lease::Lease},
-    config::Spec,
-    operations::{Command, Journal, OBSERVE_TIMEOUT, Operation, Services},
-    timeline::Estimate,
-};
+use mesostack_cluster::{Limits, Observed, OperatorKey, Plan, find_or_make_key, lease::Lease};
+use mesostack_config::Spec;
+use mesostack_operations::{Command, Journal, OBSERVE_TIMEOUT, Operation, Services, timeline::Estimate};
 use serde_json::Value;
 use tokio::time::Instant;
 
+use self::report::ErrorContext;
 use super::{
     arguments::OperationOptions,
     cluster::Cluster,
-    journal::{start_journal, step_durations},
-    lease::acquire,
-    report::ErrorContext,
     run::{Run, TimeBudget},
+};
+use crate::cli::{
+    cluster::lease::acquire,
+    run::journal::{start_journal, step_durations},
 };
 
 /// A command that runs an operation for the user.

@@ -6,15 +6,16 @@ use std::{
     io::{IsTerminal, Write},
 };
 
-pub(crate) use mesostack::operations::{
-    DeadlinePassed, ErrorContext, Interrupted, SimulatedMachines, UserError, check_machines_are_real,
+pub(crate) use mesostack_messages::{ErrorContext, UserError};
+pub(crate) use mesostack_operations::{
+    DeadlinePassed, Interrupted, SimulatedMachines, check_machines_are_real,
 };
 use miette::{
     Diagnostic, GraphicalReportHandler, GraphicalTheme, JSONReportHandler, LabeledSpan, Report, Severity,
     SourceCode,
 };
 
-use super::environment;
+use crate::cli::usage::environment;
 
 /// Width of errors in a wide terminal, and in a file or a pipe.
 const MAX_WIDTH: usize = 100;
@@ -22,7 +23,7 @@ const MAX_WIDTH: usize = 100;
 const MIN_WIDTH: usize = 30;
 
 /// Prints the error that ends a command. `continuation` replaces the advice to repeat the same command.
-pub(super) fn print_error(error: &Report, json: bool, continuation: Option<&'static str>) {
+pub(crate) fn print_error(error: &Report, json: bool, continuation: Option<&'static str>) {
     let mut text = String::new();
     let distinct = DistinctCauses { continuation, ..DistinctCauses::of(error.as_ref()) };
     let shown = if json {
@@ -43,7 +44,7 @@ struct DistinctCauses<'a> {
     cause: Option<Box<Cause>>,
     /// Related error that the message already includes.
     part: Option<&'a dyn Diagnostic>,
-    /// True to show the error's code, such as `mesostack::spec::invalid`. Only programs use it.
+    /// True to show the error's code, such as `crate::spec::invalid`. Only programs use it.
     has_code: bool,
     /// Advice in place of a help that names "the same command".
     continuation: Option<&'static str>,
@@ -135,7 +136,7 @@ fn handler() -> GraphicalReportHandler {
 
 #[cfg(test)]
 mod tests {
-    use mesostack::config::Document;
+    use mesostack_config::Document;
 
     use super::*;
 
@@ -165,7 +166,7 @@ mod tests {
         let help = |line: &str| {
             let cli = <crate::cli::arguments::Cli as clap::Parser>::parse_from(line.split(' '));
             let (error, continuation) =
-                (Interrupted::default(), crate::cli::advice::other_continuation(&cli.command));
+                (Interrupted::default(), crate::cli::terminal::advice::other_continuation(&cli.command));
             DistinctCauses { continuation, ..DistinctCauses::of(&error) }.help().unwrap().to_string()
         };
         assert!(help("mesostack apply").contains("the same command"));

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use mesostack::config::{HIDDEN_SECRET, MISPLACED_SECRET_HELP, expand_path};
+use mesostack_config::{HIDDEN_SECRET, MISPLACED_SECRET_HELP, expand_path};
 
-use super::report::UserError;
+use crate::cli::terminal::report::UserError;
 
 /// An environment variable.
 #[derive(Clone, Copy, Debug)]
@@ -127,7 +127,7 @@ pub(crate) const ALL: &[Variable] = &[
     },
     OTHER_API_KEY,
     Variable {
-        name: mesostack::image::recipe::STANDIN_VARIABLE,
+        name: mesostack_image::recipe::STANDIN_VARIABLE,
         purpose: "Path of the stand-in program, if it is not in the same folder as mesostack",
     },
     Variable { name: "NO_COLOR", purpose: "Print errors without colours" },

@@ -4,10 +4,11 @@ use std::fmt::Write;
 
 use clap::{Command, CommandFactory};
 
-use super::{arguments::Cli, environment, exit};
+use super::{environment, exit};
+use crate::cli::arguments::Cli;
 
 /// Groups of commands, in the order of the help.
-pub(super) const GROUPS: &[(&str, &[&str])] = &[
+pub(crate) const GROUPS: &[(&str, &[&str])] = &[
     ("Image", &["image"]),
     (
         "Cluster",
@@ -87,7 +88,7 @@ mod tests {
 
     #[test]
     fn docs_json_md_has_a_row_for_every_command() {
-        let page = include_str!("../../../../docs/reference/json.md");
+        let page = include_str!("../../../../../docs/reference/json.md");
         let rows = page.lines().filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
         let rows = rows.collect::<Vec<_>>();
         let missing = leaves(&Cli::command(), "")

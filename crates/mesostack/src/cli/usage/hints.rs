@@ -25,7 +25,7 @@ const OTHER_COMMANDS: &[(&[&str], &str)] = &[
 ];
 
 /// Joins `--wait 10m` into `--wait=10m`. Without the sign, `10m` would be the next argument.
-pub(super) fn join_wait(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
+pub(crate) fn join_wait(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let mut joined: Vec<OsString> = Vec::new();
     let mut runs_other = false;
     for word in arguments {
@@ -47,7 +47,7 @@ fn is_duration(text: &str) -> bool {
 }
 
 /// Says what a word on the command line is called here, if another tool has it. `error` is what clap says about the line.
-pub(super) fn hint(arguments: impl Iterator<Item = OsString>, error: &clap::Error) -> Option<String> {
+pub(crate) fn hint(arguments: impl Iterator<Item = OsString>, error: &clap::Error) -> Option<String> {
     let words = arguments.skip(1).take_while(|word| word != "--").collect::<Vec<_>>();
     let mut program = help::command();
     program.build();
@@ -113,7 +113,7 @@ fn has_option(command: &clap::Command, long: &str) -> bool {
 }
 
 /// Returns true if clap has read a word such as `-force` as `-f` with the name of a file.
-pub(super) fn is_misread_as_file(file: &Path, mut arguments: impl Iterator<Item = OsString>) -> bool {
+pub(crate) fn is_misread_as_file(file: &Path, mut arguments: impl Iterator<Item = OsString>) -> bool {
     let word = format!("-f{}", file.display());
     let is_option = ["-force", "-file", "-follow"].contains(&word.split('=').next().unwrap_or_default());
     is_option && !file.exists() && arguments.any(|argument| argument == *word)

@@ -9,10 +9,10 @@ use clap::{
     ArgMatches, Command,
     builder::{PathBufValueParser, TypedValueParser},
 };
-use mesostack::config::{HIDDEN_SECRET, expand_path};
+use mesostack_config::{HIDDEN_SECRET, expand_path};
 
 /// Makes a command and its subcommands expand each argument that is a path.
-pub(super) fn expanded(command: Command) -> Command {
+pub(crate) fn expanded(command: Command) -> Command {
     let command =
         command.mut_args(|argument| match argument.get_value_parser().type_id() == TypeId::of::<PathBuf>() {
             true => argument.value_parser(PathBufValueParser::new().map(expand_path)),
@@ -22,7 +22,7 @@ pub(super) fn expanded(command: Command) -> Command {
 }
 
 /// Returns the name of an argument that has a secret instead of a path, such as `--out`.
-pub(super) fn argument_with_secret(command: &Command, matches: &ArgMatches) -> Option<String> {
+pub(crate) fn argument_with_secret(command: &Command, matches: &ArgMatches) -> Option<String> {
     let own = command.get_arguments().find(|argument| {
         let id = argument.get_id().as_str();
         // The paths of `copy` are texts, since they can name nodes.

@@ -3,16 +3,14 @@
 use std::{ffi::OsString, io::Write};
 
 use clap::error::{ContextKind, ErrorKind};
-use mesostack::config::{MISPLACED_SECRET_HELP, looks_like_secret};
+use mesostack_config::{MISPLACED_SECRET_HELP, looks_like_secret};
 use miette::Report;
 
-use super::{
-    hints,
-    report::{UserError, print_error},
-};
+use super::hints;
+use crate::cli::terminal::report::{UserError, print_error};
 
 /// Prints an error about the arguments of this process.
-pub(super) fn print_usage_error(error: &clap::Error) {
+pub(crate) fn print_usage_error(error: &clap::Error) {
     // clap would suggest to pass the word on, as `-- -auto-approve`.
     let hint = hints::hint(std::env::args_os(), error);
     let hint = without_secret(std::env::args_os(), error, hint.as_deref()).or(hint);

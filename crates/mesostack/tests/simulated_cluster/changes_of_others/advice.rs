@@ -2,12 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use mesostack::{
-    cluster::{Observed, Plan, validate},
-    heal::Healer,
-    node::{Problem, image_problem},
-    operations::{HEALTH_TIMEOUT, Inventory, recover::recover_tags},
-};
+use mesostack_cluster::{Observed, Plan, validate};
+use mesostack_node::Problem;
+use mesostack_operations::{HEALTH_TIMEOUT, Inventory, heal::Healer, image_problem, recover::recover_tags};
 use tokio::time::Instant;
 
 use super::PlacedCluster;

@@ -12,7 +12,7 @@ mod replacements;
 use std::{collections::BTreeSet, time::Duration};
 
 use devcloud::ZoneConfig;
-use mesostack::cluster::{Action, Observed, Plan, plan_destruction};
+use mesostack_cluster::{Action, Observed, Plan, plan_destruction};
 use rand::{SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use tokio::time::sleep;
 

@@ -4,14 +4,12 @@ use std::sync::Arc;
 
 use cloudstack::Client;
 use devcloud::{InProcess, Limits, ZoneConfig};
-use mesostack::{
-    cluster::Observed,
+use mesostack_cluster::Observed;
+use mesostack_operations::{
+    Operation,
+    apply::{ApplyRequest, preview},
     heal::Healer,
-    operations::{
-        Operation,
-        apply::{ApplyRequest, preview},
-        recover::{RecoverRequest, recover},
-    },
+    recover::{RecoverRequest, recover},
     upgrade::{UpgradeRequest, upgrade},
 };
 use rand::{SeedableRng, rngs::StdRng};

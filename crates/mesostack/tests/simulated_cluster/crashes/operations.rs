@@ -9,10 +9,7 @@ use std::{future::poll_fn, pin::pin};
 use cloudstack::Client;
 use futures::FutureExt;
 use mesos::DefinitionKind;
-use mesostack::{
-    heal::Healer,
-    operations::{protect::Change, restore::restore_applications},
-};
+use mesostack_operations::{heal::Healer, protect::Change, restore::restore_applications};
 use rand::{SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use tokio::time::sleep;
 

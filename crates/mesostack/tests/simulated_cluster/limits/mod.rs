@@ -14,7 +14,7 @@ use devcloud::{
     InProcess,
     faults::{Faults, JobFault, When},
 };
-use mesostack::cluster::apply;
+use mesostack_cluster::apply;
 
 use self::{
     scenario::{Run, SCENARIOS, SMALLER_AGENTS, Scenario, all_text},

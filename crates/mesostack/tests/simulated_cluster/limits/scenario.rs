@@ -3,15 +3,12 @@
 use cloudstack::{Client, resource::ListVirtualMachines};
 use devcloud::ZoneConfig;
 use mesos::DefinitionKind::App;
-use mesostack::{
-    cluster::{MoveOptions, Unfinished},
+use mesostack_cluster::{MoveOptions, Unfinished};
+use mesostack_operations::{
+    Operation, apply,
     heal::Healer,
-    operations::{
-        Operation, apply,
-        protect::{Change, protect},
-        recover,
-    },
-    upgrade,
+    protect::{Change, protect},
+    recover, upgrade,
 };
 use miette::Diagnostic;
 

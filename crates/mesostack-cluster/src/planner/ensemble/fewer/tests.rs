@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 
 use super::*;
-use crate::cluster::{
+use crate::{
     plan,
     record::Entry,
     steps::{Action, WriteTags},
@@ -96,8 +96,7 @@ fn master_that_began_to_leave_does_not_return() {
 fn master_that_was_not_taken_in_yet_is_destroyed_first() {
     let mut observed = complete_cluster(&desired(3, 1));
     let growth = plan(&desired(5, 1), &observed);
-    for step in growth.steps.iter().filter(|step| step.action.phase() != crate::cluster::steps::Phase::Nodes)
-    {
+    for step in growth.steps.iter().filter(|step| step.action.phase() != crate::steps::Phase::Nodes) {
         simulate_step(&desired(5, 1), &mut observed, &step.action);
     }
     let back = plan(&desired(3, 1), &observed);

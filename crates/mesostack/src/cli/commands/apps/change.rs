@@ -2,22 +2,20 @@
 
 use std::{fmt::Write, time::Duration};
 
-use mesostack::{
-    apps::{
-        Action, Change, Client, Definition, DeploymentState, LogReader, Observations, PlannedCalls, Stream,
-    },
-    counted,
-    node::ApplicationProblem,
+use mesostack_apps::{
+    Action, Change, Client, Definition, DeploymentState, LogReader, Observations, PlannedCalls, Stream,
 };
+use mesostack_messages::counted;
+use mesostack_node::ApplicationProblem;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{Opened, TIMEOUT, list, logs::printable};
 use crate::cli::{
     arguments::ChangeOptions,
-    exit::Exit,
-    report::{Interrupted, UserError},
     run::Run,
+    terminal::report::{Interrupted, UserError},
+    usage::exit::Exit,
 };
 
 /// Time limit for a deployment. Marathon's default grace period of a health check is five minutes.

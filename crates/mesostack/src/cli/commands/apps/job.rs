@@ -6,7 +6,7 @@ use std::{
 };
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use mesostack::apps::{Client, Job, JobOutput, JobState, Line, Stream};
+use mesostack_apps::{Client, Job, JobOutput, JobState, Line, Stream};
 use serde::Serialize;
 use serde_json::json;
 use tokio::{
@@ -16,9 +16,9 @@ use tokio::{
 
 use super::{TIMEOUT, logs::printable};
 use crate::cli::{
-    exit::Exit,
-    report::{Interrupted, UserError, print_error},
     run::Run,
+    terminal::report::{Interrupted, UserError, print_error},
+    usage::exit::Exit,
 };
 
 /// Pause after a reading that has reached the end of the output.

@@ -3,14 +3,14 @@
 use std::{fmt::Write, net::Ipv4Addr};
 
 use mesos::RunSpec;
-use mesostack::node::ApplicationRoutes;
+use mesostack_node::ApplicationRoutes;
 use serde::Serialize;
 
 use super::{Opened, TIMEOUT};
 use crate::cli::{
-    exit::Exit,
     run::Run,
-    table::{first_few, table},
+    terminal::table::{first_few, table},
+    usage::exit::Exit,
 };
 
 /// Largest number of addresses in a row of the table.

@@ -3,14 +3,12 @@
 use std::path::Path;
 
 use mesos::BasicCredentials;
-use mesostack::{
-    apps::GatewayLogin,
-    config::{expand_path, read_text},
-};
+use mesostack_apps::GatewayLogin;
+use mesostack_config::{expand_path, read_text};
 
 use crate::cli::{
-    environment::{ADDRESS, CERTIFICATE, LOGIN_FILE, PASSWORD, USER, Variable, path, value},
-    report::{ErrorContext, UserError},
+    terminal::report::{ErrorContext, UserError},
+    usage::environment::{ADDRESS, CERTIFICATE, LOGIN_FILE, PASSWORD, USER, Variable, path, value},
 };
 
 /// Returns the login of the option, or else that of the variables. Returns `None` if there is neither.

@@ -8,12 +8,12 @@ use std::{
 
 use futures::{StreamExt, stream};
 use mesos::RunSpec;
-use mesostack::apps::{Client, FollowedReaders, Line, LogReader, Stream, Task};
+use mesostack_apps::{Client, FollowedReaders, Line, LogReader, Stream, Task};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::{no_task, tasks};
-use crate::cli::{arguments::TaskLogs, exit::Exit, report::ErrorContext, run::Run};
+use crate::cli::{arguments::TaskLogs, run::Run, terminal::report::ErrorContext, usage::exit::Exit};
 
 /// Pause between two readings of the files, and the time between two searches for new tasks.
 const INTERVAL: Duration = Duration::from_millis(500);

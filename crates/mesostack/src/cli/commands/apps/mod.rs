@@ -16,13 +16,14 @@ use std::{
 };
 
 use mesos::RunSpec;
-use mesostack::{
-    apps::{Client, GatewayLogin, Job, PlannedCalls, Task, exec_command, read_definitions},
-    cluster::Observed,
-};
+use mesostack_apps::{Client, GatewayLogin, Job, PlannedCalls, Task, exec_command, read_definitions};
+use mesostack_cluster::Observed;
 
 use self::change::Allowed;
-use super::{arguments::Apps, cluster::Cluster, exit::Exit, report::UserError, run::Run, ssh};
+use super::ssh;
+use crate::cli::{
+    arguments::Apps, cluster::Cluster, run::Run, terminal::report::UserError, usage::exit::Exit,
+};
 
 /// Time limit for the cloud and the masters together.
 const TIMEOUT: Duration = Duration::from_secs(60);

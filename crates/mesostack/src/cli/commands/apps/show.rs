@@ -3,14 +3,14 @@
 use std::fmt::Write;
 
 use mesos::RunSpec;
-use mesostack::apps::{Task, Version};
+use mesostack_apps::{Task, Version};
 use serde_json::json;
 
 use super::{Opened, TIMEOUT, list, tasks};
 use crate::cli::{
-    exit::Exit,
     run::Run,
-    table::{first_few, table},
+    terminal::table::{first_few, table},
+    usage::exit::Exit,
 };
 
 /// Largest number of ended tasks, and of versions, in the text.

@@ -1,9 +1,9 @@
 //! `mesostack apps top`: the processor time and the memory that each task uses, beside what the task has reserved.
 
-use mesostack::apps::{Client, TaskUsage};
+use mesostack_apps::{Client, TaskUsage};
 
 use super::{TIMEOUT, logs::printable, note_silent_agents};
-use crate::cli::{exit::Exit, run::Run, table::table};
+use crate::cli::{run::Run, terminal::table::table, usage::exit::Exit};
 
 pub(super) async fn top(run: &Run, client: &Client, id: Option<&str>) -> miette::Result<Exit> {
     let measuring = async {

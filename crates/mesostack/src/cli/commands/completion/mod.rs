@@ -1,12 +1,15 @@
 //! Completions for shells. The shell's script runs this program at each completion, so that names are complete too.
 
-pub(super) mod names;
+pub(crate) mod names;
 
 use clap_complete::{CompleteEnv, Shell, env::Shells};
 use miette::IntoDiagnostic;
 use serde_json::json;
 
-use super::{exit::Exit, help, run::Run};
+use crate::cli::{
+    run::Run,
+    usage::{exit::Exit, help},
+};
 
 /// The variable with which the shell's script asks for completions. It has the name of the shell.
 const VARIABLE: &str = "MESOSTACK_COMPLETE";
@@ -16,7 +19,7 @@ const ZSH_FIRST_CALL: &str =
     "if [[ ${funcstack[1]} == _mesostack ]]; then _clap_dynamic_completer_mesostack \"$@\"; fi\n";
 
 /// Answers the script of a shell, if this process was started by one.
-pub(super) fn answer_shell() -> Option<Exit> {
+pub(crate) fn answer_shell() -> Option<Exit> {
     let folder = std::env::current_dir().ok();
     let answer = CompleteEnv::with_factory(help::command).var(VARIABLE);
     match answer.try_complete(std::env::args_os(), folder.as_deref()) {

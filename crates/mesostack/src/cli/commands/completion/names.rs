@@ -11,9 +11,9 @@ use std::{
 use clap_complete::{
     ArgValueCandidates, ArgValueCompleter, CompletionCandidate, PathCompleter, engine::ValueCompleter,
 };
-use mesostack::config::{Credentials, Document, Node, expand_path, read_text};
+use mesostack_config::{Credentials, Document, Node, expand_path, read_text};
 
-use crate::cli::{environment, file::default_file, image};
+use crate::cli::{cluster::file::default_file, commands::image, usage::environment};
 
 /// Time for which the names of images are kept.
 const FRESH: Duration = Duration::from_secs(60);

@@ -100,7 +100,7 @@ fn text(text: &str) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use mesostack::config::{Credentials, Packages, Spec};
+    use mesostack_config::{Credentials, Packages, Spec};
 
     use super::*;
 

@@ -15,26 +15,21 @@ use std::{
 
 use devcloud::{CloudStackVersion, host};
 use futures::FutureExt;
-use mesostack::{
-    cluster::Output,
-    config::{Document, Packages},
-    image::{catalogue, recipe::Recipe},
-};
+use mesostack_cluster::Output;
+use mesostack_config::{Document, Packages};
+use mesostack_image::{catalogue, recipe::Recipe};
 use serde::Serialize;
 
 use self::demo_files::{DemoConfig, DemoFolder};
-use super::{
-    apply,
-    arguments::{self, Apply, Demo, DemoPackages, OperationOptions, Part, RemovalOptions},
+use super::{apply, image, output, status, zone, zone::Zone};
+use crate::cli::{
+    arguments,
+    arguments::{Apply, Demo, DemoPackages, OperationOptions, Part, RemovalOptions},
     cloud::connect,
-    exit::Exit,
-    image, output,
-    report::ErrorContext,
     run::Run,
-    status,
-    zone::{self, Zone},
+    terminal::{progress::readable, report::ErrorContext},
+    usage::exit::Exit,
 };
-use crate::progress::readable;
 
 /// The stages of the demo, with their durations.
 type Times = Vec<(String, Duration)>;

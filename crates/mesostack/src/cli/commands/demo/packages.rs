@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use mesostack::image::Error;
+use mesostack_image::Error;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
@@ -94,7 +94,7 @@ mod tests {
     use std::sync::Mutex;
 
     use super::*;
-    use crate::cli::report::ErrorContext as _;
+    use crate::cli::terminal::report::ErrorContext as _;
 
     /// Builds with `found`; a build with ClusterD ends in `error`. Also returns the attempts and the printed notes.
     async fn built(

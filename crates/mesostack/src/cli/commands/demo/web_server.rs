@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn the_web_server_is_that_of_the_tutorial() {
-        let page = include_str!("../../../../../docs/start/first-cluster.md");
+        let page = include_str!("../../../../../../docs/start/first-cluster.md");
         let (_, rest) = page.split_once("web.json <<'END'").unwrap();
         let (file, _) = rest.split_once("END").unwrap();
         // The demo keeps its port, since the web server of a running demo has that port in its label.

@@ -4,13 +4,11 @@ use std::{collections::BTreeSet, net::Ipv4Addr};
 
 use ipnet::Ipv4Net;
 use jiff::{SignedDuration, Timestamp};
-use mesostack::{
-    cluster::{Obstacle, Validation},
-    permissions,
-};
+use mesostack_cluster::{Obstacle, Validation};
+use mesostack_image::permissions;
 use serde::Serialize;
 
-use crate::cli::{init::is_private, table::first_few};
+use crate::cli::{commands::init::is_private, terminal::table::first_few};
 
 /// Difference of the clocks that is worth a warning.
 const NOTABLE_DIFFERENCE: SignedDuration = SignedDuration::from_secs(30);

@@ -9,11 +9,9 @@ use std::{fmt::Write, net::IpAddr, sync::OnceLock, time::Duration};
 use cloudstack::{Client, Effect, Proxy, resource::ListZones};
 use futures::{StreamExt, stream};
 use jiff::Timestamp;
-use mesostack::{
-    cluster::{self, Desired, Observed, OperatorKey, Validation, find_key, in_project},
-    config::Document,
-    counted,
-};
+use mesostack_cluster::{self as cluster, Desired, Observed, OperatorKey, Validation, find_key, in_project};
+use mesostack_config::Document;
+use mesostack_messages::counted;
 use remote::{Identity, KeyError};
 use tokio::{
     net::UdpSocket,
@@ -21,9 +19,14 @@ use tokio::{
 };
 
 use self::check::{Check, Rating, Seen, listed, own_address};
-use super::{
-    cloud, cluster::Cluster, config::messages, connection::ConnectionSettings, connection_errors::explain,
-    exit::Exit, key_errors::cause, report::check_machines_are_real, run::Run,
+use super::config::messages;
+use crate::cli::{
+    cloud,
+    cloud::{connection::ConnectionSettings, connection_errors::explain, key_errors::cause},
+    cluster::Cluster,
+    run::Run,
+    terminal::report::check_machines_are_real,
+    usage::exit::Exit,
 };
 
 /// Time limit for a program that prints the API keys.
@@ -119,7 +122,7 @@ async fn private_key(document: &Document) -> (Option<OperatorKey>, Option<Identi
     let path = &document.spec.access.private_key;
     let shown = path.display();
     let usable = |check, identity: Identity| (Some(OperatorKey::of(&identity)), Some(identity), check);
-    if let Some(identity) = super::private_key::listed_in_agent(&document.spec.access).await {
+    if let Some(identity) = crate::cli::cluster::private_key::listed_in_agent(&document.spec.access).await {
         let check = Check::ok(NAME, format!("{} is in the SSH agent", identity.fingerprint()));
         return usable(check, identity);
     }

@@ -1,10 +1,8 @@
 //! The check of the source of an image's packages.
 
-use mesostack::{
-    cluster::Validation,
-    config::{Image, Packages},
-    image::package_source::{self, Findings},
-};
+use mesostack_cluster::Validation;
+use mesostack_config::{Image, Packages};
+use mesostack_image::{package_source, package_source::Findings};
 
 use super::check::Check;
 
@@ -36,7 +34,7 @@ fn judge(found: &Findings) -> Check {
 
 #[cfg(test)]
 mod tests {
-    use mesostack::cluster::Obstacle;
+    use mesostack_cluster::Obstacle;
 
     use super::{super::check::Rating, *};
 

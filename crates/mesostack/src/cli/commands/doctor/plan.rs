@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use mesostack::{
-    cluster::Obstacle,
-    operations::apply::{ApplyRequest, preview},
-};
+use mesostack_cluster::Obstacle;
+use mesostack_operations::apply::{ApplyRequest, preview};
 use tokio::time::timeout;
 
 use super::{
@@ -13,8 +11,8 @@ use super::{
     help_of,
 };
 use crate::cli::{
-    arguments::OperationOptions, cloud::in_own_project, cluster::Cluster, config::messages, run::Run,
-    terminal::Terminal,
+    arguments::OperationOptions, cloud::in_own_project, cluster::Cluster, commands::config::messages,
+    run::Run, terminal::Terminal,
 };
 
 /// Time limit for the plan.

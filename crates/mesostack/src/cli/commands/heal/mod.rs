@@ -2,13 +2,16 @@
 
 mod unit;
 
-use mesostack::{
-    config::Document,
-    counted,
-    heal::{HealOverview, Healer, given_up_text},
-};
+use mesostack_config::Document;
+use mesostack_messages::counted;
+use mesostack_operations::heal::{HealOverview, Healer, given_up_text};
 
-use super::{advice::advice_text, arguments::Heal, exit::Exit, run::Run, terminal::Terminal};
+use crate::cli::{
+    arguments::Heal,
+    run::Run,
+    terminal::{Terminal, advice::advice_text},
+    usage::exit::Exit,
+};
 
 pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
     if arguments.unit {
@@ -74,7 +77,7 @@ fn text(overview: &HealOverview) -> String {
 
 #[cfg(test)]
 mod tests {
-    use mesostack::node::{Cause, Problem};
+    use mesostack_node::{Cause, Problem};
 
     use super::*;
 

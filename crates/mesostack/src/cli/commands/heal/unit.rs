@@ -2,18 +2,15 @@
 
 use std::path::Path;
 
-use mesostack::{
-    cluster::find_key,
-    config::{Credentials, looks_like_secret},
-};
+use mesostack_cluster::find_key;
+use mesostack_config::{Credentials, looks_like_secret};
 use serde_json::json;
 
 use crate::cli::{
-    environment,
-    exit::Exit,
-    holder::account_name,
-    report::{ErrorContext, UserError},
+    cluster::holder::account_name,
     run::Run,
+    terminal::report::{ErrorContext, UserError},
+    usage::{environment, exit::Exit},
 };
 
 /// Data for the unit.

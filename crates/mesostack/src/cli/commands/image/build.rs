@@ -3,31 +3,27 @@
 use std::{fmt::Write, sync::Arc};
 
 use async_trait::async_trait;
-use mesostack::{
-    config::{BuildAccess, Source, Spec},
-    image::{
-        Builder, Built, Error,
-        build::{AskOperator, OnError, Options, Ssh},
-        manifest,
-        recipe::Recipe,
-    },
-    operations::check_obstacles,
+use mesostack_config::{BuildAccess, Source, Spec};
+use mesostack_image::{
+    Builder, Built, Error,
+    build::{AskOperator, OnError, Options, Ssh},
+    manifest,
+    recipe::Recipe,
 };
+use mesostack_operations::check_obstacles;
 use serde_json::json;
 
 use super::key_directory;
-use crate::{
-    cli::{
-        arguments,
-        cloud::connect,
-        cluster::allowed_networks_hint,
+use crate::cli::{
+    arguments,
+    cloud::connect,
+    cluster::{allowed_networks_hint, holder::holder},
+    run::{Run, journal::start_journal},
+    terminal::{
         confirmation::ask_yes_or_no,
-        holder::holder,
-        journal::start_journal,
+        progress::{Progress, readable},
         report::{ErrorContext, Interrupted, UserError},
-        run::Run,
     },
-    progress::{Progress, readable},
 };
 
 /// Asks on the terminal whether to keep the resources of a failed build.

@@ -3,13 +3,10 @@
 use std::fmt::Write;
 
 use jiff::Timestamp;
-use mesostack::{
+use mesostack_image::{build::BuildId, leftover, leftover::Leftovers};
+use mesostack_messages::{
     counted,
     events::{Event, Work},
-    image::{
-        build::BuildId,
-        leftover::{self, Leftovers},
-    },
 };
 use serde_json::json;
 use tokio::time::Instant;
@@ -18,9 +15,9 @@ use super::{REMOVAL_TIMEOUT, key_directory};
 use crate::cli::{
     arguments::Confirmation,
     cloud::{check_zone, connect},
-    exit::Exit,
-    report::ErrorContext,
     run::Run,
+    terminal::report::ErrorContext,
+    usage::exit::Exit,
 };
 
 const PHASE: &str = "gc";

@@ -1,20 +1,17 @@
 //! `mesostack image list` and `mesostack image delete`.
 
 use cloudstack::Client;
-use mesostack::{
-    config::Document,
-    image::catalogue::{self, Image},
-};
+use mesostack_config::Document;
+use mesostack_image::{catalogue, catalogue::Image};
 use serde_json::json;
 
 use super::{QUERY_TIMEOUT, REMOVAL_TIMEOUT};
 use crate::cli::{
     arguments::Confirmation,
     cloud::{check_zone, connect, connect_quietly},
-    exit::Exit,
-    report::ErrorContext,
     run::Run,
-    table::table,
+    terminal::{report::ErrorContext, table::table},
+    usage::exit::Exit,
 };
 
 pub(super) async fn list(run: &Run) -> miette::Result<Exit> {

@@ -6,20 +6,19 @@ mod list;
 
 use std::{path::PathBuf, time::Duration};
 
-use mesostack::image::{recipe::Recipe, validate};
+use mesostack_image::{recipe::Recipe, validate};
 use serde_json::json;
-
-use super::{
-    arguments::{GlobalOptions, Image},
-    cloud::connect,
-    exit::Exit,
-    report::ErrorContext,
-    run::Run,
-};
 
 pub(super) use self::{
     build::build,
     list::{image_table, names},
+};
+use crate::cli::{
+    arguments::{GlobalOptions, Image},
+    cloud::connect,
+    run::Run,
+    terminal::report::ErrorContext,
+    usage::exit::Exit,
 };
 
 /// Time limit for commands that only read.

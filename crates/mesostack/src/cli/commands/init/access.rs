@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use ipnet::Ipv4Net;
 
 use super::interview::Interview;
-use crate::cli::report::UserError;
+use crate::cli::terminal::report::UserError;
 
 /// Name of the key pair without another wish.
 const KEY_PAIR: &str = "mesostack";
@@ -18,7 +18,7 @@ pub(super) async fn choose_key_pair(interview: &mut Interview<'_>, pairs: &[Stri
     };
     if let Some(name) = interview.proposal.text("access.key_pair").map(str::to_owned) {
         let file = file(interview);
-        if has(&name) && !mesostack::config::expand_path(&file).exists() {
+        if has(&name) && !mesostack_config::expand_path(&file).exists() {
             let text = format!(
                 "access.private_key: copy the private key of {name} to {file}, or set another key pair"
             );
@@ -42,7 +42,7 @@ pub(super) async fn choose_key_pair(interview: &mut Interview<'_>, pairs: &[Stri
             return Ok(());
         }
     }
-    if has(KEY_PAIR) && !mesostack::config::expand_path(file(interview)).exists() {
+    if has(KEY_PAIR) && !mesostack_config::expand_path(file(interview)).exists() {
         // Its private key is on another machine.
         let free =
             (2..).map(|number| format!("{KEY_PAIR}-{number}")).find(|name| !has(name)).unwrap_or_default();

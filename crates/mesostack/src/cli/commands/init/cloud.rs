@@ -9,10 +9,8 @@ use cloudstack::{
         ListZones, Template, TemplateFilter,
     },
 };
-use mesostack::{
-    config::{CustomSize, login_of},
-    import::{Question, base_templates, default_login, service_offerings, zones},
-};
+use mesostack_config::{CustomSize, login_of};
+use mesostack_import::{Question, base_templates, default_login, service_offerings, zones};
 use toml::Value;
 
 use super::{
@@ -24,12 +22,10 @@ use super::{
     printable,
 };
 use crate::cli::{
-    cloud::connect,
-    connection_errors::explain,
-    environment,
-    key_errors::cause,
-    report::{ErrorContext, Interrupted, UserError},
+    cloud::{connect, connection_errors::explain, key_errors::cause},
     run::{Connected, Run},
+    terminal::report::{ErrorContext, Interrupted, UserError},
+    usage::environment,
 };
 
 /// Time limit for a few calls to the cloud.

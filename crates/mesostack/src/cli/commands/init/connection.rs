@@ -3,17 +3,19 @@
 use std::{path::Path, time::Duration};
 
 use cloudstack::{Credentials, credentials, resource::ListZones};
-use mesostack::config::{self, Cloud, without_passwords};
+use mesostack_config::{self as config, Cloud, without_passwords};
 use tokio::time::timeout;
 use url::Url;
 
 use super::{cloud_document, interview::Interview, printable, profile};
 use crate::cli::{
-    cloud::client,
-    connection::ConnectionSettings,
-    connection_errors::{explain, with_api_path},
-    environment,
-    key_errors::cause,
+    cloud::{
+        client,
+        connection::ConnectionSettings,
+        connection_errors::{explain, with_api_path},
+        key_errors::cause,
+    },
+    usage::environment,
 };
 
 /// Time limit for the first answer of the API.

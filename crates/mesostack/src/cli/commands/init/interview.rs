@@ -2,17 +2,19 @@
 
 use std::io::IsTerminal;
 
-use mesostack::import::{Choice, Proposal, Question};
+use mesostack_import::{Choice, Proposal, Question};
 use remote::ask_passphrase;
 use secrecy::{ExposeSecret, SecretString};
 
 use super::printable;
 use crate::cli::{
     arguments::Init,
-    confirmation::ask_line,
-    report::{ErrorContext, Interrupted, UserError},
     run::Run,
-    table::first_few,
+    terminal::{
+        confirmation::ask_line,
+        report::{ErrorContext, Interrupted, UserError},
+        table::first_few,
+    },
 };
 
 /// The largest number of choices in a message.
@@ -186,7 +188,7 @@ mod tests {
                 serde_json::json!({ "id": format!("id-{name}"), "name": name, "networktype": "Advanced" });
             serde_json::from_value::<cloudstack::resource::Zone>(zone).unwrap()
         });
-        let question = mesostack::import::zones(&zones);
+        let question = mesostack_import::zones(&zones);
         for (answer, index) in [
             ("", Some(0)),
             ("3", Some(2)),

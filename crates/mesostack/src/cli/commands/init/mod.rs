@@ -10,20 +10,17 @@ mod profile;
 
 use std::path::Path;
 
-use mesostack::{
-    config::{Document, Spec, write_beside},
-    import::{Proposal, Sources, import, import_cmk, to_toml},
-    parent_folder,
-};
+use mesostack_config::{Document, Spec, parent_folder, write_beside};
+use mesostack_import::{Proposal, Sources, import, import_cmk, to_toml};
 use serde::Serialize;
 
 use self::interview::Interview;
 pub(super) use self::own_address::is_private;
-use super::{
+use crate::cli::{
     arguments::Init,
-    exit::Exit,
-    report::{ErrorContext, UserError},
     run::Run,
+    terminal::report::{ErrorContext, UserError},
+    usage::exit::Exit,
 };
 
 /// The result for the output.
@@ -150,7 +147,7 @@ fn describe(written: &Written, spec: &Spec, is_simulated: bool, is_from_terrafor
     let file = if Path::new(&written.file) == Path::new("mesostack.toml") {
         String::new()
     } else {
-        format!(" --file {}", mesostack::export::shell_quote(&written.file))
+        format!(" --file {}", mesostack_cluster::export::shell_quote(&written.file))
     };
     let (heading, commands): (_, &[_]) = match is_simulated {
         true => (

@@ -5,13 +5,11 @@ use cloudstack::{
     resource::{Network, NetworkOffering, Vpc},
 };
 use ipnet::Ipv4Net;
-use mesostack::{
-    config,
-    import::{
-        Question, balancing_tier, existing_networks, is_network_of, network_offerings, tier_offerings,
-        tier_range, vpcs,
-    },
-    inventory::cluster_of,
+use mesostack_cluster::inventory::cluster_of;
+use mesostack_config as config;
+use mesostack_import::{
+    Question, balancing_tier, existing_networks, is_network_of, network_offerings, tier_offerings,
+    tier_range, vpcs,
 };
 
 use super::{interview::Interview, printable};

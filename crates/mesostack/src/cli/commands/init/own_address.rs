@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 
 use url::Url;
 
-use crate::cli::zone::operator_address;
+use crate::cli::commands::zone::operator_address;
 
 /// Returns the address with which this machine reaches the cloud. Nothing is sent, and no other server is asked.
 ///

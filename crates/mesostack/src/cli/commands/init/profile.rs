@@ -7,9 +7,9 @@ use secrecy::ExposeSecret;
 
 use super::{cloud_document, connection, interview::Interview};
 use crate::cli::{
-    environment,
-    report::{ErrorContext, UserError},
-    zone::Profile,
+    commands::zone::Profile,
+    terminal::report::{ErrorContext, UserError},
+    usage::environment,
 };
 
 /// Name of the profile for keys that the user enters without `--write-profile`.

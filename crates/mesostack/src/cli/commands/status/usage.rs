@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use mesostack::node::{AgentUse, ResourceUse, Usage};
+use mesostack_node::{AgentUse, ResourceUse, Usage};
 
 /// Largest number of frameworks in the text.
 const MAX_FRAMEWORKS: usize = 10;

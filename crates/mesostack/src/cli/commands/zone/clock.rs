@@ -5,7 +5,7 @@ use std::time::Duration;
 use devcloud::{ClockStatus, host};
 
 use super::host_folders;
-use crate::cli::{arguments::ZoneClock, exit::Exit, report::ErrorContext, run::Run};
+use crate::cli::{arguments::ZoneClock, run::Run, terminal::report::ErrorContext, usage::exit::Exit};
 
 /// Runs `mesostack zone clock`.
 pub(super) async fn clock(run: &Run, clock: &ZoneClock) -> miette::Result<Exit> {

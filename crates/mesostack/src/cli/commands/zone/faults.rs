@@ -7,11 +7,10 @@ use devcloud::{
     host,
 };
 use miette::{Diagnostic, NamedSource, SourceSpan};
-
 use serde_json::json;
 
 use super::host_folders;
-use crate::cli::{arguments::ZoneFaults, exit::Exit, report::ErrorContext, run::Run};
+use crate::cli::{arguments::ZoneFaults, run::Run, terminal::report::ErrorContext, usage::exit::Exit};
 
 /// Time limit for an answer of the zone.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -70,11 +69,11 @@ impl From<FileProblem> for FaultsFileProblem {
 
 /// Reads a file of faults.
 pub(super) fn read(path: &Path) -> miette::Result<FaultsFile> {
-    let text = mesostack::config::read_text(path).context(format!("could not read {}", path.display()))?;
+    let text = mesostack_config::read_text(path).context(format!("could not read {}", path.display()))?;
     FaultsFile::parse(&text).map_err(|problems| {
         let name = path.display().to_string();
         let text =
-            NamedSource::new(&name, mesostack::config::hide_secrets(&text, &mut [])).with_language("toml");
+            NamedSource::new(&name, mesostack_config::hide_secrets(&text, &mut [])).with_language("toml");
         InvalidFaultsFile { name, text, problems: problems.into_iter().map(Into::into).collect() }.into()
     })
 }

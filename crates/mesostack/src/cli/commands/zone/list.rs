@@ -5,7 +5,11 @@ use ipnet::Ipv4Net;
 use serde::Serialize;
 
 use super::host_folders;
-use crate::cli::{exit::Exit, report::ErrorContext, run::Run, table::table};
+use crate::cli::{
+    run::Run,
+    terminal::{report::ErrorContext, table::table},
+    usage::exit::Exit,
+};
 
 /// A zone in the output. Its fields are those of `zone status` that need no answer of the zone.
 #[derive(Debug, Serialize)]

@@ -8,10 +8,10 @@ use serde_json::json;
 use super::host_folders;
 use crate::cli::{
     arguments::{Direction, ZoneCut, ZoneMachine},
-    exit::Exit,
-    report::ErrorContext,
+    commands::ssh,
     run::Run,
-    ssh,
+    terminal::report::ErrorContext,
+    usage::exit::Exit,
 };
 
 /// Time limit for an answer of the zone.

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use devcloud::host::{self, Isolation, Options, Status, ZoneDirectories};
 use futures::FutureExt;
 use ipnet::Ipv4Net;
-use mesostack::{
+use mesostack_messages::{
     counted,
     events::{Event, Steps, Work},
 };
@@ -21,13 +21,16 @@ use serde::Serialize;
 use serde_json::json;
 
 pub(super) use self::profile::Profile;
-use super::{
-    arguments::{self, ZoneExtras, ZoneName, ZoneUp},
-    exit::Exit,
-    report::{ErrorContext, UserError},
+use crate::cli::{
+    arguments,
+    arguments::{ZoneExtras, ZoneName, ZoneUp},
     run::{Run, print},
+    terminal::{
+        progress::readable,
+        report::{ErrorContext, UserError},
+    },
+    usage::exit::Exit,
 };
-use crate::progress::readable;
 
 /// Time limit for the start. The first start builds the base template.
 const START_TIMEOUT: Duration = Duration::from_secs(20 * 60);

@@ -2,10 +2,10 @@
 
 use std::{io::ErrorKind, path::Path};
 
-use mesostack::config::write_whole;
+use mesostack_config::write_whole;
 use secrecy::{ExposeSecret, SecretString};
 
-use crate::cli::report::{ErrorContext, UserError};
+use crate::cli::terminal::report::{ErrorContext, UserError};
 
 /// Settings that cloudmonkey writes into a new configuration.
 const CLOUDMONKEY_SETTINGS: &str = "asyncblock   = true\ntimeout      = 1800\noutput       = json\nverifycert   = true\n\
@@ -29,7 +29,7 @@ impl Profile<'_> {
             return Err(UserError::new(message, "choose a name without brackets and line breaks").into());
         }
         let failure = || format!("could not write {}", config.display());
-        let before = match mesostack::config::read_text(config) {
+        let before = match mesostack_config::read_text(config) {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             read => read.context(format!("could not read {}", config.display()))?,
         };

@@ -6,9 +6,10 @@ use devcloud::host::{self, SnapshotName, ZoneName};
 use serde_json::json;
 
 use super::{Zone, host_folders};
-use crate::{
-    cli::{exit::Exit, report::ErrorContext, run::Run},
-    progress::readable,
+use crate::cli::{
+    run::Run,
+    terminal::{progress::readable, report::ErrorContext},
+    usage::exit::Exit,
 };
 
 /// Prints the last lines of the zone's log.

@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use jiff::Timestamp;
-use mesostack::events::{Event, Listener, SCHEMA};
+use mesostack_messages::events::{Event, Listener, SCHEMA};
 
 /// Writes a JSON object for each event to standard output.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ fn line(at: Timestamp, event: &Event) -> String {
 mod tests {
     use std::time::Duration;
 
-    use mesostack::events::Work;
+    use mesostack_messages::events::Work;
 
     use super::*;
 

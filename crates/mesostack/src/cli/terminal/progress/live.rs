@@ -12,10 +12,8 @@ use std::{
 };
 
 use console::Term;
-use mesostack::{
-    events::{Event, Listener},
-    timeline::StepDurations,
-};
+use mesostack_messages::events::{Event, Listener};
+use mesostack_operations::timeline::StepDurations;
 
 use super::{run_state::RunState, screen::Screen};
 

@@ -16,12 +16,9 @@ mod width;
 
 use std::{io::IsTerminal, sync::Arc};
 
-use mesostack::{
-    events::{Listener, NullListener},
-    timeline::StepDurations,
-};
-
 pub(crate) use duration::readable;
+use mesostack_messages::events::{Listener, NullListener};
+use mesostack_operations::timeline::StepDurations;
 pub(crate) use size::size;
 
 /// The form of the progress output.

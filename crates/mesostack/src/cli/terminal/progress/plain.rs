@@ -7,11 +7,11 @@ use std::{
 };
 
 use jiff::{Zoned, civil::Time};
-use mesostack::{
+use mesostack_messages::{
     counted,
     events::{Event, Listener, StopReason, Work},
-    timeline::StepDurations,
 };
+use mesostack_operations::timeline::StepDurations;
 
 use super::{readable, run_state::RunState, title::title};
 

@@ -8,10 +8,8 @@ use std::{
     time::Duration,
 };
 
-use mesostack::{
-    events::{Event, GraphStep, Work},
-    timeline::{StepDurations, StepRemaining, remaining_time},
-};
+use mesostack_messages::events::{Event, GraphStep, Work};
+use mesostack_operations::timeline::{StepDurations, StepRemaining, remaining_time};
 
 use super::{readable, size, title::title, width::printable};
 

@@ -1,6 +1,6 @@
 //! Formats amounts of data for the user.
 
-use mesostack::counted;
+use mesostack_messages::counted;
 
 /// Formats a number of bytes: `412 bytes`, `1.2 MB`.
 pub(crate) fn size(bytes: u64) -> String {

@@ -2,7 +2,7 @@
 //!
 //! Events, journals and saved plans have the step's name. A saved plan is compared by these names, so they stay as they are.
 
-use mesostack::events::Work;
+use mesostack_messages::events::Work;
 
 /// Names that do not say what their step does, with their titles.
 const TITLES: &[(&str, &str)] = &[

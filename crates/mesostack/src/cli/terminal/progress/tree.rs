@@ -2,7 +2,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use mesostack::{counted, timeline::RoughDuration};
+use mesostack_messages::counted;
+use mesostack_operations::timeline::RoughDuration;
 
 use super::{
     readable,
@@ -121,10 +122,10 @@ fn lines_by_kind<'a>(running: impl Iterator<Item = &'a Running>, now: Duration) 
 
 #[cfg(test)]
 mod tests {
-    use mesostack::events::{Event, Work};
+    use mesostack_messages::events::{Event, Work};
 
     use super::*;
-    use crate::progress::{
+    use crate::cli::terminal::progress::{
         run_state::tests::{SECOND, ended, run_of, started},
         width::columns,
     };

@@ -1,0 +1,13 @@
+//! The parts of what mesostack tells its users: the events of a run, errors with advice, counted nouns and drawings.
+//!
+//! This crate prints nothing, and knows neither mesostack.toml nor a cloud nor a node.
+
+mod counted;
+pub mod drawing;
+pub mod events;
+mod user_error;
+
+pub use self::{
+    counted::{counted, first_few},
+    user_error::{ErrorContext, UserError},
+};

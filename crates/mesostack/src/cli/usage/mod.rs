@@ -1,0 +1,10 @@
+//! How the program is called: its help, errors in command lines, environment variables and exit codes.
+
+pub(super) mod environment;
+pub(super) mod exit;
+pub(super) mod help;
+pub(super) mod hints;
+pub(super) mod paths;
+#[cfg(test)]
+mod reference;
+pub(super) mod usage_error;
