@@ -7,6 +7,8 @@
 # make test-cloud the cloud's side of a cluster's life, on the CloudStack whose keys are in the environment:
 #                 docs/reference/real-cloudstack.md
 # make check      formatting, lints and unit tests: quick, for every change
+# make one IN=config NAME=ports
+#                 the unit tests of one crate whose names contain NAME: for every edit
 # make bench      what the work takes in calls, time and memory: the tables of bench/README.md
 # make build      the programs, in target/debug
 # make package    an archive for any Linux and a Debian package, in dist; takes minutes
@@ -17,7 +19,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 # One selection of packages for everything: another one would have other features, and compile the dependencies again.
 WORKSPACE := --locked --workspace
 
-.PHONY: demo demo-down test test-long test-real test-cloud check bench build package setup setup-test
+.PHONY: demo demo-down test test-long test-real test-cloud check one bench build package setup setup-test
 
 demo: setup build
 	scripts/demo.sh
@@ -25,8 +27,9 @@ demo: setup build
 demo-down:
 	scripts/demo.sh --down
 
+# Huge pages for the compiler's allocator save about a tenth of its time.
 build:
-	cargo build $(WORKSPACE) --bins
+	MALLOC_CONF=thp:always,metadata_thp:always cargo build $(WORKSPACE) --bins
 
 package:
 	cargo deny --locked check bans licenses sources
@@ -34,6 +37,9 @@ package:
 
 check: setup-test
 	scripts/test.sh quick
+
+one:
+	@scripts/test-one.sh "$(IN)" "$(NAME)"
 
 test: setup-test
 	scripts/test.sh

@@ -21,8 +21,6 @@ long)
 *) echo "usage: $0 [quick | long]" >&2 && exit 64 ;;
 esac
 export PATH=$PATH:/usr/sbin:/sbin RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/clippy-wrapper CARGO_TERM_COLOR=never
-# Incremental compilation makes the first build slower. `make check` has it, and its own files in target.
-[ "$mode" = quick ] || export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
 # nextest would start each test through a second copy of itself, only to be safe from a Ctrl-Z at that moment.
 export NEXTEST_DOUBLE_SPAWN=0
 work=$(mktemp -d)
@@ -112,7 +110,7 @@ node_programs() {
         only=(test_decisions test_encryption test_enter_task test_group_filter test_jobs test_labels test_releases test_rotation test_watch)
     fi
     git cat-file -e 94ed5e00 2>/dev/null || left_out "the programs on nodes beside those of 94ed5e00, which this clone lacks"
-    recorded timeout 600 "${only_loopback[@]}" python3 crates/mesostack/python/tests/run.py "${only[@]}"
+    recorded timeout 600 "${only_loopback[@]}" python3 crates/mesostack-node/python/tests/run.py "${only[@]}"
 }
 
 last_release() {
@@ -132,7 +130,7 @@ if part "build with clippy" build; then
     host_before=$(host_state)
     make_loopback_namespace
     if [ "$mode" = quick ]; then
-        select_tests "kind(lib) or kind(bin)"
+        select_tests "kind(lib) or kind(bin) or package(workspace-checks)"
         part "unit tests" run_tests loopback "all()" "${only_loopback[@]}"
     else
         select_tests "all()"

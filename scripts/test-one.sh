@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Compiles one crate with clippy, and runs its tests whose names contain NAME: test-one.sh CRATE[/TEST] [NAME]
+#
+# CRATE is a folder of crates/, with or without `mesostack-`, or `cli`. TEST names an integration test, to run in place of the unit tests.
+# The compiler's wrapper and the features are those of test.sh, so nothing is compiled again that has not changed.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+IFS=/ read -r crate test <<<"${1:-}"
+name=${2:-} target=(--lib)
+case $crate in cli | mesostack) crate=mesostack target=(--bin mesostack) ;; esac
+[ -d "crates/$crate" ] || crate=mesostack-$crate
+[ -z "$test" ] || target=(--test "$test")
+if [ ! -f "crates/$crate/Cargo.toml" ]; then
+    echo "no test was run, since IN='${1:-}' names no folder of crates/: try \`make one IN=config NAME=ports\`" >&2
+    exit 64
+fi
+
+export PATH=$PATH:/usr/sbin:/sbin RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/clippy-wrapper
+exec cargo nextest run --locked --package "$crate" --package workspace-checks "${target[@]}" --run-ignored all -- ${name:+"$name"}
