@@ -137,7 +137,7 @@ impl Spec {
         (1..=self.cluster.masters).filter_map(|number| self.node(Role::Master, number)).collect()
     }
 
-    /// Lists the agents of a new cluster, by number. An existing cluster can have other ones: see `cluster::Desired::agents`.
+    /// Lists the agents of a new cluster, by number. An existing cluster can have other ones: see `mesostack_cluster::Desired::agents`.
     pub fn agents(&self) -> Vec<Node> {
         let groups = self.cluster.agent_counts();
         let groups = groups.flat_map(|(group, count)| std::iter::repeat_n(group, count.into()));

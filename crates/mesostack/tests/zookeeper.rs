@@ -239,7 +239,7 @@ impl Ensemble {
             print(claim((sys.argv[1], 2181), b'mesostack:secret'), end='')";
         let output = Command::new("python3")
             .args(["-B", "-c", program, &self.address(index)])
-            .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/python"))
+            .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../mesostack-node/python"))
             .stderr(Stdio::inherit())
             .output();
         String::from_utf8(output.unwrap().stdout).unwrap()

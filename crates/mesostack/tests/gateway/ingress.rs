@@ -13,7 +13,7 @@ use crate::{
 /// Returns the leaders as the follower reads them.
 fn leaders() -> String {
     let program = "from mesostack_node.follower import marathon\nprint(*vars(marathon.leaders(18405)).values(), end='')";
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("python");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../mesostack-node/python");
     let output = Command::new("python3").args(["-B", "-c", program]).current_dir(folder).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()

@@ -44,7 +44,7 @@ struct DistinctCauses<'a> {
     cause: Option<Box<Cause>>,
     /// Related error that the message already includes.
     part: Option<&'a dyn Diagnostic>,
-    /// True to show the error's code, such as `crate::spec::invalid`. Only programs use it.
+    /// True to show the error's code, such as `mesostack::spec::invalid`. Only programs use it.
     has_code: bool,
     /// Advice in place of a help that names "the same command".
     continuation: Option<&'static str>,
