@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compiles one crate with clippy, and runs its tests whose names contain NAME: test-one.sh CRATE[/TEST] [NAME]
+# Compiles one crate, and runs its tests whose names contain NAME: test-one.sh CRATE[/TEST] [NAME]
 #
 # CRATE is a folder of crates/, with or without `mesostack-`, or `cli`. TEST names an integration test, to run in place of the unit tests.
 # The compiler's wrapper and the features are those of test.sh, so nothing is compiled again that has not changed.
@@ -8,7 +8,10 @@ cd "$(dirname "$0")/.."
 
 IFS=/ read -r crate test <<<"${1:-}"
 name=${2:-} target=(--lib)
-case $crate in cli | mesostack) crate=mesostack target=(--bin mesostack) ;; esac
+case $crate in
+cli | mesostack) crate=mesostack target=(--bin mesostack) ;;
+workspace-checks) target=(--tests) ;;
+esac
 [ -d "crates/$crate" ] || crate=mesostack-$crate
 [ -z "$test" ] || target=(--test "$test")
 if [ ! -f "crates/$crate/Cargo.toml" ]; then
@@ -17,4 +20,9 @@ if [ ! -f "crates/$crate/Cargo.toml" ]; then
 fi
 
 export PATH=$PATH:/usr/sbin:/sbin RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/clippy-wrapper
-exec cargo nextest run --locked --package "$crate" --package workspace-checks "${target[@]}" --run-ignored all -- ${name:+"$name"}
+export PROPTEST_CASES=64 PROPTEST_RNG_SEED=${MESOSTACK_SEED:-1}
+# Ignored tests can need machines or a real cloud. They run only by name, and those of `no_tests` never run.
+# shellcheck source=scripts/test/requirements.sh
+. scripts/test/requirements.sh
+[ -z "$name" ] || target+=(--run-ignored all -E "not ($no_tests)" -- "$name")
+exec cargo nextest run --locked --package "$crate" --package workspace-checks --profile one "${target[@]}"
