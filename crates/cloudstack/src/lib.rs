@@ -1,5 +1,7 @@
 #![doc = include_str!("../README.md")]
 //!
+//! This crate knows neither Mesos nor SSH.
+//!
 //! # Overview
 //!
 //! - [`Client`] and [`ClientBuilder`]: settings, calls ([`Client::call`], [`Client::list`]) and jobs ([`Client::start`],

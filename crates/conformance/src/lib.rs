@@ -1,5 +1,7 @@
 //! Behaviours of Apache CloudStack, each with its source, and the checks that compare a server with them.
 //!
+//! This crate does not know which server it checks.
+//!
 //! The suite uses a zone, offerings and a template of the server. Everything that it creates has a name with the prefix
 //! `conform-` and is deleted afterwards. It reports each difference from a real CloudStack 4.23. Checks that the server
 //! does not support are skipped with the reason. Differences that a setting of the server explains are accepted.

@@ -1,5 +1,7 @@
 //! An Apache CloudStack zone in one process, with real or simulated machines.
 //!
+//! This crate knows neither Mesos nor mesostack.
+//!
 //! The [HTTP API](Zone::handle) checks a request and passes it to its command. The command checks the rules
 //! of the model and changes the model in one transaction. Longer work becomes a job, which uses the [driver].
 //! Every change is stored durably before it is answered.

@@ -1,5 +1,7 @@
 //! Clients for ZooKeeper, Mesos and Marathon: leaders, registered agents, health and metrics.
 //!
+//! This crate knows neither CloudStack nor SSH.
+//!
 //! The caller provides the streams ([`Connect`]), so the same clients work directly over TCP and through an SSH
 //! connection. Every request has a deadline. Replies are decoded by pure functions that accept any bytes. An [`Error`]
 //! names the daemon, the request and the reply.

@@ -3,7 +3,7 @@
 //! The module [`verify`] checks a cluster with small applications, and [`backup`] has the format of backups.
 //! This crate needs only connections to nodes. It knows neither CloudStack's API nor plans.
 //!
-//! `definition`, `difference`, `planned` and `progress` are pure. All requests go through a master's gateway.
+//! `definition`, `difference`, `planned` and `deployment` decide without a request. Requests to Marathon go through a master's gateway.
 
 mod agent_needs;
 pub mod backup;

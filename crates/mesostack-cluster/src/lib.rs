@@ -1,7 +1,7 @@
 //! The cluster in the cloud: what is wanted, what is there, the plan between them, and its execution.
 //!
 //! The module [`inventory`] lists an account's clusters, and [`export`] describes a cluster for other tools.
-//! This crate knows no command, asks the user nothing, and does not know how an image is built.
+//! This crate asks the user nothing. It does not know how commands combine plans, or how an image is built.
 //!
 //! ```text
 //! Spec ──▶ Desired ──┐
@@ -10,7 +10,7 @@
 //! ```
 //!
 //! The cloud is the state: nothing is kept on disk. The network's tags contain what a later run needs, such as host keys and
-//! the configuration that each node has. Only `record` reads and spells them. So a plan's steps need no SSH: a node without a tag, or with the
+//! the configuration that each node has. Only `record` reads and spells them. So planning needs no SSH: a node without a tag, or with the
 //! tag of another virtual machine or configuration, is set up, which changes only what differs. These tags are written once
 //! for all nodes of a run, after the cluster was healthy.
 

@@ -3,7 +3,8 @@
 //! This crate knows nothing of what a cloud or a node has. It reads local files, and opens no connection.
 //!
 //! Each section has a file: its struct, its keys with their defaults, its checks. To add a key, add a field, read it in the
-//! section's `read`, and add a row to docs/reference/mesostack.toml.md.
+//! section's `read`, and add a row to docs/reference/mesostack.toml.md. A key that matters to a cluster also belongs in
+//! `saved_plan/facts.rs` of the crate `mesostack-cluster`.
 //!
 //! Everything that can be checked without the cloud is checked here: names, ranges, ports, numbers, unknown keys. Errors
 //! point at the line of the file.

@@ -1,6 +1,6 @@
 //! The parts of what mesostack tells its users: the events of a run, errors with advice, counted nouns and drawings.
 //!
-//! This crate prints nothing, and knows neither mesostack.toml nor a cloud nor a node.
+//! This crate prints nothing, and knows neither mesostack.toml nor nodes. Of CloudStack it knows only the events of jobs.
 
 mod counted;
 pub mod drawing;

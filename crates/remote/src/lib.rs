@@ -1,5 +1,7 @@
 //! SSH with host keys that are known before the first connection.
 //!
+//! This crate knows neither CloudStack nor Mesos.
+//!
 //! A [`Session`] is an authenticated connection to a [`Target`]. The caller has to know the server's
 //! [`HostKey`]: a server with another key is refused before the login. One session can carry several
 //! operations at the same time:

@@ -1,5 +1,7 @@
 //! Stand-ins for mesos-master, mesos-agent and Marathon, for a rehearsal without the internet.
 //!
+//! This crate knows neither CloudStack nor mesostack.
+//!
 //! One program replaces all three, selected by the name with which it is called. Each stand-in has the flags, the
 //! variables and the ports of the real program. It takes part in an election through a real ZooKeeper, and serves the
 //! endpoints that operators use.
