@@ -54,7 +54,7 @@ impl<'a> BlockedNodes<'a> {
             fit = false;
             let what = format!("virtual machine {name}: host key unknown");
             let note = format!(
-                "not changed, because its identity cannot be verified. Write the host key that its console shows into the \
+                "not changed, because its identity cannot be verified. In CloudStack, write the host key that its console shows into the \
                  network tag {tag}; {}",
                 advice()
             );

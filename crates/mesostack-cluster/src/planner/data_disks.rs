@@ -8,6 +8,7 @@ use super::{insertions::Insertions, machines::MachineChanges, replacement_advice
 use crate::{
     desired::{Desired, WantedMachine},
     plan::Plan,
+    record::Entry,
     state::{DataDisk, MachineState, Observed, Obstacle, identity, join_first_few},
     steps::{Action, AttachDataDisk, CreateDataDisk, DeleteDataDisk, RemoveLostAgent},
 };
@@ -41,6 +42,14 @@ fn in_use_elsewhere(agent: &str, disk: &DataDisk, observed: &Observed) -> Option
         disk.machine.as_ref().filter(|machine| Some(&machine.id) != own && !disk.is_machine_destroyed)?;
     let message = format!("the data disk {} of {agent} is attached to {}", disk.reference.name, other.name);
     Some(Obstacle::new("cluster", message).with_help("unmount and detach it there"))
+}
+
+/// Returns the tag that the network lacks for a data disk that is attached to its agent's machine.
+fn missing_tag(agent: &str, observed: &Observed) -> Option<(String, String)> {
+    let disk =
+        observed.data_disks.by_agent.get(agent).filter(|_| observed.record().data_disk(agent).is_none())?;
+    let is_attached = disk.machine.as_ref()?.id == observed.machine(agent)?.reference.id;
+    is_attached.then(|| Entry::DataDisk(agent, &disk.reference.id).tag())
 }
 
 /// Returns true if the command deletes the disk, since no agent of the file uses it or is to get it.
@@ -79,6 +88,18 @@ pub(super) fn describe(
             let note =
                 "the agent cannot work without its disk; unmount and detach the disk there, and apply again";
             plan.add_unresolved(elsewhere.message, note);
+            continue;
+        }
+        if stays
+            && gib.is_some()
+            && let Some((key, id)) = missing_tag(name, observed)
+        {
+            let note =
+                format!("if the agent mounts that disk, write {id} into the network tag {key} in CloudStack");
+            plan.add_unresolved(
+                format!("the data disk of {name} is attached, but no tag of the network names the disk"),
+                note,
+            );
             continue;
         }
         let disk = if stays { mounted } else { mounted.or(gib.and(observed.data_disks.by_agent.get(name))) };
