@@ -64,7 +64,7 @@ pub use self::{
         limits::{Needs, check as check_limits, shortage},
         plan, plan_adoption, plan_agent_replacements, plan_destruction, plan_keeping_marathon, plan_marathon,
         plan_masters_removal, plan_record_repair, plan_recovery_end, plan_spreading, plan_upgrade_tags,
-        replacement_obstacles, spread_after_replacement, upgrade_target_remark,
+        replacement_obstacles, replacement_refusal, spread_after_replacement, upgrade_target_remark,
     },
     record::{OperatorList, Record, Soak, builds, host_key_tag, is_network_of, tags_of, templates},
     saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},

@@ -69,7 +69,7 @@ pub use self::{
     moves::{plan_spreading, spread_after_replacement},
     record_repair::plan_record_repair,
     recovery::{after_masters_removal, has_lost_masters, plan_masters_removal, plan_recovery_end},
-    replacement_advice::replacement_obstacles,
+    replacement_advice::{replacement_obstacles, replacement_refusal},
     upgrade_tags::{plan_upgrade_tags, upgrade_target_remark},
 };
 use self::{delete_protection::protection_obstacle, ensemble::EnsembleState};

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use mesostack_cluster::{Desired, MachineState, Observed, Obstacle, VirtualMachine, has_lost_masters};
+use mesostack_cluster::{Desired, MachineState, Observed, VirtualMachine, has_lost_masters};
 use mesostack_config::{Node, Role};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{self as node, Absence, Cause, Members, NodeEndpoint, Problem, RefusedLogin, Status};
 use miette::Result;
 use tokio::time::Instant;
 
-use super::{Services, check_machines_are_real};
+use super::{Services, check_machines_are_real, heal::refusal_text};
 
 /// Largest number of agents whose conditions are always read.
 const FEW_AGENTS: usize = 20;
@@ -117,7 +117,7 @@ impl<'a> Inventory<'a> {
     }
 
     /// Names an obstacle in place of each next step that the obstacle prevents. Only the obstacles of the record count,
-    /// since `status` reads no rules, offerings or limits.
+    /// so no call is needed. [`explain_refused_advice`](crate::heal::explain_refused_advice) finds the other obstacles.
     pub fn explain_refused_remedies(self, problems: &mut [Problem]) {
         let Some(obstacle) = self.obstacle_to_changes() else { return };
         for problem in problems.iter_mut().filter(|problem| problem.advises_change()) {
@@ -128,10 +128,8 @@ impl<'a> Inventory<'a> {
 
     /// Describes the first obstacle to every change, and how to remove that obstacle.
     fn obstacle_to_changes(self) -> Option<String> {
-        let lost = self.observed.changes_of_others.lost_record.clone();
-        let Obstacle { message, help, .. } = self.observed.record_obstacles().into_iter().next().or(lost)?;
-        let help = help.map(|help| format!("; {help}")).unwrap_or_default();
-        Some(format!("no repair is possible, since {message}{help}"))
+        let lost = self.observed.changes_of_others.lost_record.as_ref();
+        self.observed.record_obstacles().first().or(lost).map(refusal_text)
     }
 
     /// Lists the masters that have neither a machine nor a host key, while others have one.

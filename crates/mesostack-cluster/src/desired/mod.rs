@@ -365,7 +365,7 @@ impl Desired {
         Some((self.spec.access.first_agent_port, last))
     }
 
-    pub(crate) fn machine(&self, host_name: &str) -> Option<&WantedMachine> {
+    pub fn machine(&self, host_name: &str) -> Option<&WantedMachine> {
         self.machines.find_by_name(host_name)
     }
 }

@@ -24,28 +24,32 @@ pub fn replacement_obstacles(desired: &Desired, observed: &Observed, host_names:
 }
 
 /// Returns `advice`, which names a command that replaces these nodes, or else the reason why that command would be refused.
-pub(super) fn checked(
+pub(super) fn checked(cluster: (&Desired, &Observed), nodes: &[&WantedMachine], advice: &str) -> String {
+    replacement_refusal(cluster, nodes).unwrap_or_else(|| advice.to_owned())
+}
+
+/// Returns the reason why a command that replaces these nodes would be refused.
+pub fn replacement_refusal(
     (desired, observed): (&Desired, &Observed),
     nodes: &[&WantedMachine],
-    advice: &str,
-) -> String {
+) -> Option<String> {
     let has_master = nodes.iter().any(|wanted| wanted.is_master());
     let masters = desired.spec.cluster.masters;
     if has_master && masters < 3 {
-        return "a master can be replaced only in a cluster with at least 3 masters".to_owned();
+        return Some("a master can be replaced only in a cluster with at least 3 masters".to_owned());
     }
     let host_names = nodes.iter().map(|wanted| wanted.host_name.clone()).collect::<Vec<_>>();
     if let Some(Obstacle { message, help, .. }) =
         replacement_obstacles(desired, observed, &host_names).first()
     {
         let help = help.as_ref().map(|help| format!(" ({help})")).unwrap_or_default();
-        return format!("no replacement is possible, since {message}{help}");
+        return Some(format!("no replacement is possible, since {message}{help}"));
     }
     if let [wanted] = nodes
         && let Some(holder) = holder_of_new_address(desired, observed, wanted)
     {
         let node = wanted.node.name();
-        return format!("no replacement is possible while {holder} has the address that {node} needs");
+        return Some(format!("no replacement is possible while {holder} has the address that {node} needs"));
     }
     let is_needed = |master: &&WantedMachine| has_master && host_names != [master.host_name.as_str()];
     let others = || desired.masters().filter(is_needed);
@@ -56,10 +60,8 @@ pub(super) fn checked(
     // The quorum has to do without the replaced master, and without the masters that cannot be configured.
     let spare = usize::from(masters - majority(masters)).saturating_sub(1);
     let stopped = others().find(|master| !observed.runs(&master.host_name));
-    match stopped.or_else(|| others().filter(is_blocked).nth(spare)) {
-        Some(master) => format!("no replacement is possible until {} works", master.node.name()),
-        None => advice.to_owned(),
-    }
+    let master = stopped.or_else(|| others().filter(is_blocked).nth(spare))?;
+    Some(format!("no replacement is possible until {} works", master.node.name()))
 }
 
 /// Returns the name of another machine that has the address of a node's next machine.

@@ -14,6 +14,7 @@ mod history;
 mod image;
 mod node_faults;
 mod once;
+mod refused_advice;
 mod repair;
 #[cfg(test)]
 mod tests;
@@ -27,6 +28,7 @@ use mesostack_config::NodeName;
 use mesostack_node::Unit;
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 
+pub(crate) use self::refused_advice::refusal_text;
 pub use self::{
     choice::{Case, LOST_MASTERS, Next, next, steps},
     events::given_up_text,
@@ -35,6 +37,7 @@ pub use self::{
     image::keep_running_image,
     node_faults::{NodeFault, node_faults},
     once::{HealOverview, HealPreview, Healed},
+    refused_advice::explain_refused_advice,
 };
 
 /// Repair of one or more nodes.

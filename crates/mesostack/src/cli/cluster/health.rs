@@ -9,9 +9,9 @@ use mesostack_node::{
     SshNodes, Status, Usage, condition_problems, transfer::NodeSelection,
 };
 pub(crate) use mesostack_operations::{HEALTH_INTERVAL as INTERVAL, HEALTH_TIMEOUT as TIMEOUT};
-use mesostack_operations::{Inventory, KnownCloud, image_problem};
+use mesostack_operations::{Inventory, KnownCloud, heal::explain_refused_advice, image_problem};
 use serde::Serialize;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use super::Cluster;
 use crate::cli::{run::Run, terminal::report::Interrupted};
@@ -21,6 +21,9 @@ const CONDITION_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Time limit for Marathon's lists of applications.
 const APPLICATIONS_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Time limit for the list calls that check the advised commands.
+const ADVICE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Result of the question for applications that lack healthy instances; `None` if no Marathon leads.
 pub(crate) type Applications = Option<Result<Vec<ApplicationProblem>, String>>;
@@ -106,6 +109,13 @@ impl<'a> HealthReader<'a> {
         let leader = cluster.select_endpoints(observed, &NodeSelection::One(leader.to_owned()))?.remove(0);
         let read = node::application_problems(&self.nodes, &leader, self.run.deadline(APPLICATIONS_TIMEOUT));
         self.run.until_interrupted(read).await.map(Some)
+    }
+
+    /// Names the obstacles of the advised commands. The advice stays as it is if the cloud does not answer in time.
+    pub(crate) async fn check_advice(&self, cluster: &Cluster, report: &mut HealthReport) {
+        let check =
+            explain_refused_advice(&cluster.client, &cluster.desired, &report.status, &mut report.advice);
+        self.run.until_interrupted(timeout_at(self.run.deadline(ADVICE_TIMEOUT), check)).await.ok();
     }
 
     /// Reads how full the agents are, after [`read`](Self::read) has found the leading master.

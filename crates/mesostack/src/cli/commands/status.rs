@@ -61,7 +61,7 @@ pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::R
         return watch(run, &cluster, reader).await;
     }
     let until = arguments.wait_healthy.map(|limit| Instant::now() + limit);
-    let report = loop {
+    let mut report = loop {
         let asked_at = Instant::now();
         let health = reader.read(&cluster).await;
         let is_last = until.is_none_or(|until| Instant::now() + INTERVAL >= until) || run.stop.is_cancelled();
@@ -78,6 +78,7 @@ pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::R
             _ => run.until_interrupted(sleep(INTERVAL)).await?,
         }
     };
+    reader.check_advice(&cluster, &mut report.health).await;
     run.print_answer(&report, || text(&report))?;
     Ok(if report.health.status.healthy { Exit::Done } else { Exit::Unhealthy })
 }

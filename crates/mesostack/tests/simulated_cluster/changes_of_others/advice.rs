@@ -4,7 +4,12 @@ use std::collections::BTreeSet;
 
 use mesostack_cluster::{Observed, Plan, validate};
 use mesostack_node::Problem;
-use mesostack_operations::{HEALTH_TIMEOUT, Inventory, heal::Healer, image_problem, recover::recover_tags};
+use mesostack_operations::{
+    HEALTH_TIMEOUT, Inventory,
+    heal::{Healer, explain_refused_advice},
+    image_problem,
+    recover::recover_tags,
+};
 use tokio::time::Instant;
 
 use super::PlacedCluster;
@@ -50,28 +55,35 @@ impl PlacedCluster {
         let desired = self.zone.desired(&self.file);
         let (inventory, nodes) = (Inventory { desired: &desired, observed }, &*self.zone.nodes);
         let deadline = Instant::now() + HEALTH_TIMEOUT;
-        let mut problems = match inventory.status(nodes, deadline).await {
-            Ok(status) => status.problems,
+        let status = match inventory.status(nodes, deadline).await {
+            Ok(status) => status,
             Err(error) => return error.help().map(|help| help.to_string()).unwrap_or_default(),
         };
+        let mut problems = status.problems.clone();
         problems.extend(inventory.outdated_logins());
         problems.extend(inventory.outdated_operators());
         problems.extend(inventory.unapplied_operators());
         problems.extend(inventory.outdated_secrets(nodes, deadline).await);
         problems.extend(image_problem(desired.cluster(), observed));
         inventory.explain_refused_remedies(&mut problems);
+        explain_refused_advice(&self.zone.client(), &desired, &status, &mut problems).await.expect("lists");
         problems.iter().map(Problem::next_step).collect::<Vec<_>>().join("\n")
     }
 
     /// Checks the commands that `status` advises, apart from the commands that the plan advises too.
-    ///
-    /// `status` makes no plan. So a command may be refused with an obstacle of the plan, unless `status` has read that obstacle.
     pub(super) async fn check_status_advice(&self, plan: &Plan, existing: &Observed) -> Result<(), String> {
         // Without a network, `status` ends before it asks the nodes.
         if existing.network.is_none() {
             return Ok(());
         }
         let advice = Box::pin(self.status_advice(existing)).await;
+        if advice.contains("no repair is possible") && plan.obstacles.is_empty() {
+            let cluster = self.fork().await;
+            cluster.zone.expunge_destroyed_machines().await;
+            if Box::pin(cluster.heal()).await.is_ok() {
+                return Err(format!("`mesostack heal` succeeded, but status said: {advice}"));
+            }
+        }
         let mut commands = &commands_in(&advice) - &advised_commands(plan);
         commands.retain(|command| command != "plan" && !command.starts_with("logs "));
         for command in commands {
@@ -80,16 +92,11 @@ impl PlacedCluster {
             if advice.contains("once the cloud has expunged") {
                 cluster.zone.expunge_destroyed_machines().await;
             }
-            let Err(error) = Box::pin(cluster.run(&command)).await else {
-                note("advised commands", 1);
-                continue;
-            };
-            let has_record =
-                existing.record_obstacles().is_empty() && !error.contains("deleted the cluster's tags");
-            if !(has_record && plan.obstacles.iter().any(|obstacle| error.contains(&obstacle.message))) {
-                return Err(format!("`mesostack {command}` failed: {error}\nstatus: {advice}\n{plan}"));
-            }
-            note("commands that status advises, refused with an obstacle that only a plan finds", 1);
+            let ended = Box::pin(cluster.run(&command)).await;
+            ended.map_err(|error| {
+                format!("`mesostack {command}` failed: {error}\nstatus: {advice}\n{plan}")
+            })?;
+            note("advised commands", 1);
         }
         Ok(())
     }

@@ -9,12 +9,12 @@ mod host;
 mod other_user;
 mod replacements;
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, thread, time::Duration};
 
 use devcloud::ZoneConfig;
 use mesostack_cluster::{Action, Observed, Plan, plan_destruction};
 use rand::{SeedableRng, rngs::StdRng, seq::IndexedRandom};
-use tokio::time::sleep;
+use tokio::{runtime, time::sleep};
 
 use self::{
     calls::{CHANGES, OF_OTHER_RESOURCES},
@@ -218,24 +218,33 @@ async fn check_changes(place: Place) {
     note("changes by others", cases);
 }
 
-#[tokio::test(start_paused = true)]
-async fn plan_and_destroy_tell_the_truth_in_an_isolated_network() {
-    check_changes(Place::Isolated).await;
+/// Runs [`check_changes`] on simulated time. Without optimisation, `heal` within these checks needs more stack than a test has.
+fn check_with_large_stack(place: Place) {
+    let runtime =
+        runtime::Builder::new_current_thread().enable_all().start_paused(true).build().expect("a runtime");
+    let checking =
+        thread::Builder::new().stack_size(16 << 20).spawn(move || runtime.block_on(check_changes(place)));
+    checking.expect("a thread").join().expect("no failed case");
 }
 
-#[tokio::test(start_paused = true)]
-async fn plan_and_destroy_tell_the_truth_in_an_existing_network() {
-    check_changes(Place::ExistingNetwork).await;
+#[test]
+fn plan_and_destroy_tell_the_truth_in_an_isolated_network() {
+    check_with_large_stack(Place::Isolated);
 }
 
-#[tokio::test(start_paused = true)]
-async fn plan_and_destroy_tell_the_truth_in_a_new_tier() {
-    check_changes(Place::Vpc).await;
+#[test]
+fn plan_and_destroy_tell_the_truth_in_an_existing_network() {
+    check_with_large_stack(Place::ExistingNetwork);
 }
 
-#[tokio::test(start_paused = true)]
-async fn plan_and_destroy_tell_the_truth_in_an_existing_tier() {
-    check_changes(Place::ExistingTier).await;
+#[test]
+fn plan_and_destroy_tell_the_truth_in_a_new_tier() {
+    check_with_large_stack(Place::Vpc);
+}
+
+#[test]
+fn plan_and_destroy_tell_the_truth_in_an_existing_tier() {
+    check_with_large_stack(Place::ExistingTier);
 }
 
 #[tokio::test(start_paused = true)]

@@ -257,6 +257,10 @@ async fn status_advises_no_repair_that_is_refused() {
     for (calls, words) in [
         ("$stop", "`mesostack heal` starts it"),
         ("destroyVirtualMachine id=$master", "`mesostack heal` creates it again"),
+        (
+            "destroyVirtualMachine id=$master; provider updateServiceOffering id=$offering name=earlier",
+            "no repair is possible",
+        ),
         ("$stop; deleteTags resourceids=$network resourcetype=Network", "`mesostack recover --tags`"),
         (
             "deleteTags resourceids=$mesos_rule resourcetype=LoadBalancer; deleteTags resourceids=$network resourcetype=Network",
@@ -271,6 +275,22 @@ async fn status_advises_no_repair_that_is_refused() {
         assert!(advice.contains(words), "{calls}: {advice}");
         assert_eq!(Box::pin(cluster.check_status_advice(&plan, &existing)).await, Ok(()), "{calls}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_data_disk_whose_tag_and_copy_are_deleted_needs_no_replacement() {
+    let cluster = PlacedCluster::new(stock_settings(), Place::Isolated).await;
+    let tag = "resourceids=$network resourcetype=Network tags[0].key=mesostack.disk.mesos-agent-2";
+    change(
+        &cluster.zone,
+        &format!("deleteTags resourceids=$mesos_rule resourcetype=LoadBalancer; deleteTags {tag}"),
+    )
+    .await;
+    let (plan, said) = cluster.plan().await;
+    assert!(advised_commands(&plan).is_empty(), "{said}");
+    let id = said.split(" write ").nth(1).and_then(|rest| rest.split(' ').next()).expect(&said);
+    change(&cluster.zone, &format!("createTags {tag} tags[0].value={id}")).await;
+    assert!(!cluster.plan().await.1.contains("data disk"));
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,0 +1,106 @@
+//! The check whether a command that `status` advises would be refused.
+
+use std::collections::BTreeSet;
+
+use cloudstack::Client;
+use mesostack_cluster::{Desired, Error, Observed, Obstacle, replacement_obstacles, replacement_refusal};
+use mesostack_config::{NodeName, Role};
+use mesostack_node::{Cause, Problem, Status, host_name_of};
+
+use super::{Repair, repair::plan_repair};
+use crate::Planned;
+
+/// An advised command that has a plan. The restarts of `heal` have no plan.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Advised {
+    Start,
+    CreateAgents,
+    CreateMaster(NodeName),
+    Apply,
+    Replace(NodeName),
+}
+
+/// Names the obstacle in each next step whose plan has an obstacle. Reads the cloud only if a next step has a plan.
+///
+/// # Errors
+/// A list call fails. The problems are unchanged then.
+pub async fn explain_refused_advice(
+    client: &Client,
+    desired: &Desired,
+    status: &Status,
+    problems: &mut [Problem],
+) -> Result<(), Error> {
+    let mut advised =
+        problems.iter_mut().filter_map(|problem| Some((advised(problem)?, problem))).collect::<Vec<_>>();
+    if advised.is_empty() {
+        return Ok(());
+    }
+    let observed = Box::pin(Observed::read(client, desired)).await?;
+    let existing = desired.existing(&observed);
+    advised.sort_by_key(|(command, _)| *command);
+    for same in advised.chunk_by_mut(|one, other| one.0 == other.0) {
+        let nodes = same.iter().filter_map(|(_, problem)| node_of(problem)).collect::<BTreeSet<_>>();
+        let refusal = match same[0].0 {
+            Advised::Start => repair_refusal(desired, &observed, &Repair::Start(nodes), status),
+            Advised::CreateAgents | Advised::CreateMaster(_) => {
+                repair_refusal(desired, &observed, &Repair::Create(nodes), status)
+            }
+            Advised::Apply => {
+                Planned::with_image(desired, observed.clone(), None).plan.obstacles.first().map(refusal_text)
+            }
+            // The next step also has remedies that need no new machine.
+            Advised::Replace(node) => {
+                let wanted = existing.machine(&host_name_of(&desired.spec, node));
+                wanted.and_then(|wanted| replacement_refusal((&existing, &observed), &[wanted]))
+            }
+        };
+        let Some(refusal) = refusal else { continue };
+        for (command, problem) in same {
+            let obstacle = match command {
+                Advised::Replace(_) => format!("{}; but {refusal}", problem.next_step()),
+                _ => refusal.clone(),
+            };
+            problem.cause = Cause::RemedyRefused { cause: Box::new(problem.cause.clone()), obstacle };
+        }
+    }
+    Ok(())
+}
+
+/// Returns the next step for a problem whose repair has this obstacle.
+pub(crate) fn refusal_text(Obstacle { message, help, .. }: &Obstacle) -> String {
+    let help = help.as_ref().map(|help| format!("; {help}")).unwrap_or_default();
+    format!("no repair is possible, since {message}{help}")
+}
+
+fn node_of(problem: &Problem) -> Option<NodeName> {
+    problem.node.as_ref()?.parse().ok()
+}
+
+fn advised(problem: &Problem) -> Option<Advised> {
+    let names = |command: &str| problem.next_step().contains(&format!("`mesostack {command}"));
+    match (&problem.cause, node_of(problem)) {
+        (Cause::RemedyRefused { .. }, _) => None,
+        (Cause::MachineStopped, _) => Some(Advised::Start),
+        (Cause::MachineMissing, Some(node)) if node.role == Role::Master => Some(Advised::CreateMaster(node)),
+        (Cause::MachineMissing, _) => Some(Advised::CreateAgents),
+        _ if names("apply") && !names("heal") => Some(Advised::Apply),
+        (_, node) => node.filter(|_| names("replace")).map(Advised::Replace),
+    }
+}
+
+fn repair_refusal(
+    desired: &Desired,
+    observed: &Observed,
+    repair: &Repair,
+    status: &Status,
+) -> Option<String> {
+    let Planned { desired, observed, mut plan, .. } = plan_repair(desired, observed.clone(), repair, status);
+    // The plan checks nothing for a master that has to wait until the cloud has expunged its earlier machine.
+    if let Repair::Create(nodes) = repair {
+        let names = nodes.iter().map(|node| host_name_of(&desired.spec, *node)).collect::<Vec<_>>();
+        let later = replacement_obstacles(&desired, &observed, &names).into_iter();
+        let has_image = observed.catalogue.template.is_some();
+        plan.obstacles.extend(later.filter(|obstacle| !(has_image && obstacle.path == "image.name")));
+    }
+    plan.obstacles.first().map(refusal_text)
+}
