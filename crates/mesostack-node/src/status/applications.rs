@@ -109,7 +109,13 @@ pub async fn read_applications(
 fn evaluate(run_specs: &[RunSpec], queue: &Queue, scaling: &BTreeSet<String>) -> Vec<ApplicationProblem> {
     use ApplicationCause::{MarathonStopped, NoFittingOffer, NoOffer, Starting, StopsMarathon};
     let is_long_ago = |time: Timestamp| queue.read_at.duration_since(time) >= OFFER_TIME;
-    let is_overdue = |entry: &&QueueEntry| is_long_ago(entry.waits_since) && entry.delay.is_zero();
+    // An instance stays in the queue until its task's first status, so also while its agent fetches an image or files.
+    let is_staging = |one: &Instance| one.is_active && !one.is_running;
+    let staging = run_specs.iter().filter(|spec| spec.instances.iter().any(is_staging));
+    let staging = staging.map(|spec| &spec.id).collect::<BTreeSet<_>>();
+    let is_overdue = |entry: &&QueueEntry| {
+        is_long_ago(entry.waits_since) && entry.delay.is_zero() && !staging.contains(&entry.id)
+    };
     let entries = queue.entries.iter().map(|entry| (entry.id.as_str(), entry)).collect::<BTreeMap<_, _>>();
     let stopping =
         queue.entries.iter().filter(is_overdue).find(|entry| group_by_without_number(entry).is_some());

@@ -155,3 +155,16 @@ fn a_message_becomes_one_short_line_without_control_characters() {
     assert_eq!(one_line("pull failed:\n\t\u{1b}[2Jdenied\n"), "pull failed: [2Jdenied");
     assert_eq!(one_line(&"ä".repeat(5000)).chars().count(), MAX_MESSAGE + 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_task_whose_agent_fetches_its_image_for_a_minute_lacks_no_offer() {
+    let mut staging = replies(include_str!("staging.json"));
+    assert_eq!(causes(&staging).await, [ApplicationCause::Starting]);
+    // Another agent's offer did not fit before the task was launched.
+    let mut declined = staging.clone();
+    declined["queue"][0]["processedOffersSummary"]["rejectSummaryLastOffers"] =
+        json!([{ "reason": "InsufficientMemory", "declined": 1 }]);
+    assert_eq!(causes(&declined).await, [ApplicationCause::Starting]);
+    staging["apps"][0]["tasks"] = json!([]);
+    assert_eq!(causes(&staging).await, [ApplicationCause::NoOffer]);
+}
