@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use cloudstack::Client;
-use mesostack_cluster::{Desired, Error, Observed, Obstacle, replacement_obstacles, replacement_refusal};
+use mesostack_cluster::{Desired, Error, Observed, Obstacle, replacement_refusal};
 use mesostack_config::{NodeName, Role};
 use mesostack_node::{Cause, Problem, Status, host_name_of};
 
@@ -40,15 +40,12 @@ pub async fn explain_refused_advice(
     advised.sort_by_key(|(command, _)| *command);
     for same in advised.chunk_by_mut(|one, other| one.0 == other.0) {
         let nodes = same.iter().filter_map(|(_, problem)| node_of(problem)).collect::<BTreeSet<_>>();
+        let refusal_of = |planned: Planned| planned.plan.obstacles.first().map(refusal_text);
+        let repair_refusal = |repair| refusal_of(plan_repair(desired, observed.clone(), &repair, status));
         let refusal = match same[0].0 {
-            Advised::Start => repair_refusal(desired, &observed, &Repair::Start(nodes), status),
-            Advised::CreateAgents | Advised::CreateMaster(_) => {
-                repair_refusal(desired, &observed, &Repair::Create(nodes), status)
-            }
-            Advised::Apply => {
-                Planned::with_image(desired, observed.clone(), None).plan.obstacles.first().map(refusal_text)
-            }
-            // The next step also has remedies that need no new machine.
+            Advised::Start => repair_refusal(Repair::Start(nodes)),
+            Advised::CreateAgents | Advised::CreateMaster(_) => repair_refusal(Repair::Create(nodes)),
+            Advised::Apply => refusal_of(Planned::with_image(desired, observed.clone(), None)),
             Advised::Replace(node) => {
                 let wanted = existing.machine(&host_name_of(&desired.spec, node));
                 wanted.and_then(|wanted| replacement_refusal((&existing, &observed), &[wanted]))
@@ -57,6 +54,7 @@ pub async fn explain_refused_advice(
         let Some(refusal) = refusal else { continue };
         for (command, problem) in same {
             let obstacle = match command {
+                // The next step also has remedies that need no new machine.
                 Advised::Replace(_) => format!("{}; but {refusal}", problem.next_step()),
                 _ => refusal.clone(),
             };
@@ -86,21 +84,4 @@ fn advised(problem: &Problem) -> Option<Advised> {
         _ if names("apply") && !names("heal") => Some(Advised::Apply),
         (_, node) => node.filter(|_| names("replace")).map(Advised::Replace),
     }
-}
-
-fn repair_refusal(
-    desired: &Desired,
-    observed: &Observed,
-    repair: &Repair,
-    status: &Status,
-) -> Option<String> {
-    let Planned { desired, observed, mut plan, .. } = plan_repair(desired, observed.clone(), repair, status);
-    // The plan checks nothing for a master that has to wait until the cloud has expunged its earlier machine.
-    if let Repair::Create(nodes) = repair {
-        let names = nodes.iter().map(|node| host_name_of(&desired.spec, *node)).collect::<Vec<_>>();
-        let later = replacement_obstacles(&desired, &observed, &names).into_iter();
-        let has_image = observed.catalogue.template.is_some();
-        plan.obstacles.extend(later.filter(|obstacle| !(has_image && obstacle.path == "image.name")));
-    }
-    plan.obstacles.first().map(refusal_text)
 }

@@ -79,7 +79,6 @@ impl PlacedCluster {
         let advice = Box::pin(self.status_advice(existing)).await;
         if advice.contains("no repair is possible") && plan.obstacles.is_empty() {
             let cluster = self.fork().await;
-            cluster.zone.expunge_destroyed_machines().await;
             if Box::pin(cluster.heal()).await.is_ok() {
                 return Err(format!("`mesostack heal` succeeded, but status said: {advice}"));
             }

@@ -256,9 +256,10 @@ async fn status_advises_no_repair_that_is_refused() {
     let finished = PlacedCluster::new(stock_settings(), Place::Isolated).await;
     for (calls, words) in [
         ("$stop", "`mesostack heal` starts it"),
-        ("destroyVirtualMachine id=$master", "`mesostack heal` creates it again"),
+        ("destroyVirtualMachine id=$master", "until the cloud expunges it"),
+        ("destroyVirtualMachine id=$machine", "`mesostack heal` creates it again"),
         (
-            "destroyVirtualMachine id=$master; provider updateServiceOffering id=$offering name=earlier",
+            "destroyVirtualMachine id=$machine; provider updateServiceOffering id=$offering name=earlier",
             "no repair is possible",
         ),
         ("$stop; deleteTags resourceids=$network resourcetype=Network", "`mesostack recover --tags`"),
