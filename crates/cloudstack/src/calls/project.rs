@@ -6,7 +6,7 @@ use crate::parameters::Parameters;
 const PARAMETER: &str = "projectid";
 
 /// Sorted names of the commands that accept a project. Other commands find the project by the id of their resource.
-const PROJECT_COMMANDS: [&str; 33] = [
+const PROJECT_COMMANDS: [&str; 34] = [
     "associateIpAddress",
     "createAffinityGroup",
     "createNetwork",
@@ -30,6 +30,7 @@ const PROJECT_COMMANDS: [&str; 33] = [
     "listResourceLimits",
     "listSSHKeyPairs",
     "listServiceOfferings",
+    "listSnapshotPolicies",
     "listSnapshots",
     "listTags",
     "listTemplates",

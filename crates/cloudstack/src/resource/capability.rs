@@ -20,6 +20,8 @@ reply_struct! {
         "securitygroupsenabled" security_groups_enabled: bool,
         /// True when roles are dynamic.
         "dynamicrolesenabled" dynamic_roles_enabled: bool,
+        /// True when KVM takes snapshots of the volumes of running virtual machines.
+        "kvmsnapshotenabled" kvm_snapshot_enabled: Option<bool>,
         /// Smallest size of a disk from a custom disk offering, in GiB.
         "customdiskofferingminsize" custom_disk_offering_min_size: Option<u64>,
         /// Largest size of such a disk, in GiB.

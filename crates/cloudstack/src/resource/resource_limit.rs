@@ -47,6 +47,12 @@ pub struct LimitOwner {
     /// Used secondary storage in GiB: a number with a fraction.
     #[serde(rename = "secondarystoragetotal", deserialize_with = "crate::lenient::field")]
     pub secondary_storage_total: String,
+    /// Limit of snapshots: a number or `Unlimited`.
+    #[serde(rename = "snapshotlimit", deserialize_with = "crate::lenient::field")]
+    pub snapshot_limit: String,
+    /// Number of snapshots.
+    #[serde(rename = "snapshottotal", deserialize_with = "crate::lenient::field")]
+    pub snapshot_total: u64,
     /// Id of a domain's parent.
     #[serde(rename = "parentdomainid", deserialize_with = "crate::lenient::field")]
     pub parent_domain_id: Id,
@@ -56,6 +62,12 @@ pub struct LimitOwner {
 }
 
 impl LimitOwner {
+    /// Returns the limit of snapshots and their number; none without a limit.
+    #[must_use]
+    pub fn snapshots(&self) -> Option<(u64, u64)> {
+        Some((self.snapshot_limit.trim().parse().ok()?, self.snapshot_total))
+    }
+
     /// Returns the limit of secondary storage and the use of it in GiB, rounded up; none without a limit.
     #[must_use]
     pub fn secondary_storage_gib(&self) -> Option<(u64, u64)> {

@@ -22,6 +22,10 @@ reply_struct! {
         "volumename" volume_name: Option<String>,
         /// Size on storage in bytes.
         "physicalsize" physical_size: Option<u64>,
+        /// Size of the volume in bytes. CloudStack reports its latest size, also for earlier snapshots.
+        "virtualsize" virtual_size: u64,
+        /// `MANUAL`, or the interval of a policy: `HOURLY`, `DAILY`, `WEEKLY`, `MONTHLY`.
+        "intervaltype" interval_type: String,
         /// Id of the zone.
         "zoneid" zone_id: Id,
         /// Tags of the snapshot.
@@ -60,6 +64,12 @@ command! {
         volume_id: Id,
         /// Includes snapshots of other accounts; for administrators.
         list_all: bool,
+        /// Only snapshots in this zone.
+        zone_id: Id,
+    }
+    maps {
+        /// Only snapshots with one of these tags.
+        tags: TagList,
     }
 }
 

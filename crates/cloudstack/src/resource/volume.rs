@@ -34,6 +34,12 @@ reply_struct! {
         "templateid" template_id: Option<Id>,
         /// Id of the disk offering.
         "diskofferingid" disk_offering_id: Option<Id>,
+        /// Id of the snapshot from which the volume was created. Only the result of `createVolume` has it.
+        "snapshotid" snapshot_id: Option<Id>,
+        /// Format of the volume's encryption, such as `luks`.
+        "encryptformat" encrypt_format: Option<String>,
+        /// Name of the hypervisor; empty unless the caller is a root administrator.
+        "hypervisor" hypervisor: String,
         /// Id of the zone.
         "zoneid" zone_id: Id,
         /// Name of the zone.
@@ -64,6 +70,8 @@ reply_struct! {
         "iscustomizediops" has_custom_iops: bool,
         /// `shared` or `local`.
         "storagetype" storage_type: String,
+        /// True when volumes of this offering are encrypted.
+        "encrypt" encrypt: bool,
     }
 }
 
