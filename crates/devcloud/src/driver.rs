@@ -453,8 +453,8 @@ pub trait Driver: Send + Sync + std::fmt::Debug {
     /// layer is not copied again.
     async fn copy_volume(&self, volume: Uuid, layer: &LayerId) -> Result<CapturedLayer, DriverError>;
 
-    /// Copies a whole data disk as the layer `layer`; it may be attached. If the disk is written to
-    /// meanwhile, the copy can be inconsistent. An existing layer is not copied again.
+    /// Copies a whole data disk as the layer `layer`; it may be attached. The copy shows the disk at one
+    /// point in time, as after a power failure. An existing layer is not copied again.
     async fn copy_disk(&self, disk: &DataDisk, layer: &LayerId) -> Result<CapturedLayer, DriverError>;
 
     /// Removes a layer that no template or machine uses.

@@ -8,6 +8,7 @@ use uuid::Uuid;
 use super::disk::{COPY_TIMEOUT, Disks};
 use super::error::{At, HostError, Result};
 use super::files;
+use super::live_copy::copy_unchanged;
 use super::program::Program;
 use crate::driver::{CapturedLayer, DataDisk, LayerId};
 
@@ -114,7 +115,7 @@ impl Disks {
 
     /// Copies the whole disk as the layer `layer`, unless the layer exists.
     pub(crate) fn copy_disk(&self, disk: &DataDisk, layer: &LayerId) -> Result<CapturedLayer> {
-        self.provide_file_layer(layer, |unfinished| copy(&self.provide(disk)?, unfinished))
+        self.provide_file_layer(layer, |unfinished| copy_unchanged(&self.provide(disk)?, unfinished))
     }
 }
 

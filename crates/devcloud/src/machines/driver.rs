@@ -318,7 +318,7 @@ impl Driver for Machines {
     async fn copy_disk(&self, disk: &DataDisk, layer: &LayerId) -> Result<CapturedLayer, DriverError> {
         let _turn = self.lock(disk.volume).await;
         let (disk, layer) = (disk.clone(), layer.clone());
-        self.on_host(move |host| host.disks.copy_disk(&disk, &layer)).await
+        self.on_host(move |host| host.copy_disk(&disk, &layer)).await
     }
 
     async fn remove_layer(&self, layer: &LayerId) -> Result<(), DriverError> {

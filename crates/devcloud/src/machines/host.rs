@@ -128,6 +128,7 @@ impl Host {
         let mut held = Vec::new();
         for machine in running {
             let place = self.host_machine(machine.id);
+            place.end_pause()?;
             // A broken disk must not keep the zone from opening. The machine keeps the disks that it has.
             if let Err(error) = place.update_disks(machine, &self.disks) {
                 tracing::error!(machine = %machine.id, %error, "the data disks of a machine could not be restored");

@@ -26,6 +26,7 @@ mod host;
 pub(crate) mod image_file;
 mod image_layer;
 pub(crate) mod isolation;
+mod live_copy;
 mod loops;
 mod machine;
 mod metadata;

@@ -145,6 +145,12 @@ impl HostMachine<'_> {
         )))
     }
 
+    /// Returns true if QEMU was started with this data disk.
+    pub(super) fn has_qemu_disk(&self, volume: Uuid) -> bool {
+        let list = fs::read_to_string(disk_list(self.state, self.machine));
+        list.is_ok_and(|list| list.contains(&volume.to_string()))
+    }
+
     /// Removes the record that the machine runs under QEMU.
     pub(super) fn forget_qemu(&self) -> Result<()> {
         files::remove(&disk_list(self.state, self.machine))

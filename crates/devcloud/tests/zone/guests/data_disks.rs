@@ -113,14 +113,22 @@ async fn a_data_disk_is_a_persistent_block_device() {
     assert!(world.holds("second", &has("/dev/vdb", "kept")).await, "after a stop");
 
     // A snapshot keeps the contents of the disk. It can become another disk, and the disk can be reverted to it.
+    // It shows one point in time, although the machine appends to two files in turn.
+    let write = "mount /dev/vdb /mnt && systemd-run -q --unit writer sh -c \
+                 'while echo >> /mnt/a && sync /mnt/a && echo >> /mnt/b && sync /mnt/b; do :; done'";
+    assert!(world.holds("second", write).await);
+    wait_until_holds(&world, "second", "test -s /mnt/b && sync -f /mnt").await;
     let snapshot = text(&world.run("createSnapshot", &[("volumeid", &disk)]).await["snapshot"]["id"]);
-    let change = "mount /dev/vdb /mnt && echo changed > /mnt/mark && umount /mnt";
+    let change = "systemctl stop writer && echo changed > /mnt/mark && umount /mnt";
     assert!(world.holds("second", change).await);
     let copy = text(
         &world.run("createVolume", &[("name", "copy"), ("snapshotid", &snapshot)]).await["volume"]["id"],
     );
     world.run("attachVolume", &[("id", &copy), ("virtualmachineid", &first)]).await;
     assert!(world.holds("first", &has("/dev/vdb", "kept")).await, "made of the snapshot");
+    let in_step = "mount /dev/vdb /mnt && ahead=$(($(wc -l < /mnt/a) - $(wc -l < /mnt/b))) && umount /mnt && \
+                   test $ahead -ge 0 && test $ahead -le 1";
+    assert!(world.holds("first", in_step).await);
     world.run("stopVirtualMachine", &[("id", &second)]).await;
     world.run("revertSnapshot", &[("id", &snapshot)]).await;
     world.run("startVirtualMachine", &[("id", &second)]).await;
