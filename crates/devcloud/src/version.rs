@@ -43,6 +43,8 @@ pub(crate) struct Differences {
     pub(crate) updates_balancer_sources: bool,
     /// True if the stock offering for tiers lets a public address have several purposes.
     pub(crate) tiers_conserve: bool,
+    /// True if `listSnapshotPolicies` needs neither a policy's id nor a volume's.
+    pub(crate) lists_policies_by_owner: bool,
 }
 
 impl CloudStackVersion {
@@ -69,6 +71,7 @@ impl CloudStackVersion {
                 forwards_have_sources: false,
                 updates_balancer_sources: false,
                 tiers_conserve: false,
+                lists_policies_by_owner: false,
             },
             Self::V4_20 => &Differences {
                 name: "4.20",
@@ -81,6 +84,7 @@ impl CloudStackVersion {
                 forwards_have_sources: false,
                 updates_balancer_sources: false,
                 tiers_conserve: false,
+                lists_policies_by_owner: false,
             },
             Self::V4_22 => &Differences {
                 name: "4.22",
@@ -93,6 +97,7 @@ impl CloudStackVersion {
                 forwards_have_sources: true,
                 updates_balancer_sources: true,
                 tiers_conserve: true,
+                lists_policies_by_owner: true,
             },
         }
     }

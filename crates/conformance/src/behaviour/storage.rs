@@ -34,6 +34,12 @@ behaviours! { "storage":
         Recorded("createSnapshot; listSnapshots; deleteSnapshot"), ["createSnapshot", "listSnapshots", "deleteSnapshot"];
     data_volume "A volume is created unattached, attached to a virtual machine, detached and deleted",
         SourceCode("CreateVolumeCmd, AttachVolumeCmd, DetachVolumeCmd"), ["createVolume", "attachVolume", "detachVolume", "deleteVolume"];
+    policy_overwritten "A second snapshot policy of the same volume and interval overwrites the first, with its tags",
+        SourceCode("SnapshotManagerImpl, persistSnapshotPolicy"), ["createSnapshotPolicy", "listSnapshotPolicies", "deleteSnapshotPolicies"];
+    policy_refused "A snapshot policy with an unknown interval, an incomplete schedule, or `maxsnaps` out of range is refused",
+        SourceCode("SnapshotManagerImpl, createPolicy"), ["createSnapshotPolicy"];
+    snapshot_outlasts_volume "A deleted volume loses its policies and keeps its snapshots; a volume made from one has `snapshotid` only in the job's result",
+        SourceCode("VolumeServiceImpl, SnapshotJoinDaoImpl, CreateVolumeCmd"), ["createSnapshotPolicy", "createSnapshot", "createVolume"];
 }
 
 /// The root volume of a virtual machine.
@@ -253,6 +259,12 @@ async fn snapshot(fixture: &Fixture) -> Verdict {
 }
 
 async fn data_volume(fixture: &Fixture) -> Verdict {
+    let id = detached_volume(fixture).await?;
+    is(&fixture.user.call("deleteVolume", &[("id", &id)]).await?, "success", true)
+}
+
+/// Creates a data disk, attaches it and detaches it, so that it is Ready. Returns its id.
+async fn detached_volume(fixture: &Fixture) -> Verdict<String> {
     let implemented = fixture.implemented_network().await?;
     let offerings = fixture.user.list("listDiskOfferings", "diskoffering", &[]).await?;
     let fixed = offerings.iter().filter(|offering| offering["iscustomized"] == false);
@@ -278,5 +290,81 @@ async fn data_volume(fixture: &Fixture) -> Verdict {
     ensure(answer.status == 431, "431 for a volume that is attached", answer.summary())?;
     let detached = fixture.user.run("detachVolume", &[("id", &id)]).await?;
     ensure(detached["volume"].get("virtualmachineid").is_none(), "no machine", &detached["volume"])?;
-    is(&fixture.user.call("deleteVolume", &[("id", &id)]).await?, "success", true)
+    Ok(id)
+}
+
+/// Returns the parameters of a policy with one tag.
+fn policy<'a>(volume: &'a str, [interval, schedule, kept, key]: [&'a str; 4]) -> [(&'a str, &'a str); 7] {
+    [
+        ("volumeid", volume),
+        ("intervaltype", interval),
+        ("schedule", schedule),
+        ("maxsnaps", kept),
+        ("timezone", "UTC"),
+        ("tags[0].key", key),
+        ("tags[0].value", "yes"),
+    ]
+}
+
+async fn policy_overwritten(fixture: &Fixture) -> Verdict {
+    let (user, volume) = (&fixture.user, detached_volume(fixture).await?);
+    let first = user.call("createSnapshotPolicy", &policy(&volume, ["WEEKLY", "5:3:1", "1", "old"])).await?;
+    let id = text(&first["snapshotpolicy"], "id")?;
+    user.call("createSnapshotPolicy", &policy(&volume, ["WEEKLY", "06:04:2", "2", "new"])).await?;
+    let listed = user.list_one("listSnapshotPolicies", "snapshotpolicy", &[("volumeid", &volume)]).await?;
+    is(&listed, "id", id)?;
+    is(&listed, "intervaltype", 2)?;
+    is(&listed, "maxsnaps", 2)?;
+    is(&listed, "schedule", "06:04:2")?;
+    is(&listed, "timezone", "UTC")?;
+    let tags = &listed["tags"];
+    ensure(tags[0]["key"] == "new" && tags[1].is_null(), "only the new tag", tags)?;
+    is(&user.call("deleteSnapshotPolicies", &[("id", id)]).await?, "success", true)?;
+    let left = user.list("listSnapshotPolicies", "snapshotpolicy", &[("volumeid", &volume)]).await?;
+    ensure(left.is_empty(), "no policy", shown(&left))
+}
+
+async fn policy_refused(fixture: &Fixture) -> Verdict {
+    let volume = detached_volume(fixture).await?;
+    for (wrong, why) in [
+        (["YEARLY", "5:3", "1", "k"], "Unsupported interval type"),
+        (["DAILY", "5", "1", "k"], "invalid schedule"),
+        (["DAILY", "5:3", "0", "k"], "should be greater than 0"),
+        (["DAILY", "5:3", "100000", "k"], "exceeds limit"),
+    ] {
+        fixture
+            .user
+            .refused("createSnapshotPolicy", &policy(&volume, wrong), refusal(431, 4350, why))
+            .await?;
+    }
+    Ok(())
+}
+
+async fn snapshot_outlasts_volume(fixture: &Fixture) -> Verdict {
+    let (user, volume, name) = (&fixture.user, detached_volume(fixture).await?, fixture.unique_name());
+    let source = user.list_one("listVolumes", "volume", &[("id", &volume)]).await?;
+    let made = user.call("createSnapshotPolicy", &policy(&volume, ["MONTHLY", "5:3:1", "1", "k"])).await?;
+    let (key, value) = (("tags[0].key", "of"), ("tags[0].value", name.as_str()));
+    let wanted = [("volumeid", volume.as_str()), ("name", name.as_str()), key, value];
+    let started = fixture.start_creation(ResourceKind::Snapshot, "createSnapshot", &name, &wanted).await?;
+    is(&user.wait_for_job(&started.job_id).await?, "jobstatus", 1)?;
+    user.call("deleteVolume", &[("id", &volume)]).await?;
+    let answer = user.send("listSnapshotPolicies", &[("id", text(&made["snapshotpolicy"], "id")?)]).await?;
+    ensure(answer.status == 431, "431 for the policy of a deleted volume", answer.summary())?;
+
+    let zone = ("zoneid", fixture.server.zone.as_str());
+    let snapshot = user.list_one("listSnapshots", "snapshot", &[zone, key, value]).await?;
+    for (field, of_volume) in [("volumeid", "id"), ("volumename", "name"), ("virtualsize", "size")] {
+        is(&snapshot, field, source[of_volume].clone())?;
+    }
+    is(&snapshot, "zoneid", zone.1)?;
+    is(&snapshot["tags"][0], "value", value.1)?;
+    let id = text(&snapshot, "id")?;
+    let wanted = [("name", name.as_str()), ("snapshotid", id)];
+    let started = fixture.start_creation(ResourceKind::Volume, "createVolume", &name, &wanted).await?;
+    is(&user.wait_for_job(&started.job_id).await?["jobresult"]["volume"], "snapshotid", id)?;
+    let copy = user.list_one("listVolumes", "volume", &[("name", &name)]).await?;
+    is(&copy, "state", "Ready")?;
+    is(&copy, "diskofferingid", text(&source, "diskofferingid")?)?;
+    lacks(&copy, &["snapshotid"])
 }

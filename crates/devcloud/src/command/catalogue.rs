@@ -134,7 +134,7 @@ fn list_capabilities(call: &Call<'_>) -> Result<Value, ApiError> {
         "customdiskofferingminsize": 1,
         "customdiskofferingmaxsize": 1024,
         "regionsecondaryenabled": false,
-        "kvmsnapshotenabled": true,
+        "kvmsnapshotenabled": call.model.takes_kvm_snapshots(),
         "allowuserviewdestroyedvm": admin,
         "allowuserexpungerecovervm": call.may_expunge_machines(),
         "allowuserexpungerecovervolume": call.may_expunge_volumes(),

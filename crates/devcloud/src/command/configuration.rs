@@ -164,6 +164,16 @@ const SETTINGS: &[ConfigurationKey] = &[
         "1440",
         |config| Some((config.job_retention.as_secs() / 60).to_string()),
     ),
+    ConfigurationKey {
+        name: Model::KVM_SNAPSHOTS,
+        group: "Storage",
+        component: "SnapshotManager",
+        display_text: "KVM snapshot enabled",
+        description: "Allows snapshots of the volumes of running machines on KVM",
+        default: "true",
+        kind: Kind::Switch,
+        value: |_| Some("true".to_owned()),
+    },
     limit("max.account.cpus", "Maximum number of processors per account", "40", |config| {
         Some(config.limits.processors.to_string())
     }),

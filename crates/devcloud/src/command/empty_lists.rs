@@ -41,14 +41,6 @@ pub(super) const COMMANDS: &[Command] = &[
     )
     .with_response(&NO_FIELDS),
     Command::list(
-        "listSnapshotPolicies",
-        "Lists schedules of snapshots; this zone has none",
-        &[Parameter::id("id", Entity::Nothing), Parameter::id("volumeid", Entity::Volume)],
-        |call| answer_empty(call, "snapshotpolicy"),
-    )
-    .with_response(&NO_FIELDS)
-    .with_common_parameters(CommonParameters::AccountOrProject),
-    Command::list(
         "listSslCerts",
         "Lists certificates of load balancers; this zone has none",
         &[

@@ -35,6 +35,7 @@ pub(crate) enum Entity {
     SecondaryIp,
     ServiceOffering,
     Snapshot,
+    SnapshotPolicy,
     StickinessPolicy,
     Template,
     User,
@@ -72,6 +73,7 @@ impl Entity {
             Self::InstanceGroup => "listInstanceGroups",
             Self::IpForwardingRule => "listIpForwardingRules",
             Self::Snapshot => "listSnapshots",
+            Self::SnapshotPolicy => "listSnapshotPolicies",
             Self::Infrastructure => "listHosts",
             Self::Nic | Self::SecondaryIp => "listNics",
             Self::UserData => "listUserData",
@@ -203,6 +205,8 @@ impl Entity {
                 kept!(ip_forwarding_rules: model::IpForwardingRule, |rule| Some(rule.account))
             }
             Self::Snapshot => kept!(snapshots: model::Snapshot, |snapshot| Some(snapshot.account)),
+            Self::SnapshotPolicy => kept!(snapshot_policies: model::SnapshotPolicy, |_| None)
+                .map(|policy| Resolved { owner: model.owner_of_snapshot_policy(policy.id), ..policy }),
             Self::StickinessPolicy => {
                 let id = id?;
                 super::load_balancer_policy::rule_of(model, id).map(|rule| Resolved {

@@ -261,6 +261,8 @@ const EVENT_TYPES: &[EventType] = &[
     EventType::job("createSnapshot", "SNAPSHOT.CREATE", "Creating snapshot with ID: {}", "creating snapshot").with_created_text("allocating snapshot").reporting_start(),
     EventType::job("revertSnapshot", "SNAPSHOT.REVERT", "Reverting snapshot with ID: {}", "reverting snapshot").reporting_start(),
     EventType::job("deleteSnapshot", "SNAPSHOT.DELETE", "Deleting snapshot with ID: {}", "deleting snapshot").reporting_start(),
+    EventType::synchronous("createSnapshotPolicy", "SNAPSHOTPOLICY.CREATE", "None", "creating snapshot policy"),
+    EventType::without_events("deleteSnapshotPolicies"),
     // Tags and details.
     EventType::job("createTags", "CREATE_TAGS", "Creating tags", "creating resource tags"),
     EventType::job("deleteTags", "DELETE_TAGS", "Deleting tags", "deleting resource tags"),

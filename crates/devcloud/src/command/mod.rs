@@ -49,6 +49,7 @@ mod resource_limit;
 mod response_fields;
 mod rule_lifecycle;
 mod snapshot;
+mod snapshot_policy;
 mod static_nat;
 mod tag;
 mod template;
@@ -111,6 +112,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Command> {
         resource_details::COMMANDS,
         resource_limit::COMMANDS,
         snapshot::COMMANDS,
+        snapshot_policy::COMMANDS,
         api_limit::COMMANDS,
         static_nat::COMMANDS,
         tag::COMMANDS,

@@ -6,9 +6,8 @@ use uuid::Uuid;
 use super::call::{View, format_time, merge_objects, without_fields};
 use super::response_fields::{OWNER_FIELDS, ResponseFields, ZONE_FIELDS};
 use super::{AcceptedJob, Call, Command, Entity, JobContext, JobKind, Listing, Parameter};
-use crate::driver::LayerId;
 use crate::error::ApiError;
-use crate::model::{Entity as _, MachineState, Resource, Snapshot, Volume};
+use crate::model::{Entity as _, MachineState, Snapshot, Volume};
 use crate::queues::OperationQueue;
 
 pub(super) const COMMANDS: &[Command] = &[
@@ -80,45 +79,13 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let volume = arguments.required_id("volumeid")?;
     let volume = call.model.volumes.get(volume);
     let volume = volume.cloned().ok_or_else(|| ApiError::invalid("Unable to find the volume"))?;
-    if !volume.ready {
-        return Err(ApiError::invalid(format!(
-            "VolumeId: {} is not in Ready state but Allocated. Cannot take snapshot.",
-            volume.id
-        )));
-    }
-    call.check_limit(volume.account, Resource::Snapshots, 1)?;
-    let machine = volume.virtual_machine.and_then(|machine| call.model.virtual_machines.get(machine));
-    let template = volume.template.and_then(|template| call.model.templates.get(template));
-    let os_type = template.map(|template| template.os_type);
-    let default_name = || {
-        let stamp = call.now.strftime("%Y%m%d%H%M%S");
-        format!("{}_{}_{stamp}", machine.map_or("detached", |machine| &machine.name), volume.name)
-    };
-    let name = arguments.text("name").map_or_else(default_name, str::to_owned);
-    let id = call.model.next_id();
-    let mut layers = volume.layers.clone();
-    layers.push(LayerId(format!("snapshot-{id}")));
-    let snapshot = Snapshot {
-        number: call.model.next_number(),
-        id,
-        account: volume.account,
-        name,
-        volume: volume.id,
-        volume_name: volume.name.clone(),
-        volume_kind: volume.kind,
-        template: volume.template,
-        os_type,
-        layers,
-        bytes: volume.bytes,
-        physical_bytes: 0,
-        created: call.now,
-        ready: false,
-    };
-    call.model.snapshots.insert(snapshot);
+    let id = call.model.begin_snapshot(call.settings, &volume, arguments.text("name"), None, call.now)?;
     super::tag::add_requested_tags(call, id, crate::model::TaggedKind::Snapshot, volume.account)?;
+    // The tags are checked now, and appear when the snapshot is finished.
+    let tags = call.model.tags.remove(id).map(|set| set.tags).unwrap_or_default();
     let queue = volume.virtual_machine.map_or(OperationQueue::Unqueued, OperationQueue::Machine);
     let job = AcceptedJob::creating(id, "Snapshot", queue, move |job| async move {
-        job.core.finish_snapshot(id).await?;
+        job.core.finish_snapshot(id, tags).await?;
         job.snapshot_answer(id)
     });
     Ok(job.with_second_queue(OperationQueue::Volume(volume.id)))
@@ -139,8 +106,9 @@ fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
             && call.name_matches(&snapshot.name)
             && call.keyword_matches(&[&snapshot.name])
             && call.tags_match(snapshot.id)
-            && call.text_matches("snapshottype", "MANUAL")
-            && call.text_matches("intervaltype", "MANUAL")
+            && (call.text_matches("snapshottype", snapshot.type_name())
+                || (snapshot.interval.is_some() && call.text_matches("snapshottype", "RECURRING")))
+            && call.text_matches("intervaltype", snapshot.type_name())
             && arguments.id("volumeid").is_none_or(|volume| snapshot.volume == volume)
     });
     Listing::of("snapshot", arguments, found, |snapshot| {
@@ -219,12 +187,12 @@ fn view(view: View<'_>, snapshot: &Snapshot) -> Value {
             "id": snapshot.id,
             "name": snapshot.name,
             "created": format_time(snapshot.created),
-            "snapshottype": "MANUAL",
-            "intervaltype": "MANUAL",
+            "snapshottype": snapshot.type_name(),
+            "intervaltype": snapshot.type_name(),
             "volumeid": snapshot.volume,
             "volumename": snapshot.volume_name,
             "volumetype": snapshot.volume_kind.name(),
-            "volumestate": volume.map(|volume| if volume.ready { "Ready" } else { "Allocated" }),
+            "volumestate": volume.map_or("Expunged", |volume| if volume.ready { "Ready" } else { "Allocated" }),
             "state": if snapshot.ready { "BackedUp" } else { "BackingUp" },
             "physicalsize": snapshot.physical_bytes,
             "virtualsize": snapshot.bytes,

@@ -95,6 +95,7 @@ pub(super) fn owner(model: &Model, kind: TaggedKind, id: Uuid) -> Option<Uuid> {
             template.account.filter(|_| iso == (kind == TaggedKind::Iso))
         }
         TaggedKind::Snapshot => model.snapshots.get(id).map(|snapshot| snapshot.account),
+        TaggedKind::SnapshotPolicy => model.owner_of_snapshot_policy(id),
         TaggedKind::Project => model.projects.get(id).map(|project| project.account),
         TaggedKind::Account => model.accounts.get(id).map(|account| account.id),
         TaggedKind::User => model.user(id).map(|(account, _)| account.id),

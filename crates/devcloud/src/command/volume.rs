@@ -235,7 +235,8 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
                 ApiError::invalid("Snapshot is not completed yet and cannot be used for creating volume")
             })?;
             let bytes = snapshot.bytes;
-            let mut volume = new_data_disk(call, account, name, arguments.id("diskofferingid"), bytes)?;
+            let offering = arguments.id("diskofferingid").or(snapshot.disk_offering);
+            let mut volume = new_data_disk(call, account, name, offering, bytes)?;
             volume.layers = snapshot.layers;
             volume.snapshot = Some(snapshot.id);
             volume.ready = true;
@@ -258,7 +259,7 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     if let Some(machine) = machine {
         volume.device = free_device_id(call, machine, None)?;
     }
-    let id = volume.id;
+    let (id, snapshot) = (volume.id, volume.snapshot);
     call.model.volumes.insert(volume);
     let arguments = arguments.clone();
     let queue = machine.map_or(OperationQueue::Unqueued, OperationQueue::Machine);
@@ -269,7 +270,11 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
             }
             answer(call, id)
         });
-        let made = made.await?;
+        let mut made = made.await?;
+        // CloudStack names the snapshot only here, and in no list.
+        if let Some(snapshot) = snapshot {
+            made["volume"]["snapshotid"] = json!(snapshot);
+        }
         if let Some(machine) = machine {
             attach_or_undo(&job, id, machine).await?;
         }

@@ -30,6 +30,7 @@ mod router;
 mod secret;
 mod setting;
 mod snapshot;
+mod snapshot_policy;
 mod table;
 mod tag;
 mod template;
@@ -74,6 +75,7 @@ pub(crate) use self::resource_details::ResourceDetails;
 pub(crate) use self::router::ProgrammedGuests;
 pub(crate) use self::setting::Setting;
 pub(crate) use self::snapshot::Snapshot;
+pub(crate) use self::snapshot_policy::{INTERVALS, Schedule, SnapshotPolicy};
 use self::table::entity;
 pub(crate) use self::table::{Entity, Key, Table};
 pub(crate) use self::tag::{TagSet, TaggedKind};
@@ -192,6 +194,7 @@ tables! {
     resource_details: ResourceDetails,
     service_offerings: ServiceOffering,
     settings: Setting,
+    snapshot_policies: SnapshotPolicy,
     snapshots: Snapshot,
     tags: TagSet,
     templates: Template,
@@ -248,6 +251,7 @@ impl Model {
         self.removed.insert(Removed { number, id, kind: kind.to_owned(), layers: Vec::new() });
         self.tags.remove(id);
         self.resource_details.remove(id);
+        self.remove_snapshot_policies(|policy| policy.volume == id);
     }
 
     /// Records that a template was removed. A template of the driver is not registered again.

@@ -24,6 +24,14 @@ entity!(Setting, "setting");
 const CLOCK_AHEAD: &str = "devcloud.clock.ahead";
 
 impl Model {
+    /// Name of the setting with which KVM takes snapshots of running machines' volumes.
+    pub(crate) const KVM_SNAPSHOTS: &str = "kvm.snapshot.enabled";
+
+    /// Returns true if KVM takes snapshots of running machines' volumes.
+    pub(crate) fn takes_kvm_snapshots(&self) -> bool {
+        !self.settings.iter().any(|setting| setting.name == Self::KVM_SNAPSHOTS && setting.value == "false")
+    }
+
     /// Name of the setting with which routers hand out only the zone's name server.
     pub(crate) const EXTERNAL_DNS: &str = "use.external.dns";
 

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::{VolumeKind, entity};
+use super::{INTERVALS, VolumeKind, entity};
 use crate::driver::LayerId;
 
 /// Contents of a volume at one time.
@@ -29,6 +29,18 @@ pub(crate) struct Snapshot {
     pub(crate) physical_bytes: u64,
     pub(crate) created: Timestamp,
     pub(crate) ready: bool,
+    #[serde(default)]
+    pub(crate) disk_offering: Option<Uuid>,
+    /// Position in [`INTERVALS`], if a policy took the snapshot.
+    #[serde(default)]
+    pub(crate) interval: Option<usize>,
+}
+
+impl Snapshot {
+    /// Returns `MANUAL`, or the name of the policy's interval.
+    pub(crate) fn type_name(&self) -> &'static str {
+        self.interval.map_or("MANUAL", |interval| INTERVALS[interval])
+    }
 }
 
 entity!(Snapshot, "snapshot");

@@ -26,6 +26,7 @@ pub(crate) enum TaggedKind {
     Iso,
     Volume,
     Snapshot,
+    SnapshotPolicy,
     Network,
     Nic,
     LoadBalancer,
@@ -40,12 +41,13 @@ pub(crate) enum TaggedKind {
 }
 
 impl TaggedKind {
-    const ALL: [Self; 16] = [
+    const ALL: [Self; 17] = [
         Self::UserVm,
         Self::Template,
         Self::Iso,
         Self::Volume,
         Self::Snapshot,
+        Self::SnapshotPolicy,
         Self::Network,
         Self::Nic,
         Self::LoadBalancer,
@@ -67,6 +69,7 @@ impl TaggedKind {
             Self::Iso => "ISO",
             Self::Volume => "Volume",
             Self::Snapshot => "Snapshot",
+            Self::SnapshotPolicy => "SnapshotPolicy",
             Self::Network => "Network",
             Self::Nic => "Nic",
             Self::LoadBalancer => "LoadBalancer",

@@ -89,6 +89,14 @@ entity!(Volume, "volume", keys: |volume| {
 });
 
 impl Model {
+    /// Returns true if the volume's offering encrypts it.
+    pub(crate) fn is_encrypted(&self, volume: &Volume) -> bool {
+        volume
+            .disk_offering
+            .and_then(|id| self.disk_offerings.get(id))
+            .is_some_and(|offering| offering.encrypt)
+    }
+
     /// Returns the data disks of a machine.
     pub(crate) fn data_disks_of(&self, machine: Uuid) -> impl Iterator<Item = &Volume> {
         self.volumes.with_key(Key::of(machine)).filter(move |disk| disk.is_data_of(machine))

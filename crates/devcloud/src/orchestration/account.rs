@@ -67,6 +67,8 @@ impl Model {
         layers.extend(snapshots.flat_map(|snapshot| snapshot.layers.clone()));
         let templates = self.templates.iter().filter(|template| template.account == Some(account));
         layers.extend(templates.flat_map(|template| template.layers.clone()));
+        let own = self.volumes.ids_where(|volume| volume.account == account);
+        self.remove_snapshot_policies(|policy| own.contains(&policy.volume));
         remove!(affinity_groups, instance_groups, key_pairs, snapshots, user_data, volumes);
         for template in self.templates.remove_all(|template| template.account == Some(account)) {
             self.tags.remove(template);

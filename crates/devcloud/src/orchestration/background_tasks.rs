@@ -1,5 +1,5 @@
 //! Background tasks of a zone: noticing machines that stopped by themselves, stopping unmanaged ones,
-//! expunging destroyed ones, stopping idle routers, and removing old jobs and unused storage.
+//! expunging destroyed ones, stopping idle routers, taking snapshots, and removing old jobs and unused storage.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -38,6 +38,7 @@ impl Core {
             self.stop_unmanaged_machines().await,
             self.expunge_destroyed_machines().await,
             self.stop_idle_routers(&mut idle).await,
+            self.take_due_snapshots().await,
             self.remove_old_jobs().await,
             self.remove_unused_storage().await,
         ] {

@@ -27,10 +27,7 @@ impl Core {
     /// Gives those of the machine's encrypted disks their first contents that have none yet.
     pub(super) async fn randomize_encrypted_disks(&self, machine: &Machine) -> Result<(), DriverError> {
         let is_encrypted = |disk: &DataDisk| {
-            self.read(|model| {
-                let offering = model.volumes.get(disk.volume).and_then(|volume| volume.disk_offering);
-                offering.and_then(|id| model.disk_offerings.get(id)).is_some_and(|offering| offering.encrypt)
-            })
+            self.read(|model| model.volumes.get(disk.volume).is_some_and(|volume| model.is_encrypted(volume)))
         };
         for disk in &machine.disks {
             if disk.layers.is_empty() && is_encrypted(disk) {

@@ -1,17 +1,81 @@
-//! Finishes snapshots with the driver.
+//! Begins snapshots, and finishes them with the driver.
 
+use jiff::Timestamp;
 use uuid::Uuid;
 
+use crate::driver::LayerId;
 use crate::error::ApiError;
 use crate::fault_rules::must_fail;
-use crate::model::{Volume, VolumeKind};
+use crate::model::{Model, Resource, Snapshot, TagSet, TaggedKind, Volume, VolumeKind};
 use crate::orchestration::router::injected_failure;
-use crate::zone_core::Core;
+use crate::zone_core::{Core, Settings};
+
+impl Model {
+    /// Adds an unfinished snapshot and returns its id. A refusal changes nothing.
+    pub(crate) fn begin_snapshot(
+        &mut self,
+        settings: &Settings,
+        volume: &Volume,
+        name: Option<&str>,
+        interval: Option<usize>,
+        now: Timestamp,
+    ) -> Result<Uuid, ApiError> {
+        if !volume.ready {
+            return Err(ApiError::invalid(format!(
+                "VolumeId: {} is not in Ready state but Allocated. Cannot take snapshot.",
+                volume.id
+            )));
+        }
+        let gib = i64::try_from(volume.bytes.div_ceil(1 << 30)).unwrap_or(i64::MAX);
+        for more in [(Resource::Snapshots, 1), (Resource::SecondaryStorage, gib)] {
+            self.check_limit(volume.account, more, &settings.config.limits)?;
+        }
+        let machine = volume.virtual_machine.and_then(|machine| self.virtual_machines.get(machine));
+        let runs = machine.is_some_and(|machine| machine.state.is_up());
+        if runs && settings.catalogue.hypervisor == "KVM" && !self.takes_kvm_snapshots() {
+            return Err(ApiError::internal("KVM Snapshot is not supported for Running VMs"));
+        }
+        let template = volume.template.and_then(|template| self.templates.get(template));
+        let os_type = template.map(|template| template.os_type);
+        let default_name = || {
+            let stamp = now.strftime("%Y%m%d%H%M%S");
+            format!("{}_{}_{stamp}", machine.map_or("detached", |machine| &machine.name), volume.name)
+        };
+        let name = name.map_or_else(default_name, str::to_owned);
+        let id = self.next_id();
+        let mut layers = volume.layers.clone();
+        layers.push(LayerId(format!("snapshot-{id}")));
+        let snapshot = Snapshot {
+            number: self.next_number(),
+            id,
+            account: volume.account,
+            name,
+            volume: volume.id,
+            volume_name: volume.name.clone(),
+            volume_kind: volume.kind,
+            template: volume.template,
+            os_type,
+            layers,
+            bytes: volume.bytes,
+            physical_bytes: 0,
+            created: now,
+            ready: false,
+            disk_offering: volume.disk_offering,
+            interval,
+        };
+        self.snapshots.insert(snapshot);
+        Ok(id)
+    }
+}
 
 impl Core {
     /// Copies the written data of a volume into the snapshot's own layer, and marks the snapshot as ready.
-    /// Removes the snapshot if that fails.
-    pub(crate) async fn finish_snapshot(&self, id: Uuid) -> Result<(), ApiError> {
+    /// Adds the tags then. Removes the snapshot if the copy fails.
+    pub(crate) async fn finish_snapshot(
+        &self,
+        id: Uuid,
+        mut tags: Vec<(String, String)>,
+    ) -> Result<(), ApiError> {
         let not_found = || ApiError::internal("The snapshot no longer exists");
         // Reads the layers now, since the volume may have been captured after the request.
         let (volume, disk, layer) = self
@@ -43,6 +107,14 @@ impl Core {
                     let snapshot = model.snapshots.edit(id).ok_or_else(not_found)?;
                     snapshot.physical_bytes = copied.bytes;
                     snapshot.ready = true;
+                    let (account, kind) = (snapshot.account, TaggedKind::Snapshot);
+                    if let Some(set) = model.tags.edit(id) {
+                        tags.retain(|(key, _)| set.tags.iter().all(|(other, _)| other != key));
+                        set.tags.extend(tags);
+                    } else if !tags.is_empty() {
+                        let number = model.next_number();
+                        model.tags.insert(TagSet { number, resource: id, kind, account, tags });
+                    }
                     Ok(())
                 })
                 .await

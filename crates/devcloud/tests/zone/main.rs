@@ -39,6 +39,7 @@ mod response_fields;
 mod restart;
 mod rules;
 mod schema;
+mod snapshot_policies;
 mod source_audit;
 mod storage;
 mod templates;

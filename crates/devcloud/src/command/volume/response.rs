@@ -30,7 +30,7 @@ pub(super) const VOLUME: ResponseFields = ResponseFields::of(&[
         "deleteprotection",
     ],
     &["diskofferingid", "diskofferingname", "diskofferingdisplaytext", "attached", "snapshotid"],
-    &["isoid", "isoname", "isodisplaytext"],
+    &["isoid", "isoname", "isodisplaytext", "encryptformat"],
     &["diskkbsread", "diskkbswrite", "diskioread", "diskiowrite", "tags", "hasannotations"],
     &["displayvolume", "storage", "storageid", "clusterid", "clustername", "podid", "podname"],
 ])
@@ -94,7 +94,7 @@ pub(super) fn view(view: View<'_>, volume: &Volume) -> Value {
             "created": format_time(volume.created),
             "state": state(volume),
             "attached": volume.attached.map(format_time),
-            "snapshotid": volume.snapshot,
+            "encryptformat": (volume.ready && view.model.is_encrypted(volume)).then_some("luks"),
             "destroyed": volume.destroyed,
         }),
         json!({

@@ -255,6 +255,8 @@ pub(super) fn fitting_value(target: &Target, parameter: &Parameter, draw: usize)
         },
         _ => match name {
             "protocol" => of(&["tcp", "udp", "icmp", "all", "TCP"]),
+            "intervaltype" => of(&["HOURLY", "daily", "WEEKLY", "MONTHLY"]),
+            "schedule" => of(&["5", "5:3", "5:3:1"]),
             "algorithm" => of(&["roundrobin", "leastconn", "source"]),
             "type" => of(&["host anti-affinity", "host affinity", "Isolated", "ROOT"]),
             "templatefilter" => of(&["featured", "self", "executable", "community", "selfexecutable"]),

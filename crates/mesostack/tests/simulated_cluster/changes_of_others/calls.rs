@@ -237,4 +237,4 @@ pub(super) const OF_OTHER_RESOURCES: &str = "\
     createProject createTemplate createVPC deleteAccountFromProject deleteEvents deleteInstanceGroup deleteIso deleteProject \
     deleteSnapshot deleteUserData extractIso extractTemplate linkUserDataToTemplate login logout registerSSHKeyPair registerTemplate \
     registerUserData registerUserKeys reserveIpAddress suspendProject updateInstanceGroup updateIso updateIsoPermissions \
-    updateProject updateUser";
+    updateProject updateUser createSnapshotPolicy deleteSnapshotPolicies";
