@@ -17,6 +17,8 @@ Item = dict[str, Any]
 TYPES = {"T": "u8", "E": "std::io::Error"}
 TYPE_ARGUMENTS = {"NameIndex": "mesostack::cluster::VirtualMachine", "Rounds": "C"}
 BOUNDS = {"Rounds": "C: mesostack::upgrade::Command"}
+# The structs that callers get from a parser or from the cloud. docs/reference/compatibility.md says that these get new fields.
+GROWING = ("Spec", "Observed")
 # The values for `impl Trait`, by the start of the trait.
 VALUES = {
     "Into<Wait>": "any::<tokio::time::Instant>()",
@@ -61,7 +63,7 @@ class Crate:
             return f"{name} {{ .. }}"
         (shape,) = body["kind"].values()
         ids, has_private = (shape, None in shape) if isinstance(shape, list) else (shape["fields"], shape["has_stripped_fields"])
-        rest = [".."] if has_private or "non_exhaustive" in item["attrs"] else []
+        rest = [".."] if has_private or "non_exhaustive" in item["attrs"] or item["name"] in GROWING else []
         return f"{name} {{ {', '.join([field['name'] + ': _' for field in self.items(ids)] + rest)} }}"
 
     def members(self, path: str, item: Item) -> str:

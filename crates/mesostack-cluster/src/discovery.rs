@@ -10,7 +10,8 @@
 //! - A third round reads the account's limits, only if something is missing. The root disks are listed only if the file
 //!   gives them a size, or if a machine was stopped or migrated since the last set-up.
 //! - The zone's machines are listed only if the network lacks a node's machine, or if the cluster's tags may be deleted.
-//! - Data disks take one more call, and another two if a disk is missing.
+//! - Data disks take one more call, and another three if a disk is missing.
+//! - Snapshot policies take one more call, and another three if a policy is missing.
 //! - A given public address takes up to two more calls while the cluster does not have it.
 //! - A tier has no egress rules, and takes up to three more calls: for VPCs, for ACL lists and for the server's version.
 //! - Redundant routers take one more call, for the server's version.
@@ -31,6 +32,7 @@ mod removed;
 mod replaced_machines;
 mod root_disks;
 pub(super) mod separated_machines;
+mod snapshots;
 mod user_resources;
 
 use cloudstack::{
@@ -226,6 +228,16 @@ impl Observed {
             observed.find_machines_without_record(client, desired).await?;
         }
         observed.read_data_disks_and_offerings(client, desired).await?;
+        let images = || {
+            observed
+                .catalogue
+                .template
+                .iter()
+                .chain(observed.machines.iter().map(|machine| &machine.template))
+        };
+        observed.snapshots.is_kvm =
+            templates.iter().any(|one| one.hypervisor == "KVM" && images().any(|image| image.id == one.id));
+        Box::pin(observed.read_for_policies(client, desired)).await?;
         observed.given_address = given_address::read(client, desired, &mut observed).await?;
         Ok(observed)
     }

@@ -15,6 +15,7 @@ use super::{
     discovery::MachineRows,
     error::Error,
     instances::inspect_service,
+    lost_disks::LostDisk,
     plan::Plan,
     planner::{limits, machine_differences, new_id_reason},
     state::{Observed, Obstacle},
@@ -31,6 +32,9 @@ pub async fn inspect(
     nodes: Option<&dyn Nodes>,
     later: &[String],
 ) {
+    if let Some(nodes) = nodes {
+        name_lost_volumes(plan, &LostDisk::find_all(desired, observed, nodes).await);
+    }
     if !plan.obstacles.is_empty() {
         return;
     }
@@ -113,6 +117,17 @@ pub async fn inspect_limits(
         ));
     }
     Ok(())
+}
+
+/// Adds the applications to each text of the plan that ends with the loss of their disk.
+fn name_lost_volumes(plan: &mut Plan, lost: &[LostDisk]) {
+    let messages = plan.obstacles.iter_mut().map(|obstacle| &mut obstacle.message);
+    for text in messages.chain(plan.drift.iter_mut().map(|drift| &mut drift.what)).chain(&mut plan.remarks) {
+        let longer = lost
+            .iter()
+            .find_map(|disk| Some(text.strip_suffix(&disk.loss_in_cloud())?.to_owned() + &disk.loss()));
+        *text = longer.unwrap_or(std::mem::take(text));
+    }
 }
 
 /// Returns true if the command configures masters of a cluster that serves.

@@ -5,15 +5,19 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 use cloudstack::{
     Client, Error, Id,
     resource::{
-        ListLoadBalancerRules, ListNetworks, ListPublicIpAddresses, ListVirtualMachines, ListVolumes,
-        Network, VirtualMachine,
+        ListLoadBalancerRules, ListNetworks, ListPublicIpAddresses, ListSnapshots, ListVirtualMachines,
+        ListVolumes, Network, VirtualMachine,
     },
 };
 use jiff::Timestamp;
 use mesostack_config::Role;
 use serde::Serialize;
 
-use crate::{Record, add_deleted_tags, data_disks::tagged_agent, host_name_of, left_by, node_of, tags_of};
+use crate::{
+    Record, Snapshot, Snapshots, add_deleted_tags,
+    data_disks::{agent_of_unused_copy, former_agent, tagged_agent},
+    host_name_of, left_by, node_of, tags_of,
+};
 
 /// A cluster, and how many virtual machines it has.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -118,12 +122,23 @@ pub async fn kept_disks(client: &Client) -> Result<Vec<KeptDisk>, Error> {
         listed => listed?,
     };
     let kept = volumes.iter().filter(|volume| volume.virtual_machine_id.is_none()).filter_map(|volume| {
-        let (agent, zone) = (tagged_agent(volume)?.to_owned(), volume.zone_name.clone());
+        let (agent, zone) = (
+            tagged_agent(volume).or(former_agent(volume)).or(agent_of_unused_copy(volume))?.to_owned(),
+            volume.zone_name.clone(),
+        );
         Some(KeptDisk { agent, zone, size_gib: volume.size.div_ceil(1 << 30), id: volume.id.clone() })
     });
     let mut kept = kept.collect::<Vec<_>>();
     kept.sort();
     Ok(kept)
+}
+
+/// Lists the finished snapshots of data disks in all zones by the host names of their agents, the newest first.
+///
+/// # Errors
+/// The call that failed.
+pub async fn snapshots(client: &Client) -> Result<BTreeMap<String, Vec<Snapshot>>, Error> {
+    Snapshots::list(client, ListSnapshots::new(), |_| None).await
 }
 
 fn summarize(networks: &[Network], machines: &[VirtualMachine]) -> Vec<ClusterSummary> {

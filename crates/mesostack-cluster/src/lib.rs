@@ -27,6 +27,7 @@ mod inspection;
 mod instances;
 pub mod inventory;
 pub mod lease;
+mod lost_disks;
 mod moves;
 pub mod networks;
 mod operator_key;
@@ -54,26 +55,33 @@ pub use self::{
     engine::{DetachedJob, Limits, StepError, accept_not_found, refusal_advice},
     error::Error,
     inspection::{inspect, inspect_limits},
+    lost_disks::LostDisk,
     moves::{Capacity, InstanceLoss, LossCause, MayLeave, Way, crowded, resources_of_other_frameworks},
     networks::suitable::{cluster_services, network_offering_problem, network_problem, zone_problem},
     operator_key::{find_key, find_or_make_key},
     output::{Endpoint, Output, interface_url, output},
     plan::{Drift, Plan, Resources, ServiceEffects, Step, Totals},
     planner::{
-        AdoptedNode, after_adoption, after_masters_removal, encryption_obstacle, has_lost_masters,
+        AdoptedNode, DiskSource, after_adoption, after_masters_removal, encryption_obstacle,
+        has_lost_masters,
         limits::{Needs, check as check_limits, shortage},
-        plan, plan_adoption, plan_agent_replacements, plan_destruction, plan_keeping_marathon, plan_marathon,
-        plan_masters_removal, plan_record_repair, plan_recovery_end, plan_spreading, plan_upgrade_tags,
-        replacement_obstacles, replacement_refusal, spread_after_replacement, upgrade_target_remark,
+        plan, plan_adoption, plan_agent_replacements, plan_backup_snapshots, plan_destruction,
+        plan_disk_restores, plan_keeping_marathon, plan_marathon, plan_masters_removal, plan_record_repair,
+        plan_recovery_end, plan_spreading, plan_upgrade_tags, replacement_obstacles, replacement_refusal,
+        spread_after_replacement, upgrade_target_remark,
     },
-    record::{OperatorList, Record, Soak, builds, host_key_tag, is_network_of, tags_of, templates},
+    record::{
+        OperatorList, Record, Soak, builds, data_disks::name_of_copy, host_key_tag, is_network_of, tags_of,
+        templates,
+    },
     saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
     state::{
-        AffinityGroup, Allowance, Catalogue, ChangesOfOthers, DataDisk, DataDisks, DiskOfferingChoice,
-        EgressRule, FirewallRule, GivenAddress, HasName, LimitedResource, LoadBalancerRule, MachineState,
-        NameIndex, Network, NetworkState, Observed, Obstacle, OfferedSizes, OpenPortRange, PersistentVolume,
-        PortForwardingRule, PublicAddress, Quota, RecordCopy, Removed, ResourceRef, RulesBeingRemoved, Size,
-        Tier, UserResources, VirtualMachine, VolumeLoss, VolumesAtRisk,
+        AffinityGroup, Allowance, Catalogue, ChangesOfOthers, ClusterRestore, DataDisk, DataDisks,
+        DiskOfferingChoice, EgressRule, FirewallRule, GivenAddress, HasName, LimitedResource,
+        LoadBalancerRule, MachineState, NameIndex, Network, NetworkState, Observed, Obstacle, OfferedSizes,
+        OpenPortRange, PersistentVolume, PortForwardingRule, PublicAddress, Quota, RecordCopy, Removed,
+        ResourceRef, RulesBeingRemoved, Size, Snapshot, SnapshotOrigin, Snapshots, Tier, UserResources,
+        VirtualMachine, VolumeLoss, VolumesAtRisk,
         identity::node_of,
         names::{find_base, find_suitable, resource_ref},
         obstacles_error,

@@ -21,6 +21,7 @@ mod client_addresses;
 mod data_disks;
 mod delete_protection;
 mod destruction;
+mod disk_restores;
 mod drift;
 mod encryption;
 mod ensemble;
@@ -47,6 +48,8 @@ mod removal;
 mod replacement_advice;
 mod root_disks;
 mod rules;
+mod snapshot_policies;
+mod snapshots;
 mod task_features;
 #[cfg(test)]
 mod tests;
@@ -64,12 +67,14 @@ pub use self::{
     adoption::{AdoptedNode, after_adoption, plan_adoption},
     agent_replacements::plan_agent_replacements,
     destruction::plan_destruction,
+    disk_restores::{DiskSource, plan_disk_restores},
     encryption::encryption_obstacle,
     marathon::{plan_keeping_marathon, plan_marathon},
     moves::{plan_spreading, spread_after_replacement},
     record_repair::plan_record_repair,
     recovery::{after_masters_removal, has_lost_masters, plan_masters_removal, plan_recovery_end},
     replacement_advice::{replacement_obstacles, replacement_refusal},
+    snapshots::plan_backup_snapshots,
     upgrade_tags::{plan_upgrade_tags, upgrade_target_remark},
 };
 use self::{delete_protection::protection_obstacle, ensemble::EnsembleState};
@@ -147,6 +152,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
             record_repair::add_step(desired, observed, &mut plan);
         }
         operators::add_step(desired, observed, &machines, &mut plan);
+        snapshot_policies::add_steps(desired, observed, &mut plan);
         plan.remarks.extend(rules::closed_for_a_moment(observed, &plan));
         acl_denials::check(desired, observed, &mut plan);
         delete_protection::refuse(observed, &mut plan);
@@ -278,7 +284,15 @@ fn tag_and_key_steps(
     let recorded = observed.protection();
     let protection = desired.protection(observed).filter(|wanted| recorded != Some(*wanted));
     let rotation = observed.is_new_cluster().then_some(Entry::RotatesOutput);
-    let entries = [observed.name_entry(desired.cluster()), protection.map(Entry::Protection), rotation];
+    let policies = (!desired.spec.snapshots.is_empty()).then_some(Entry::SnapshotPolicies);
+    let restore = observed.restore.as_ref().map(|restore| Entry::Restoring(&restore.backup));
+    let entries = [
+        observed.name_entry(desired.cluster()),
+        protection.map(Entry::Protection),
+        rotation,
+        policies,
+        restore,
+    ];
     let set = entries
         .into_iter()
         .flatten()

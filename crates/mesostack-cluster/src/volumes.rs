@@ -50,6 +50,16 @@ impl<'a> VolumeSearch<'a> {
         self.on(self.observed.machines.iter().map(|machine| machine.reference.name.as_str()).collect()).await
     }
 
+    /// Returns the volumes that Marathon knows, also on agents without a machine. Returns `None` if Marathon does not answer.
+    pub async fn of_marathon(&self) -> Option<Vec<PersistentVolume>> {
+        let known =
+            self.nodes?.framework_volumes(&self.desired.running_masters(self.observed)).await.marathon?;
+        let mut volumes =
+            known.iter().map(|volume| PersistentVolume::new(&volume.host, &volume.id)).collect::<Vec<_>>();
+        volumes.sort();
+        Some(volumes)
+    }
+
     /// Finds the volumes on the machines with these names. Masters have none.
     pub(crate) async fn on(&self, host_names: Vec<&str>) -> FoundVolumes {
         let mut machines =

@@ -87,6 +87,11 @@ impl AntiAffinity {
 }
 
 impl Cluster {
+    /// Returns true if the file gives any agent a data disk.
+    pub fn has_data_disks(&self) -> bool {
+        self.agent_data_disk.is_some() || self.groups.iter().any(|group| group.data_disk.is_some())
+    }
+
     pub(super) fn read(mut keys: Section<'_, '_>, base_path: &BasePath) -> Self {
         let placements = [AntiAffinity::Strict, AntiAffinity::NonStrict, AntiAffinity::None];
         let cluster = Self {

@@ -248,6 +248,7 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let tasks = Tasks::read(root.section("tasks"), &program_flags.marathon, base_path);
     let daemons = Daemons::read(&mut root);
     let ingress = Ingress::read(root.section("ingress"), base_path);
+    let snapshots = super::snapshots::read(root.section("snapshots"), &cluster);
     root.reject_unknown_keys();
     Spec {
         cloud,
@@ -263,6 +264,7 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         tasks,
         daemons,
         ingress,
+        snapshots,
     }
 }
 

@@ -46,6 +46,7 @@ mod section;
 mod security;
 mod settings;
 mod similarity;
+mod snapshots;
 mod source;
 mod task_checks;
 mod task_users;
@@ -54,6 +55,8 @@ mod tasks;
 mod tests;
 mod text_file;
 mod whole_file;
+
+use std::collections::BTreeMap;
 
 // For the program and the operations only.
 pub use self::whole_file::{write_beside, write_whole};
@@ -88,6 +91,7 @@ pub use self::{
     security::{Measures, Security},
     settings::{Setting, without_passwords},
     similarity::most_similar,
+    snapshots::SnapshotInterval,
     source::Source,
     tasks::{RegistryLogins, TaskFeatures, Tasks},
     text_file::{decode_text, read_bytes, read_text},
@@ -125,6 +129,8 @@ pub struct Spec {
     pub daemons: Daemons,
     /// `[ingress]`: routes and names of applications. `None` if the file has no such section.
     pub ingress: Option<Ingress>,
+    /// `[snapshots]`: the number of snapshots of each data disk that the cloud keeps for each interval.
+    pub snapshots: BTreeMap<SnapshotInterval, u32>,
 }
 
 /// Returns how many of `members` are a majority: half of them, rounded down, plus one.

@@ -14,6 +14,8 @@ pub struct DataDiskMount<'a> {
     pub network: &'a str,
     /// True if no machine has used the volume. A new volume does not read as zeros on every storage.
     pub is_new: bool,
+    /// The agent id that the machine takes in place of the outdated id on a restored disk. An empty text asks for a new id.
+    pub agent_id: Option<&'a str>,
 }
 
 impl DataDiskMount<'_> {
@@ -36,6 +38,7 @@ impl DataDiskMount<'_> {
                 ("NETWORK", self.network),
                 ("IS_NEW", &self.is_new.to_string()),
             ])
+            .variables(self.agent_id.map(|id| ("AGENT_ID", id)).as_slice())
             .variables(&[("DEVICES", devices), ("STATE", state)])
             .text(include_str!("scripts/inherit-agent-id.sh"))
             .text(include_str!("scripts/mount-data-disk.sh"))

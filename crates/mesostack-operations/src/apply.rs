@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cloudstack::resource::ListCapabilities;
-use mesostack_cluster::{Action, Applied, SavedPlan, plan_destruction, spread_after_replacement};
+use mesostack_cluster::{Action, Applied, Observed, SavedPlan, plan_destruction, spread_after_replacement};
 use mesostack_messages::{ErrorContext, UserError, events::Event};
 use miette::Result;
 use tokio::time::Instant;
@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::{
     OBSERVE_TIMEOUT, Operation, Planned,
     change::{Confirmed, Proposal},
-    check_obstacles,
+    check_obstacles, kept_secrets,
 };
 
 /// Time limit for the masters to return the address that this run connects from.
@@ -47,7 +47,8 @@ pub struct ApplyOutcome {
 pub async fn preview(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Result<Planned> {
     let mut planned = if request.destroys {
         // Resources of a cluster can be left without its network.
-        let observed = operation.observe_existing().await?;
+        let mut observed = operation.observe_existing().await?;
+        operation.read(observed.read_policies(&operation.client, &operation.desired)).await?;
         operation.lease.inspect(|lease| lease.expect_leftover_groups());
         let mut plan = plan_destruction(&operation.desired, &observed);
         if plan.steps.iter().any(|step| matches!(step.action, Action::DeleteNetwork(_))) {
@@ -106,8 +107,48 @@ pub fn saved_plan(operation: &Operation<'_>, planned: &Planned) -> Result<SavedP
 /// # Errors
 /// The plan was refused, or did not finish. The next apply continues it.
 pub async fn apply(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Result<Option<ApplyOutcome>> {
+    apply_with_snapshots(operation, request, false).await
+}
+
+/// Works like [`apply`]. If it `deletes` snapshots, [`Plan::delete_snapshots`](mesostack_cluster::Plan::delete_snapshots) chooses them.
+///
+/// # Errors
+/// Those of [`apply`].
+pub async fn apply_with_snapshots(
+    operation: &Operation<'_>,
+    request: ApplyRequest<'_>,
+    deletes: bool,
+) -> Result<Option<ApplyOutcome>> {
     let question = if request.destroys { "Destroy all of this?" } else { "Apply this plan?" };
-    apply_plan(operation, question, async |operation| preview(operation, request).await).await
+    let make_plan = async |operation: &Operation<'_>| {
+        let mut planned = preview(operation, request).await?;
+        let Planned { desired, observed, plan, .. } = &mut planned;
+        if deletes {
+            operation.read(observed.read_snapshots(&operation.client)).await?;
+            plan.delete_snapshots(desired, observed, request.destroys);
+        } else if request.destroys && !observed.data_disks.by_agent.is_empty() {
+            operation.read(observed.read_snapshots(&operation.client)).await?;
+            plan.remark_on_kept_snapshots(observed);
+        }
+        if request.destroys {
+            plan.remarks.extend(ending_secrets(operation, observed).await);
+        }
+        Ok(planned)
+    };
+    apply_plan(operation, question, make_plan).await
+}
+
+/// Says how many secrets and logins end with the cluster, if it has ever had any.
+async fn ending_secrets(operation: &Operation<'_>, observed: &Observed) -> Option<String> {
+    observed.protection().filter(|recorded| recorded.logins.all > 0 || recorded.task_secrets > 0)?;
+    let secrets = Box::pin(kept_secrets::read(operation, observed, true)).await.ok().flatten();
+    let counts = secrets
+        .map_or("all named logins and secrets of applications (no master says how many)".to_owned(), |all| {
+            all.counts_text()
+        });
+    Some(format!(
+        "! {counts}, and the certificate authority end with the cluster. Only a file of `mesostack backup` keeps them"
+    ))
 }
 
 /// Works like [`apply`], with the plan that `make_plan` returns while the operation has the lease.
@@ -152,12 +193,7 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
         check_obstacles(&now.plan.obstacles, &operation.source)?;
         planned.plan.volume_loss.check_covers(now.plan.volume_loss)?;
     }
-    if planned.plan.needs_key()
-        && planned.desired.key.is_none()
-        && planned.desired.spec.access.operators.is_empty()
-    {
-        planned.desired.key = Some(operation.command.create_key().await?);
-    }
+    provide_key(operation, &mut planned).await?;
     let applied = confirmed.apply_with_extra_agents(planned.clone()).await?;
     Ok(ApplyOutcome { planned, applied: Some(applied) })
 }
@@ -181,4 +217,15 @@ async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Resul
              run"
         )
     }))
+}
+
+/// Creates the operator's key, if the plan of a new cluster needs a key and there is none.
+pub(crate) async fn provide_key(
+    operation: &Operation<'_>,
+    Planned { plan, desired, .. }: &mut Planned,
+) -> Result<()> {
+    if plan.needs_key() && desired.key.is_none() && desired.spec.access.operators.is_empty() {
+        desired.key = Some(operation.command.create_key().await?);
+    }
+    Ok(())
 }

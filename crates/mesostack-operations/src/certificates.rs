@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use mesostack_cluster::Observed;
+use mesostack_config::CertificateCopies;
 use miette::Result;
 use tokio::time::Instant;
 
@@ -23,19 +25,29 @@ impl Operation<'_> {
         if self.desired.spec.missing_certificate().is_none() {
             return Ok(());
         }
-        let observed = self.observe_existing().await?;
+        let Some(copies) = self.copies_of_certificates(&self.observe_existing().await?).await? else {
+            return Ok(());
+        };
+        for file in self.desired.spec.take_certificates(&copies) {
+            self.command.note(&format!("{} is missing here, so the masters' copy is used", file.display()));
+        }
+        Ok(())
+    }
+
+    /// Returns the copies, if all masters that answer have the same.
+    pub(crate) async fn copies_of_certificates(
+        &self,
+        observed: &Observed,
+    ) -> Result<Option<CertificateCopies>> {
         let (masters, deadline) =
-            (self.inventory(&observed).masters_in_service(), Instant::now() + MASTERS_TIMEOUT);
-        let Ok(nodes) = self.nodes() else { return Ok(()) };
+            (self.inventory(observed).masters_in_service(), Instant::now() + MASTERS_TIMEOUT);
+        let Ok(nodes) = self.nodes() else { return Ok(None) };
         let asking = join_all(masters.iter().map(|at| nodes.given_certificates(at, deadline)));
         let answers = self.cancellable(OBSERVE_TIMEOUT, async { Ok(asking.await) }).await?;
         let answers = answers.into_iter().flatten().collect::<Vec<_>>();
         let Some(copies) = answers.first().filter(|first| answers.iter().all(|other| other == *first)) else {
-            return nodes.refused_login().map_or(Ok(()), |refused| Err(refused.into()));
+            return nodes.refused_login().map_or(Ok(None), |refused| Err(refused.into()));
         };
-        for file in self.desired.spec.take_certificates(copies) {
-            self.command.note(&format!("{} is missing here, so the masters' copy is used", file.display()));
-        }
-        Ok(())
+        Ok(Some(copies.clone()))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mesostack_cluster::{Desired, MachineState, Observed, VirtualMachine, has_lost_masters};
+use mesostack_cluster::{Desired, LostDisk, MachineState, Observed, VirtualMachine, has_lost_masters};
 use mesostack_config::{Node, Role};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{self as node, Absence, Cause, Members, NodeEndpoint, Problem, RefusedLogin, Status};
@@ -170,6 +170,12 @@ impl<'a> Inventory<'a> {
         let all = masters.iter().map(|master| &master.node).chain(&agents);
         let new = all.filter(|node| observed.lacks_set_up(node.role, &node::host_name(spec, node)));
         status.explain_unfinished_set_ups(&new.map(Node::name).collect());
+        for lost in Box::pin(LostDisk::find_all(self.desired, observed, nodes)).await {
+            // The remedies of the agent's other problems would be refused.
+            status.problems.retain(|other| lost.snapshot.is_none() || other.node != Some(lost.agent.name()));
+            status.problems.push(lost.problem());
+            status.healthy = false;
+        }
         if has_lost_masters(self.desired, observed) {
             status.explain_lost_masters();
         }

@@ -7,6 +7,7 @@
 //! It reaches the user and the nodes only through a [`Command`], so tests run the same code as the program.
 
 pub mod apply;
+pub mod backup;
 mod certificates;
 mod change;
 mod error;
@@ -14,6 +15,7 @@ pub mod heal;
 mod health;
 mod inventory;
 mod journal;
+mod kept_secrets;
 pub mod logins;
 mod missed_changes;
 mod mixed_images;
@@ -24,6 +26,7 @@ pub mod renew;
 mod repairs;
 pub mod restore;
 mod side_effects;
+mod snapshot_health;
 pub mod task_secrets;
 mod time;
 pub mod timeline;
@@ -153,6 +156,12 @@ impl Operation<'_> {
         work: impl Future<Output = Result<T>>,
     ) -> impl Future<Output = Result<T>> {
         cancellable(&self.stop, self.time_budget.step_deadline(usual), Box::pin(work))
+    }
+
+    /// Awaits list calls of the cloud.
+    async fn read(&self, calls: impl Future<Output = Result<(), cloudstack::Error>>) -> Result<()> {
+        self.cancellable(OBSERVE_TIMEOUT, async { Ok(calls.await.map_err(mesostack_cluster::Error::from)?) })
+            .await
     }
 
     /// Waits. An interruption ends that with an error.

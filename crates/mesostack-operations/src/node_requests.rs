@@ -27,6 +27,9 @@ pub trait Services: Masters {
         None
     }
 
+    /// Asks a node to write its cached data to its disks. Callers go on whether or not that has worked.
+    async fn flush_disks(&self, _: &NodeEndpoint, _deadline: Instant) {}
+
     /// Returns the values of `HAPROXY_GROUP` whose routes a master's ingress publishes, if the master tells them.
     async fn public_groups(&self, _master: &NodeEndpoint, _deadline: Instant) -> Option<Vec<String>> {
         None
@@ -35,6 +38,10 @@ pub trait Services: Masters {
 
 #[async_trait(?Send)]
 impl Services for SshNodes {
+    async fn flush_disks(&self, at: &NodeEndpoint, deadline: Instant) {
+        self.output_as_root(at, "writing cached data", "sync", deadline).await.ok();
+    }
+
     async fn public_groups(&self, master: &NodeEndpoint, deadline: Instant) -> Option<Vec<String>> {
         self.read_public_groups(master, deadline).await
     }

@@ -1,7 +1,5 @@
 //! New masters for a cluster that has lost most of them, with the data that is left; and the tags of a network that has lost them.
 
-mod kept_secrets;
-
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
@@ -11,7 +9,7 @@ use mesostack_cluster::{
     plan_masters_removal, plan_record_repair,
 };
 use mesostack_config::Role;
-use mesostack_messages::{ErrorContext, UserError, counted};
+use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::protection::Secrets;
 use miette::Result;
 use serde::Serialize;
@@ -20,7 +18,7 @@ use super::{
     OBSERVE_TIMEOUT, Operation, Planned,
     apply::{ApplyOutcome, apply_plan},
     change::{Confirmed, Proposal, running_image},
-    check_machines_are_real, check_obstacles, restore,
+    check_machines_are_real, check_obstacles, kept_secrets, restore,
     restore::{Prepared, Restored, end_recovery, read_backup},
 };
 
@@ -95,10 +93,7 @@ fn secrets_text(observed: &Observed, kept: Option<&Secrets>, is_lost: bool) -> S
     };
     let mut text = String::new();
     if let Some(kept) = kept {
-        let (logins, secrets) = (kept.logins.iter().count(), kept.of_tasks.iter().count());
-        let (logins, secrets) = (counted(logins, "named login"), counted(secrets, "secret"));
-        text +=
-            &format!("  comes back: {logins}, {secrets} of applications, and the certificate authority\n");
+        text += &format!("  comes back: {}, and the certificate authority\n", kept.counts_text());
     } else if recorded.task_secrets > 0 {
         text += "  comes back: the secrets of applications, if an agent is left that has them\n";
     }
@@ -211,25 +206,12 @@ pub async fn recover_tags(operation: &Operation<'_>) -> Result<Option<ApplyOutco
 /// Applies the plan that creates the new masters, and gives them the `kept` secrets and the data of `backup`.
 async fn create_masters(
     confirmed: &Confirmed<'_>,
-    mut planned: Planned,
+    planned: Planned,
     (backup, kept): (Option<&Path>, Option<&Secrets>),
     folder: &Path,
 ) -> Result<Recovered> {
     let (operation, observed) = (confirmed.operation, planned.observed.clone());
-    let creating = async {
-        if let Some(secrets) = kept {
-            // A set-up makes new secrets unless a master has some. So the machines start first, and are set up afterwards.
-            let (desired, image) = (planned.desired.clone(), observed.catalogue.template.clone());
-            planned.plan = planned.plan.infrastructure_only();
-            // The next plan has the steps that have failed, and reports their errors.
-            confirmed.apply(planned).await.ok();
-            planned = operation.plan(&desired, image).await?;
-            let delivering = async |_| kept_secrets::deliver(operation, &planned.observed, secrets).await;
-            confirmed.with_journal(delivering).await?;
-        }
-        confirmed.apply(planned).await
-    };
-    let created = Box::pin(creating).await;
+    let created = Box::pin(kept_secrets::apply_with(confirmed, planned, kept)).await;
     let Some(file) = backup else {
         created?;
         end_recovery(confirmed, observed).await?;
@@ -240,7 +222,7 @@ async fn create_masters(
     created.inspect_err(|_| operation.command.note(&advice))?;
     let backup = operation.cancellable(restore::LONGEST, read_backup(file)).await?;
     let request = restore::RestoreRequest { file, backup: &backup, folder, destroy_volumes: false };
-    let (planned, prepared) = Prepared::new(operation, request).await?;
+    let (planned, prepared) = Prepared::new(operation, request, backup::Keys::default()).await?;
     Ok(Recovered { restored: Some(prepared.restore(confirmed, planned.observed).await?) })
 }
 

@@ -23,7 +23,9 @@ pub(super) async fn check(operation: &Operation<'_>, planned: &Planned) -> Resul
         nodes.iter().filter_map(|node| Some((node.ssh_port?, node.role))).collect::<BTreeMap<_, _>>();
     let steps = planned.plan.steps.iter();
     let refused = steps.filter(|step| {
-        removes_node(planned, &step.action) || widens_access(planned, &ssh_ports, &step.action)
+        removes_node(planned, &step.action)
+            || keeps_fewer_snapshots(&step.action)
+            || widens_access(planned, &ssh_ports, &step.action)
     });
     let lines = refused.map(|step| match step.line() {
         Some((sign, line)) => format!("\n  {} {line}", sign.as_char()),
@@ -37,7 +39,7 @@ pub(super) async fn check(operation: &Operation<'_>, planned: &Planned) -> Resul
     }
     Err(UserError::new(
         format!(
-            "mesostack.toml differs from the cluster, and this command removes no node and widens no access:{lines}"
+            "mesostack.toml differs from the cluster, and this command ends no snapshots, removes no node and widens no access:{lines}"
         ),
         "if your file is outdated, get the team's present mesostack.toml. Otherwise run `mesostack apply` first, which shows all differences",
     ).into())
@@ -62,6 +64,13 @@ async fn newly_public_groups(operation: &Operation<'_>, planned: &Planned) -> Re
         .filter(|group| public.as_ref().is_some_and(|all| !all.contains(group)))
         .cloned()
         .collect())
+}
+
+fn keeps_fewer_snapshots(action: &Action) -> bool {
+    match action {
+        Action::SetSnapshotPolicy(step) => step.kept > Some(step.keep),
+        other => matches!(other, Action::DeleteSnapshotPolicy(_)),
+    }
 }
 
 fn gets_new_machine(planned: &Planned, host_name: Option<&str>) -> bool {

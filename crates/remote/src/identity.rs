@@ -155,6 +155,12 @@ impl Identity {
         })
     }
 
+    /// Returns the private key in OpenSSH's format, without a passphrase. Returns `None` for a key in the SSH agent.
+    pub fn private_openssh(&self) -> Option<SecretString> {
+        let Signer::Here(key) = &self.signer else { return None };
+        Some(key.to_openssh(LineEnding::LF).ok()?.as_str().into())
+    }
+
     pub(crate) fn public_key(&self) -> &PublicKey {
         match &self.signer {
             Signer::Here(key) => key.public_key(),

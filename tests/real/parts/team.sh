@@ -1,15 +1,6 @@
 # The guide for teams, with three home folders: the operators ada and bob, and a CI job.
 # shellcheck shell=bash disable=SC2154,SC2034 # the other files set and read the variables
 
-# as NAME COMMAND…: runs a command with a person's home, in that person's folder. Ada's folder has all files.
-as() {
-    local status=0 back=$PWD
-    local -x HOME=$work/homes/$1
-    if [ "$1" = ada ]; then cd "$work"; else cd "$HOME"; fi || return
-    "${@:2}" || status=$?
-    cd "$back" && return "$status"
-}
-
 # team_block NUMBER: runs a block of the guide, and answers its questions.
 team_block() {
     # shellcheck disable=SC2016 # the block's shell expands them

@@ -4,25 +4,6 @@
 # Seconds for which pebble's certificates are valid. The masters renew them after two thirds of that time.
 certificate_life=270
 
-shop_block() { run_block "$(guide_block "$1" web-application | sed "s|https://files.example.org|http://$servers|")"; }
-at_servers() { ip netns exec "$namespace" "$@"; }
-
-# Starts the ACME authority pebble, with a name server for which broken.example.org is not the cluster.
-start_pebble() {
-    ip -n "$namespace" link set lo up
-    jq -n --arg servers "$servers" --argjson life "$certificate_life" '{pebble: {listenAddress: "\($servers):14000",
-        managementListenAddress: "127.0.0.1:15000", certificate: "certificates/ca.crt", privateKey: "registry.key",
-        httpPort: 80, tlsPort: 443, certificateValidityPeriod: $life}}' >pebble.json
-    serve pebble-challtestsrv -defaultIPv4 "$public" -defaultIPv6 '' -dns01 127.0.0.1:8053 -management 127.0.0.1:8055 -http01 '' -https01 '' -tlsalpn01 ''
-    PEBBLE_VA_NOSLEEP=1 PEBBLE_AUTHZREUSE=0 serve sh -c 'exec pebble -config pebble.json -dnsserver 127.0.0.1:8053 >pebble.log'
-    within 30 at_servers curl --noproxy '*' -fsk https://127.0.0.1:15000/roots/0 -o pebble.pem &&
-        at_servers curl --noproxy '*' -fsS -d "{\"host\": \"broken.example.org\", \"addresses\": [\"$servers\"]}" http://127.0.0.1:8055/add-a
-}
-
-issued() { grep -c 'Issued certificate' pebble.log || true; }
-has_issued() { [ "$(issued)" -ge "$1" ]; }
-shop_has() { [ "$(secure shop.example.org pebble.pem)" = "$1 products" ]; }
-
 # masters_agree MASTER…: succeeds if these masters serve the same certificate, which pebble has issued.
 masters_agree() {
     local master
@@ -30,29 +11,6 @@ masters_agree() {
         # shellcheck disable=SC2016 # the machine's shell expands it
         in_machine "$master" sh -c 'openssl s_client -connect "$(hostname):443" -servername shop.example.org 2>/dev/null | openssl x509 -noout -issuer -serial | paste -s'
     done | sort | uniq -c | grep -E "^ *$# .*Pebble"
-}
-
-# Sends requests over HTTPS until the file stop exists, and prints the time and the exit code of each. Their long paths fill the shop's log.
-send_requests() {
-    local status
-    while [ ! -e stop ] && kill -0 $$; do
-        status=0
-        curl --noproxy '*' -fs --max-time 20 --cacert pebble.pem --resolve "shop.example.org:443:$public" -o /dev/null \
-            "https://shop.example.org/?$(printf '%08000d' 0)" || status=$?
-        echo "$SECONDS $status"
-        sleep 0.2
-    done
-}
-
-# with_requests NAME MOST COMMAND…: runs a command, and notes the requests that have failed meanwhile. At most MOST may fail.
-with_requests() {
-    local from failures status=0
-    from=$(wc -l <requests.txt)
-    "${@:3}" || status=1
-    read -r failures summary < <(awk -v from="$from" 'NR > from { all++ } NR > from && $2 { failed++; last = $1; if (!first) first = $1 }
-        END { printf "%d of %d requests failed, within %d s\n", failed, all, last - first }' requests.txt)
-    note "$1: $failures $summary"
-    [ "$status" = 0 ] && [ "$failures" -le "$2" ]
 }
 
 ci_job() { mesostack apps --login-file ci.login run web.json "$@"; }
@@ -90,7 +48,6 @@ ends_job() {
     [ $? = "$2" ] && within "$3" has_no_job && within 10 has_no_sleep "9$2"
 }
 
-agent_of() { mesostack apps show "$1" --json | jq -r '[.tasks[] | select(.state == "TASK_RUNNING")][0].host | ltrimstr("mesos-")'; }
 ids_of_users() { in_machine "$1" sh -c 'id shop; id db'; }
 
 is_healed() {
@@ -173,11 +130,7 @@ deploys_the_shop() {
 
 part_web_application() {
     local public summary requests healer
-    write_file 3 2 'agent_data_disk = "4GB"' '[mesos.agent]' 'resources = { cpus = 4, mem = "2GB" }' '[logs]' 'task_output_mb = 1' \
-        '[tasks]' 'limits = false' 'docker = false' 'users = ["shop", "db"]' '[ingress]' "allow = [\"198.18.$number.1\", \"$servers\"]" \
-        "acme_directory = \"https://$servers:14000/dir\"" 'acme_mail = "team@example.org"'
-    sed -i "/^\[image\]\$/r /dev/stdin" mesostack.toml < <(grep -E '^(install|scripts) = ' "$here/../../docs/guides/web-application.md")
-    shop_block 1
+    write_shop_file 2
     need "image build" build_image "$program"
     need "apply" mesostack apply --yes
     log_in

@@ -1,8 +1,8 @@
-//! The file of a backup: a compressed tar archive with the manifest first.
+//! The file of a backup: a compressed tar archive with the manifest first. The whole archive can be encrypted.
 
 use std::{
     fs::File,
-    io::{self, BufReader, BufWriter, Read, Write},
+    io::{self, BufRead, BufReader, BufWriter, Read, Write},
     path::{Path, PathBuf},
 };
 
@@ -13,7 +13,8 @@ use sha2::{Digest, Sha256};
 use tar::{Builder, EntryType, Header};
 
 use super::{
-    Contents, Definitions, Error, Manifest,
+    Contents, Definitions, Error, Keys, Manifest, Recipient,
+    encryption::{MAGIC, encrypt},
     error::local,
     manifest::{FileEntry, Refused},
     zookeeper::{Replay, transaction_in},
@@ -30,6 +31,7 @@ const MANIFEST: &str = "manifest.json";
 const GROUPS: &str = "marathon/groups.json";
 const APPS: &str = "marathon/apps.json";
 const PODS: &str = "marathon/pods.json";
+pub(super) const SECRETS: &str = "secrets.json.age";
 /// Folder of ZooKeeper's files.
 const ZOOKEEPER: &str = "zookeeper/";
 
@@ -47,7 +49,15 @@ impl Backup {
     /// # Errors
     /// The file is no backup, damaged, too large, or has a newer format.
     pub fn read(path: &Path) -> Result<Self, Error> {
-        read(path, None)
+        Self::read_with(path, &Keys::default())
+    }
+
+    /// Reads a backup like [`Self::read`], also if the whole backup is encrypted.
+    ///
+    /// # Errors
+    /// Those of [`Self::read`], and [`Error::WrongKey`].
+    pub fn read_with(path: &Path, keys: &Keys) -> Result<Self, Error> {
+        read(path, keys, None)
     }
 }
 
@@ -83,7 +93,12 @@ impl NewFile {
 /// Checks that a new backup overwrites at most an earlier one, which can be damaged.
 pub(super) fn check_target(target: &Path) -> Result<(), Error> {
     let is_backup = |file: File| {
-        let mut archive = tar::Archive::new(GzDecoder::new(BufReader::new(file)));
+        let mut file = BufReader::new(file);
+        if file.fill_buf().ok()?.starts_with(MAGIC) {
+            // Only the name says what an encrypted file is.
+            return Some(target.to_string_lossy().ends_with(".tar.gz.age"));
+        }
+        let mut archive = tar::Archive::new(GzDecoder::new(file));
         let mut entries = archive.entries().ok()?.raw(true);
         Some(&*entries.next()?.ok()?.path_bytes() == MANIFEST.as_bytes())
     };
@@ -98,12 +113,25 @@ pub(super) fn check_target(target: &Path) -> Result<(), Error> {
     Err(Error::WouldOverwrite { path: target.to_owned() })
 }
 
+/// Returns the folder for temporary files. The folder of an encrypted backup may be shared, and so gets no plain data.
+pub(super) fn folder_for_plain_data(target: &Path, recipients: &[Recipient]) -> PathBuf {
+    if recipients.is_empty() { parent_folder(target).to_owned() } else { std::env::temp_dir() }
+}
+
 /// Writes a backup, and reads it as a check. `target` has it completely, or is as it was.
-pub(super) fn write(target: &Path, mut manifest: Manifest, files: &[NewFile]) -> Result<Manifest, Error> {
+/// The whole backup is encrypted if there are `recipients`.
+pub(super) fn write(
+    target: &Path,
+    mut manifest: Manifest,
+    files: &[NewFile],
+    recipients: &[Recipient],
+) -> Result<Manifest, Error> {
     let folder = parent_folder(target);
     // Only its owner can read the new file.
-    let new =
-        tempfile::Builder::new().prefix(".mesostack-backup.").tempfile_in(folder).map_err(local(folder))?;
+    let create = |folder: &Path| {
+        tempfile::Builder::new().prefix(".mesostack-backup.").tempfile_in(folder).map_err(local(folder))
+    };
+    let mut new = create(&folder_for_plain_data(target, recipients))?;
     let mut write = || -> io::Result<u64> {
         for file in files {
             let (path, bytes, data) = file.open()?;
@@ -135,18 +163,31 @@ pub(super) fn write(target: &Path, mut manifest: Manifest, files: &[NewFile]) ->
     }
     // An earlier backup is replaced only by one that can be read.
     read_from(BufReader::new(new.reopen().map_err(local(target))?), target, None)?;
+    if !recipients.is_empty() {
+        let plain = new.reopen().map_err(local(target))?;
+        new = encrypt(recipients, plain, create(folder)?).map_err(local(target))?;
+        new.as_file().sync_all().map_err(local(target))?;
+    }
     new.persist(target).map_err(|error| Error::Local { path: target.to_owned(), source: error.error })?;
     File::open(folder).and_then(|folder| folder.sync_all()).map_err(local(folder))?;
     Ok(manifest)
 }
 
 /// Reads a backup and checks everything in it. `unpack_to` gets ZooKeeper's files.
-pub(super) fn read(path: &Path, unpack_to: Option<&Path>) -> Result<Backup, Error> {
+pub(super) fn read(path: &Path, keys: &Keys, unpack_to: Option<&Path>) -> Result<Backup, Error> {
     let file = File::open(path).map_err(local(path))?;
     if file.metadata().map_err(local(path))?.is_dir() {
         return Err(Error::NotABackup { path: path.to_owned(), reason: "it is a folder".to_owned() });
     }
-    read_from(BufReader::new(file), path, unpack_to)
+    let mut file = BufReader::new(file);
+    let is_encrypted = file.fill_buf().map_err(local(path))?.starts_with(MAGIC);
+    let mut plain: Box<dyn Read> =
+        if is_encrypted { Box::new(keys.decrypt(file, path, "other keys")?) } else { Box::new(file) };
+    read_from(&mut plain, path, unpack_to).map_err(|error| match error {
+        // age notices a change before the archive's first bytes are read.
+        Error::NotABackup { path, reason } if is_encrypted => Error::Damaged { path, reason },
+        other => other,
+    })
 }
 
 fn read_from(from: impl Read, path: &Path, unpack_to: Option<&Path>) -> Result<Backup, Error> {
@@ -162,7 +203,7 @@ fn read_from(from: impl Read, path: &Path, unpack_to: Option<&Path>) -> Result<B
         return Err(not_a_backup(format!("it does not begin with {MANIFEST}")));
     }
     let manifest = read_text(&mut first, MAX_MANIFEST).map_err(failed)?;
-    let manifest = Manifest::parse(&manifest).map_err(|refused| match refused {
+    let mut manifest = Manifest::parse(&manifest).map_err(|refused| match refused {
         Refused::NotAManifest(reason) => not_a_backup(reason),
         Refused::Newer(found) => Error::Newer { path: path.to_owned(), found },
     })?;
@@ -187,6 +228,11 @@ fn read_from(from: impl Read, path: &Path, unpack_to: Option<&Path>) -> Result<B
             GROUPS => definitions.groups = read_list(&mut data).map_err(in_file)?,
             APPS => definitions.apps = read_list(&mut data).map_err(in_file)?,
             PODS => definitions.pods = read_list(&mut data).map_err(in_file)?,
+            SECRETS => {
+                if let Some(part) = &mut manifest.of_cluster.secrets {
+                    part.encrypted = read_text(&mut data, MAX_MANIFEST).map_err(in_file)?;
+                }
+            }
             other => {
                 if let Some(name) = other.strip_prefix(ZOOKEEPER) {
                     read_zookeeper(name, &mut data, unpack_to, &mut replay).map_err(in_file)?;

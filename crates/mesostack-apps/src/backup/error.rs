@@ -33,6 +33,12 @@ pub enum Error {
     #[error("{} is damaged: {reason}", path.display())]
     #[diagnostic(help("use another backup; nothing was changed"))]
     Damaged { path: PathBuf, reason: String },
+    /// No private key decrypts the backup or its secrets.
+    #[error("no key on this computer decrypts {}, which is encrypted to {recipients}", path.display())]
+    #[diagnostic(help(
+        "name the file of a recipient's private key with --identity; a key in ssh-agent cannot decrypt. Nothing was changed"
+    ))]
+    WrongKey { path: PathBuf, recipients: String },
     /// The data is larger than any ZooKeeper can hold.
     #[error("{} is too large: its data has over {} GB", path.display(), super::MAX_BYTES >> 30)]
     TooLarge { path: PathBuf },

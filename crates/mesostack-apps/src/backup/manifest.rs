@@ -1,7 +1,11 @@
 //! The manifest: the first file of a backup, which describes the others.
 
+use std::net::Ipv4Addr;
+
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
+
+use super::SecretsPart;
 
 /// Version of the format. Newer ones are refused.
 pub(super) const VERSION: u64 = 1;
@@ -23,8 +27,30 @@ pub struct Manifest {
     pub zookeeper: ZooKeeperPart,
     /// `None` if Marathon did not answer. Its state is part of ZooKeeper's data all the same.
     pub marathon: Option<MarathonPart>,
+    #[serde(flatten)]
+    pub of_cluster: ClusterPart,
     /// The other files, in the order of the archive.
     pub files: Vec<FileEntry>,
+}
+
+/// The part of a backup that a new cluster needs besides ZooKeeper's data. Backups of earlier releases lack this part.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ClusterPart {
+    pub public_address: Option<Ipv4Addr>,
+    pub agents: Vec<SavedAgent>,
+    pub secrets: Option<SecretsPart>,
+}
+
+/// An agent at the time of a backup.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SavedAgent {
+    pub number: u16,
+    pub group: Option<String>,
+    /// Id of the agent's data disk.
+    pub data_disk: Option<String>,
+    /// Id of the snapshot that was taken for the backup.
+    pub snapshot: Option<String>,
 }
 
 /// ZooKeeper's part of a backup.
@@ -90,6 +116,7 @@ impl Manifest {
             created,
             zookeeper,
             marathon,
+            of_cluster: ClusterPart::default(),
             files: Vec::new(),
         }
     }

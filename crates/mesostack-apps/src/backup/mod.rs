@@ -1,4 +1,4 @@
-//! Backups: ZooKeeper's data and Marathon's definitions in one file.
+//! Backups: ZooKeeper's data, Marathon's definitions, the encrypted secrets and the ids of snapshots in one file.
 //!
 //! A backup has the last snapshot of the leading ZooKeeper server and the transactions after it, which together are an exact
 //! copy. [`zookeeper`] reads both, so that a backup is known to be complete when it is written and when it is used.
@@ -7,11 +7,13 @@
 mod archive;
 mod connections;
 mod definitions;
+mod encryption;
 mod error;
 mod manifest;
 mod merge;
 mod over_ssh;
 mod restore;
+mod saved_secrets;
 mod servers;
 mod summary;
 mod take;
@@ -22,11 +24,13 @@ pub use self::{
     archive::Backup,
     connections::Masters,
     definitions::Definitions,
+    encryption::{Keys, Recipient},
     error::Error,
-    manifest::{Manifest, MarathonPart, ZooKeeperPart},
+    manifest::{ClusterPart, Manifest, MarathonPart, SavedAgent, ZooKeeperPart},
     merge::{Change, Comparison, Merge, compare, merge, send},
     over_ssh::{Restore, Taking},
     restore::{RestoreTarget, Restored},
+    saved_secrets::{SavedSecrets, SecretsPart},
     servers::{Readiness, check_masters},
     summary::Summary,
     take::{BackupSource, Taken, default_name},

@@ -19,7 +19,7 @@ use mesostack_node::{Members, NodeEndpoint, Status};
 use tokio::time::{Instant, sleep};
 
 use super::{
-    Backup, Comparison, Contents, Definitions, Error, Masters, Readiness, archive, compare,
+    Backup, Comparison, Contents, Definitions, Error, Keys, Masters, Readiness, archive, compare,
     error::local,
     servers::{self, Script},
 };
@@ -69,9 +69,17 @@ impl RestoreTarget<'_> {
     /// # Errors
     /// The file is no intact backup, or a master does not get all of it. Nothing is stopped or replaced yet.
     pub async fn send(&self, file: &Path, readiness: &[Readiness]) -> Result<Backup, Error> {
+        self.send_with(file, Keys::default(), readiness).await
+    }
+
+    /// Copies the data like [`Self::send`], also if the whole backup is encrypted.
+    ///
+    /// # Errors
+    /// Those of [`Self::send`].
+    pub async fn send_with(&self, file: &Path, keys: Keys, readiness: &[Readiness]) -> Result<Backup, Error> {
         let folder = tempfile::tempdir().map_err(local(std::env::temp_dir()))?;
         let (from, to) = (file.to_owned(), folder.path().to_owned());
-        let unpacking = tokio::task::spawn_blocking(move || archive::read(&from, Some(&to)));
+        let unpacking = tokio::task::spawn_blocking(move || archive::read(&from, &keys, Some(&to)));
         let backup = unpacking.await.map_err(|error| Error::Incomplete(error.to_string()))??;
         let epoch = next_epoch(&backup.contents, readiness);
         for name in ["acceptedEpoch", "currentEpoch"] {

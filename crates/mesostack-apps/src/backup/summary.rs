@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use mesostack_messages::counted;
 use serde::Serialize;
 
-use super::{Manifest, MarathonPart, ZooKeeperPart};
+use super::{ClusterPart, Manifest, MarathonPart, ZooKeeperPart};
 
 /// Origin of a backup.
 #[derive(Debug, Serialize)]
@@ -16,13 +16,15 @@ pub struct Summary<'a> {
     mesostack: &'a str,
     zookeeper: &'a ZooKeeperPart,
     marathon: &'a Option<MarathonPart>,
+    #[serde(flatten)]
+    of_cluster: &'a ClusterPart,
 }
 
 impl<'a> Summary<'a> {
     /// Summarizes a manifest.
     pub fn of(manifest: &'a Manifest) -> Self {
-        let Manifest { cluster, created, mesostack, zookeeper, marathon, .. } = manifest;
-        Self { cluster, created: *created, mesostack, zookeeper, marathon }
+        let Manifest { cluster, created, mesostack, zookeeper, marathon, of_cluster, .. } = manifest;
+        Self { cluster, created: *created, mesostack, zookeeper, marathon, of_cluster }
     }
 
     /// Returns lines for people.
@@ -47,6 +49,25 @@ impl<'a> Summary<'a> {
             }
             None => writeln!(text, "Marathon   did not answer: only its state in ZooKeeper is there"),
         };
+        if let Some(part) = &self.of_cluster.secrets {
+            let (logins, secrets) =
+                (counted(part.logins, "named login"), counted(part.of_applications, "secret"));
+            let _ = writeln!(
+                text,
+                "secrets    {logins}, {secrets} of applications, the authority; encrypted to {}",
+                part.recipients_text()
+            );
+        }
+        let agents = || self.of_cluster.agents.iter();
+        if let disks @ 1.. = agents().flat_map(|agent| &agent.data_disk).count() {
+            let snapshots = agents().flat_map(|agent| &agent.snapshot).count();
+            let _ = writeln!(
+                text,
+                "disks      {}, {} taken for this backup",
+                counted(disks, "data disk"),
+                counted(snapshots, "snapshot")
+            );
+        }
         text
     }
 }

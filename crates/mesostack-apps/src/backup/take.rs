@@ -18,7 +18,7 @@ use mesostack_node::NodeEndpoint;
 use tokio::time::{Instant, sleep};
 
 use super::{
-    Contents, Definitions, Error, Manifest, MarathonPart, Masters, ZooKeeperPart,
+    ClusterPart, Contents, Definitions, Error, Manifest, MarathonPart, Masters, Recipient, ZooKeeperPart,
     archive::{self, NewFile},
     error::local,
     servers,
@@ -68,6 +68,28 @@ impl BackupSource<'_> {
     /// # Errors
     /// [`Error::NoLeader`] if ZooKeeper has no quorum.
     pub async fn take(&self, target: &Path) -> Result<Taken, Error> {
+        self.take_with(target, ClusterPart::default(), &[]).await
+    }
+
+    /// Checks that a backup can be written to `target`, and overwrites at most an earlier backup.
+    ///
+    /// # Errors
+    /// The folder takes no file, or the file is something else.
+    pub fn check_target(target: &Path) -> Result<(), Error> {
+        archive::check_target(target)?;
+        stage(parent_folder(target)).map(drop)
+    }
+
+    /// Writes a backup like [`Self::take`], with the cluster's part. The whole backup is encrypted if there are `recipients`.
+    ///
+    /// # Errors
+    /// Those of [`Self::take`].
+    pub async fn take_with(
+        &self,
+        target: &Path,
+        part: ClusterPart,
+        recipients: &[Recipient],
+    ) -> Result<Taken, Error> {
         archive::check_target(target)?;
         let steps = Steps { phase: "backup", listener: Arc::clone(&self.listener) };
         let found =
@@ -75,7 +97,7 @@ impl BackupSource<'_> {
         let (leader, version) = found.await?;
         let soon = Instant::now() + ANSWER_TIMEOUT;
         let marathon = self.nodes.marathon(self.masters, soon).await;
-        let folder = parent_folder(target);
+        let folder = &archive::folder_for_plain_data(target, recipients);
         let copying = self.copy(&leader, marathon.as_ref(), folder);
         let detail = |(_, copy, _): &(_, Copy, _)| Some(counted(copy.contents.nodes, "node"));
         // The files disappear with their folder.
@@ -86,7 +108,8 @@ impl BackupSource<'_> {
             (Some(marathon), Some(definitions)) => marathon_part(marathon, definitions).await.ok(),
             _ => None,
         };
-        self.write(&steps, target, copy, version, marathon.zip(definitions)).await
+        self.write(&steps, target, copy, version, marathon.zip(definitions), (part, recipients.to_vec()))
+            .await
     }
 
     /// Writes a backup of the newest data that any of the masters has, though ZooKeeper has no quorum.
@@ -116,7 +139,7 @@ impl BackupSource<'_> {
         let detail = |(_, copy): &(_, Copy)| Some(counted(copy.contents.nodes, "node"));
         let (_stage, copy) =
             steps.run("copy the newest data of the remaining masters", copying.boxed_local(), detail).await?;
-        self.write(&steps, target, copy, None, None).await
+        self.write(&steps, target, copy, None, None, Default::default()).await
     }
 
     /// Writes the file, and reads it back.
@@ -127,6 +150,7 @@ impl BackupSource<'_> {
         copy: Copy,
         version: Option<String>,
         marathon: Option<(MarathonPart, Definitions)>,
+        (of_cluster, recipients): (ClusterPart, Vec<Recipient>),
     ) -> Result<Taken, Error> {
         let Copy { mut files, contents } = copy;
         let part = ZooKeeperPart {
@@ -136,14 +160,21 @@ impl BackupSource<'_> {
             ephemeral_nodes: contents.ephemeral_nodes,
         };
         let (marathon, definitions) = marathon.unzip();
-        let manifest = Manifest::new(self.cluster, Timestamp::now(), part, marathon);
+        let mut manifest = Manifest::new(self.cluster, Timestamp::now(), part, marathon);
+        files.extend(
+            of_cluster
+                .secrets
+                .iter()
+                .map(|part| NewFile::Text { path: archive::SECRETS, text: part.encrypted.clone() }),
+        );
+        manifest.of_cluster = of_cluster;
         if let Some(definitions) = &definitions {
             files.splice(0..0, NewFile::of_definitions(definitions));
         }
         let path = target.to_owned();
         let writing = async {
             let written = tokio::task::spawn_blocking(move || {
-                let manifest = archive::write(&path, manifest, &files)?;
+                let manifest = archive::write(&path, manifest, &files, &recipients)?;
                 let bytes = std::fs::metadata(&path).map_err(local(&path))?.len();
                 Ok(Taken { file: path, bytes, manifest })
             });

@@ -1,13 +1,32 @@
 //! The agents that get a data disk.
 
-use mesostack_config::{DiskSize, Node, NodeName, Role};
+use mesostack_config::{DiskSize, Node, NodeName, Role, SnapshotInterval};
 
 use super::{Desired, WantedMachine};
 use crate::state::Observed;
 
 impl Desired {
+    /// Lists the file's snapshot policies that an agent's present or next disk lacks. A policy of others is never overwritten.
+    pub(crate) fn lacking_policies(
+        &self,
+        wanted: &WantedMachine,
+        observed: &Observed,
+    ) -> Vec<(SnapshotInterval, u32)> {
+        let disk = observed.data_disks.by_agent.get(&wanted.host_name);
+        let present = disk.map_or(&[][..], |disk| observed.snapshots.policies_of(disk));
+        let lacks = |(interval, keep): &(SnapshotInterval, u32)| {
+            let same = present.iter().find(|policy| policy.interval == *interval);
+            // A repair works with an outdated file, so it changes no policy.
+            same.is_none_or(|same| same.own_since.is_some() && same.keep != *keep && !self.is_repair())
+        };
+        let all = self.spec.snapshots.iter().map(|(interval, keep)| (*interval, *keep));
+        all.filter(|_| self.changes.include(&wanted.node) && self.gets_data_disk(wanted, observed))
+            .filter(lacks)
+            .collect()
+    }
+
     /// Returns the size in GiB that the file gives for the node's data disk. An extra agent has none.
-    pub(crate) fn data_disk_gib(&self, node: &Node) -> Option<u64> {
+    pub fn data_disk_gib(&self, node: &Node) -> Option<u64> {
         let (_, size) = self.spec.cluster.agent_data_disk_of(node.group.as_deref());
         let is_extra = self.moves.is_extra(NodeName { role: node.role, number: node.number });
         size.filter(|_| node.role == Role::Agent && !is_extra).map(DiskSize::gib)

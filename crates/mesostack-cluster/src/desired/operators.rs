@@ -7,7 +7,7 @@ use crate::{record::OperatorList, state::Observed};
 
 impl Desired {
     /// Returns true for a repair, such as `heal` or `recover`. It works with an outdated file, and brings no removed operator back.
-    pub(crate) fn keeps_operators(&self) -> bool {
+    pub(crate) fn is_repair(&self) -> bool {
         self.changes.only.is_some() || self.changes.recovers
     }
 
@@ -15,7 +15,7 @@ impl Desired {
     pub(crate) fn operators(&self, observed: &Observed) -> Vec<&Operator> {
         let recorded = observed.record().operators();
         let is_recorded = |one: &Operator| one.key().is_some_and(|key| recorded.has_key(&key.to_string()));
-        let may_add = !self.keeps_operators() || recorded.is_empty();
+        let may_add = !self.is_repair() || recorded.is_empty();
         self.spec.access.operators.iter().filter(|one| may_add || is_recorded(one)).collect()
     }
 

@@ -6,6 +6,8 @@ use cloudstack::{
     Client,
     resource::{DiskOffering, ListCapabilities, ListDiskOfferings, ListVolumes},
 };
+use mesostack_config::Role;
+use mesostack_node::host_name_of;
 
 use super::{find_only, resource_ref, unsuitable};
 use crate::{
@@ -17,15 +19,13 @@ use crate::{
 const OFFERING_KEY: &str = "cluster.data_disk_offering";
 
 impl Observed {
-    /// Reads the disks in one call. Makes none unless the file, the cluster or the command has to do with data disks.
+    /// Reads the disks in one call, and the snapshots if a disk is lost. Makes no call unless the file, the cluster or the command has to do with data disks.
     pub(super) async fn read_data_disks(
         &mut self,
         client: &Client,
         desired: &Desired,
     ) -> Result<(), cloudstack::Error> {
-        let cluster = &desired.spec.cluster;
-        let is_needed = cluster.agent_data_disk.is_some()
-            || cluster.groups.iter().any(|group| group.data_disk.is_some())
+        let is_needed = desired.spec.cluster.has_data_disks()
             || desired.changes.delete_data_disks
             || self.record().has(TagKind::DataDisk);
         let zone = self.network.as_ref().map(|network| &network.zone).or(self.catalogue.zone.as_ref());
@@ -36,10 +36,16 @@ impl Observed {
             volumes.iter().filter(|volume| volume.delete_protection).map(|volume| volume.id.clone());
         self.data_disks =
             DataDisks { protected: protected.collect(), ..DataDisks::among(desired.cluster(), &volumes) };
+        self.snapshots.add_volumes(desired.cluster(), &volumes);
+        let agents = self.roster(desired.cluster(), Role::Agent);
+        if agents.iter().any(|agent| self.lost_data_disk(&host_name_of(&desired.spec, agent.name)).is_some())
+        {
+            self.read_snapshots(client).await?;
+        }
         Ok(())
     }
 
-    /// Reads the disks, and in two more calls the disk offerings and their limits if an agent lacks its disk.
+    /// Reads the disks, and in three more calls the disk offerings, their limits and the snapshots if an agent lacks its disk.
     pub(super) async fn read_data_disks_and_offerings(
         &mut self,
         client: &Client,
@@ -67,6 +73,10 @@ impl Observed {
             };
             let chosen = |gib| choose_within(&offerings, named, (&key(gib), gib), &custom);
             self.data_disks.offerings = sizes.into_iter().map(|gib| (gib, chosen(gib))).collect();
+            self.snapshots
+                .encrypted
+                .extend(offerings.iter().filter(|one| one.encrypt).map(|one| one.id.clone()));
+            self.read_snapshots(client).await?;
         }
         Ok(())
     }

@@ -58,6 +58,8 @@ const STALLED_QUEUE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The most open jobs of rules that let the next call pass. The end of a job is noticed up to a second late while many
 /// machines are deployed, and about 20 calls fit into that time.
 const MAX_OPEN_RULE_JOBS: usize = 20;
+/// The time limit for the copy of a disk to or from the secondary storage. It is CloudStack's default for `backup.snapshot.wait`.
+pub(super) const COPY_TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60);
 
 /// The client, limits and locks that all steps of a run share.
 pub(super) struct Engine {
@@ -159,6 +161,14 @@ impl Engine {
         let (deadline, started) = (self.job_deadline(length), self.client.start(command).await?);
         self.wait_while_others_end(length, deadline, |until| self.client.wait::<C>(&started, length, until))
             .await
+    }
+
+    /// Runs a job that copies a whole disk.
+    pub(super) async fn run_copy_job<C: AsyncCommand>(
+        &self,
+        command: &C,
+    ) -> Result<C::Outcome, cloudstack::Error> {
+        self.client.run(command, JobLength::Long, Instant::now() + COPY_TIMEOUT).await
     }
 
     /// Waits for a job. The time limit of a long job begins again with each other long job that succeeds, since the router

@@ -7,7 +7,8 @@ use mesostack_config::{Node, Role};
 use super::{insertions::Insertions, machines::MachineChanges, replacement_advice};
 use crate::{
     desired::{Desired, WantedMachine},
-    plan::Plan,
+    lost_disks::LostDisk,
+    plan::{NEW_MACHINE, Plan},
     record::Entry,
     state::{DataDisk, MachineState, Observed, Obstacle, identity, join_first_few},
     steps::{Action, AttachDataDisk, CreateDataDisk, DeleteDataDisk, RemoveLostAgent},
@@ -22,6 +23,10 @@ pub(super) fn check(
 ) {
     let disks = &observed.data_disks;
     obstacles.extend(disks.conflicts.iter().cloned());
+    let lost =
+        new.iter().filter_map(|wanted| LostDisk::of(wanted, observed)).filter(|lost| lost.snapshot.is_some());
+    obstacles
+        .extend(lost.map(|lost| Obstacle::new("cluster", lost.loss_in_cloud()).with_help(lost.remedy())));
     let mut lacking = BTreeMap::new();
     for wanted in new.iter().filter(|wanted| desired.gets_data_disk(wanted, observed)) {
         match (disks.by_agent.get(&wanted.host_name), desired.data_disk_gib(&wanted.node)) {
@@ -103,6 +108,11 @@ pub(super) fn describe(
             continue;
         }
         let disk = if stays { mounted } else { mounted.or(gib.and(observed.data_disks.by_agent.get(name))) };
+        let lost = LostDisk::of(wanted, observed);
+        if let Some(lost) = lost.as_ref().filter(|lost| stays && lost.snapshot.is_some()) {
+            plan.add_unresolved(lost.loss_in_cloud(), lost.remedy());
+            continue;
+        }
         let difference = match (disk, gib) {
             (None, _) if stays && observed.record().data_disk(name).is_some() => {
                 let advice = format!(
@@ -113,7 +123,7 @@ pub(super) fn describe(
                     "the agent cannot start. CloudStack can recover a destroyed volume until it expunges the volume; {}",
                     replacement_advice::checked((desired, observed), &[wanted], &advice)
                 );
-                plan.add_unresolved(format!("the data disk of {name} is gone"), note);
+                plan.add_unresolved(lost.map_or(format!("the data disk of {name} is gone"), |lost| lost.loss_in_cloud()), note);
                 continue;
             }
             (None, Some(_)) if stays => (
@@ -135,6 +145,8 @@ pub(super) fn describe(
     for ((what, note), agents) in differences {
         plan.add_changed(format!("{} {what}", agents.join(", ")), note);
     }
+    plan.remarks
+        .extend(machines.to_create.iter().filter_map(|wanted| empty_disk_remark(desired, wanted, observed)));
     let removed = machines.to_remove.iter().filter(|_| !desired.changes.delete_data_disks);
     let kept = removed.filter_map(|machine| observed.data_disks.by_agent.get(&machine.reference.name));
     plan.remarks.extend(kept_remark(kept));
@@ -146,6 +158,35 @@ pub(super) fn describe(
              the agent back instead, restore the number in the file, or name another agent with --remove",
             disk.reference.name
         ));
+    }
+}
+
+/// Says that a new machine gets an empty disk, if an agent of its name had data.
+fn empty_disk_remark(desired: &Desired, wanted: &WantedMachine, observed: &Observed) -> Option<String> {
+    desired.new_data_disk_gib(wanted, observed)?;
+    let why = match (LostDisk::of(wanted, observed), observed.snapshots.of(&wanted.host_name).first()) {
+        (Some(lost), None) => format!("since {}", lost.loss_in_cloud()),
+        (None, Some(newest)) => format!(
+            "although an earlier disk has a snapshot from {}. `mesostack restore` brings data back",
+            newest.time()
+        ),
+        _ => return None,
+    };
+    Some(format!("{NEW_MACHINE} {}: an empty data disk, {why}", wanted.node.name()))
+}
+
+/// Inserts the deletion of the disks that restores have left, if the command deletes disks.
+fn insert_deletion_after_restores(
+    desired: &Desired,
+    observed: &Observed,
+    with_cluster: bool,
+    insertions: &mut Insertions,
+) {
+    let former = observed.snapshots.former_disks.iter().filter(|(_, disk)| disk.machine.is_none());
+    for (agent, disk) in
+        former.chain(&observed.snapshots.unused_copies).filter(|_| desired.changes.delete_data_disks)
+    {
+        insert_deletion(Some(agent), disk, (None, with_cluster), insertions);
     }
 }
 
@@ -162,14 +203,15 @@ fn kept_remark<'a>(disks: impl Iterator<Item = &'a DataDisk>) -> Option<String> 
 
 /// The steps of a plan that are about one machine.
 #[derive(Debug, Default)]
-struct MachineSteps {
+pub(super) struct MachineSteps {
     all: Vec<usize>,
-    removal: Option<usize>,
-    creation: Option<usize>,
-    start: Option<usize>,
+    pub(super) removal: Option<usize>,
+    pub(super) creation: Option<usize>,
+    pub(super) attachment: Option<usize>,
+    pub(super) start: Option<usize>,
 }
 
-fn steps_by_machine(plan: &Plan) -> BTreeMap<&str, MachineSteps> {
+pub(super) fn steps_by_machine(plan: &Plan) -> BTreeMap<&str, MachineSteps> {
     let mut found = BTreeMap::<_, MachineSteps>::new();
     for (index, action) in plan.steps.iter().map(|step| &step.action).enumerate() {
         let Some(host_name) = action.host_name() else { continue };
@@ -177,6 +219,7 @@ fn steps_by_machine(plan: &Plan) -> BTreeMap<&str, MachineSteps> {
         steps.all.push(index);
         match action {
             Action::Discard(_) | Action::Destroy(_) => steps.removal = Some(index),
+            Action::AttachDataDisk(_) => steps.attachment = Some(index),
             Action::Start(_) => steps.start = Some(index),
             _ if action.creates_machine() => steps.creation = Some(index),
             _ => {}
@@ -219,6 +262,7 @@ pub(super) fn insert_steps(desired: &Desired, observed: &Observed, plan: &mut Pl
                 .for_each(|node| insertions.after(removal, removal_from_mesos(agent, node, observed)));
         }
     }
+    insert_deletion_after_restores(desired, observed, false, &mut insertions);
     for disk in observed.data_disks.duplicates.iter().filter(|_| desired.changes.only.is_none()) {
         insert_deletion(None, disk, (None, false), &mut insertions);
     }
@@ -235,6 +279,7 @@ pub(super) fn insert_destruction(desired: &Desired, observed: &Observed, plan: &
         let removal = by_machine.get(agent.as_str()).and_then(|steps| steps.removal);
         insert_deletion(Some(agent), disk, (removal, true), &mut insertions);
     }
+    insert_deletion_after_restores(desired, observed, true, &mut insertions);
     for disk in &disks.duplicates {
         insert_deletion(None, disk, (None, true), &mut insertions);
     }

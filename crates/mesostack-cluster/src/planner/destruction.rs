@@ -75,6 +75,9 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
     network::removal_steps(observed, before, disbanded, &mut plan);
     given_address::reserve_step(desired, observed, &mut plan);
     super::data_disks::insert_destruction(desired, observed, &mut plan);
+    if plan.obstacles.is_empty() {
+        super::snapshot_policies::insert_deletions(observed, &mut plan, |_, _, _| true);
+    }
     delete_protection::refuse(observed, &mut plan);
     plan
 }

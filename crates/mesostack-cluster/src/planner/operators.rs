@@ -45,7 +45,7 @@ pub(super) fn add_step(
     plan: &mut Plan,
 ) {
     let (wanted, recorded) = (OperatorList::of(desired.operators(observed)), observed.record().operators());
-    if wanted.is_empty() || desired.keeps_operators() && wanted != recorded {
+    if wanted.is_empty() || desired.is_repair() && wanted != recorded {
         return;
     }
     let is_started = |name: &str| machines.stopped.iter().any(|started| started.host_name == name);

@@ -21,6 +21,15 @@ pub fn has_lost_masters(desired: &Desired, observed: &Observed) -> bool {
 
 /// Refuses other changes while the data of the lost masters is not back.
 pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
+    if let Some(backup) = observed.interrupted_restore()
+        && observed.restore.as_ref().is_none_or(|restore| restore.backup != backup)
+    {
+        let message = format!(
+            "`mesostack restore` was interrupted while it created the cluster from the backup of {backup}"
+        );
+        let help = "run `mesostack restore` again with that backup, or remove the unfinished cluster with `mesostack destroy`";
+        obstacles.push(Obstacle::new("cluster", message).with_help(help));
+    }
     if let Some(file) = observed.interrupted_recovery().filter(|_| !desired.changes.recovers) {
         let message = format!("`mesostack recover` was interrupted: the data in {file} is not back yet");
         let help = "run `mesostack recover` again to continue the recovery; with --without-data, the saved data is not restored";
@@ -66,11 +75,14 @@ pub fn after_masters_removal(desired: &Desired, observed: &Observed) -> Observed
     after
 }
 
-/// Plans the end of a recovery: the data is back, or given up. The plan is empty if there is no recovery.
+/// Plans the end of a recovery, or of the creation from a backup: the data is back, or given up. Otherwise the plan is empty.
 pub fn plan_recovery_end(desired: &Desired, observed: &Observed) -> Plan {
     let mut plan = empty_plan(desired, observed);
-    if observed.interrupted_recovery().is_some() {
-        plan.add(WriteTags::removing(vec![TagKind::Recovering.key()]), [], []);
+    let keys = Vec::from_iter(
+        [TagKind::Recovering, TagKind::Restoring].into_iter().flat_map(|kind| observed.record().keys(kind)),
+    );
+    if !keys.is_empty() {
+        plan.add(WriteTags::removing(keys), [], []);
     }
     plan
 }

@@ -7,20 +7,58 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::{
     Id, TagList,
-    resource::{CreateTags, Tag, Volume},
+    resource::{CreateTags, DeleteTags, Tag, Volume},
 };
 
 use super::{Record, TagKind, kind::PREFIX};
 use crate::state::{DataDisk, DataDisks, MachineState, Obstacle, ResourceRef, identity};
 
 /// Volume tag with the host name of the agent as its value.
-const AGENT_TAG: &str = "mesostack.agent";
+pub(super) const AGENT_TAG: &str = "mesostack.agent";
+/// Volume tag with the host name of the agent whose disk a restore has replaced. It counts only without the agent's tag.
+const FORMER_AGENT_TAG: &str = "mesostack.former-agent";
+/// Text between the agent's host name and the snapshot's id, in the name of a volume that is made from a snapshot.
+const COPY_INFIX: &str = "-data-from-";
 /// End of a new volume's name, after the agent's host name.
 const NAME_SUFFIX: &str = "-data";
 
 /// Returns the call that records a volume as this agent's data disk.
 pub(crate) fn tag_command(volume: &Id, host_name: &str) -> CreateTags {
     CreateTags::new(vec![volume.clone()], "Volume", TagList::from_iter([(AGENT_TAG, host_name)]))
+}
+
+/// Returns the two calls that make an agent's data disk a former disk, in their order.
+pub(crate) fn untag_commands(volume: &Id, host_name: &str) -> (CreateTags, DeleteTags) {
+    let tag = |key| TagList::from_iter([(key, host_name)]);
+    (
+        CreateTags::new(vec![volume.clone()], "Volume", tag(FORMER_AGENT_TAG)),
+        DeleteTags::new(vec![volume.clone()], "Volume").tags(tag(AGENT_TAG)),
+    )
+}
+
+/// Returns the name of a data disk that is made from a snapshot.
+pub fn name_of_copy(host_name: &str, snapshot: &Id) -> String {
+    format!("{host_name}{COPY_INFIX}{snapshot}")
+}
+
+/// Returns the host name in the name of a data disk.
+pub(super) fn agent_in_name(name: &str) -> Option<&str> {
+    name.strip_suffix(NAME_SUFFIX).or_else(|| Some(name.rsplit_once(COPY_INFIX)?.0))
+}
+
+/// Returns the host name of the agent for which a volume was made from a snapshot, if no agent has got the volume yet.
+pub(crate) fn agent_of_unused_copy(volume: &Volume) -> Option<&str> {
+    let is_unused = volume.tags.is_empty() && volume.virtual_machine_id.is_none() && !is_deleted(volume);
+    Some(volume.name.rsplit_once(COPY_INFIX).filter(|_| is_unused)?.0)
+}
+
+/// Returns the host name of the agent from which a restore has taken a volume. The agent can have got the volume back.
+pub(crate) fn former_agent(volume: &Volume) -> Option<&str> {
+    value_of(&volume.tags, FORMER_AGENT_TAG).filter(|_| !is_deleted(volume))
+}
+
+pub(super) fn value_of<'a>(tags: &'a [Tag], key: &str) -> Option<&'a str> {
+    tags.iter().find(|tag| tag.key == key).map(|tag| tag.value.as_str())
 }
 
 /// Returns the name of a new data disk.
@@ -30,7 +68,7 @@ pub(crate) fn name_of(host_name: &str) -> String {
 
 /// Returns the host name of the agent that a volume's tag names. A deleted volume belongs to none.
 pub(crate) fn tagged_agent(volume: &Volume) -> Option<&str> {
-    volume.tags.iter().find(|tag| tag.key == AGENT_TAG && !is_deleted(volume)).map(|tag| tag.value.as_str())
+    value_of(&volume.tags, AGENT_TAG).filter(|_| !is_deleted(volume))
 }
 
 pub(crate) fn is_deleted(volume: &Volume) -> bool {
@@ -72,8 +110,9 @@ impl DataDisks {
         for volume in volumes {
             let agent = tagged_agent(volume).or_else(|| intended_agent(volume));
             let Some(agent) = agent.filter(|name| identity::is_node_name(cluster, name)) else { continue };
-            let unknown =
-                volume.tags.iter().filter(|tag| tag.key.starts_with(PREFIX) && tag.key != AGENT_TAG);
+            let unknown = volume.tags.iter().filter(|tag| {
+                tag.key.starts_with(PREFIX) && ![AGENT_TAG, FORMER_AGENT_TAG].contains(&tag.key.as_str())
+            });
             found
                 .unreadable_tags
                 .extend(unknown.map(|tag| format!("{} of the data disk {}", tag.key, volume.name)));

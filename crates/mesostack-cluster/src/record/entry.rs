@@ -79,6 +79,10 @@ pub(crate) enum Entry<'a> {
     OutdatedLogins(&'a str),
     /// The agents rotate the tasks' output unless the file says otherwise. It is written before a cluster's first machine is created.
     RotatesOutput,
+    /// The data disks can have policies of mesostack. It is written before the first policy. Other clusters need no list of policies.
+    SnapshotPolicies,
+    /// The backup from which the cluster is being created. It is written before the first machine, and stays until the data is back.
+    Restoring(&'a str),
 }
 
 impl Entry<'_> {
@@ -106,6 +110,8 @@ impl Entry<'_> {
                 (TagKind::Removal.key_for(node), format!("{id} {REPLACEMENT} {}", end_of_host_key(key)))
             }
             Self::Initializer(node, id) => (TagKind::Initializer.key_for(node), id.to_string()),
+            Self::SnapshotPolicies => (TagKind::SnapshotPolicies.key(), flag()),
+            Self::Restoring(backup) => (TagKind::Restoring.key(), backup.to_owned()),
             Self::RotatesOutput => (TagKind::RotatesOutput.key(), flag()),
             Self::OutdatedLogins(node) => (TagKind::OutdatedLogins.key_for(node), flag()),
         }

@@ -39,11 +39,13 @@ pub(crate) enum TagKind {
     Operator,
     AdmittedOperators,
     RotatesOutput,
+    SnapshotPolicies,
+    Restoring,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 29] = [
+const KEYS: [(TagKind, &str); 31] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -73,6 +75,8 @@ const KEYS: [(TagKind, &str); 29] = [
     (TagKind::Operator, "operator."),
     (TagKind::AdmittedOperators, "admits."),
     (TagKind::RotatesOutput, "rotation"),
+    (TagKind::SnapshotPolicies, "snapshots"),
+    (TagKind::Restoring, "restoring"),
 ];
 
 impl TagKind {

@@ -24,6 +24,7 @@ mod queue;
 mod recorder;
 mod roster;
 mod set_up_mark;
+pub(crate) mod snapshots;
 pub mod templates;
 mod unreadable;
 mod upgrades;

@@ -215,6 +215,11 @@ impl Observed {
         self.record().value(TagKind::Recovering, "")
     }
 
+    /// Returns the text that identifies the backup, if the creation of the cluster from a backup was interrupted.
+    pub fn interrupted_restore(&self) -> Option<&str> {
+        self.record().value(TagKind::Restoring, "")
+    }
+
     /// Returns true if a master has missed the removal of a login. Its secrets are never read, and its gateway gets no public requests.
     pub fn has_outdated_logins(&self, host_name: &str) -> bool {
         self.record().value(TagKind::OutdatedLogins, host_name).is_some()

@@ -33,7 +33,7 @@ impl OperatorList {
     }
 
     /// Returns true if an operator has this public key, which has no comment.
-    pub(crate) fn has_key(&self, key: &str) -> bool {
+    pub fn has_key(&self, key: &str) -> bool {
         self.0.contains_key(&digest(key))
     }
 

@@ -64,7 +64,9 @@ impl Observed {
     pub(crate) fn roster(&self, cluster: &str, role: Role) -> Vec<RecordedNode<'_>> {
         let recorded = TagKind::OF_NODES.into_iter().flat_map(|kind| self.record().all(kind));
         let machines = self.machines.iter().map(|machine| machine.reference.name.as_str());
-        let host_names = recorded.map(|(host_name, _)| host_name).chain(machines).collect::<BTreeSet<_>>();
+        let restored = self.restore.iter().flat_map(|restore| restore.agents.keys()).map(String::as_str);
+        let host_names =
+            recorded.map(|(host_name, _)| host_name).chain(machines).chain(restored).collect::<BTreeSet<_>>();
         let nodes = host_names.into_iter().filter_map(|host_name| self.node(cluster, host_name));
         let mut nodes = nodes.filter(|node| node.name.role == role).collect::<Vec<_>>();
         nodes.sort_by_key(|node| node.name.number);
@@ -76,7 +78,10 @@ impl Observed {
         Some(RecordedNode {
             name: node_of(cluster, host_name)?,
             machine: self.machine(host_name),
-            group: self.record().group(host_name),
+            group: self
+                .record()
+                .group(host_name)
+                .or_else(|| self.restore.as_ref()?.agents.get(host_name)?.as_deref()),
             data_disk: self.record().data_disk(host_name),
             host_key: self.record().host_key(host_name),
             state: self.node_state(host_name),
@@ -128,7 +133,7 @@ impl Observed {
     }
 
     /// Returns true if the cluster has no machine, and no node of it was ever set up.
-    pub(crate) fn is_new_cluster(&self) -> bool {
+    pub fn is_new_cluster(&self) -> bool {
         self.machines.is_empty() && self.record().keys(TagKind::SetUp).next().is_none()
     }
 
@@ -161,6 +166,11 @@ impl Observed {
     pub fn mounted_data_disk(&self, host_name: &str) -> Option<&DataDisk> {
         let id = self.record().data_disk(host_name)?;
         self.data_disks.by_agent.get(host_name).filter(|disk| disk.reference.id == *id)
+    }
+
+    /// Returns the id of the disk that the agent has mounted, if the cloud has neither that disk nor another disk for the agent.
+    pub fn lost_data_disk(&self, host_name: &str) -> Option<&str> {
+        self.record().data_disk(host_name).filter(|_| !self.data_disks.by_agent.contains_key(host_name))
     }
 
     /// Returns the address of a node's machine, if that is a substitute.

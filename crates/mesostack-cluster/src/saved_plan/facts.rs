@@ -95,7 +95,15 @@ fn disk_settings(spec: &Spec) -> Vec<(String, String)> {
     let sizes = of_roles.map(|(path, size)| (path.to_owned(), size)).into_iter().chain(of_groups);
     let offering =
         cluster.data_disk_offering.clone().map(|name| ("cluster.data_disk_offering".to_owned(), name));
-    sizes.filter_map(|(path, size)| Some((path, size?.to_string()))).chain(offering).collect()
+    let snapshots = spec
+        .snapshots
+        .iter()
+        .map(|(interval, count)| (format!("snapshots.{}", interval.name()), count.to_string()));
+    sizes
+        .filter_map(|(path, size)| Some((path, size?.to_string())))
+        .chain(offering)
+        .chain(snapshots)
+        .collect()
 }
 
 /// Lists custom sizes, anti-affinity and the given address, where the file differs from the defaults.
@@ -137,6 +145,8 @@ fn digest(spec: &Spec) -> String {
         tasks,
         daemons,
         ingress,
+        // `disk_settings` lists the snapshots.
+        snapshots: _,
     } = spec;
     let bootstrap = match access.bootstrap {
         Bootstrap::Ssh => "Ssh",

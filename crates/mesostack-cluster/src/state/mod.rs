@@ -14,6 +14,7 @@ mod offered_sizes;
 pub(crate) mod open_ports;
 mod record_copy;
 pub(crate) mod removed;
+mod snapshots;
 mod user_resources;
 mod volumes;
 
@@ -33,7 +34,8 @@ pub use self::{
     open_ports::OpenPortRange,
     record_copy::RecordCopy,
     removed::Removed,
+    snapshots::{ClusterRestore, Snapshot, SnapshotOrigin, Snapshots},
     user_resources::{Tier, UserResources},
     volumes::{PersistentVolume, VolumeLoss, VolumesAtRisk},
 };
-pub(crate) use self::{changes_of_others::AclRule, first_few::join_first_few};
+pub(crate) use self::{changes_of_others::AclRule, first_few::join_first_few, snapshots::SnapshotPolicy};

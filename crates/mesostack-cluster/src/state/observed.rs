@@ -11,8 +11,8 @@ use mesostack_config::{Role, TaskFeatures};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Allowance, ChangesOfOthers, DataDisks, GivenAddress, HasName, NameIndex, Obstacle, OfferedSizes,
-    OpenPortRange, RecordCopy, Removed, Size, Tier, UserResources, identity,
+    Allowance, ChangesOfOthers, ClusterRestore, DataDisks, GivenAddress, HasName, NameIndex, Obstacle,
+    OfferedSizes, OpenPortRange, RecordCopy, Removed, Size, Snapshots, Tier, UserResources, identity,
 };
 
 /// The cluster's existing resources, and the offerings and templates that new ones are created from.
@@ -63,6 +63,9 @@ pub struct Observed {
     pub key_registered_as: Option<String>,
     pub affinity_group: Option<AffinityGroup>,
     pub data_disks: DataDisks,
+    pub snapshots: Snapshots,
+    /// The part of the cluster that only a backup still has. Discovery leaves it empty.
+    pub restore: Option<ClusterRestore>,
     pub catalogue: Catalogue,
     /// Limits of the account; empty if the plan adds nothing, because they are not requested then.
     pub allowance: Allowance,

@@ -25,6 +25,11 @@ impl Obstacle {
         Self { help: Some(help.into()), ..self }
     }
 
+    /// Returns the message and the advice as one text.
+    pub fn with_its_help(&self) -> String {
+        self.help.iter().fold(self.message.clone(), |message, help| format!("{message}; {help}"))
+    }
+
     pub(crate) fn about_limit(self) -> Self {
         Self { is_limit: true, ..self }
     }

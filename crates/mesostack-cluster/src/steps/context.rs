@@ -206,6 +206,10 @@ pub(super) struct KnownResources {
     pub(super) machines: BTreeMap<String, KnownMachine>,
     /// Ids of the data disks by the host names of their agents.
     pub(super) data_disks: BTreeMap<String, Id>,
+    /// Ids of the volumes that were made from snapshots, by the host names of their agents.
+    pub(super) copies: BTreeMap<String, Id>,
+    /// Ids that agents with restored disks take in Mesos, by host name. An empty text asks for a new id.
+    pub(super) agent_ids: BTreeMap<String, String>,
     /// Addresses of the machines that this run has created or reinstalled, by host name.
     pub(super) created: BTreeMap<String, Ipv4Addr>,
     /// Addresses of the substitutes, and of other agents whose addresses are not the file's, by their nodes' host names.

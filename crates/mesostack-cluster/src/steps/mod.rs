@@ -50,7 +50,9 @@ mod machines {
     mod first_start;
     mod reinstall;
     pub(super) mod remove_machine;
+    pub(super) mod restore_disk;
     mod retire;
+    pub(super) mod snapshot;
     pub(super) mod start_machine;
     mod trial_deployment;
     mod user_data;
@@ -279,6 +281,12 @@ steps! {
     machines::data_disk => CreateDataDisk,
     machines::data_disk => AttachDataDisk,
     machines::data_disk => DeleteDataDisk,
+    machines::restore_disk => CopySnapshot,
+    machines::restore_disk => SwitchDataDisk,
+    machines::snapshot => SetSnapshotPolicy,
+    machines::snapshot => DeleteSnapshotPolicy,
+    machines::snapshot => TakeSnapshot,
+    machines::snapshot => DeleteSnapshot,
     agents::lost_agent => RemoveLostAgent,
     cloud::records_written => RecordsWritten,
     machines::start_machine => Start,

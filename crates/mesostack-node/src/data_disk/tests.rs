@@ -42,7 +42,7 @@ impl Machine {
 
     /// Returns the name of the device that the script mounts.
     fn start_in(&self, network: &str) -> Result<String, String> {
-        self.start_with(DataDiskMount { volume: VOLUME, network, is_new: false })
+        self.start_with(DataDiskMount { volume: VOLUME, network, is_new: false, agent_id: None })
     }
 
     fn start_with(&self, mount: DataDiskMount<'_>) -> Result<String, String> {
@@ -97,7 +97,9 @@ fn a_disk_with_data_is_never_formatted() {
 fn a_new_volume_with_random_bytes_is_formatted_once_and_only_under_its_own_name() {
     let machine = Machine::with_disks(&["sda", "sdb"]);
     let overwrite = || machine.run("yes | head -c 2M | dd of=dev/sdb conv=notrunc status=none").unwrap();
-    let start = |is_new| machine.start_with(DataDiskMount { volume: VOLUME, network: "network", is_new });
+    let start = |is_new| {
+        machine.start_with(DataDiskMount { volume: VOLUME, network: "network", is_new, agent_id: None })
+    };
     let is_refused = |is_new| start(is_new).is_err_and(|said| said.contains("has data, but no file system"));
     machine.run("truncate -s 1G dev/sdb").unwrap();
     overwrite();
@@ -153,4 +155,24 @@ fn a_new_machine_keeps_the_id_only_for_tasks_of_this_cluster_that_have_not_ended
     assert!(!keeps_id("other network"));
     machine.run(&format!("touch {RUN}/executor.sentinel")).unwrap();
     assert!(!keeps_id("other network"));
+}
+
+#[test]
+fn the_machine_of_a_restored_disk_takes_the_given_id_or_a_new_id() {
+    for (agent_id, latest) in [("b-S7", Some("b-S7")), ("", None)] {
+        let machine = Machine::with_disks(&["sda", "sdb"]);
+        machine.start().unwrap();
+        machine.run("mkdir -p work/meta/slaves/a-S1/frameworks/f/executors/e/runs/c-1/tasks && ln -s a-S1 work/meta/slaves/latest").unwrap();
+        machine.replace_root_disk();
+        machine
+            .start_with(DataDiskMount {
+                volume: VOLUME,
+                network: "network",
+                is_new: false,
+                agent_id: Some(agent_id),
+            })
+            .unwrap();
+        let link = machine.run("readlink work/meta/slaves/latest").ok();
+        assert_eq!(link.as_deref().and_then(|link| link.rsplit('/').next()), latest);
+    }
 }

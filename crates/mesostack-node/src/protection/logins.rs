@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fmt, str::FromStr};
 
-use secrecy::SecretString;
+use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 
 use super::secrets::password;
@@ -214,6 +214,22 @@ impl Logins {
         self.count_change(if has_frameworks { LoginKind::Framework } else { LoginKind::Full });
     }
 
+    /// Takes the `saved` logins that are missing, and with `replaces` those that differ. Returns their names.
+    pub(super) fn restore<'a>(&mut self, saved: &'a Self, replaces: bool) -> Vec<&'a LoginName> {
+        let mut restored = Vec::new();
+        for (name, login) in saved.iter() {
+            let differs = |own: &Login| own.password.expose_secret() != login.password.expose_secret();
+            if self.get(name).is_none_or(|own| replaces && differs(own)) {
+                self.remove(name);
+                self.by_name.insert(name.clone(), login.clone());
+                self.groups.extend(saved.groups.get(name).map(|group| (name.clone(), group.clone())));
+                self.count_change(login.kind);
+                restored.push(name);
+            }
+        }
+        restored
+    }
+
     pub fn remove(&mut self, name: &LoginName) {
         self.groups.remove(name);
         if let Some(removed) = self.by_name.remove(name) {
@@ -221,7 +237,7 @@ impl Logins {
         }
     }
 
-    fn count_change(&mut self, kind: LoginKind) {
+    pub(super) fn count_change(&mut self, kind: LoginKind) {
         self.changes.all += 1;
         self.changes.frameworks += u32::from(kind == LoginKind::Framework);
     }

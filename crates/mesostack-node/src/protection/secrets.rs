@@ -3,11 +3,12 @@
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use jiff::civil::Date;
+use mesostack_messages::counted;
 use rand::{RngExt, distr::Alphanumeric};
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 
-use super::{LoginChanges, LoginName, Logins, Protection, TaskSecrets, authority::Authority};
+use super::{LoginChanges, LoginKind, LoginName, Logins, Protection, TaskSecrets, authority::Authority};
 
 mod format_1;
 
@@ -130,6 +131,33 @@ impl Secrets {
             self.logins = Logins::lost_after(recorded.logins);
         }
         Self { generations: BTreeMap::new(), ..self }
+    }
+
+    /// Takes the `saved` logins and secrets of applications that are missing. With `replaces`, also takes those that differ, and
+    /// the authority. Returns a text for each change.
+    pub fn restore(&mut self, saved: &Self, replaces: bool, recorded: Protection) -> Vec<String> {
+        let logins = self.logins.restore(&saved.logins, replaces);
+        let mut restored = logins.iter().map(|name| format!("login {name}")).collect::<Vec<_>>();
+        for (name, secret) in saved.of_tasks.iter() {
+            let before = self.of_tasks.changes;
+            if replaces || self.of_tasks.iter().all(|(own, _)| own != name) {
+                self.of_tasks.put(name, secret, recorded.task_secrets);
+            }
+            restored.extend((self.of_tasks.changes != before).then(|| format!("secret {name}")));
+        }
+        if replaces && self.authority.certificate != saved.authority.certificate {
+            self.authority = saved.authority.clone();
+            // A change of the logins gives the gateways new certificates.
+            self.logins.count_change(LoginKind::Full);
+            restored.push("certificate authority".to_owned());
+        }
+        restored
+    }
+
+    /// Describes the numbers of named logins and of secrets of applications.
+    pub fn counts_text(&self) -> String {
+        let (logins, secrets) = (self.logins.iter().count(), self.of_tasks.iter().count());
+        format!("{}, {} of applications", counted(logins, "named login"), counted(secrets, "secret"))
     }
 
     /// Replaces the authority, and the passwords of the named logins.
@@ -389,5 +417,27 @@ mod tests {
         assert!(check("198.18.0.10", 1));
         assert!(!check("198.18.0.11", 1), "another address");
         assert!(!check("198.18.0.10", 900), "too old");
+    }
+
+    #[test]
+    fn a_restore_changes_present_values_and_the_authority_only_on_request() {
+        let with = |value: &[u8]| {
+            let mut secrets = Secrets::new("mesos", Date::constant(2026, 1, 1)).unwrap();
+            secrets.logins.add(&"ci".parse().unwrap(), LoginKind::Deploy);
+            secrets.of_tasks.put(
+                &"token".parse().unwrap(),
+                &super::super::TaskSecret::new(["db".to_owned()].into(), value),
+                0,
+            );
+            secrets
+        };
+        let (saved, mut present) = (with(b"old"), with(b"new"));
+        assert_eq!(present.restore(&saved, false, Protection::none()), [""; 0]);
+        assert_eq!(
+            present.restore(&saved, true, Protection::none()),
+            ["login ci", "secret token", "certificate authority"]
+        );
+        assert_eq!(present.restore(&saved, true, Protection::none()), [""; 0]);
+        assert!(present.changes() > saved.changes() && present.logins.groups() == saved.logins.groups());
     }
 }

@@ -68,7 +68,11 @@ mount_data_disk() {
     [ "$(cat "$STATE/data-disk.used" 2>/dev/null)" != "$work_dir" ] || return 0
     # The masters of another cluster do not know the agent's tasks.
     [ "$(cat "$work_dir/mesostack-network" 2>/dev/null)" = "$NETWORK" ] || rm -f "$work_dir/meta/slaves/latest"
-    inherit_agent_id "$work_dir" "$MESOS_HOSTNAME"
+    case ${AGENT_ID-inherited} in
+    inherited) inherit_agent_id "$work_dir" "$MESOS_HOSTNAME" ;;
+    '') rm -f "$work_dir/meta/slaves/latest" ;;
+    *) take_agent_id "$work_dir" "$MESOS_HOSTNAME" "$AGENT_ID" ;;
+    esac
     echo "$NETWORK" >"$work_dir/mesostack-network"
     echo "$work_dir" >"$STATE/data-disk.used"
     sync "$work_dir/mesostack-network" "$STATE/data-disk.used" "$STATE/data-disk.uuid"

@@ -269,8 +269,8 @@ impl ApplicationCause {
                  otherwise {NEW_LEADER}"
             ),
             Self::WaitsForVolume(_) => {
-                "`mesostack heal` brings a lost agent back with its data disk. If the volume is lost for good, kill the instance \
-                 with `?wipe=true` at Marathon's API: it starts again with an empty volume"
+                "`mesostack heal` brings a lost agent back with its data disk, and `mesostack restore --disk` a lost disk. If the volume \
+                 is lost for good, kill the instance with `?wipe=true` at Marathon's API: it starts again with an empty volume"
                     .to_owned()
             }
             Self::Unreachable(_) => {

@@ -95,6 +95,13 @@ pub enum Cause {
     KeyRefused,
     /// The node has shown another SSH host key than the network's tags have.
     HostKeyChanged,
+    /// The cloud no longer has the agent's data disk. The texts describe the loss and its remedy.
+    DataDiskLost {
+        loss: String,
+        remedy: String,
+    },
+    /// With the time of the newest finished snapshot of the agent's data disk, if the disk has a snapshot.
+    SnapshotOverdue(Option<String>),
     DiskNearlyFull {
         free_mb: u64,
         size_mb: u64,
@@ -184,7 +191,8 @@ impl Cause {
             OperatorsOutdated | OperatorsUnapplied(_) | KeyRefused | HostKeyChanged => "access",
             ChangeMissed(_) | ChangeInterrupted(_) => "access",
             ServiceStopped(_) => "service",
-            DiskNearlyFull { .. } => "disk",
+            DiskNearlyFull { .. } | DataDiskLost { .. } => "disk",
+            SnapshotOverdue(_) => "snapshot",
             ClockDiffers { .. } => "clock",
             CertificateExpires { .. } | IngressCertificateExpires { .. } | OrderFails { .. } => "certificate",
             TunnelBroken(_) => "encryption",
@@ -321,6 +329,12 @@ impl Problem {
                  `mesostack replace {node}` gives the node a new machine"
             ),
             Cause::ServiceStopped(unit) => format!("`mesostack ssh {node} -- sudo systemctl restart {unit}` starts it"),
+            Cause::DataDiskLost { remedy, .. } => remedy.clone(),
+            Cause::SnapshotOverdue(_) => {
+                "`mesostack plan` shows a missing policy. Otherwise read the events SNAPSHOT.CREATE in CloudStack, and check the \
+                 account's limits: the cloud takes no snapshot while the snapshots or the secondary storage are used up"
+                    .to_owned()
+            }
             Cause::DiskNearlyFull { .. } => {
                 format!("`mesostack ssh {node} -- sudo du -xhd3 /var` shows what takes the space")
             }
@@ -448,6 +462,16 @@ impl fmt::Display for Problem {
                 write!(f, "the SSH host key of {node} has changed, so mesostack has not logged in")
             }
             Cause::ServiceStopped(unit) => write!(f, "{unit} does not run on {node}"),
+            Cause::DataDiskLost { loss, .. } => f.write_str(loss),
+            Cause::SnapshotOverdue(None) => {
+                write!(f, "the first snapshot of the data disk of {node} is overdue")
+            }
+            Cause::SnapshotOverdue(Some(time)) => {
+                write!(
+                    f,
+                    "a snapshot of the data disk of {node} is overdue: the newest snapshot is from {time}"
+                )
+            }
             Cause::DiskNearlyFull { free_mb, size_mb } => {
                 write!(f, "the disk of {node} is nearly full: {free_mb} of {size_mb} MB are free")
             }

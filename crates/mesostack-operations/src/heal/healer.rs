@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use mesostack_config::NodeName;
-use mesostack_node::{Status, stopped_services};
+use mesostack_node::{Cause, Status, host_name_of, stopped_services};
 use miette::Result;
 use tokio::time::Instant;
 
@@ -27,6 +27,8 @@ pub struct Healer<'a> {
 pub(super) struct Finding {
     pub(super) status: Status,
     pub(super) faults: BTreeMap<NodeName, NodeFault>,
+    /// Agents whose lost disks have snapshots, with the reasons. Only a person can decide to go back to a snapshot.
+    pub(super) awaiting_restore: BTreeMap<NodeName, String>,
 }
 
 impl<'a> Healer<'a> {
@@ -44,7 +46,15 @@ impl<'a> Healer<'a> {
         let found = self.read(&self.operation.clone()).await?;
         let now = Instant::now();
         self.history.observe(&found.faults, now);
-        let next = next(&Case { ailing: &found.faults, status: &found.status }, &self.history, now);
+        let next = match next(&Case { ailing: &found.faults, status: &found.status }, &self.history, now) {
+            Next::Nothing if !found.awaiting_restore.is_empty() => {
+                Next::GivenUp(found.awaiting_restore.clone())
+            }
+            Next::GivenUp(others) => {
+                Next::GivenUp(others.into_iter().chain(found.awaiting_restore.clone()).collect())
+            }
+            other => other,
+        };
         Ok((found, next))
     }
 
@@ -65,13 +75,22 @@ impl<'a> Healer<'a> {
             let asked = async { Ok(self.nodes.conditions(&endpoints, deadline).await) };
             status.explain_unfinished_restore(&cancellable(stop, deadline, asked).await?);
         }
-        let faults = node_faults(&existing, &observed, &status);
+        let mut faults = node_faults(&existing, &observed, &status);
+        let lost =
+            status.problems.iter().filter(|problem| matches!(problem.cause, Cause::DataDiskLost { .. }));
+        let lost = lost.filter_map(|lost| {
+            Some((lost.node.as_ref()?.parse().ok()?, format!("{lost}. Next: {}", lost.next_step())))
+        });
+        let awaiting_restore: BTreeMap<_, _> = lost
+            .filter(|(name, _)| !observed.snapshots.of(&host_name_of(&existing.spec, *name)).is_empty())
+            .collect();
+        faults.retain(|name, _| !awaiting_restore.contains_key(name));
         if faults.is_empty() {
             let endpoints = inventory.condition_endpoints(&status, false);
             let asked = stop.run_until_cancelled(stopped_services(&*self.nodes, &endpoints, deadline));
             status.problems.extend(asked.await.into_iter().flatten());
         }
         status.problems.extend(inventory.outdated_logins());
-        Ok(Finding { faults, status })
+        Ok(Finding { faults, status, awaiting_restore })
     }
 }

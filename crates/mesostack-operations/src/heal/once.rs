@@ -70,7 +70,8 @@ impl Healer<'_> {
     /// The cloud or the nodes cannot be asked.
     pub async fn preview(&mut self) -> Result<HealPreview> {
         let (found, _) = self.examine().await?;
-        let (repairs, given_up) = steps(&Case { ailing: &found.faults, status: &found.status });
+        let (repairs, mut given_up) = steps(&Case { ailing: &found.faults, status: &found.status });
+        given_up.extend(found.awaiting_restore);
         let whole = self.operation.plan(&self.operation.desired, None).await?;
         let mut differences = Vec::new();
         for repair in &repairs {
@@ -179,5 +180,6 @@ fn is_lasting(cause: &Cause) -> bool {
             | MachineStopped
             | ServiceStopped(_)
             | LoginsOutdated
+            | DataDiskLost { .. }
     )
 }

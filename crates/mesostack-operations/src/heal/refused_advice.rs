@@ -65,9 +65,8 @@ pub async fn explain_refused_advice(
 }
 
 /// Returns the next step for a problem whose repair has this obstacle.
-pub(crate) fn refusal_text(Obstacle { message, help, .. }: &Obstacle) -> String {
-    let help = help.as_ref().map(|help| format!("; {help}")).unwrap_or_default();
-    format!("no repair is possible, since {message}{help}")
+pub(crate) fn refusal_text(obstacle: &Obstacle) -> String {
+    format!("no repair is possible, since {}", obstacle.with_its_help())
 }
 
 fn node_of(problem: &Problem) -> Option<NodeName> {

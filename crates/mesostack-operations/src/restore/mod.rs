@@ -1,8 +1,13 @@
-//! Brings a cluster back to the state of a backup, or sends the backup's applications to Marathon.
+//! Brings ZooKeeper's data back from a backup. The modules restore only applications, only secrets, one disk, or a whole cluster.
 
 mod agents;
 mod applications;
+mod cluster;
+mod disk;
+mod disk_choice;
 mod overview;
+mod secrets;
+mod volumes;
 
 use std::{
     path::{Path, PathBuf},
@@ -15,7 +20,8 @@ use jiff::Timestamp;
 use mesostack_apps::{
     backup,
     backup::{
-        Backup, BackupSource, Definitions, Readiness, RestoreTarget, Summary, Taken, check_masters, compare,
+        Backup, BackupSource, Definitions, Keys, Readiness, RestoreTarget, Summary, Taken, check_masters,
+        compare,
     },
 };
 use mesostack_cluster::{
@@ -28,8 +34,14 @@ use miette::{Report, Result};
 use serde::Serialize;
 use tokio::time::Instant;
 
-pub use self::applications::{Sent, restore_applications};
 use self::overview::RestoreOverview;
+pub use self::{
+    applications::{Sent, restore_applications},
+    cluster::{needs_creation, restore_cluster},
+    disk::{RestoredDisk, restore_disk},
+    disk_choice::DiskChoice,
+    secrets::restore_secrets,
+};
 use super::{
     Operation, Planned, Services,
     change::{Confirmed, Proposal},
@@ -72,8 +84,16 @@ pub struct Restored {
 /// # Errors
 /// The file is no intact backup.
 pub async fn read_backup(file: &Path) -> Result<Backup> {
+    read_backup_with(file, Keys::default()).await
+}
+
+/// Works like [`read_backup`], also if the whole backup is encrypted.
+///
+/// # Errors
+/// The file is no intact backup, or no key fits.
+pub async fn read_backup_with(file: &Path, keys: Keys) -> Result<Backup> {
     let file = file.to_owned();
-    let read = tokio::task::spawn_blocking(move || Backup::read(&file)).await;
+    let read = tokio::task::spawn_blocking(move || Backup::read_with(&file, &keys)).await;
     Ok(read.context("the backup could not be read")??)
 }
 
@@ -82,8 +102,20 @@ pub async fn read_backup(file: &Path) -> Result<Backup> {
 /// # Errors
 /// The restore was refused, or did not finish. The same restore continues it.
 pub async fn restore(operation: &Operation<'_>, request: RestoreRequest<'_>) -> Result<Option<Restored>> {
+    restore_with(operation, request, Keys::default()).await
+}
+
+/// Works like [`restore`], also if the whole backup is encrypted.
+///
+/// # Errors
+/// Those of [`restore`].
+pub async fn restore_with(
+    operation: &Operation<'_>,
+    request: RestoreRequest<'_>,
+    keys: Keys,
+) -> Result<Option<Restored>> {
     let restoring = operation.run(async |operation| {
-        let (planned, prepared) = Prepared::new(operation, request).await?;
+        let (planned, prepared) = Prepared::new(operation, request, keys).await?;
         Ok(Proposal::ask("Replace ZooKeeper's data?", planned, async move |confirmed, planned| {
             prepared.restore(confirmed, planned.observed).await
         }))
@@ -94,6 +126,7 @@ pub async fn restore(operation: &Operation<'_>, request: RestoreRequest<'_>) -> 
 /// A restore that has the lease, and was checked and shown.
 pub(super) struct Prepared<'a> {
     request: RestoreRequest<'a>,
+    keys: Keys,
     nodes: Arc<dyn Services>,
     masters: Vec<NodeEndpoint>,
     readiness: Vec<Readiness>,
@@ -106,6 +139,7 @@ impl<'a> Prepared<'a> {
     pub(super) async fn new(
         operation: &Operation<'_>,
         request: RestoreRequest<'a>,
+        keys: Keys,
     ) -> Result<(Planned, Self)> {
         let (desired, backup) = (&operation.desired, request.backup);
         let mut planned = recovery_end(operation, operation.observe_existing().await?);
@@ -132,14 +166,18 @@ impl<'a> Prepared<'a> {
                 masters: masters.iter().map(|at| at.node.name()).collect(),
                 applications: present.map(|present| compare(&present, &backup.definitions)),
                 continues: readiness.iter().any(|master| master.is_interrupted),
+                has_secrets: backup.manifest.of_cluster.secrets.is_some(),
                 is_of_other_cluster: backup.manifest.cluster != desired.cluster(),
             };
             Ok((overview, readiness, role))
         };
         let (overview, readiness, role) = operation.cancellable(LONGEST, asking).await?;
-        operation.show("restore", &overview, &overview.text())?;
+        // The creation of a cluster has shown its own effects.
+        if planned.observed.interrupted_restore().is_none() {
+            operation.show("restore", &overview, &overview.text())?;
+        }
         overview.volume_loss.check()?;
-        Ok((planned, Self { request, nodes, masters, readiness, role }))
+        Ok((planned, Self { request, keys, nodes, masters, readiness, role }))
     }
 
     /// Replaces the data, and ends the recovery that waits for it.
@@ -158,14 +196,16 @@ impl<'a> Prepared<'a> {
     ) -> Result<Restored> {
         let (nodes, masters) = (&*self.nodes, &self.masters[..]);
         let is_interrupted = self.readiness.iter().any(|master| master.is_interrupted);
-        let has_new_masters = operation.desired.changes.recovers && !is_interrupted;
+        let is_new_cluster = observed.interrupted_restore().is_some();
+        let has_new_masters = (operation.desired.changes.recovers || is_new_cluster) && !is_interrupted;
         agents::await_registration(operation, observed, nodes, has_new_masters, listener.clone()).await?;
-        let saved = match is_interrupted {
+        let saved = match is_interrupted || is_new_cluster {
             true => None,
             false => operation.cancellable(LONGEST, self.save(operation, listener.clone())).await?,
         };
         let restore = RestoreTarget { nodes, masters, listener };
-        let sending = async { Ok(restore.send(self.request.file, &self.readiness).await?) };
+        let sending =
+            async { Ok(restore.send_with(self.request.file, self.keys.clone(), &self.readiness).await?) };
         let backup = operation.cancellable(LONGEST, sending).await?;
         let replacing =
             async { restore.replace(&backup).await.map_err(|error| interrupted(error, saved.as_deref())) };
@@ -253,7 +293,11 @@ fn all_masters(operation: &Operation<'_>, observed: &Observed) -> Result<Vec<Nod
     let names = wanted.iter().map(|Node { role, number, .. }| NodeName { role: *role, number: *number });
     check_masters(&names.collect::<Vec<_>>(), &existing.collect::<Vec<_>>()).map_err(|problem| {
         let message = format!("not all ZooKeeper servers can get the restored data: {problem}");
-        UserError::new(message, "`mesostack plan` shows what is missing, and `mesostack apply` creates it")
+        let help = match observed.machines.is_empty() {
+            true => "run `mesostack destroy`, which keeps data disks and snapshots. The same restore then creates the whole cluster again",
+            false => "`mesostack plan` shows what is missing, and `mesostack apply` creates it",
+        };
+        UserError::new(message, help)
     })?;
     wanted.into_iter().map(|node| operation.inventory(observed).endpoint(node)).collect()
 }

@@ -28,6 +28,8 @@ pub(super) struct RestoreOverview<'a> {
     pub(super) role_change: Option<RoleChange>,
     #[serde(skip)]
     pub(super) is_of_other_cluster: bool,
+    #[serde(skip)]
+    pub(super) has_secrets: bool,
 }
 
 impl RestoreOverview<'_> {
@@ -54,6 +56,9 @@ impl RestoreOverview<'_> {
              \x20 stopped meanwhile: ZooKeeper, the Mesos masters, Marathon; tasks keep running\n\
              \x20 ended after the restore: tasks that Marathon started since the backup, and the tasks of lost applications\n",
         );
+        if self.has_secrets {
+            text.push_str("  not changed: data disks, secrets, named logins and the authority. --disk and --secrets-only restore these\n");
+        }
         text.extend(self.role_change.iter().map(|change| format!("  ~ {change}\n")));
         let _ = write!(text, "{}", self.volume_loss);
         text.extend(self.remark.iter().map(|remark| format!("  {remark}\n")));

@@ -35,11 +35,11 @@ pub(crate) fn soon() -> Instant {
 }
 
 impl TestCluster {
-    async fn data_volumes(&self) -> Vec<Volume> {
+    pub(crate) async fn data_volumes(&self) -> Vec<Volume> {
         self.client().list(&ListVolumes::new().type_("DATADISK")).await.expect("a list")
     }
 
-    async fn user_data_of(&self, machine: &Id) -> String {
+    pub(crate) async fn user_data_of(&self, machine: &Id) -> String {
         let data = self.client().call(&GetVirtualMachineUserData::new(machine)).await.expect("user-data");
         let data = BASE64_STANDARD.decode(data.user_data.expect("user-data").0.expose_secret());
         String::from_utf8(data.expect("base64")).expect("text")
@@ -71,7 +71,7 @@ impl TestCluster {
         std::mem::take(&mut *self.nodes.removals.lock().expect("no panic"))
     }
 
-    async fn plan_text(&self, request: impl Into<Request>) -> String {
+    pub(crate) async fn plan_text(&self, request: impl Into<Request>) -> String {
         self.inspected(request).await.0.to_string()
     }
 }

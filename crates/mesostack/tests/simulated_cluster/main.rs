@@ -36,6 +36,8 @@ mod lease;
 mod limits;
 mod logins;
 mod lost_agents;
+mod lost_cluster;
+mod lost_disks;
 mod manual_changes;
 mod master_disks;
 mod moves;
@@ -72,6 +74,7 @@ mod scheduler;
 #[path = "../../../mesostack-node/src/scripted_http.rs"]
 mod scripted_http;
 mod side_effects;
+mod snapshots;
 mod speed;
 mod spread;
 mod stock_accounts;

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Creates a cluster with the login `ci` and the secret `token`.
-async fn with_login_and_secret(file: &str) -> TestCluster {
+pub(crate) async fn with_login_and_secret(file: &str) -> TestCluster {
     let cluster = TestCluster::running(file).await;
     let command = TestCommand::of(&cluster);
     let operation = command.operation(&cluster, cluster.client(), file);
@@ -31,7 +31,7 @@ async fn with_login_and_secret(file: &str) -> TestCluster {
 }
 
 /// Returns the logins' passwords, the number of secrets and the authority of the master that was set up last.
-fn kept(cluster: &TestCluster) -> (Vec<String>, usize, String) {
+pub(crate) fn kept(cluster: &TestCluster) -> (Vec<String>, usize, String) {
     let text = cluster.nodes.passwords.lock().expect("no panic").newest.clone().expect("secrets");
     let secrets = Secrets::parse(&text).expect("readable secrets");
     let passwords = secrets.logins.iter().map(|(_, login)| login.password.expose_secret().to_owned());

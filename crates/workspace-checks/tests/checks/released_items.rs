@@ -259,7 +259,7 @@ fn mesostack_cluster_Observed() { use mesostack::cluster::Observed as X; _ = mat
     record_copy: _, changes_of_others: _, acl_lists: _, replaces_adopted_rules: _, duplicate_networks: _, networks_of_same_name: _,
     owner_of_same_name: _, zone_with_same_cluster_name: _, public_addresses: _, given_address: _, firewall_rules: _, egress_rules: _,
     port_forwarding_rules: _, rules_being_removed: _, load_balancer_rules: _, machines: _, protected_machines: _, removed: _, is_simulated:
-    _, key_pair: _, key_registered_as: _, affinity_group: _, data_disks: _, catalogue: _, allowance: _ }); _ = X::read_for_adoption; _ =
+    _, key_pair: _, key_registered_as: _, affinity_group: _, data_disks: _, catalogue: _, allowance: _, .. }); _ = X::read_for_adoption; _ =
     X::read; _ = X::read_existing; _ = X::deleted_tags; _ = X::tag; _ = X::protection; _ = X::interrupted_recovery; _ =
     X::has_outdated_logins; _ = X::is_marathon_stopped; _ = X::public_address; _ = X::peer_list; _ = X::lacks_set_up; _ = X::is_adopted; _ =
     X::mounted_data_disk; _ = X::record_obstacles; _ = X::machine; _ = X::masters_on_one_host; }
@@ -438,7 +438,7 @@ fn mesostack_config_Setting() { use mesostack::config::Setting as X; _ = matches
 fn mesostack_config_Source() { use mesostack::config::Source as X; _ = matches!(any::<X>(), X { .. }); _ = X::settings; _ = X::place; _ =
     X::name; _ = X::span_of; _ = X::problem(any(), any(), ""); _ = X::report; }
 fn mesostack_config_Spec() { use mesostack::config::Spec as X; _ = matches!(any::<X>(), X { cloud: _, access: _, network: _, image: _,
-    cluster: _, deadlines: _, parallel: _, logs: _, program_flags: _, security: _, tasks: _, daemons: _, ingress: _ }); _ = X::read; _ =
+    cluster: _, deadlines: _, parallel: _, logs: _, program_flags: _, security: _, tasks: _, daemons: _, ingress: _, .. }); _ = X::read; _ =
     X::parse; _ = X::masters; _ = X::agents; _ = X::node; _ = X::task_features; _ = X::quorum; }
 fn mesostack_config_SyslogServer() { use mesostack::config::SyslogServer as X; _ = matches!(any::<X>(), X { protocol: _, host: _, port: _
     }); }

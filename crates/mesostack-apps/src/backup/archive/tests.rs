@@ -40,7 +40,7 @@ fn written(folder: &TempDir) -> PathBuf {
         files.push(NewFile::Stored { name: name.to_owned(), path });
     }
     let target = folder.path().join("backup.tar.gz");
-    write(&target, manifest(), &files).unwrap();
+    write(&target, manifest(), &files, &[]).unwrap();
     target
 }
 
@@ -67,7 +67,7 @@ fn a_written_backup_is_read_back_and_only_its_owner_can_do_so() {
     let path = written(&folder);
     assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
     let unpacked = tempfile::tempdir().unwrap();
-    let backup = read(&path, Some(unpacked.path())).unwrap();
+    let backup = read(&path, &Keys::default(), Some(unpacked.path())).unwrap();
     assert_eq!((backup.definitions, backup.contents.nodes), (definitions(), 6));
     assert_eq!(backup.manifest.files.len(), 5);
     for (name, data) in sample() {
@@ -84,7 +84,7 @@ fn a_backup_that_fails_leaves_the_earlier_one() {
     let gone = NewFile::Stored { name: "snapshot.0".to_owned(), path: folder.path().join("gone") };
     let unreadable = NewFile::Text { path: APPS, text: b"[".into() };
     for file in [gone, unreadable] {
-        assert!(write(&path, manifest(), &[file]).is_err());
+        assert!(write(&path, manifest(), &[file], &[]).is_err());
         assert_eq!(fs::read(&path).unwrap(), before);
     }
     let left = fs::read_dir(folder.path()).unwrap().filter(|entry| {

@@ -131,20 +131,24 @@ impl StepKind for DeleteDataDisk {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let (client, id) = (&run.engine.client, &self.disk.id);
         if let Some(agent) = &self.agent {
-            run.detach_from_earlier_machine(work, agent, id).await?;
+            run.detach_from_earlier_machine(work, agent, &self.disk.id).await?;
         }
+        run.delete_volume(work, &self.disk.id).await.map(|()| None)
+    }
+}
+
+impl RunContext<'_> {
+    pub(super) async fn delete_volume(&self, work: &Work, id: &Id) -> Result<(), StepError> {
+        let client = &self.engine.client;
         let find = async || {
             let volumes = client.list(&ListVolumes::new().id(id)).await;
             absent_as_found(volumes.map(|volumes| volumes.iter().all(data_disks::is_deleted)))
         };
         let delete = async || accept_not_found(client.call(&DeleteVolume::new(id)).await);
-        run.engine.create_once(work, find, delete).await.map(|()| None)
+        self.engine.create_once(work, find, delete).await
     }
-}
 
-impl RunContext<'_> {
     /// Gives an agent's data disk its tag.
     pub(in crate::steps) async fn tag_data_disk(
         &self,
@@ -183,7 +187,9 @@ impl RunContext<'_> {
         let Some(disk) = self.mounted_data_disk(host_name) else { return Ok(()) };
         let (engine, machine) = (&self.engine, self.machine_id(host_name)?);
         match self.observed.data_disks.by_agent.get(host_name) {
-            Some(observed) if observed.is_attached_to(&machine) => return Ok(()),
+            Some(observed) if observed.reference.id == disk && observed.is_attached_to(&machine) => {
+                return Ok(());
+            }
             _ => self.detach_from_earlier_machine(work, host_name, &disk).await?,
         }
         let command = AttachVolume::new(&disk, &machine);
@@ -192,7 +198,7 @@ impl RunContext<'_> {
     }
 
     /// Detaches a disk from the machine that the agent had before this run. Most clouds have done that when they destroyed it.
-    async fn detach_from_earlier_machine(
+    pub(super) async fn detach_from_earlier_machine(
         &self,
         work: &Work,
         host_name: &str,

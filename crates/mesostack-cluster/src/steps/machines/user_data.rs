@@ -19,10 +19,12 @@ impl RunContext<'_> {
         let disk = self.mounted_data_disk(host_name);
         // A disk that the run has not observed was created by the run.
         let is_new = self.observed.data_disks.by_agent.get(host_name).is_none_or(|disk| disk.is_new);
+        let agent_id = self.known().agent_ids.get(host_name).cloned();
         let disk = disk.as_ref().map(|id| node::DataDiskMount {
             volume: id.as_str(),
             network: network.as_str(),
-            is_new,
+            is_new: is_new && agent_id.is_none(),
+            agent_id: agent_id.as_deref(),
         });
         let known = self.known();
         let host_key = known.host_keys.get(host_name);

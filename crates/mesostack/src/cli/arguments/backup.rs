@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::OperationOptions;
+use super::{LeaseOptions, OperationOptions, names};
 
 /// `mesostack backup`
 #[derive(Args, Debug)]
@@ -15,22 +15,63 @@ pub(crate) struct Backup {
     /// Check this backup, and show what is in it; needs no cluster
     #[arg(long, requires = "backup")]
     pub(crate) check: bool,
+    /// With --check: decrypt with this private key of SSH or age, and check the secrets too
+    #[arg(long, value_name = "FILE", requires = "check")]
+    pub(crate) identity: Option<PathBuf>,
+    /// Take a snapshot of each data disk, and name these snapshots in the backup
+    #[arg(long, conflicts_with = "check")]
+    pub(crate) snapshots: bool,
+    /// With --snapshots: afterwards delete the snapshots of earlier backups, so that each agent keeps N
+    #[arg(long, value_name = "N", requires = "snapshots", value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) keep: Option<u16>,
+    /// With --snapshots: only show which snapshots would be taken and deleted
+    #[arg(long, requires = "snapshots")]
+    pub(crate) dry_run: bool,
+    /// Encrypt the whole backup, and not only its secrets
+    #[arg(long, conflicts_with = "check")]
+    pub(crate) encrypt: bool,
+    /// Encrypt to this public key of SSH or age besides the operators' keys, or to the keys in this file; can be used several times
+    #[arg(long, value_name = "KEY", conflicts_with = "check")]
+    pub(crate) recipient: Vec<String>,
+    #[command(flatten)]
+    pub(crate) lease_options: LeaseOptions,
 }
 
 /// `mesostack restore`
 #[derive(Args, Debug)]
 pub(crate) struct Restore {
     /// The backup
-    #[arg(value_name = "FILE")]
-    pub(crate) backup: PathBuf,
+    #[arg(value_name = "FILE", required_unless_present = "disk")]
+    pub(crate) backup: Option<PathBuf>,
+    /// Only give this agent its data disk back, from its newest snapshot; needs no backup, and the present disk is kept
+    #[arg(long, value_name = "NODE", conflicts_with_all = ["backup", "part", "identity", "destroy_volumes"], add = names::nodes())]
+    pub(crate) disk: Option<String>,
+    /// Use the snapshot with this id or name; for a whole cluster, can be used once for each agent
+    #[arg(long, value_name = "SNAPSHOT", conflicts_with = "part")]
+    pub(crate) snapshot: Vec<String>,
+    /// With --disk: undo a restore, with the disk that the restore has kept
+    #[arg(long, value_name = "ID", conflicts_with_all = ["backup", "snapshot", "empty"])]
+    pub(crate) kept_disk: Option<String>,
+    /// Use an empty disk: with --disk in place of a lost disk, and for a whole cluster in place of each missing snapshot
+    #[arg(long, conflicts_with = "part")]
+    pub(crate) empty: bool,
+    /// With --disk: end the agent's other tasks without moving them first, if the other agents have no room
+    #[arg(long, conflicts_with = "backup")]
+    pub(crate) allow_outage: bool,
+    /// Decrypt with this private key of SSH or age [default: your SSH key]
+    #[arg(long, value_name = "FILE")]
+    pub(crate) identity: Option<PathBuf>,
+    /// Only add the backup's secrets and named logins that the running cluster lacks
+    #[arg(long, group = "part")]
+    pub(crate) secrets_only: bool,
     /// Only deploy the backup's applications, which can be from another cluster; no service stops, and nothing is deleted
-    #[arg(long)]
+    #[arg(long, group = "part")]
     pub(crate) apps_only: bool,
-    /// With --apps-only: change applications that exist with another definition
-    #[arg(long, requires = "apps_only")]
+    /// With --apps-only: change applications that exist with another definition. With --secrets-only: change secrets, logins and the authority that differ
+    #[arg(long, requires = "part")]
     pub(crate) replace: bool,
     /// Give up the persistent volumes that the backup does not know, with their data; --yes does not imply it
-    #[arg(long, conflicts_with = "apps_only")]
+    #[arg(long, conflicts_with = "part")]
     pub(crate) destroy_volumes: bool,
     #[command(flatten)]
     pub(crate) options: OperationOptions,
@@ -63,7 +104,7 @@ mod tests {
             let cli = Cli::try_parse_from([&["mesostack"], words].concat()).unwrap();
             let backup = match cli.command {
                 Command::Backup(backup) => backup.backup.unwrap(),
-                Command::Restore(restore) => restore.backup,
+                Command::Restore(restore) => restore.backup.unwrap(),
                 other => panic!("{other:?}"),
             };
             assert_eq!(

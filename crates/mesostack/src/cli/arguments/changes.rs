@@ -93,6 +93,9 @@ pub(crate) struct Apply {
     /// and Marathon then need HTTPS and a password, which `mesostack credentials` prints.
     #[arg(long, conflicts_with_all = ["plan", "only", "remove", "prune", "destroy_volumes", "delete_data_disks", "surge", "allow_outage"])]
     pub(crate) secure: bool,
+    /// Delete mesostack's snapshots of disks that no agent uses any more, also those that backups name
+    #[arg(long, conflicts_with_all = ["plan", "secure", "surge"])]
+    pub(crate) delete_snapshots: bool,
     #[command(flatten)]
     pub(crate) options: OperationOptions,
 }
@@ -127,6 +130,9 @@ pub(crate) struct Destroy {
     /// Destroy the persistent volumes that the plan names, with their data; --yes does not imply it
     #[arg(long)]
     pub(crate) destroy_volumes: bool,
+    /// Delete the snapshots that [snapshots] and `backup --snapshots` have taken
+    #[arg(long)]
+    pub(crate) delete_snapshots: bool,
     /// Delete the cluster's data disks too, with their data
     #[arg(long)]
     pub(crate) delete_data_disks: bool,

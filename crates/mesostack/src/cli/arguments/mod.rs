@@ -147,16 +147,19 @@ pub(crate) enum Command {
     ///
     /// Sends harmless requests without a password, from here and from a master, and looks at files and processes of each node.
     Audit,
-    /// Copy the data of ZooKeeper and Marathon's applications to one file
+    /// Copy ZooKeeper's data, the applications and the encrypted secrets to one file
     ///
     /// The cluster keeps running. The file gets its name only when the backup is complete and has been checked. Exits with
     /// 3 if Marathon does not answer. The backup then has Marathon's state from ZooKeeper, but no list of applications.
     Backup(Backup),
-    /// Bring the cluster back to the state of a backup
+    /// Bring back a cluster from a backup, or a data disk from a snapshot
     ///
-    /// Replaces all data of ZooKeeper on all masters, including the state that Marathon stores there. The Mesos masters and
-    /// Marathon stop meanwhile, but tasks keep running. The present state is saved first. If a restore is interrupted, the
-    /// same command continues it.
+    /// If the cluster does not exist, creates it with the backup's disks, applications, secrets, logins and certificates.
+    ///
+    /// In a running cluster, replaces only the data of ZooKeeper, including the state that Marathon stores there. The Mesos masters and
+    /// Marathon stop meanwhile, but tasks keep running. The present state is saved first.
+    ///
+    /// If a restore is interrupted, the same command continues it.
     Restore(Restore),
     /// Create new masters for a cluster that has lost most of them
     ///
@@ -284,6 +287,7 @@ impl Command {
             | Self::Secrets(Secrets::Set { options, .. } | Secrets::Remove { options, .. })
             | Self::Restore(Restore { options, .. })
             | Self::Recover(Recover { options, .. }) => options.confirmation.dry_run,
+            Self::Backup(backup) => backup.dry_run,
             Self::Image(Image::Delete { confirmation, .. } | Image::Gc { confirmation, .. })
             | Self::Keypair(Keypair::Delete { confirmation, .. }) => confirmation.dry_run,
             Self::Apps { command, .. } => command

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use mesostack_cluster::Observed;
+use mesostack_cluster::{Error, Observed};
 use mesostack_node::{
     self as node, ApplicationProblem, Cause, Condition, FailingService, NodeEndpoint, Problem, RefusedLogin,
     SshNodes, Status, Usage, condition_problems, transfer::NodeSelection,
@@ -21,6 +21,9 @@ const CONDITION_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Time limit for Marathon's lists of applications.
 const APPLICATIONS_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Time limit for the leading master's list of persistent volumes.
+const VOLUMES_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Time limit for the list calls that check the advised commands.
 const ADVICE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -72,6 +75,8 @@ struct KnownConditions {
     stopped: Vec<Problem>,
     /// Nodes that lack a change of the logins or secrets.
     missed: Vec<Problem>,
+    /// The remark on persistent volumes without snapshots.
+    unprotected: Option<String>,
     read_at: Instant,
 }
 
@@ -85,7 +90,7 @@ impl<'a> HealthReader<'a> {
     pub(crate) async fn read(&mut self, cluster: &Cluster) -> miette::Result<HealthReport> {
         let (run, deadline) = (self.run, self.run.deadline(TIMEOUT));
         // A cloud that does not answer leaves the last state. A destroyed cluster ends the command.
-        let reading = run.run_cancellable(deadline, cluster.observe_any());
+        let reading = run.run_cancellable(deadline, observe_with_snapshots(cluster));
         let is_first = self.cloud.observed().is_none();
         let observed = cluster.check_exists(self.cloud.observe(reading).await?)?;
         if is_first {
@@ -171,8 +176,10 @@ impl<'a> HealthReader<'a> {
             warnings.chain(inventory.outdated_logins()).chain(inventory.outdated_operators()).chain(refusing);
         let warnings = warnings.chain(inventory.unapplied_operators()).chain(conditions.missed.clone());
         let warnings = warnings.chain(node::certificate_problems(&ingress, jiff::Timestamp::now()));
+        let warnings = warnings.chain(inventory.overdue_snapshots());
         let warnings = warnings.chain(image_problem(name, observed)).chain(unexpected).collect();
         let mut notes = observed.masters_on_one_host(name);
+        notes.extend(conditions.unprotected.clone());
         notes.extend(node::ingress_remarks(&ingress));
         if !silent.is_empty() {
             let names = silent.join(", ");
@@ -186,6 +193,16 @@ impl<'a> HealthReader<'a> {
         inventory.explain_refused_remedies(&mut report.advice);
         Ok(report)
     }
+}
+
+/// Reads the cluster's resources, and the snapshots and the policies of its data disks.
+async fn observe_with_snapshots(cluster: &Cluster) -> miette::Result<Observed> {
+    let mut observed = cluster.observe_any().await?;
+    if !observed.data_disks.by_agent.is_empty() {
+        observed.read_snapshots(&cluster.client).await.map_err(Error::from)?;
+        observed.read_policies(&cluster.client, &cluster.desired).await.map_err(Error::from)?;
+    }
+    Ok(observed)
 }
 
 /// Asks the masters that answer for the state of their ingress.
@@ -214,12 +231,23 @@ async fn read_conditions(
     endpoints: &[NodeEndpoint],
     deadline: Instant,
 ) -> KnownConditions {
-    let (all, stopped, missed) = tokio::join!(
+    let (all, stopped, missed, unprotected) = tokio::join!(
         node::conditions(nodes, endpoints, deadline),
         node::stopped_services(nodes, endpoints, deadline),
-        inventory.outdated_secrets(nodes, deadline)
+        inventory.outdated_secrets(nodes, deadline),
+        timeout_at(
+            deadline.min(Instant::now() + VOLUMES_TIMEOUT),
+            inventory.volumes_without_snapshots(nodes)
+        )
     );
     let is_silent = |at: &&NodeEndpoint| !all.iter().any(|one| one.node == at.node.name());
     let silent = endpoints.iter().filter(is_silent).map(|at| at.node.name()).collect();
-    KnownConditions { all, silent, stopped, missed, read_at: Instant::now() }
+    KnownConditions {
+        all,
+        silent,
+        stopped,
+        missed,
+        unprotected: unprotected.ok().flatten(),
+        read_at: Instant::now(),
+    }
 }

@@ -47,7 +47,7 @@ pub(crate) async fn load(run: &Run, access: &Access) -> miette::Result<Option<Id
         return Ok(Some(identity));
     }
     let path = access.private_key.as_path();
-    let mut result = find_key(path);
+    let result = find_key(path);
     if matches!(
         result,
         Err(KeyError::Encrypted { .. } | KeyError::Public { .. } | KeyError::SecurityKey { .. })
@@ -55,6 +55,12 @@ pub(crate) async fn load(run: &Run, access: &Access) -> miette::Result<Option<Id
     {
         return Ok(Some(identity));
     }
+    load_file(run, path).await
+}
+
+/// Loads the key in a file, and asks for its passphrase on the terminal. Returns `None` if the file does not exist.
+pub(crate) async fn load_file(run: &Run, path: &Path) -> miette::Result<Option<Identity>> {
+    let mut result = find_key(path);
     if matches!(result, Err(KeyError::Encrypted { .. })) {
         for _ in 0..ATTEMPTS {
             run.progress.finish();

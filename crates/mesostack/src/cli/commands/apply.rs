@@ -53,7 +53,10 @@ pub(super) async fn apply(run: &Run, arguments: Apply) -> miette::Result<Exit> {
         ..Default::default()
     };
     let scope = if request.only_infrastructure { Scope::Infrastructure } else { Scope::Cluster };
-    print_outcome(&terminal, apply::apply(&terminal.operation("apply"), request).await?, scope).await
+    let outcome =
+        apply::apply_with_snapshots(&terminal.operation("apply"), request, arguments.delete_snapshots)
+            .await?;
+    print_outcome(&terminal, outcome, scope).await
 }
 
 pub(super) async fn replace(run: &Run, arguments: Replace) -> miette::Result<Exit> {
@@ -72,7 +75,10 @@ pub(super) async fn destroy(run: &Run, arguments: Destroy) -> miette::Result<Exi
         destroy_volumes: arguments.destroy_volumes,
         ..Default::default()
     };
-    print_outcome(&terminal, apply::apply(&terminal.operation("destroy"), request).await?, Scope::Steps).await
+    let outcome =
+        apply::apply_with_snapshots(&terminal.operation("destroy"), request, arguments.delete_snapshots)
+            .await?;
+    print_outcome(&terminal, outcome, Scope::Steps).await
 }
 
 /// Opens the cluster, and checks that the cloud answers and has the zone. The lease is the first change, and a cloud that does

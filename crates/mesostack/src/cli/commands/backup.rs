@@ -4,28 +4,23 @@ use std::{
     collections::BTreeMap,
     fmt::Write,
     path::{Path, PathBuf},
-    time::Duration,
 };
 
 use jiff::Timestamp;
 use mesostack_apps::{
     backup,
-    backup::{BackupSource, Summary},
+    backup::{Summary, Taken},
 };
-use mesostack_node::NodeEndpoint;
-use mesostack_operations::restore::read_backup;
+use mesostack_operations::backup::{BackupRequest, backup_with_snapshots};
 use serde::Serialize;
 
 use crate::cli::{
-    arguments::Backup,
-    cluster::Cluster,
+    arguments::{Backup, Confirmation, OperationOptions},
+    cluster::{backup_keys, note_deleted_tags},
     run::Run,
-    terminal::{progress::size, report::ErrorContext},
+    terminal::{Terminal, progress::size, report::ErrorContext},
     usage::exit::Exit,
 };
-
-/// Time limit without `--deadline`.
-const LONGEST: Duration = Duration::from_secs(60 * 60);
 
 /// A written backup.
 #[derive(Debug, Serialize)]
@@ -48,39 +43,47 @@ struct Checked<'a> {
 }
 
 pub(super) async fn backup(run: &Run, arguments: Backup) -> miette::Result<Exit> {
-    match arguments.backup {
-        Some(file) if arguments.check => check(run, &file).await,
-        file => {
-            run.within(LONGEST, async {
-                let (cluster, observed) = Cluster::open_existing(run).await?;
-                let masters = cluster.inventory(&observed).masters()?;
-                let file = target(file, &cluster.spec().cluster.name)?;
-                take(run, &cluster, &masters, &file).await
-            })
-            .await
-        }
+    if let Some(file) = arguments.backup.as_ref().filter(|_| arguments.check) {
+        return check(run, file, arguments.identity.as_deref()).await;
     }
+    let recipients = &backup_keys::recipients(&arguments.recipient)?;
+    // A backup asks no question, since cron runs it.
+    let confirmation = Confirmation { yes: true, dry_run: arguments.dry_run };
+    let terminal =
+        Terminal::open(run, OperationOptions { lease_options: arguments.lease_options, confirmation })
+            .await?;
+    let (operation, observed) =
+        (terminal.operation("backup"), terminal.read(terminal.cluster.observe_existing()).await?);
+    note_deleted_tags(run, &observed);
+    let name = backup::default_name(operation.desired.cluster(), Timestamp::now())
+        + if arguments.encrypt { ".age" } else { "" };
+    let request = BackupRequest {
+        file: &target(arguments.backup, &name)?,
+        recipients,
+        encrypts_all: arguments.encrypt,
+    };
+    let taken = match arguments.snapshots {
+        true => Box::pin(backup_with_snapshots(&operation, request, arguments.keep.map(usize::from))).await?,
+        false => Some(Box::pin(mesostack_operations::backup::backup(&operation, &observed, request)).await?),
+    };
+    taken.map_or(Ok(run.unconfirmed()), |taken| print_taken(run, &taken))
 }
 
-/// Returns the file to write: a new name in a folder, or the given one. A path that ends with a slash names a folder, which is
+/// Returns the file to write: `name` in a folder, or the given file. A path that ends with a slash names a folder, which is
 /// created if it is missing.
-fn target(file: Option<PathBuf>, cluster: &str) -> miette::Result<PathBuf> {
-    let name = || backup::default_name(cluster, Timestamp::now());
+fn target(file: Option<PathBuf>, name: &str) -> miette::Result<PathBuf> {
     Ok(match file {
         Some(folder) if folder.is_dir() || folder.as_os_str().as_encoded_bytes().ends_with(b"/") => {
             std::fs::create_dir_all(&folder)
                 .context(format!("could not create the folder {}", folder.display()))?;
-            folder.join(name())
+            folder.join(name)
         }
         Some(file) => file,
-        None => name().into(),
+        None => name.into(),
     })
 }
 
-async fn take(run: &Run, cluster: &Cluster, masters: &[NodeEndpoint], file: &Path) -> miette::Result<Exit> {
-    let (nodes, listener) = (cluster.nodes()?, run.progress.listener());
-    let taking = BackupSource { cluster: &cluster.spec().cluster.name, nodes: &nodes, masters, listener };
-    let taken = Box::pin(taking.take(file)).await?;
+fn print_taken(run: &Run, taken: &Taken) -> miette::Result<Exit> {
     let summary = Summary::of(&taken.manifest);
     let has_marathon = taken.manifest.marathon.is_some();
     if !has_marathon {
@@ -92,8 +95,16 @@ async fn take(run: &Run, cluster: &Cluster, masters: &[NodeEndpoint], file: &Pat
     Ok(if has_marathon { Exit::Done } else { Exit::Unhealthy })
 }
 
-async fn check(run: &Run, file: &Path) -> miette::Result<Exit> {
-    let backup = run.within(LONGEST, read_backup(file)).await?;
+async fn check(run: &Run, file: &Path, identity: Option<&Path>) -> miette::Result<Exit> {
+    let (backup, keys) = backup_keys::open(run, file, identity).await?;
+    let secrets = backup
+        .manifest
+        .of_cluster
+        .secrets
+        .as_ref()
+        .zip(keys)
+        .map(|(part, keys)| part.open(&keys, file))
+        .transpose()?;
     let summary = Summary::of(&backup.manifest);
     let mut text = summary.text();
     let applications =
@@ -105,6 +116,7 @@ async fn check(run: &Run, file: &Path) -> miette::Result<Exit> {
         let _ = writeln!(text, "  {id}");
     }
     text.push_str("the file is intact");
+    text.extend(secrets.map(|_| ", and the key decrypts its secrets"));
     run.print_answer(&Checked { file, summary, paths: &backup.contents.paths, applications }, || text)?;
     Ok(Exit::Done)
 }

@@ -1,10 +1,11 @@
-//! `mesostack list`: the account's clusters, the networks and data disks that destroyed clusters have left, and the images.
+//! `mesostack list`: the account's clusters, the networks and data disks that destroyed clusters have left, the snapshots
+//! and the images.
 
-use std::{path::Path, time::Duration};
+use std::{collections::BTreeMap, path::Path, time::Duration};
 
 use cloudstack::{Client, resource::ListZones};
 use mesostack_cluster::{
-    inventory,
+    Snapshot, SnapshotOrigin, inventory,
     inventory::{ClusterSummary, KeptDisk, LeftNetwork},
 };
 use mesostack_config::Document;
@@ -57,12 +58,16 @@ async fn open(run: &Run) -> miette::Result<(Client, Option<String>)> {
     Ok((connect(run, &document).await?, None))
 }
 
-/// Describes left networks, kept data disks, and the images of one zone or of all zones. Empty tables are left out.
+/// Describes left networks, kept data disks, snapshots, and the images of one zone or of all zones. Empty tables are left out.
 async fn other_tables(client: &Client, zone: Option<String>) -> miette::Result<Vec<String>> {
     let left = inventory::left_networks(client).await.context("could not list the networks")?;
     let disks = inventory::kept_disks(client).await.context("could not list the data disks")?;
     let mut tables = Vec::from_iter((!left.is_empty()).then(|| left_table(&left)));
     tables.extend((!disks.is_empty()).then(|| format!("kept data disks:\n{}", disk_table(&disks))));
+    let snapshots = inventory::snapshots(client).await.context("could not list the snapshots")?;
+    tables.extend(
+        (!snapshots.is_empty()).then(|| format!("snapshots of data disks:\n{}", snapshot_table(&snapshots))),
+    );
     let zones = match zone {
         Some(zone) => vec![zone],
         None => {
@@ -94,6 +99,25 @@ fn left_table(networks: &[LeftNetwork]) -> String {
         "networks that `destroy` had to leave; delete them after the cloud has expunged their machines:\n{}",
         table(["CLUSTER", "ZONE", "NETWORK", "PUBLIC ADDRESS", "ID"], &rows)
     )
+}
+
+fn snapshot_table(by_agent: &BTreeMap<String, Vec<Snapshot>>) -> String {
+    let row = |agent: &str, snapshot: &Snapshot| {
+        let origin = match snapshot.origin {
+            SnapshotOrigin::Policy => "[snapshots]",
+            SnapshotOrigin::Backup => "backup",
+            SnapshotOrigin::Others => "others",
+        };
+        [
+            agent.escape_debug().to_string(),
+            snapshot.time(),
+            origin.to_owned(),
+            format!("{}GB", snapshot.size_gib),
+            snapshot.id.to_string(),
+        ]
+    };
+    let rows = by_agent.iter().flat_map(|(agent, all)| all.iter().map(move |snapshot| row(agent, snapshot)));
+    table(["AGENT", "TIME", "TAKEN BY", "SIZE", "ID"], &rows.collect::<Vec<_>>())
 }
 
 fn disk_table(disks: &[KeptDisk]) -> String {

@@ -4,7 +4,7 @@
 
 #![expect(clippy::print_stdout, reason = "the test prints the number of its cases")]
 
-mod scenario;
+pub(crate) mod scenario;
 mod tenant;
 
 use std::sync::Arc;
@@ -27,7 +27,7 @@ use crate::{
 };
 
 /// Lists the commands that changed something. The lease is an affinity group.
-fn changes(client: &Client) -> Vec<String> {
+pub(crate) fn changes(client: &Client) -> Vec<String> {
     let is_change = |name: &String| !["list", "query", "get"].iter().any(|start| name.starts_with(start));
     client
         .counts()
@@ -130,6 +130,12 @@ async fn a_limit_that_the_account_can_read_stops_a_command_before_its_first_chan
 #[tokio::test(start_paused = true)]
 async fn a_limit_that_the_account_cannot_read_costs_no_node() {
     check_all(&Owner::ALL.into_iter().filter(|owner| !owner.is_readable()).collect::<Vec<_>>()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_restore_of_a_disk_counts_the_copy_beside_the_kept_disk() {
+    let scenario = SCENARIOS.iter().find(|scenario| scenario.0 == Run::RestoreDisk).expect("a scenario");
+    assert_eq!(Box::pin(check(*scenario, Owner::Project, false)).await.1, [""; 0]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,6 +1,9 @@
 //! The commands that are run against limits, each with the cluster that it starts from.
 
-use cloudstack::{Client, resource::ListVirtualMachines};
+use cloudstack::{
+    Client,
+    resource::{ListVirtualMachines, ListVolumes},
+};
 use devcloud::ZoneConfig;
 use mesos::DefinitionKind::App;
 use mesostack_cluster::{MoveOptions, Unfinished};
@@ -8,7 +11,7 @@ use mesostack_operations::{
     Operation, apply,
     heal::Healer,
     protect::{Change, protect},
-    recover, upgrade,
+    recover, restore, upgrade,
 };
 use miette::Diagnostic;
 
@@ -34,6 +37,7 @@ pub(super) enum Run {
     HealBrokenAgent,
     Rotate,
     Recover,
+    RestoreDisk,
 }
 
 /// A command, and the lines that the file has got since the cluster was created.
@@ -73,6 +77,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario(Run::HealBrokenAgent, LARGER_AGENTS),
     Scenario(Run::Rotate, ""),
     Scenario(Run::Recover, ""),
+    Scenario(Run::RestoreDisk, DATA_DISKS),
 ];
 
 impl Tenant {
@@ -103,7 +108,8 @@ impl Scenario {
             *cluster.nodes.upgrade.lock().expect("no panic") = Some(UpgradeModel::with_max_away(2));
         }
         if self.0 != Run::FirstApply {
-            cluster.apply_over(tenant.client(&cluster), with_own_image(3, 3)).await.expect("a cluster");
+            let file = with_own_image(3, 3) + if self.0 == Run::RestoreDisk { self.1 } else { "" };
+            cluster.apply_over(tenant.client(&cluster), file).await.expect("a cluster");
         }
         if self.has_surge() {
             cluster.start_application("/web", Application::new(App, 12)).await;
@@ -111,6 +117,12 @@ impl Scenario {
         match self.0 {
             Run::Upgrade | Run::UpgradeWithSurge => tenant.register_image(&cluster).await,
             Run::HealLostAgent => tenant.lose(&cluster, "mesos-agent-2").await,
+            Run::RestoreDisk => {
+                let client = tenant.client(&cluster);
+                let disks =
+                    client.list(&ListVolumes::new().name("mesos-agent-1-data")).await.expect("a list");
+                send(&client, "createSnapshot", &[("volumeid", disks[0].id.as_str())]).await;
+            }
             Run::HealBrokenAgent => cluster.break_agent("agent-2"),
             Run::Recover => {
                 tenant.lose(&cluster, "mesos-master-2").await;
@@ -147,6 +159,13 @@ impl Scenario {
                     ended => ended.map(drop),
                 }
             }
+            Run::RestoreDisk => Box::pin(restore::restore_disk(
+                &operation,
+                "agent-1".parse().expect("a node"),
+                &Default::default(),
+            ))
+            .await
+            .map(drop),
             Run::Rotate => Box::pin(protect(&operation, Change::NewPasswords { all: true })).await.map(drop),
             Run::Recover => {
                 let request =
@@ -163,7 +182,7 @@ impl Scenario {
 }
 
 /// Joins the message and the help of an error, and those of its related errors.
-pub(super) fn all_text(error: &dyn Diagnostic) -> String {
+pub(crate) fn all_text(error: &dyn Diagnostic) -> String {
     let help = error.help().map(|help| help.to_string()).unwrap_or_default();
     format!("{error}\n{help}\n{}", error.related().into_iter().flatten().map(all_text).collect::<String>())
 }

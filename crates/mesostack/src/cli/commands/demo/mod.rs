@@ -85,7 +85,10 @@ pub(super) async fn demo(run: &Run, arguments: Demo) -> miette::Result<Exit> {
     let only = packages.is_none().then_some(Part::Infrastructure);
     let (removals, mut options) = (RemovalOptions::default(), OperationOptions::default());
     options.confirmation.yes = true;
-    let applying = apply::apply(&run, Apply { removals, plan: None, only, secure: false, options });
+    let applying = apply::apply(
+        &run,
+        Apply { removals, plan: None, only, secure: false, delete_snapshots: false, options },
+    );
     timed(&mut times, "apply", applying.boxed_local()).await?;
     let (mut exit, mut web_url, mut web_problem) = (Exit::Done, None, None);
     if packages.is_some() {

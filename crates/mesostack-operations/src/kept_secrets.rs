@@ -1,6 +1,6 @@
-//! The named logins and the secrets of applications that a recovery takes from a remaining master to the new masters.
+//! The named logins, the secrets of applications and the authority, on their way from masters to new masters.
 //!
-//! No master exists in between. So they are also in a file beside the backup, until the recovery has finished.
+//! No master exists in between. So a recovery also keeps them in a file beside its backup, until the recovery has finished.
 
 use std::{
     fs, io,
@@ -17,8 +17,9 @@ use mesostack_node::{
 };
 use miette::Result;
 use secrecy::ExposeSecret;
+use tokio::time::Instant;
 
-use crate::{HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation};
+use crate::{HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, Planned, change::Confirmed};
 
 /// Returns the path of the file that belongs to a backup.
 pub(super) fn path(backup: &Path) -> PathBuf {
@@ -35,18 +36,32 @@ pub(super) async fn read(
 ) -> Result<Option<Secrets>> {
     let has_any = |recorded: &Protection| recorded.logins.all > 0 || recorded.task_secrets > 0;
     let Some(recorded) = observed.protection().filter(has_any) else { return Ok(None) };
-    let (nodes, deadline) = (operation.nodes()?, operation.time_budget.step_deadline(HEALTH_TIMEOUT));
+    let help = "nothing was changed. Run the command again when that master answers, or give up all of its data with --without-data";
+    let (newest, error) = ask_masters(operation, observed, recorded, help).await?;
+    error.filter(|_| !gives_up).map_or(Ok(newest), |error| Err(error.into()))
+}
+
+/// Returns the newest secrets of the running masters, without the cluster's own passwords. Also returns the error of a master that
+/// does not answer, with this `help`, if no other master has the `recorded` changes.
+pub(super) async fn ask_masters(
+    operation: &Operation<'_>,
+    observed: &Observed,
+    recorded: Protection,
+    help: &str,
+) -> Result<(Option<Secrets>, Option<UserError>)> {
+    let (nodes, deadline) = (operation.nodes()?, Instant::now() + HEALTH_TIMEOUT);
     let (spec, inventory) = (&operation.desired.spec, operation.inventory(observed));
     let masters = spec.masters().into_iter().filter(|master| observed.runs(&node::host_name(spec, master)));
     let reading = masters.map(async |master| {
         let failure = format!("the named logins and the secrets of {} could not be read", master.name());
-        let help = "nothing was changed. Run the command again when that master answers, or give up all of its data with --without-data";
         let Ok(at) = inventory.endpoint(master) else { return Err(UserError::new(failure, help)) };
         let text = nodes.read_secrets(&at, deadline).await;
         let text = text.map_err(|error| UserError::new(failure.clone(), help).caused_by(error))?;
         let secrets = text.as_ref().map(Secrets::parse).transpose();
         let mut secrets = secrets.map_err(|error| UserError::new(failure, help).caused_by(error))?;
-        if let Some(secrets) = secrets.as_mut().filter(|_| observed.has_outdated_logins(&node::host_name(spec, &at.node))) {
+        if let Some(secrets) =
+            secrets.as_mut().filter(|_| observed.has_outdated_logins(&node::host_name(spec, &at.node)))
+        {
             secrets.logins = Logins::default();
         }
         Ok(secrets)
@@ -55,10 +70,8 @@ pub(super) async fn read(
     let newest = answers.iter().flatten().flatten().max_by_key(|one| one.changes()).cloned();
     let is_current =
         newest.as_ref().is_some_and(|one| one.changes() >= (recorded.logins, recorded.task_secrets));
-    if let Some(error) = answers.into_iter().find_map(Result::err).filter(|_| !is_current && !gives_up) {
-        return Err(error.into());
-    }
-    Ok(newest.map(|secrets| secrets.for_new_masters(recorded)))
+    let error = answers.into_iter().find_map(Result::err).filter(|_| !is_current);
+    Ok((newest.map(|secrets| secrets.for_new_masters(recorded)), error))
 }
 
 /// Writes the file, which only its owner can read.
@@ -77,8 +90,30 @@ pub(super) fn load(backup: &Path) -> Result<Option<Secrets>> {
     }
 }
 
+/// Applies a plan that creates all masters, and gives these masters the `kept` secrets.
+pub(super) async fn apply_with(
+    confirmed: &Confirmed<'_>,
+    mut planned: Planned,
+    kept: Option<&Secrets>,
+) -> Result<()> {
+    let operation = confirmed.operation;
+    if let Some(secrets) = kept {
+        // A set-up makes new secrets unless a master has some. So the machines start first, and are set up afterwards.
+        let (desired, earlier) = (planned.desired.clone(), planned.observed.clone());
+        planned.plan = planned.plan.infrastructure_only();
+        // The next plan has the steps that have failed, and reports their errors. It does not know the disks of a restore.
+        if let (Err(error), Some(_)) = (confirmed.apply(planned).await, &earlier.restore) {
+            return Err(error);
+        }
+        let observed = Observed { restore: earlier.restore, ..operation.observe(&desired).await? };
+        planned = Planned::with_image(&desired, observed, earlier.catalogue.template);
+        confirmed.with_journal(async |_| deliver(operation, &planned.observed, secrets).await).await?;
+    }
+    confirmed.apply(planned).await.map(drop)
+}
+
 /// Gives the secrets to each new master that has none yet. One master is enough, since each set-up passes them on.
-pub(super) async fn deliver(operation: &Operation<'_>, observed: &Observed, secrets: &Secrets) -> Result<()> {
+async fn deliver(operation: &Operation<'_>, observed: &Observed, secrets: &Secrets) -> Result<()> {
     let (masters, nodes) = (operation.inventory(observed).masters()?, operation.nodes()?);
     let limit = operation.desired.spec.deadlines.set_up;
     let (text, deadline) = (secrets.to_text(), operation.time_budget.step_deadline(limit));

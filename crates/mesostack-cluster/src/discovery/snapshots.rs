@@ -1,0 +1,142 @@
+//! Reads the snapshots of data disks, their policies, and what the cloud allows.
+
+use std::{cmp::Reverse, collections::BTreeMap};
+
+use cloudstack::{
+    Client, Error,
+    resource::{self, ListCapabilities, ListSnapshotPolicies, ListSnapshots, Volume},
+};
+use futures::future::try_join_all;
+use mesostack_config::Role;
+
+use super::{list_all, read_allowance};
+use crate::{
+    desired::Desired,
+    record::{TagKind, data_disks, snapshots},
+    state::{DataDisk, Observed, Snapshot, SnapshotPolicy, Snapshots, identity},
+};
+
+impl Snapshots {
+    /// Adds what the zone's volumes say about snapshots and restores.
+    pub(super) fn add_volumes(&mut self, cluster: &str, volumes: &[Volume]) {
+        let is_own = |agent: &&str| identity::is_node_name(cluster, agent);
+        for volume in volumes {
+            if data_disks::tagged_agent(volume).is_some() {
+                self.encrypted.extend(volume.encrypt_format.as_ref().map(|_| volume.id.clone()));
+            } else if let Some(agent) = data_disks::former_agent(volume).filter(is_own) {
+                self.former_disks.push((agent.to_owned(), DataDisk::of(volume)));
+            } else if let Some(agent) = data_disks::agent_of_unused_copy(volume).filter(is_own) {
+                self.unused_copies.push((agent.to_owned(), DataDisk::of(volume)));
+            }
+        }
+    }
+
+    /// Lists the finished snapshots by the host names of their agents. `agent_of` names the agents of disks that have other names.
+    pub(crate) async fn list(
+        client: &Client,
+        command: ListSnapshots,
+        agent_of: impl Fn(&resource::Snapshot) -> Option<String>,
+    ) -> Result<BTreeMap<String, Vec<Snapshot>>, Error> {
+        let mut listed = match client.list(&command).await {
+            // A role without the command can use no snapshots.
+            Err(error) if error.is_forbidden() => Vec::new(),
+            listed => listed?,
+        };
+        listed.sort_by_key(|snapshot| Reverse(snapshot.created));
+        let mut found = BTreeMap::<_, Vec<_>>::new();
+        for one in &listed {
+            let named = snapshots::agent_of(one).filter(|name| name.contains("-agent-"));
+            if let Some((agent, snapshot)) = agent_of(one).or(named.map(str::to_owned)).zip(Snapshot::of(one))
+            {
+                found.entry(agent).or_default().push(snapshot);
+            }
+        }
+        Ok(found)
+    }
+}
+
+impl Observed {
+    /// Reads the snapshots of all data disks of the zone in one call, unless they were read.
+    ///
+    /// # Errors
+    /// The call fails.
+    pub async fn read_snapshots(&mut self, client: &Client) -> Result<(), Error> {
+        let zone = self.network.as_ref().map(|network| &network.zone).or(self.catalogue.zone.as_ref());
+        let Some(zone) = zone.filter(|_| self.snapshots.read_at.is_none()) else { return Ok(()) };
+        let cluster = self.record().cluster().unwrap_or_default();
+        let agents = self.roster(cluster, Role::Agent).into_iter();
+        let mounted =
+            agents.filter_map(|agent| Some((agent.data_disk?, format!("{cluster}-{}", agent.name))));
+        let existing = self.all_data_disks().map(|(agent, disk)| (disk.reference.id.as_str(), agent.clone()));
+        let agents = mounted.chain(existing).collect::<BTreeMap<_, _>>();
+        let agent_of = |snapshot: &resource::Snapshot| agents.get(snapshot.volume_id.as_str()).cloned();
+        self.snapshots.by_agent =
+            Snapshots::list(client, ListSnapshots::new().zone_id(&zone.id), agent_of).await?;
+        self.snapshots.read_at = Some(client.now());
+        Ok(())
+    }
+
+    /// Reads the policies in one call, if the file has or had some. A server before 4.22 needs a call for each disk.
+    ///
+    /// # Errors
+    /// A call fails.
+    pub async fn read_policies(&mut self, client: &Client, desired: &Desired) -> Result<(), Error> {
+        let has_policies = !desired.spec.snapshots.is_empty() || self.record().has(TagKind::SnapshotPolicies);
+        if !has_policies || self.all_data_disks().next().is_none() {
+            return Ok(());
+        }
+        let of_disk = |(_, disk): (_, &DataDisk)| {
+            list_all(client, ListSnapshotPolicies::new().volume_id(&disk.reference.id))
+        };
+        let listed = match list_all(client, ListSnapshotPolicies::new()).await {
+            Err(error) if matches!(error.code(), Some(431 | 530)) => {
+                try_join_all(self.all_data_disks().map(of_disk)).await?.concat()
+            }
+            listed => listed?,
+        };
+        for policy in listed {
+            self.snapshots
+                .policies
+                .entry(policy.volume_id.clone())
+                .or_default()
+                .extend(SnapshotPolicy::of(&policy));
+        }
+        Ok(())
+    }
+
+    /// Reads the snapshots, and the limits and settings that can prevent further snapshots.
+    ///
+    /// # Errors
+    /// A call fails.
+    pub async fn read_snapshot_limits(&mut self, client: &Client) -> Result<(), Error> {
+        let (limits, ()) = futures::try_join!(read_allowance(client), self.read_snapshots(client))?;
+        self.snapshots.limits = limits;
+        self.snapshots.needs_stopped_machines = self.snapshots.is_kvm
+            && client.call(&ListCapabilities::new()).await?.kvm_snapshot_enabled == Some(false);
+        Ok(())
+    }
+
+    /// Reads what a plan needs for the file's policies.
+    pub(super) async fn read_for_policies(
+        &mut self,
+        client: &Client,
+        desired: &Desired,
+    ) -> Result<(), Error> {
+        self.read_policies(client, desired).await?;
+        let lacks = |desired: Desired| {
+            desired.machines.iter().any(|wanted| !desired.lacking_policies(wanted, self).is_empty())
+        };
+        if !desired.spec.snapshots.is_empty() && lacks(desired.with_existing_agents(self)) {
+            self.read_snapshot_limits(client).await?;
+        }
+        Ok(())
+    }
+
+    /// Lists the present and the former disks with the host names of their agents.
+    pub(crate) fn all_data_disks(&self) -> impl Iterator<Item = (&String, &DataDisk)> {
+        self.data_disks
+            .by_agent
+            .iter()
+            .chain(self.snapshots.former_disks.iter().map(|(agent, disk)| (agent, disk)))
+    }
+}

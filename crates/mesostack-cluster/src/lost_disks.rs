@@ -1,0 +1,94 @@
+//! The description of data disks that the cloud no longer has, for plans, `status` and `heal`.
+
+use mesostack_config::Node;
+use mesostack_node::{Cause, Nodes, Problem};
+
+use crate::{
+    desired::{Desired, WantedMachine},
+    state::{Observed, PersistentVolume, join_first_few},
+    volumes::VolumeSearch,
+};
+
+/// An agent's data disk that the cloud no longer has.
+#[derive(Clone, Debug)]
+pub struct LostDisk {
+    pub agent: Node,
+    pub(crate) host_name: String,
+    /// The time and the age of the newest snapshot.
+    pub snapshot: Option<String>,
+    /// Marathon's volumes on the disk, if Marathon has answered.
+    volumes: Option<Vec<PersistentVolume>>,
+}
+
+impl LostDisk {
+    pub(crate) fn of(wanted: &WantedMachine, observed: &Observed) -> Option<Self> {
+        observed.lost_data_disk(&wanted.host_name)?;
+        let snapshot =
+            observed.snapshots.of(&wanted.host_name).first().map(|one| observed.snapshots.time_and_age(one));
+        Some(Self {
+            agent: wanted.node.clone(),
+            host_name: wanted.host_name.clone(),
+            snapshot,
+            volumes: None,
+        })
+    }
+
+    /// Lists the lost disks of the cluster's agents, and asks Marathon for their volumes.
+    pub async fn find_all(desired: &Desired, observed: &Observed, nodes: &dyn Nodes) -> Vec<Self> {
+        if observed.snapshots.read_at.is_none() {
+            return Vec::new();
+        }
+        let desired = &desired.with_existing_agents(observed);
+        let mut lost =
+            desired.machines.iter().filter_map(|wanted| Self::of(wanted, observed)).collect::<Vec<_>>();
+        if !lost.is_empty()
+            && let Some(all) = VolumeSearch::new(desired, observed, Some(nodes)).of_marathon().await
+        {
+            for disk in &mut lost {
+                disk.volumes =
+                    Some(all.iter().filter(|volume| volume.agent == disk.host_name).cloned().collect());
+            }
+        }
+        lost
+    }
+
+    /// Describes the loss as far as the cloud knows it.
+    pub(crate) fn loss_in_cloud(&self) -> String {
+        let snapshot = self
+            .snapshot
+            .as_ref()
+            .map_or("has no snapshot".to_owned(), |time| format!("its newest snapshot is from {time}"));
+        format!("the data disk of {} is lost, and {snapshot}", self.host_name)
+    }
+
+    /// Describes the loss with the applications that had volumes on the disk.
+    pub(crate) fn loss(&self) -> String {
+        let volumes = match self.volumes.as_deref() {
+            None => "Marathon does not say which applications had volumes on the disk".to_owned(),
+            Some([]) => "No application of Marathon had a volume on the disk".to_owned(),
+            Some(volumes) => {
+                let mut ids =
+                    volumes.iter().filter_map(|volume| volume.application.as_ref()).collect::<Vec<_>>();
+                ids.dedup();
+                format!("The disk had volumes of {}", join_first_few(ids.iter().map(|id| id.escape_debug())))
+            }
+        };
+        format!("{}. {volumes}", self.loss_in_cloud())
+    }
+
+    pub(crate) fn remedy(&self) -> String {
+        let command = format!("mesostack restore --disk {}", self.agent.name());
+        match self.snapshot {
+            Some(_) => format!(
+                "`{command}` brings the disk back from that snapshot. With --empty, the agent gets an empty disk instead"
+            ),
+            None => format!(
+                "CloudStack can recover a destroyed volume until it expunges the volume; otherwise `{command} --empty` gives the agent an empty disk"
+            ),
+        }
+    }
+
+    pub fn problem(&self) -> Problem {
+        Problem::of(&self.agent.name(), Cause::DataDiskLost { loss: self.loss(), remedy: self.remedy() })
+    }
+}

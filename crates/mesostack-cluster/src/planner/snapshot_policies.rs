@@ -1,0 +1,121 @@
+//! The snapshot policies of data disks. Only the disk that an agent mounts has policies: the cloud would go on taking snapshots
+//! of a kept disk, and would delete the earlier snapshots for them.
+
+use std::collections::BTreeSet;
+
+use super::{data_disks::steps_by_machine, insertions::Insertions, snapshots};
+use crate::{
+    desired::Desired,
+    plan::Plan,
+    state::{DataDisk, Observed, SnapshotOrigin, SnapshotPolicy},
+    steps::{Action, DeleteSnapshotPolicy, SetSnapshotPolicy},
+};
+
+/// Adds the steps for policies to a plan that has the steps for disks, or the obstacles to these policies.
+pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan) {
+    if !desired.spec.snapshots.is_empty() {
+        add_lacking(desired, observed, plan);
+    }
+    if plan.obstacles.is_empty() && !desired.is_repair() {
+        insert_deletions(observed, plan, |agent, disk, policy| {
+            let is_used =
+                desired.machine(agent).is_some() && observed.data_disks.by_agent.get(agent) == Some(disk);
+            !is_used || !desired.spec.snapshots.contains_key(&policy.interval)
+        });
+    }
+}
+
+fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
+    let (by_machine, known) = (steps_by_machine(plan), &observed.snapshots);
+    let write_tags = plan.steps.iter().position(|step| matches!(step.action, Action::WriteTags(_)));
+    let (mut added, mut agents, mut of_others, mut needed) = (Vec::new(), Vec::new(), Vec::new(), 0);
+    for wanted in desired.machines.iter().filter(|wanted| desired.gets_data_disk(wanted, observed)) {
+        let agent = &wanted.host_name;
+        let (steps, mounted) = (by_machine.get(agent.as_str()), observed.mounted_data_disk(agent));
+        // CloudStack refuses a policy until a running machine has had the volume.
+        let after = Vec::from_iter(
+            steps.into_iter().flat_map(|steps| [steps.creation, steps.attachment, steps.start]).flatten(),
+        );
+        if steps.is_none_or(|steps| steps.creation.is_none())
+            && mounted.is_none_or(|disk| disk.is_new && after.is_empty())
+        {
+            continue;
+        }
+        let disk = observed.data_disks.by_agent.get(agent);
+        let present = disk.map_or(&[][..], |disk| known.policies_of(disk));
+        let others = present
+            .iter()
+            .filter(|one| one.own_since.is_none() && desired.spec.snapshots.contains_key(&one.interval));
+        of_others.extend(others.map(|one| format!("{} snapshot policy of {agent}", one.interval.name())));
+        for (interval, keep) in desired.lacking_policies(wanted, observed) {
+            let kept = present.iter().find(|one| one.interval == interval).map(|one| one.keep);
+            added.push((SetSnapshotPolicy { agent: agent.clone(), interval, keep, kept }, after.clone()));
+        }
+        let taken = known.of(agent).iter().filter(|one| one.origin == SnapshotOrigin::Policy);
+        let taken = taken.filter(|one| disk.is_some_and(|disk| disk.reference.id == one.volume)).count();
+        // The cloud deletes the oldest snapshot only after it has taken another snapshot.
+        needed += u64::from(desired.spec.snapshots.values().sum::<u32>()).saturating_sub(taken as u64) + 1;
+        agents.push(wanted);
+    }
+    for policy in of_others {
+        plan.add_unmanaged(policy, "made by others; kept in place of the file's policy");
+    }
+    if added.iter().any(|(step, _)| step.kept < Some(step.keep)) {
+        let obstacles = snapshots::check((desired, observed), &agents, needed);
+        // A repair and a restore matter more than later snapshots.
+        if desired.is_repair() || observed.restore.is_some() {
+            plan.remarks.extend(
+                obstacles.iter().map(|one| format!("! later snapshots will fail: {}", one.with_its_help())),
+            );
+            // CloudStack accepts a policy while the limit is used up, unless the policy alone exceeds the limit.
+            let most = known
+                .limits
+                .1
+                .iter()
+                .filter_map(|owner| Some(owner.snapshots()?.0))
+                .min()
+                .unwrap_or(u64::MAX);
+            added
+                .retain(|(step, _)| u64::from(step.keep) <= most && obstacles.iter().all(|one| one.is_limit));
+        } else if !obstacles.is_empty() {
+            (plan.steps, plan.obstacles) = (Vec::new(), obstacles);
+            return;
+        }
+    }
+    for (step, after) in added {
+        plan.add(step, after.into_iter().chain(write_tags), []);
+    }
+}
+
+/// Inserts the deletion of mesostack's obsolete policies. The policy of a disk that the plan deletes ends with that disk.
+pub(super) fn insert_deletions(
+    observed: &Observed,
+    plan: &mut Plan,
+    is_obsolete: impl Fn(&str, &DataDisk, &SnapshotPolicy) -> bool,
+) {
+    if observed.snapshots.policies.is_empty() {
+        return;
+    }
+    let deleted = plan.steps.iter().filter_map(|step| match &step.action {
+        Action::DeleteDataDisk(step) => Some(&step.disk.id),
+        _ => None,
+    });
+    let (deleted, by_machine, mut insertions) =
+        (deleted.collect::<BTreeSet<_>>(), steps_by_machine(plan), Insertions::default());
+    for (agent, disk) in observed.all_data_disks().filter(|(_, disk)| !deleted.contains(&disk.reference.id)) {
+        let own = observed.snapshots.policies_of(disk).iter().filter(|policy| policy.own_since.is_some());
+        for policy in own.filter(|policy| is_obsolete(agent, disk, policy)) {
+            let step = DeleteSnapshotPolicy {
+                disk: disk.reference.clone(),
+                interval: policy.interval,
+                policy: policy.id.clone(),
+            };
+            // The agent stays if its drain fails.
+            match by_machine.get(agent.as_str()).and_then(|steps| steps.removal) {
+                Some(removal) => insertions.after(removal, step),
+                None => insertions.first(step, Vec::new(), Vec::new()),
+            }
+        }
+    }
+    insertions.insert_into(plan);
+}

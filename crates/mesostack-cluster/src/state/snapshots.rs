@@ -1,0 +1,118 @@
+//! Snapshots of the agents' data disks, their policies, and the disks that a restore has made or replaced.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cloudstack::{Id, resource::LimitOwner};
+use jiff::Timestamp;
+use mesostack_config::SnapshotInterval;
+use mesostack_messages::counted;
+use serde::Serialize;
+
+use super::{Allowance, DataDisk};
+
+/// The cloud's means of bringing data disks back. Each part is empty unless the command has needed the part.
+#[derive(Clone, Debug, Default)]
+pub struct Snapshots {
+    /// The finished snapshots by the host names of their agents, the newest first.
+    pub by_agent: BTreeMap<String, Vec<Snapshot>>,
+    /// The time at which the snapshots were listed.
+    pub read_at: Option<Timestamp>,
+    /// The policies of the cluster's disks, also those of others, by the ids of the disks.
+    pub(crate) policies: BTreeMap<Id, Vec<SnapshotPolicy>>,
+    /// The disks that a restore has replaced, each with the host name of its agent.
+    pub former_disks: Vec<(String, DataDisk)>,
+    /// The volumes that an interrupted restore has made from snapshots, each with the agent that has not got the volume.
+    pub(crate) unused_copies: Vec<(String, DataDisk)>,
+    /// The ids of encrypted volumes and disk offerings.
+    pub(crate) encrypted: BTreeSet<Id>,
+    /// True if the agents run under KVM.
+    pub(crate) is_kvm: bool,
+    /// True if the cloud takes no snapshots of the disks of running agents.
+    pub(crate) needs_stopped_machines: bool,
+    /// The account or the project, and the limits of that owner and of its domains.
+    pub(crate) limits: (Allowance, Vec<LimitOwner>),
+}
+
+/// A finished snapshot of a volume.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Snapshot {
+    pub id: Id,
+    pub name: String,
+    /// The id of the volume, which may no longer exist.
+    pub volume: Id,
+    pub created: Timestamp,
+    /// The size of the volume.
+    pub size_gib: u64,
+    pub origin: SnapshotOrigin,
+}
+
+/// The cause of a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SnapshotOrigin {
+    /// A policy of `[snapshots]`.
+    Policy,
+    /// `mesostack backup --snapshots`.
+    Backup,
+    /// A person or a policy of others. mesostack restores such a snapshot, and never deletes it.
+    Others,
+}
+
+/// A snapshot policy of a data disk.
+#[derive(Clone, Debug)]
+pub(crate) struct SnapshotPolicy {
+    pub(crate) id: Id,
+    pub(crate) interval: SnapshotInterval,
+    /// The number of snapshots that the cloud keeps.
+    pub(crate) keep: u32,
+    /// The time at which mesostack set the policy. It is `None` for a policy of others.
+    pub(crate) own_since: Option<Timestamp>,
+}
+
+/// The backup from which the running command creates the cluster again.
+#[derive(Clone, Debug)]
+pub struct ClusterRestore {
+    /// The text that identifies the backup in the cluster's record.
+    pub backup: String,
+    /// The groups of the backup's agents, by their host names in this cluster. These agents count as missing, and so keep their numbers.
+    pub agents: BTreeMap<String, Option<String>>,
+}
+
+impl Snapshots {
+    /// Lists the snapshots of an agent's present and earlier disks, the newest first.
+    pub fn of(&self, host_name: &str) -> &[Snapshot] {
+        self.by_agent.get(host_name).map_or(&[], Vec::as_slice)
+    }
+
+    pub(crate) fn policies_of(&self, disk: &DataDisk) -> &[SnapshotPolicy] {
+        self.policies.get(&disk.reference.id).map_or(&[], Vec::as_slice)
+    }
+
+    /// Describes the time and the age of a snapshot.
+    pub fn time_and_age(&self, snapshot: &Snapshot) -> String {
+        let age = self.read_at.unwrap_or(snapshot.created).duration_since(snapshot.created);
+        let age = match age.as_hours() {
+            ..2 => counted(age.as_mins().max(0), "minute"),
+            hours @ 2..48 => counted(hours, "hour"),
+            hours => counted(hours / 24, "day"),
+        };
+        format!("{}, {age} ago", snapshot.time())
+    }
+
+    /// Returns true if a policy should have finished a newer snapshot of the disk. The cloud gets half an interval for its copy.
+    pub fn is_overdue(&self, (host_name, disk): (&str, &DataDisk), interval: SnapshotInterval) -> bool {
+        let own = self.of(host_name).iter().find(|snapshot| snapshot.volume == disk.reference.id);
+        let policy = self.policies_of(disk).iter().find(|policy| policy.interval == interval);
+        let last = own.map(|snapshot| snapshot.created).max(policy.and_then(|policy| policy.own_since));
+        self.read_at.is_some_and(|now| {
+            last.is_none_or(|last| now.duration_since(last).as_mins() > interval.hours() * 90)
+        })
+    }
+}
+
+impl Snapshot {
+    /// Describes the time of the snapshot.
+    pub fn time(&self) -> String {
+        self.created.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
+    }
+}

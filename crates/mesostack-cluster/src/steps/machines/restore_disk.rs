@@ -1,0 +1,153 @@
+//! Data disks that are made from snapshots, and that take the place of an agent's disk.
+
+use std::time::Duration;
+
+use cloudstack::{
+    Id, JobLength,
+    resource::{CreateVolume, ListVolumes, Volume},
+};
+use mesostack_messages::events::Work;
+use serde::Serialize;
+use tokio::time::Instant;
+
+use super::{Check, RunContext, Sign, StepKind, StepResult};
+use crate::{
+    engine::{COPY_TIMEOUT, ConcurrencyGroup, OnDuplicate, StepError},
+    record::data_disks,
+    state::{ResourceRef, Snapshot},
+};
+
+/// Makes a volume from a snapshot, unless an interrupted run has. The volume is no agent's yet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct CopySnapshot {
+    pub agent: String,
+    pub snapshot: Snapshot,
+}
+
+impl StepKind for CopySnapshot {
+    const KIND: &'static str = "copy_snapshot";
+    const TYPICAL_DURATION: Duration = Duration::from_secs(60);
+    const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
+
+    fn name(&self) -> String {
+        format!("copy the snapshot for {}", self.agent)
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        let Self { agent, snapshot } = self;
+        Some((
+            Sign::Add,
+            format!(
+                "data disk for {agent} ({}GB), from the snapshot of {}",
+                snapshot.size_gib,
+                snapshot.time()
+            ),
+        ))
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        let zone = run.observed.catalogue.zone.as_ref().ok_or_else(|| StepError::unknown("the zone"))?;
+        let (engine, name, began) =
+            (&run.engine, data_disks::name_of_copy(&self.agent, &self.snapshot.id), Instant::now());
+        let check = async || {
+            let mut copies = engine.client.list(&ListVolumes::new().name(&name).zone_id(&zone.id)).await?;
+            copies.retain(|copy| data_disks::agent_of_unused_copy(copy).is_some());
+            // The copy has the state Allocated until its job begins, and also after that job has failed.
+            let is_busy = |copy: &&Volume| {
+                copy.state != "Ready"
+                    && (copy.state != "Allocated" || began.elapsed() < engine.limits.short_job)
+            };
+            if let Some(busy) = copies.iter().find(is_busy) {
+                return Ok(Check::in_state(&format!("volume {name}"), &busy.state, began, COPY_TIMEOUT));
+            }
+            let ready = copies.iter().find(|copy| copy.state == "Ready").map(|copy| copy.id.clone());
+            for other in copies.iter().filter(|copy| Some(&copy.id) != ready.as_ref()) {
+                run.delete_volume(work, &other.id).await?;
+            }
+            Ok(Check::Done(ready))
+        };
+        let find = async || run.wait(work, None).until(&check).await;
+        let command = CreateVolume::new(&name).zone_id(&zone.id).snapshot_id(&self.snapshot.id);
+        let create = async || Ok(engine.run_copy_job(&command).await?.id);
+        let copy = match find().await? {
+            Some(copy) => copy,
+            None => {
+                engine.create_once_if(work, async || Ok(()), (OnDuplicate::Created, find), create).await?
+            }
+        };
+        run.known().copies.insert(self.agent.clone(), copy);
+        Ok(None)
+    }
+}
+
+/// Makes another volume the data disk of an agent that has no running machine.
+///
+/// Until the last tag is written, every other command gives the agent its earlier disk again.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct SwitchDataDisk {
+    pub agent: String,
+    /// The agent's present disk, which is kept.
+    pub from: Option<ResourceRef>,
+    /// The agent's next disk; none if the same plan makes that disk from a snapshot.
+    pub to: Option<ResourceRef>,
+    /// The id that the agent has to have in Mesos, so that Marathon learns the end of its tasks.
+    pub agent_id: Option<String>,
+}
+
+impl StepKind for SwitchDataDisk {
+    const KIND: &'static str = "switch_data_disk";
+
+    fn name(&self) -> String {
+        format!("give {} the restored data disk", self.agent)
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        Some((
+            Sign::Change,
+            format!("data disk {}: detach, and keep with its data", self.from.as_ref()?.name),
+        ))
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        let to =
+            self.to.as_ref().map(|disk| disk.id.clone()).or(run.known().copies.get(&self.agent).cloned());
+        let to = to.ok_or_else(|| StepError::unknown("the copy of the snapshot"))?;
+        if let Some(from) = &self.from {
+            run.detach_from_earlier_machine(work, &self.agent, &from.id).await?;
+            self.untag(run, work, &from.id).await?;
+        }
+        if run.known().data_disks.get(&self.agent) != Some(&to) {
+            run.tag_data_disk(work, &self.agent, to).await?;
+        }
+        run.known().agent_ids.insert(self.agent.clone(), self.agent_id.clone().unwrap_or_default());
+        Ok(None)
+    }
+}
+
+impl SwitchDataDisk {
+    async fn untag(&self, run: &RunContext<'_>, work: &Work, disk: &Id) -> Result<(), StepError> {
+        let (engine, (mark, untag)) = (&run.engine, data_disks::untag_commands(disk, &self.agent));
+        let holds = async |is_done: fn(&Volume) -> bool| {
+            Ok::<_, StepError>(
+                engine.client.list(&ListVolumes::new().id(disk)).await?.iter().all(is_done).then_some(()),
+            )
+        };
+        let is_marked = async || holds(|volume| data_disks::former_agent(volume).is_some()).await;
+        if is_marked().await?.is_none() {
+            engine
+                .create_once(work, is_marked, async || {
+                    engine.run_job(&mark, JobLength::Short).await.map(drop)
+                })
+                .await?;
+        }
+        let is_untagged = async || holds(|volume| data_disks::tagged_agent(volume).is_none()).await;
+        if is_untagged().await?.is_none() {
+            engine
+                .create_once(work, is_untagged, async || {
+                    engine.run_job(&untag, JobLength::Short).await.map(drop)
+                })
+                .await?;
+        }
+        Ok(())
+    }
+}

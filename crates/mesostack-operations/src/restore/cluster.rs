@@ -1,0 +1,155 @@
+//! Creates a cluster from a backup: first the disks and the machines, then the secrets, and then ZooKeeper's data.
+//!
+//! A tag names the backup until the data is back. So the same command continues, and no other command changes the cluster meanwhile.
+
+use std::{collections::BTreeMap, fmt::Write};
+
+use mesostack_apps::backup::{Backup, Keys, Summary};
+use mesostack_cluster::{ClusterRestore, Desired, DiskSource, Observed, name_of_copy, plan_disk_restores};
+use mesostack_messages::UserError;
+use mesostack_node::{marathon_role, protection::Protection};
+use miette::Result;
+use serde::Serialize;
+
+use super::{DiskChoice, Prepared, RestoreRequest, Restored, disk_choice::state_text, role_change, volumes};
+use crate::{Operation, Planned, apply::provide_key, change::Proposal, check_obstacles, kept_secrets};
+
+/// The effects of the restore, shown before the confirmation.
+#[derive(Debug, Serialize)]
+struct Overview<'a> {
+    backup: Summary<'a>,
+    /// The sources of the data disks, by the host names of their agents.
+    disks: &'a BTreeMap<String, DiskSource>,
+    /// Texts on what the new cluster lacks.
+    not_returned: Vec<String>,
+    /// True if an earlier restore was interrupted.
+    continues: bool,
+}
+
+/// Returns true if a restore has to create the cluster, or to finish its creation.
+pub fn needs_creation(observed: &Observed) -> bool {
+    observed.is_new_cluster() || observed.interrupted_restore().is_some()
+}
+
+/// Creates the file's cluster with all that the backup and its snapshots have. Returns `None` if the user does not want that.
+///
+/// # Errors
+/// The restore was refused, or did not finish. The same restore continues it.
+pub async fn restore_cluster(
+    operation: &Operation<'_>,
+    request: RestoreRequest<'_>,
+    keys: Keys,
+    choice: &DiskChoice,
+) -> Result<Option<Restored>> {
+    let (manifest, mut operation) = (&request.backup.manifest, operation.clone());
+    let saved =
+        manifest.of_cluster.secrets.as_ref().map(|part| part.open(&keys, request.file)).transpose()?;
+    for file in saved.iter().flat_map(|saved| operation.desired.spec.take_certificates(&saved.certificates)) {
+        operation.command.note(&format!("{} is missing here, so the backup's copy is used", file.display()));
+    }
+    role_change(request.backup, marathon_role(&operation.desired.spec))?;
+    let protection = Protection::of_new_cluster(operation.desired.spec.security.measures);
+    let secrets = protection.and(saved).map(|saved| saved.secrets);
+    let restoring = operation.run(async |operation| {
+        let (mut desired, mut observed) = (operation.desired.clone(), operation.observe(&operation.desired).await?);
+        if !needs_creation(&observed) {
+            return Err(UserError::new("another run has created the cluster meanwhile", "run the command again").into());
+        }
+        operation.read(observed.read_snapshots(&operation.client)).await?;
+        let agents = manifest.of_cluster.agents.iter().map(|one| (format!("{}-agent-{}", desired.cluster(), one.number), one.group.clone()));
+        let backup = format!("{} from {:.0}", manifest.cluster, manifest.created);
+        observed.restore = Some(ClusterRestore { backup, agents: agents.collect() });
+        desired.changes.protection = protection.zip(secrets.as_ref()).map(|(first, secrets)| {
+            let (logins, task_secrets) = secrets.changes();
+            Protection { logins, task_secrets, ..first }
+        });
+        let disks = choice.for_cluster(&desired, &observed, manifest)?;
+        let overview = Overview {
+            backup: Summary::of(manifest),
+            disks: &disks,
+            not_returned: not_returned(&desired, request.backup, secrets.is_some()),
+            continues: observed.interrupted_restore().is_some(),
+        };
+        let text = overview.text(&observed, &manifest.cluster, desired.cluster());
+        // Marathon destroys the volumes that the backup does not know. On the copy of a snapshot, that loses nothing.
+        let is_copy = |agent: &str, name: &str| {
+            overview.continues && observed.snapshots.by_agent.values().flatten().any(|one| name == name_of_copy(agent, &one.id))
+        };
+        let has_only_copies = observed.data_disks.by_agent.iter().all(|(agent, disk)| is_copy(agent, &disk.reference.name));
+        let request = RestoreRequest { destroy_volumes: request.destroy_volumes || has_only_copies, ..request };
+        let has_all_data = !disks.is_empty() && disks.values().all(|source| *source != DiskSource::Empty);
+        let plan = plan_disk_restores(&desired, &mut observed, &disks, None);
+        let mut planned = Planned::new(&desired, observed, plan);
+        planned.may_change_operators = true;
+        check_obstacles(&planned.plan.obstacles, &operation.source)?;
+        operation.show("plan", &planned, &planned.to_string())?;
+        operation.show("restore_cluster", &overview, &text)?;
+        Ok(Proposal::ask("Create the cluster from this backup?", planned, async move |confirmed, mut planned| {
+            let operation = confirmed.operation;
+            provide_key(operation, &mut planned).await?;
+            let restoring = async {
+                Box::pin(kept_secrets::apply_with(confirmed, planned, secrets.as_ref())).await?;
+                let (planned, prepared) = Box::pin(Prepared::new(operation, request, keys)).await?;
+                Box::pin(prepared.restore(confirmed, planned.observed.clone())).await.map(|restored| (restored, planned.observed))
+            };
+            let (restored, observed) = restoring.await.inspect_err(|_| {
+                operation.command.note("the cluster is not complete. Run the same `mesostack restore` again, and not `mesostack apply`");
+            })?;
+            let definitions = request.backup.definitions.apps.iter().chain(&request.backup.definitions.pods);
+            let ids = definitions.filter_map(|one| one["id"].as_str()).filter(|_| has_all_data).map(str::to_owned);
+            volumes::await_applications(confirmed, &observed, &ids.collect(), None).await.map(|()| restored)
+        }))
+    });
+    restoring.await
+}
+
+fn not_returned(desired: &Desired, backup: &Backup, has_secrets: bool) -> Vec<String> {
+    let part = &backup.manifest.of_cluster;
+    let address = part.public_address.map(|address| format!(" {address}")).unwrap_or_default();
+    let address = format!(
+        "the public address{address}. Write the new address into DNS and into login files, or first set network.public_address"
+    );
+    let all = [
+        (
+            part.public_address.is_none() || part.public_address != desired.spec.network.public_address,
+            address.as_str(),
+        ),
+        (!has_secrets, "the secrets of applications, the named logins and the certificate authority"),
+        (
+            part.agents.is_empty(),
+            "deleted data disks, since the backup names no agents. `mesostack restore --disk` can follow",
+        ),
+        (true, "the password of the login mesos, and the nodes' host keys"),
+        (true, "the files on root disks, and the quotas, weights and maintenance schedules of Mesos"),
+    ];
+    all.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()).collect()
+}
+
+impl Overview<'_> {
+    fn text(&self, observed: &Observed, original: &str, cluster: &str) -> String {
+        let mut text = self.backup.text();
+        let _ = writeln!(
+            text,
+            "{} cluster {cluster} from this backup",
+            if self.continues { "continues to create" } else { "creates" }
+        );
+        for (agent, source) in self.disks {
+            let _ = writeln!(text, "  {agent} {}", state_text(observed, source));
+            let newest = observed.snapshots.of(&agent.replacen(cluster, original, 1)).first();
+            if let Some(newest) =
+                newest.filter(|newest| matches!(source, DiskSource::Snapshot(chosen) if chosen != *newest))
+            {
+                let _ = writeln!(text, "    --snapshot {} has newer data, from {}", newest.id, newest.time());
+            }
+        }
+        text.extend(self.not_returned.iter().map(|what| format!("  does not return: {what}\n")));
+        if original != cluster {
+            let _ = writeln!(
+                text,
+                "! cluster {} is not changed, but the copies of its applications reach the same outside services, with the same secrets",
+                original.escape_debug()
+            );
+        }
+        text
+    }
+}

@@ -1,0 +1,47 @@
+//! Gives a running cluster the secrets and the named logins of a backup, in the same steps as any change of the logins.
+
+use mesostack_node::protection::Secrets;
+use miette::Result;
+use serde_json::json;
+
+use crate::{
+    Operation,
+    change::Proposal,
+    logins::{carry_out, plan, read_secrets},
+    protect::{APPLY_FIRST, after_plan, protection_of},
+};
+
+/// Adds the `saved` secrets and logins that the cluster lacks. With `replaces`, also restores those that differ, and the authority.
+/// Returns a text for each change, or `None` if the user does not want the changes.
+///
+/// # Errors
+/// The change was refused, or did not finish. The same restore continues it.
+pub async fn restore_secrets(
+    operation: &Operation<'_>,
+    saved: &Secrets,
+    replaces: bool,
+) -> Result<Option<Vec<String>>> {
+    let restoring = operation.run(async |operation| {
+        let mut planned = plan(operation, &operation.desired, operation.observe(&operation.desired).await?).await?;
+        operation.check(&mut planned, APPLY_FIRST).await?;
+        let (mut secrets, recorded) = (read_secrets(operation, &planned).await?, protection_of(&planned));
+        let restored = secrets.restore(saved, replaces, recorded);
+        let kept = secrets.clone().restore(saved, true, recorded);
+        let lines = restored.iter().map(|what| format!("+ {what}, as in the backup\n"));
+        let lines = lines.chain(kept.iter().map(|what| format!("  {what} differs, and stays as it is; --replace changes it\n")));
+        let fields = json!({ "cluster": planned.plan.cluster, "restored": restored, "kept": kept, "plan": planned.plan });
+        operation.show("restore_secrets", &fields, &after_plan(&planned.plan, &lines.collect::<String>()))?;
+        if planned.plan.is_empty() && secrets.changes() == (recorded.logins, recorded.task_secrets) {
+            return Ok(Proposal::Done(restored));
+        }
+        let question = "Whoever has known these values can use them again. Restore them?";
+        Ok(Proposal::ask(question, planned, async move |confirmed, planned| {
+            let changing = carry_out(confirmed, planned, |planned, mut secrets| {
+                secrets.restore(saved, replaces, protection_of(planned));
+                Ok(secrets)
+            });
+            changing.await.map(|()| restored)
+        }))
+    });
+    restoring.await
+}

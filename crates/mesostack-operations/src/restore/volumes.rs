@@ -1,0 +1,104 @@
+//! The return of Marathon's tasks to the volumes on restored disks.
+//!
+//! Marathon uses a volume again only after it has learnt the end of the volume's last task. Mesos reports the tasks of an
+//! unreachable agent as unreachable until an agent with the same id registers. A restored disk may not know the last task, and then
+//! Marathon learns the end only by asking: every ten minutes, and soon after it has begun to lead.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use futures::FutureExt;
+use mesos::Instance;
+use mesostack_cluster::Observed;
+use mesostack_messages::{UserError, events::Steps};
+use mesostack_node::{Nodes, Unit, Workloads};
+use miette::Result;
+use tokio::time::Instant;
+
+use crate::{HEALTH_TIMEOUT, Inventory, OBSERVE_TIMEOUT, change::Confirmed};
+
+const STEP: &str = "wait for the applications with volumes";
+/// Time after which a task that is still unreachable needs a new leader of Marathon.
+const PATIENCE: Duration = Duration::from_secs(20);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Returns the agent id from which Marathon expects the end of a task with a volume on this host.
+pub(super) async fn awaited_agent_id(
+    nodes: &dyn Nodes,
+    inventory: Inventory<'_>,
+    host_name: &str,
+) -> Option<String> {
+    let run_specs = nodes.workloads(&inventory.masters_in_service()).await?.run_specs?;
+    let mut instances =
+        run_specs.into_iter().filter(|spec| spec.needs.is_resident).flat_map(|spec| spec.instances);
+    instances
+        .find(|one| one.host == host_name && (one.is_active || one.is_unreachable))
+        .map(|one| one.agent_id)
+}
+
+/// Waits until these applications run their instances with volumes, on one host or on all hosts.
+pub(super) async fn await_applications(
+    confirmed: &Confirmed<'_>,
+    observed: &Observed,
+    ids: &BTreeSet<String>,
+    host: Option<&str>,
+) -> Result<()> {
+    if ids.is_empty() {
+        return Ok(());
+    }
+    let operation = confirmed.operation;
+    let (nodes, masters, began) =
+        (operation.nodes()?, operation.inventory(observed).masters_in_service(), Instant::now());
+    let waiting = async {
+        let (mut late, mut has_restarted) = (Vec::from_iter(ids.iter().cloned()), false);
+        while began.elapsed() < operation.desired.spec.deadlines.health {
+            let workloads = operation.cancellable(OBSERVE_TIMEOUT, nodes.workloads(&masters).map(Ok)).await?;
+            if let Some(awaited) = workloads.and_then(|workloads| awaited(workloads, ids, host)) {
+                if awaited.is_empty() {
+                    return Ok(());
+                }
+                if !has_restarted
+                    && began.elapsed() > PATIENCE
+                    && awaited.iter().any(|(_, one)| one.is_unreachable)
+                {
+                    let leader =
+                        nodes.status(&masters, &[], Instant::now() + HEALTH_TIMEOUT).await.leading_marathon;
+                    if let Some(at) = masters.iter().find(|at| Some(at.node.name()) == leader) {
+                        has_restarted = nodes
+                            .restart(at, &[Unit::Marathon].into(), Instant::now() + HEALTH_TIMEOUT)
+                            .await
+                            .is_ok();
+                    }
+                }
+                late = awaited.into_iter().map(|(id, _)| id).collect();
+            }
+            operation.pause(POLL_INTERVAL).await?;
+        }
+        let message = format!(
+            "the data is restored, but these applications do not run with their volumes yet: {}",
+            late.join(", ")
+        );
+        Err(UserError::new(message, "`mesostack status` says why. The restore need not be repeated").into())
+    };
+    confirmed
+        .with_journal(async |listener| {
+            Steps { phase: "restore", listener }.run(STEP, waiting.boxed_local(), |()| None).await
+        })
+        .await
+}
+
+/// Lists each application that still lacks an instance, with such an instance. A restored Marathon lists tasks on agents that no longer exist.
+fn awaited(
+    Workloads { capacity, run_specs }: Workloads,
+    ids: &BTreeSet<String>,
+    host: Option<&str>,
+) -> Option<Vec<(String, Instance)>> {
+    let agents = capacity.agents.iter().map(|one| &one.agent.id).collect::<BTreeSet<_>>();
+    let specs = run_specs?.into_iter().filter(|spec| spec.needs.is_resident && ids.contains(&spec.id));
+    let awaited = specs.filter_map(|spec| {
+        let (running, others): (Vec<_>, Vec<_>) =
+            spec.instances.into_iter().partition(|one| one.is_running && agents.contains(&one.agent_id));
+        let late = others.into_iter().find(|one| host.is_none_or(|host| one.host == host))?;
+        (running.len() < spec.wanted as usize).then_some((spec.id, late))
+    });
+    Some(awaited.collect())
+}

@@ -1,0 +1,249 @@
+//! Backups with secrets and snapshots, and clusters that are created from them.
+
+use std::{fs, path::PathBuf};
+
+use cloudstack::{Client, JobLength, resource::DeleteSnapshot};
+use devcloud::Limits;
+use mesostack_apps::backup::{Backup, Keys, Recipient};
+use mesostack_cluster::{SnapshotOrigin, name_of_copy};
+use mesostack_operations::{
+    backup::{BackupRequest, backup_with_snapshots},
+    logins::{LoginChange, change_logins},
+    restore::{DiskChoice, RestoreRequest, needs_creation, restore_cluster, restore_secrets, restore_with},
+};
+use remote::Identity;
+
+use crate::{
+    command::TestCommand,
+    crashes::operations::kill_operation,
+    data_disks::soon,
+    limits::{changes, scenario::all_text},
+    recovered_secrets::{kept, with_login_and_secret},
+    snapshots::file_with_snapshots,
+    test_cluster::{Request, TestCluster},
+};
+
+/// A wholly encrypted backup, and the key of a second person.
+#[derive(Clone)]
+struct Saved {
+    file: PathBuf,
+    backup: Backup,
+    keys: Keys,
+}
+
+fn keys_of(identity: &Identity) -> Keys {
+    Keys::parse(&identity.private_openssh().expect("a key"))
+}
+
+impl Saved {
+    async fn take(cluster: &TestCluster, client: Client) -> miette::Result<Self> {
+        let (command, identity) = (TestCommand::of(cluster), Identity::generate());
+        let file = cluster.nodes.disks.folder().join("all.tar.gz.age");
+        cluster.nodes.master_disks()[0].fill();
+        let recipients = &[Recipient::new("bob", &identity.public_openssh()).expect("a key")];
+        let request = BackupRequest { file: &file, recipients, encrypts_all: true };
+        Box::pin(backup_with_snapshots(
+            &command.operation(cluster, client, &file_with_snapshots(1)),
+            request,
+            Some(1),
+        ))
+        .await?;
+        Ok(Self { backup: Backup::read_with(&file, &keys_of(&identity))?, keys: keys_of(&identity), file })
+    }
+
+    fn request(&self) -> RestoreRequest<'_> {
+        RestoreRequest {
+            file: &self.file,
+            backup: &self.backup,
+            folder: self.file.parent().expect("a folder"),
+            destroy_volumes: false,
+        }
+    }
+
+    fn snapshot(&self) -> cloudstack::Id {
+        self.backup.manifest.of_cluster.agents[0].snapshot.as_deref().expect("a snapshot").into()
+    }
+
+    /// Creates the cluster of a file. Returns all that the user reads.
+    async fn restore(
+        &self,
+        cluster: &TestCluster,
+        client: Client,
+        file: &str,
+        choice: &DiskChoice,
+    ) -> Result<String, String> {
+        let command = TestCommand::of(cluster);
+        let ended = Box::pin(restore_cluster(
+            &command.operation(cluster, client, file),
+            self.request(),
+            self.keys.clone(),
+            choice,
+        ))
+        .await;
+        ended.map(|_| command.shown.take()).map_err(|error| all_text(error.as_ref()))
+    }
+}
+
+/// Creates a cluster with a login and a secret, whose only agent is agent-2, and takes its backup.
+async fn saved_cluster() -> (TestCluster, Saved) {
+    let cluster = with_login_and_secret(&file_with_snapshots(2)).await;
+    cluster.apply(Request::without(file_with_snapshots(1), &["agent-1"])).await;
+    let saved = Saved::take(&cluster, cluster.client()).await.expect("a backup");
+    (cluster, saved)
+}
+
+async fn lose(cluster: &TestCluster, request: impl Into<Request>) {
+    let plan = cluster.run_with_snapshots(request, true, false).await;
+    assert!(
+        plan.contains("1 named login, 1 secret of applications, and the certificate authority end"),
+        "{plan}"
+    );
+    cluster.expunge_destroyed_machines().await;
+    cluster.delete_left_networks().await;
+    *cluster.nodes.passwords.lock().expect("no panic") = Default::default();
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lost_cluster_returns_with_its_agents_disks_and_secrets_also_after_a_kill() {
+    let (file, (prepared, saved)) = (&file_with_snapshots(1), saved_cluster().await);
+    let before = (kept(&prepared), prepared.task_secrets().pop());
+    lose(&prepared, Request::deleting_disks(file.clone())).await;
+    let run = async |cluster: &TestCluster, client| {
+        let said = saved.restore(cluster, client, file, &DiskChoice::default()).await.expect("a restore");
+        assert!(said.contains("does not return: the public address"), "{said}");
+    };
+    let finish = async |cluster: &TestCluster, at: &str| {
+        let (plan, _, observed) = cluster.plan(&cluster.client(), file).await;
+        if needs_creation(&observed) {
+            assert!(
+                observed.machines.is_empty() || plan.obstacles[0].message.contains("was interrupted"),
+                "{at}: {plan}"
+            );
+            run(cluster, cluster.client()).await;
+        }
+        cluster.assert_restored(at);
+        cluster.assert_complete(file).await;
+        assert_eq!((kept(cluster), cluster.task_secrets().pop()), before, "{at}");
+        assert_eq!(
+            cluster.disk_of("mesos-agent-2").await.name,
+            name_of_copy("mesos-agent-2", &saved.snapshot()),
+            "{at}"
+        );
+        assert_eq!(cluster.data_volumes().await.len(), 1, "{at}");
+    };
+    kill_operation("a restored cluster", &prepared, 6, &run, finish).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_kept_disk_counts_before_the_snapshot_of_the_backup_unless_the_user_names_a_snapshot() {
+    let (file, (cluster, saved)) = (&file_with_snapshots(1), saved_cluster().await);
+    lose(&cluster, file).await;
+    let copy = name_of_copy("mesos-agent-2", &saved.snapshot());
+    for (snapshots, disk) in [(vec![], "mesos-agent-2-data"), (vec![saved.snapshot().to_string()], &copy)] {
+        let cluster = cluster.fork().await;
+        saved
+            .restore(&cluster, cluster.client(), file, &DiskChoice { snapshots, ..DiskChoice::default() })
+            .await
+            .expect("a restore");
+        assert_eq!(cluster.disk_of("mesos-agent-2").await.name, disk);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_wrong_key_a_low_limit_a_smaller_file_and_a_missing_snapshot_change_nothing() {
+    let (file, (cluster, saved)) = (&file_with_snapshots(1), saved_cluster().await);
+    lose(&cluster, Request::deleting_disks(file.clone())).await;
+    let is_refused = async |cluster: &TestCluster, saved: &Saved, file: &str, words: &str| {
+        let client = cluster.client();
+        let said =
+            saved.restore(cluster, client.clone(), file, &DiskChoice::default()).await.expect_err(words);
+        assert!(said.contains(words) && changes(&client).is_empty(), "{said}");
+    };
+    let stranger = Saved { keys: keys_of(&Identity::generate()), ..saved.clone() };
+    is_refused(&cluster, &stranger, file, "is encrypted to access.private_key, bob").await;
+    is_refused(&cluster, &saved, &file_with_snapshots(0), "has no place").await;
+    let limited = async |volumes| {
+        cluster.fork_with_limits(Limits { volumes, snapshots: 1, ..cluster.zone.config().limits }).await
+    };
+    is_refused(&limited(2).await, &saved, file, "limit volume to 3").await;
+    let just_enough = limited(3).await;
+    let said = saved
+        .restore(&just_enough, just_enough.client(), file, &DiskChoice::default())
+        .await
+        .expect("a restore");
+    assert!(said.contains("later snapshots will fail"), "{said}");
+    cluster
+        .client()
+        .run(&DeleteSnapshot::new(&saved.snapshot()), JobLength::Long, soon())
+        .await
+        .expect("deleted");
+    is_refused(&cluster, &saved, file, "has no finished snapshot").await;
+    saved
+        .restore(&cluster, cluster.client(), file, &DiskChoice { empty: true, ..DiskChoice::default() })
+        .await
+        .expect("a restore");
+    assert_eq!(cluster.disk_of("mesos-agent-2").await.name, "mesos-agent-2-data");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_removed_login_returns_to_a_running_cluster_only_on_request() {
+    let (cluster, saved) = saved_cluster().await;
+    let (before, command) = (kept(&cluster), TestCommand::of(&cluster));
+    let operation = command.operation(&cluster, cluster.client(), &file_with_snapshots(1));
+    Box::pin(change_logins(&operation, &LoginChange::Remove("ci".parse().expect("a name"))))
+        .await
+        .expect("a removal");
+    Box::pin(restore_with(&operation, saved.request(), saved.keys.clone())).await.expect("a restore");
+    assert_eq!(kept(&cluster).0, [""; 0]);
+    let part = saved.backup.manifest.of_cluster.secrets.as_ref().expect("secrets");
+    let secrets = part.open(&saved.keys, &saved.file).expect("a key").secrets;
+    assert!(secrets.newest().is_none(), "a backup has no password of the running cluster");
+    let run = async |cluster: &TestCluster, client| {
+        let command = TestCommand::of(cluster);
+        Box::pin(restore_secrets(
+            &command.operation(cluster, client, &file_with_snapshots(1)),
+            &secrets,
+            false,
+        ))
+        .await
+        .expect("a restore");
+        assert_eq!(kept(cluster), before);
+    };
+    let finish = async |cluster: &TestCluster, _: &str| {
+        run(cluster, cluster.client()).await;
+        cluster.assert_complete(file_with_snapshots(1)).await;
+    };
+    kill_operation("restored secrets", &cluster, 3, &run, finish).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backup_keeps_the_earlier_snapshots_until_its_file_is_written() {
+    let (prepared, saved) = saved_cluster().await;
+    let full = prepared.fork_with_limits(Limits { snapshots: 1, ..prepared.zone.config().limits }).await;
+    let said = all_text(Saved::take(&full, full.client()).await.err().expect("no room").as_ref());
+    assert!(said.contains("limit snapshot to 2"), "{said}");
+    let run =
+        async |cluster: &TestCluster, client| drop(Saved::take(cluster, client).await.expect("a backup"));
+    let finish = async |cluster: &TestCluster, at: &str| {
+        let listed = mesostack_cluster::inventory::snapshots(&cluster.client()).await.expect("a list");
+        let is_written = cluster.nodes.disks.folder().join("all.tar.gz.age").exists();
+        assert!(is_written || listed["mesos-agent-2"].iter().any(|one| one.id == saved.snapshot()), "{at}");
+        run(cluster, cluster.client()).await;
+        assert_eq!(cluster.origins().await, [SnapshotOrigin::Backup], "{at}");
+    };
+    kill_operation("a backup", &prepared, 4, &run, finish).await;
+
+    let whole = fs::read(&saved.file).expect("a file");
+    assert!(Backup::read(&saved.file).expect_err("no key").to_string().starts_with("no key"));
+    let mut changed = whole.clone();
+    changed[whole.len() - 100] ^= 1;
+    for damaged in [&whole[..40], &whole[..whole.len() - 1], &changed] {
+        fs::write(&saved.file, damaged).expect("a file");
+        assert!(
+            Backup::read_with(&saved.file, &saved.keys)
+                .expect_err("damage")
+                .to_string()
+                .contains("is damaged")
+        );
+    }
+}

@@ -1,0 +1,214 @@
+//! Data disks that are lost or damaged, and that return from snapshots.
+
+use cloudstack::{
+    Client, Id, JobLength,
+    resource::{DeleteVolume, DetachVolume},
+};
+use devcloud::ZoneConfig;
+use mesostack_cluster::{SnapshotOrigin, name_of_copy};
+use mesostack_operations::restore::{DiskChoice, RestoredDisk, restore_disk};
+
+use crate::{
+    command::TestCommand,
+    crashes::operations::kill_operation,
+    data_disks::soon,
+    limits::{changes, scenario::all_text},
+    snapshots::file_with_snapshots,
+    test_cluster::{Request, TestCluster, stock_settings},
+    volumes::DATABASE,
+};
+
+const AGENT: &str = "mesos-agent-2";
+/// A volume from 2020, and a volume from 2030.
+const OLD_AND_NEW: [&str; 2] =
+    ["old#data#95feff6a-005a-11eb-ba20-0200000002ab", "new#data#95feff6a-005a-11f6-ba20-0200000002ab"];
+
+async fn running(users_may_expunge: bool) -> TestCluster {
+    let cluster = TestCluster::for_operations(ZoneConfig { users_may_expunge, ..stock_settings() }).await;
+    cluster.apply(file_with_snapshots(2)).await;
+    cluster
+}
+
+async fn lose_disk(cluster: &TestCluster) {
+    let (client, disk) = (cluster.client(), cluster.disk_of(AGENT).await.id);
+    client.run(&DetachVolume::new(&disk), JobLength::Long, soon()).await.expect("detached");
+    client.call(&DeleteVolume::new(&disk)).await.expect("deleted");
+}
+
+async fn restore_as(
+    command: &TestCommand,
+    cluster: &TestCluster,
+    client: Client,
+    choice: &DiskChoice,
+) -> Result<Option<RestoredDisk>, String> {
+    let operation = command.operation(cluster, client, &file_with_snapshots(2));
+    Box::pin(restore_disk(&operation, "agent-2".parse().expect("a node"), choice))
+        .await
+        .map_err(|error| all_text(error.as_ref()))
+}
+
+async fn restore(cluster: &TestCluster, client: Client, choice: &DiskChoice) -> RestoredDisk {
+    restore_as(&TestCommand::of(cluster), cluster, client, choice)
+        .await
+        .expect("a restore")
+        .expect("a confirmation")
+}
+
+/// Asserts that the agent mounts a copy of this snapshot, and that Marathon has not been told to give up the agent's volumes.
+async fn assert_returned(cluster: &TestCluster, snapshot: &Id) {
+    let disk = cluster.disk_of(AGENT).await;
+    assert_eq!(disk.name, name_of_copy(AGENT, snapshot));
+    let data = cluster.user_data_of(&disk.virtual_machine_id.expect("a machine")).await;
+    assert!(data.contains(&format!("VOLUME={}", disk.id)) && data.contains("IS_NEW=false"));
+    assert!(!cluster.removals().contains(&"gone agent-2".to_owned()));
+    cluster.assert_complete(file_with_snapshots(2)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_command_puts_an_empty_disk_in_place_of_a_lost_disk_with_a_snapshot() {
+    for loses_machine in [true, false] {
+        let (file, cluster) = (&file_with_snapshots(2), running(true).await);
+        cluster.create_volume(DATABASE);
+        let snapshot = cluster.snapshot_by_hand(AGENT).await;
+        lose_disk(&cluster).await;
+        if loses_machine {
+            cluster.destroy_machine(AGENT).await;
+        }
+        cluster.destroy_machine("mesos-agent-1").await;
+        cluster.pass_days(3).await;
+        let healed = cluster.heal(file).await;
+        assert!(!healed.healthy && healed.repairs.len() == 1, "only the other agent returns: {healed:?}");
+        for said in [
+            cluster.plan_text(file).await,
+            healed.given_up.into_values().collect(),
+            healed.problems[0].to_string(),
+        ] {
+            assert!(
+                ["mesos-agent-2 is lost", "3 days ago", "volumes of /shop/db"]
+                    .iter()
+                    .all(|words| said.contains(words)),
+                "{said}"
+            );
+        }
+        let replacement =
+            cluster.plan(&cluster.client(), Request::replacing(file.clone(), "agent-2")).await.0;
+        assert!(replacement.obstacles[0].with_its_help().contains("restore --disk agent-2"), "{replacement}");
+
+        let other = cluster.fork().await;
+        restore(&other, other.client(), &DiskChoice { empty: true, ..DiskChoice::default() }).await;
+        assert_eq!(other.disk_of(AGENT).await.name, "mesos-agent-2-data");
+        assert_eq!(restore(&cluster, cluster.client(), &DiskChoice::default()).await.kept_disk, None);
+        assert_returned(&cluster, &snapshot).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn heal_says_that_a_lost_disk_without_a_snapshot_is_replaced_by_an_empty_disk() {
+    let cluster = running(true).await;
+    cluster.create_volume(DATABASE);
+    lose_disk(&cluster).await;
+    cluster.destroy_machine(AGENT).await;
+    let command = TestCommand::of(&cluster);
+    assert!(cluster.heal_with(&command, cluster.client(), &file_with_snapshots(2)).await.healthy);
+    let said = command.shown.take();
+    assert!(said.contains("an empty data disk, since") && said.contains("volumes of /shop/db"), "{said}");
+    assert_eq!(cluster.policies().await.len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_disk_returns_to_a_chosen_snapshot_and_the_kept_disk_undoes_that() {
+    for may_expunge in [true, false] {
+        let (file, cluster) = (&file_with_snapshots(2), running(may_expunge).await);
+        OLD_AND_NEW.into_iter().for_each(|id| cluster.create_volume(id));
+        let (first, chosen) = (cluster.disk_of(AGENT).await.id, cluster.snapshot_by_hand(AGENT).await);
+        cluster.pass_days(1).await;
+        let restored = restore(
+            &cluster,
+            cluster.client(),
+            &DiskChoice { snapshots: vec![chosen.to_string()], ..DiskChoice::default() },
+        )
+        .await;
+        assert_eq!([&restored.returned[0].id, &restored.missing[0].id], OLD_AND_NEW);
+        assert_returned(&cluster, &chosen).await;
+        assert_eq!(
+            (restored.kept_disk.as_ref(), cluster.kept().await),
+            (Some(&first), vec![AGENT.to_owned()])
+        );
+
+        cluster.run_with_snapshots(file, false, true).await;
+        assert_eq!(
+            cluster.origins().await,
+            [SnapshotOrigin::Policy, SnapshotOrigin::Others],
+            "the kept disk has lost its own snapshot"
+        );
+        restore(
+            &cluster,
+            cluster.client(),
+            &DiskChoice { kept_disk: Some(first.to_string()), ..DiskChoice::default() },
+        )
+        .await;
+        cluster.assert_complete(file).await;
+        cluster.apply(Request::deleting_disks(file.clone())).await;
+        assert_eq!((cluster.disk_of(AGENT).await.id, cluster.data_disks().await.len()), (first, 2));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_wrong_choice_and_a_dry_run_change_nothing() {
+    let cluster = running(false).await;
+    let (client, mut command, none) = (cluster.client(), TestCommand::of(&cluster), DiskChoice::default);
+    let of_other_agent = cluster.snapshot_by_hand("mesos-agent-1").await.to_string();
+    for (choice, words) in [
+        (none(), "has no finished snapshot"),
+        (DiskChoice { snapshots: vec![of_other_agent], ..none() }, "has no finished snapshot"),
+        (
+            DiskChoice { kept_disk: Some(cluster.disk_of("mesos-agent-1").await.id.to_string()), ..none() },
+            "has no kept disk",
+        ),
+        (DiskChoice { empty: true, ..none() }, "is not lost"),
+    ] {
+        let said =
+            restore_as(&TestCommand::of(&cluster), &cluster, client.clone(), &choice).await.expect_err(words);
+        assert!(said.contains(words), "{said}");
+    }
+    cluster.snapshot_by_hand(AGENT).await;
+    cluster.create_volume(OLD_AND_NEW[0]);
+    command.is_dry_run = true;
+    assert!(restore_as(&command, &cluster, client.clone(), &none()).await.expect("a dry run").is_none());
+    assert!(command.shown.take().contains("volume data of /old on mesos-agent-2 returns to 20"));
+    assert_eq!(changes(&client), [""; 0]);
+}
+
+/// After the kill, either the same command finishes the restore, or `apply` gives the agent one of its two disks.
+#[tokio::test(start_paused = true)]
+async fn the_restore_of_a_disk_killed_at_polls() {
+    for (is_lost, may_expunge) in [(false, false), (false, true), (true, false)] {
+        let (file, prepared) = (&file_with_snapshots(2), running(may_expunge).await);
+        let (first, snapshot) = (prepared.disk_of(AGENT).await.id, prepared.snapshot_by_hand(AGENT).await);
+        if is_lost {
+            lose_disk(&prepared).await;
+        }
+        let run = async |cluster: &TestCluster, client| {
+            drop(restore(cluster, client, &DiskChoice::default()).await)
+        };
+        let finish = async |cluster: &TestCluster, at: &str| {
+            let (plan, _, observed) = cluster.plan(&cluster.client(), file).await;
+            let has_finished = observed.was_set_up(AGENT)
+                && observed.mounted_data_disk(AGENT).is_some_and(|disk| disk.reference.id != first);
+            if !is_lost {
+                assert_eq!(plan.obstacles, [], "{at}");
+                let other = cluster.fork().await;
+                other.apply(file).await;
+                let disk = other.disk_of(AGENT).await;
+                assert!(disk.id == first || disk.name == name_of_copy(AGENT, &snapshot), "{at}");
+            }
+            match has_finished {
+                true => drop(cluster.apply(file).await),
+                false => run(cluster, cluster.client()).await,
+            }
+            assert_returned(cluster, &snapshot).await;
+            assert_eq!(cluster.kept().await.len(), usize::from(!is_lost), "{at}");
+        };
+        kill_operation("a restored disk", &prepared, 3, &run, finish).await;
+    }
+}
