@@ -7,12 +7,26 @@ use mesostack_node::{Nodes, Workloads};
 
 use super::{
     desired::Desired,
-    moves::{address_of, empty_copy, forecast, full_groups, take_back},
+    moves::{LossCause, address_of, empty_copy, forecast, full_groups, take_back},
     plan::Plan,
     planner::new_id_reason,
     state::{Observed, Obstacle, join_first_few},
     steps::Action,
 };
+
+const SURGE_HELP: &str = "add --surge for a temporary extra agent, ";
+
+impl Plan {
+    /// Removes the advice to add `--surge`, for a command without that option.
+    pub fn remove_surge_advice(&mut self) {
+        let without_room =
+            self.service.instance_losses.extract_if(.., |loss| loss.cause == LossCause::NoRoom);
+        self.remarks.extend(without_room.map(|loss| format!("! {loss}")));
+        for help in self.obstacles.iter_mut().filter_map(|obstacle| obstacle.help.as_mut()) {
+            *help = help.replace(SURGE_HELP, "");
+        }
+    }
+}
 
 /// Adds the effects on applications to a plan. `later` has the machines that the command replaces after the plan.
 pub(super) async fn inspect_service(
@@ -91,11 +105,7 @@ pub(super) async fn inspect_service(
             found.unmovable.iter().map(|(application, agents)| format!("{application} on {agents}")),
         );
         let message = format!("the other agents have no room for the tasks of {all}");
-        let surge = if replaced.is_empty() || desired.moves.surge {
-            ""
-        } else {
-            "add --surge for a temporary extra agent, "
-        };
+        let surge = if replaced.is_empty() || desired.moves.surge { "" } else { SURGE_HELP };
         let help = format!(
             "{surge}add agents, or lower the number of instances. --allow-outage ends the tasks all the same"
         );

@@ -95,7 +95,7 @@ pub use new_id::NEW_ID_PENDING;
 pub use nodes::{Error, Nodes, ReportWait};
 pub use ports::{
     AGENT_PORT, GATEWAY_MARATHON_PORT, GATEWAY_MESOS_PORT, LAUNCHES_PORT, MARATHON_PORT, MASTER_PORT,
-    SECRETS_FILE, ZOOKEEPER_PORT, host_name, host_name_of, public_url,
+    SECRETS_FILE, ZOOKEEPER_DATA, ZOOKEEPER_PORT, host_name, host_name_of, public_url,
 };
 pub use programs::enter_task_code;
 pub use quorum::RestartedServices;

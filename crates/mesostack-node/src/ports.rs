@@ -41,7 +41,7 @@ pub const SECRETS_FILE: &str = "/etc/mesostack/secrets.json";
 /// File with the name and the password that mesostack uses on a node. Only root can read it.
 pub(super) const OPERATOR_FILE: &str = "/etc/mesostack/operator";
 /// Data directory of ZooKeeper.
-pub(super) const ZOOKEEPER_DATA: &str = "/var/lib/zookeeper";
+pub const ZOOKEEPER_DATA: &str = "/var/lib/zookeeper";
 
 /// Name of a node's machine in the cloud, and its host name: `mesos-master-1`.
 pub fn host_name(spec: &Spec, node: &Node) -> String {

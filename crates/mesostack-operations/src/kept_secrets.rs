@@ -90,12 +90,12 @@ pub(super) fn load(backup: &Path) -> Result<Option<Secrets>> {
     }
 }
 
-/// Applies a plan that creates all masters, and gives these masters the `kept` secrets.
-pub(super) async fn apply_with(
+/// Begins a plan that creates all masters, and gives these masters the `kept` secrets. Returns the plan for the rest.
+pub(super) async fn give_to_new_masters(
     confirmed: &Confirmed<'_>,
     mut planned: Planned,
     kept: Option<&Secrets>,
-) -> Result<()> {
+) -> Result<Planned> {
     let operation = confirmed.operation;
     if let Some(secrets) = kept {
         // A set-up makes new secrets unless a master has some. So the machines start first, and are set up afterwards.
@@ -109,7 +109,7 @@ pub(super) async fn apply_with(
         planned = Planned::with_image(&desired, observed, earlier.catalogue.template);
         confirmed.with_journal(async |_| deliver(operation, &planned.observed, secrets).await).await?;
     }
-    confirmed.apply(planned).await.map(drop)
+    Ok(planned)
 }
 
 /// Gives the secrets to each new master that has none yet. One master is enough, since each set-up passes them on.

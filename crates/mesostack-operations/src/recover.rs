@@ -211,7 +211,9 @@ async fn create_masters(
     folder: &Path,
 ) -> Result<Recovered> {
     let (operation, observed) = (confirmed.operation, planned.observed.clone());
-    let created = Box::pin(kept_secrets::apply_with(confirmed, planned, kept)).await;
+    let creating =
+        async { confirmed.apply(kept_secrets::give_to_new_masters(confirmed, planned, kept).await?).await };
+    let created = Box::pin(creating).await;
     let Some(file) = backup else {
         created?;
         end_recovery(confirmed, observed).await?;

@@ -11,6 +11,7 @@ mod encryption;
 mod error;
 mod manifest;
 mod merge;
+mod new_masters;
 mod over_ssh;
 mod restore;
 mod saved_secrets;

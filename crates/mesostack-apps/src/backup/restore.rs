@@ -51,7 +51,7 @@ pub struct Restored {
 }
 
 impl RestoreTarget<'_> {
-    fn steps(&self) -> Steps {
+    pub(super) fn steps(&self) -> Steps {
         Steps { phase: "restore", listener: Arc::clone(&self.listener) }
     }
 
@@ -77,15 +77,7 @@ impl RestoreTarget<'_> {
     /// # Errors
     /// Those of [`Self::send`].
     pub async fn send_with(&self, file: &Path, keys: Keys, readiness: &[Readiness]) -> Result<Backup, Error> {
-        let folder = tempfile::tempdir().map_err(local(std::env::temp_dir()))?;
-        let (from, to) = (file.to_owned(), folder.path().to_owned());
-        let unpacking = tokio::task::spawn_blocking(move || archive::read(&from, &keys, Some(&to)));
-        let backup = unpacking.await.map_err(|error| Error::Incomplete(error.to_string()))??;
-        let epoch = next_epoch(&backup.contents, readiness);
-        for name in ["acceptedEpoch", "currentEpoch"] {
-            let path = folder.path().join(name);
-            fs::write(&path, epoch.to_string()).map_err(local(path))?;
-        }
+        let (backup, folder) = unpack(file, keys, readiness).await?;
         let all = self.masters.iter().zip(readiness);
         let sending = try_join_all(all.map(|(at, own)| servers::send(self.nodes, at, own, folder.path())));
         self.steps().run("copy the data to all masters", sending.boxed_local(), |_| None).await?;
@@ -197,6 +189,24 @@ impl RestoreTarget<'_> {
 
 const START_ZOOKEEPER: &str = "start ZooKeeper";
 const START_OTHERS: &str = "start the Mesos masters and Marathon";
+
+/// Unpacks the files that all servers get into a temporary folder.
+pub(super) async fn unpack(
+    file: &Path,
+    keys: Keys,
+    readiness: &[Readiness],
+) -> Result<(Backup, tempfile::TempDir), Error> {
+    let folder = tempfile::tempdir().map_err(local(std::env::temp_dir()))?;
+    let (from, to) = (file.to_owned(), folder.path().to_owned());
+    let unpacking = tokio::task::spawn_blocking(move || archive::read(&from, &keys, Some(&to)));
+    let backup = unpacking.await.map_err(|error| Error::Incomplete(error.to_string()))??;
+    let epoch = next_epoch(&backup.contents, readiness);
+    for name in ["acceptedEpoch", "currentEpoch"] {
+        let path = folder.path().join(name);
+        fs::write(&path, epoch.to_string()).map_err(local(path))?;
+    }
+    Ok((backup, folder))
+}
 
 /// Returns an epoch after those of all servers and of the backup. A transaction's upper half is its epoch.
 fn next_epoch(contents: &Contents, readiness: &[Readiness]) -> u64 {

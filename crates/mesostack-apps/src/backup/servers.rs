@@ -16,7 +16,7 @@ use super::{
 };
 
 /// Time limit for a script. Stopping a service takes up to 90 s.
-const SCRIPT_TIMEOUT: Duration = Duration::from_secs(240);
+pub(super) const SCRIPT_TIMEOUT: Duration = Duration::from_secs(240);
 
 /// Returns a script after the names of units and the paths that all scripts use.
 fn with_prelude(text: &str) -> String {

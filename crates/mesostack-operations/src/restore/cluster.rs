@@ -4,15 +4,26 @@
 
 use std::{collections::BTreeMap, fmt::Write};
 
-use mesostack_apps::backup::{Backup, Keys, Summary};
+use mesostack_apps::backup::{Backup, Keys, RestoreTarget, Summary, compare};
 use mesostack_cluster::{ClusterRestore, Desired, DiskSource, Observed, name_of_copy, plan_disk_restores};
 use mesostack_messages::UserError;
-use mesostack_node::{marathon_role, protection::Protection};
+use mesostack_node::{
+    marathon_role,
+    protection::{Protection, Secrets},
+};
 use miette::Result;
 use serde::Serialize;
 
-use super::{DiskChoice, Prepared, RestoreRequest, Restored, disk_choice::state_text, role_change, volumes};
-use crate::{Operation, Planned, apply::provide_key, change::Proposal, check_obstacles, kept_secrets};
+use super::{
+    DiskChoice, LONGEST, Prepared, RestoreRequest, Restored, all_masters, disk_choice::state_text,
+    end_recovery, present_definitions, role_change, volumes,
+};
+use crate::{
+    Operation, Planned,
+    apply::provide_key,
+    change::{Confirmed, Proposal},
+    check_obstacles, kept_secrets,
+};
 
 /// The effects of the restore, shown before the confirmation.
 #[derive(Debug, Serialize)]
@@ -87,11 +98,7 @@ pub async fn restore_cluster(
         Ok(Proposal::ask("Create the cluster from this backup?", planned, async move |confirmed, mut planned| {
             let operation = confirmed.operation;
             provide_key(operation, &mut planned).await?;
-            let restoring = async {
-                Box::pin(kept_secrets::apply_with(confirmed, planned, secrets.as_ref())).await?;
-                let (planned, prepared) = Box::pin(Prepared::new(operation, request, keys)).await?;
-                Box::pin(prepared.restore(confirmed, planned.observed.clone())).await.map(|restored| (restored, planned.observed))
-            };
+            let restoring = Box::pin(create(confirmed, planned, request, (secrets.as_ref(), keys)));
             let (restored, observed) = restoring.await.inspect_err(|_| {
                 operation.command.note("the cluster is not complete. Run the same `mesostack restore` again, and not `mesostack apply`");
             })?;
@@ -101,6 +108,50 @@ pub async fn restore_cluster(
         }))
     });
     restoring.await
+}
+
+/// Carries out the plan, and gives the masters the secrets and ZooKeeper's data.
+async fn create(
+    confirmed: &Confirmed<'_>,
+    planned: Planned,
+    request: RestoreRequest<'_>,
+    (secrets, keys): (Option<&Secrets>, Keys),
+) -> Result<(Restored, Observed)> {
+    let (operation, nodes) = (confirmed.operation, confirmed.operation.nodes()?);
+    let planned = Box::pin(kept_secrets::give_to_new_masters(confirmed, planned, secrets)).await?;
+    let filling = async |listener| {
+        let target =
+            RestoreTarget { nodes: &*nodes, masters: &all_masters(operation, &planned.observed)?, listener };
+        // Otherwise the volumes on the disks are checked before Marathon gets its data.
+        let may_begin = request.destroy_volumes;
+        operation
+            .cancellable(LONGEST, async {
+                Ok(target.fill_new_masters(request.file, keys.clone(), may_begin).await?)
+            })
+            .await
+    };
+    let has_data = secrets.is_some() && confirmed.with_journal(filling).await?;
+    confirmed.apply(planned).await?;
+    if !has_data {
+        let (Planned { observed, .. }, prepared) = Box::pin(Prepared::new(operation, request, keys)).await?;
+        return Ok((Box::pin(prepared.restore(confirmed, observed.clone())).await?, observed));
+    }
+    let observed = operation.observe_existing().await?;
+    let masters = all_masters(operation, &observed)?;
+    let present =
+        operation.cancellable(LONGEST, async { Ok(present_definitions(&*nodes, &masters).await) }).await?;
+    let present = present.ok_or_else(|| {
+        UserError::new("the restored Marathon does not answer", "`mesostack status` shows why")
+    })?;
+    end_recovery(confirmed, observed.clone()).await?;
+    match compare(&present, &request.backup.definitions).missing.as_slice() {
+        [] => Ok((Restored::of(operation, request, None), observed)),
+        missing => Err(UserError::new(
+            format!("the restored Marathon lacks {}", missing.join(", ")),
+            "--apps-only sends these applications",
+        )
+        .into()),
+    }
 }
 
 fn not_returned(desired: &Desired, backup: &Backup, has_secrets: bool) -> Vec<String> {

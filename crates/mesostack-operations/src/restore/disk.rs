@@ -75,6 +75,7 @@ pub async fn restore_disk(
         let plan = if observed.is_simulated { plan.infrastructure_only() } else { plan };
         let mut planned = Planned::new(&desired, observed, plan);
         operation.inspect(&mut planned, choice.empty).await?;
+planned.plan.remove_surge_advice();
         check_obstacles(&planned.plan.obstacles, &operation.source)?;
         if planned.plan.steps.iter().all(|step| !step.action.creates_machine()) {
             return Err(UserError::new(format!("{node} cannot get a new machine for its disk"), "nothing was changed. `mesostack plan` says why").into());

@@ -79,6 +79,22 @@ pub struct Restored {
     pub applications: Option<u64>,
 }
 
+impl Restored {
+    fn of(
+        operation: &Operation<'_>,
+        RestoreRequest { file, backup, .. }: RestoreRequest<'_>,
+        saved: Option<PathBuf>,
+    ) -> Self {
+        Self {
+            cluster: operation.desired.cluster().to_owned(),
+            restored: file.to_owned(),
+            saved,
+            nodes: backup.contents.nodes,
+            applications: backup.manifest.marathon.as_ref().map(|marathon| marathon.applications),
+        }
+    }
+}
+
 /// Reads a backup in its own thread.
 ///
 /// # Errors
@@ -224,13 +240,7 @@ impl<'a> Prepared<'a> {
             let help = "another program may have written since; `mesostack restore` can be repeated";
             return Err(UserError::new(message, help).into());
         }
-        Ok(Restored {
-            cluster: operation.desired.cluster().to_owned(),
-            restored: self.request.file.to_owned(),
-            saved,
-            nodes: backup.contents.nodes,
-            applications: backup.manifest.marathon.as_ref().map(|marathon| marathon.applications),
-        })
+        Ok(Restored::of(operation, self.request, saved))
     }
 
     /// Saves the present state. Returns `None` if ZooKeeper has no quorum that could have one.

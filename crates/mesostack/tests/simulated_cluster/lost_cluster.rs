@@ -122,6 +122,10 @@ async fn a_lost_cluster_returns_with_its_agents_disks_and_secrets_also_after_a_k
             run(cluster, cluster.client()).await;
         }
         cluster.assert_restored(at);
+        assert!(
+            !cluster.nodes.master_disks()[0].keeps_first_data(),
+            "{at}: ZooKeeper has first started without the data"
+        );
         cluster.assert_complete(file).await;
         assert_eq!((kept(cluster), cluster.task_secrets().pop()), before, "{at}");
         assert_eq!(
@@ -146,6 +150,7 @@ async fn a_kept_disk_counts_before_the_snapshot_of_the_backup_unless_the_user_na
             .await
             .expect("a restore");
         assert_eq!(cluster.disk_of("mesos-agent-2").await.name, disk);
+        cluster.assert_restored(disk);
     }
 }
 
@@ -174,7 +179,7 @@ async fn a_wrong_key_a_low_limit_a_smaller_file_and_a_missing_snapshot_change_no
     assert!(said.contains("later snapshots will fail"), "{said}");
     cluster
         .client()
-        .run(&DeleteSnapshot::new(&saved.snapshot()), JobLength::Long, soon())
+        .run(&DeleteSnapshot::new(saved.snapshot()), JobLength::Long, soon())
         .await
         .expect("deleted");
     is_refused(&cluster, &saved, file, "has no finished snapshot").await;

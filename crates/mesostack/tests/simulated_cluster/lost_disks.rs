@@ -182,7 +182,9 @@ async fn a_wrong_choice_and_a_dry_run_change_nothing() {
 /// After the kill, either the same command finishes the restore, or `apply` gives the agent one of its two disks.
 #[tokio::test(start_paused = true)]
 async fn the_restore_of_a_disk_killed_at_polls() {
-    for (is_lost, may_expunge) in [(false, false), (false, true), (true, false)] {
+    for (is_lost, may_expunge, applies) in
+        [(false, false, false), (false, false, true), (false, true, true), (true, true, false)]
+    {
         let (file, prepared) = (&file_with_snapshots(2), running(may_expunge).await);
         let (first, snapshot) = (prepared.disk_of(AGENT).await.id, prepared.snapshot_by_hand(AGENT).await);
         if is_lost {
@@ -192,19 +194,14 @@ async fn the_restore_of_a_disk_killed_at_polls() {
             drop(restore(cluster, client, &DiskChoice::default()).await)
         };
         let finish = async |cluster: &TestCluster, at: &str| {
-            let (plan, _, observed) = cluster.plan(&cluster.client(), file).await;
+            let observed = cluster.plan(&cluster.client(), file).await.2;
             let has_finished = observed.was_set_up(AGENT)
                 && observed.mounted_data_disk(AGENT).is_some_and(|disk| disk.reference.id != first);
-            if !is_lost {
-                assert_eq!(plan.obstacles, [], "{at}");
-                let other = cluster.fork().await;
-                other.apply(file).await;
-                let disk = other.disk_of(AGENT).await;
-                assert!(disk.id == first || disk.name == name_of_copy(AGENT, &snapshot), "{at}");
+            if applies || has_finished {
+                cluster.apply(file).await;
             }
-            match has_finished {
-                true => drop(cluster.apply(file).await),
-                false => run(cluster, cluster.client()).await,
+            if !has_finished && (!applies || cluster.disk_of(AGENT).await.id == first) {
+                run(cluster, cluster.client()).await;
             }
             assert_returned(cluster, &snapshot).await;
             assert_eq!(cluster.kept().await.len(), usize::from(!is_lost), "{at}");

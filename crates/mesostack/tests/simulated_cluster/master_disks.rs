@@ -9,6 +9,7 @@ use std::{
 };
 
 use flate2::read::GzDecoder;
+use mesostack_node::ZOOKEEPER_DATA;
 use tempfile::TempDir;
 
 /// A backup of a real ZooKeeper, with three applications.
@@ -57,6 +58,11 @@ impl Disk {
         fs::write(disk.live().join(FIRST), "").expect("a file");
         disk.unpack("snapshot.0");
         disk
+    }
+
+    /// Returns the place of a path in ZooKeeper's folder.
+    pub(crate) fn path_of(&self, path: &str) -> PathBuf {
+        Path::new(path).strip_prefix(ZOOKEEPER_DATA).map_or(path.into(), |rest| self.0.join(rest))
     }
 
     fn live(&self) -> PathBuf {
@@ -116,7 +122,8 @@ impl Disk {
 
     /// Runs a script with this folder in place of `/etc`, and returns its output.
     pub(crate) fn run(&self, script: &str) -> Vec<u8> {
-        let script = format!("{PROGRAMS}{}", script.replace("=/etc/", "=$root/etc/"));
+        let script =
+            format!("{PROGRAMS}{}", script.replace("=/etc/", "=$root/etc/").replace(ZOOKEEPER_DATA, "$root"));
         let mut bash = Command::new("bash");
         let output =
             bash.args(["--noprofile", "--norc", "-c", &script]).env("root", &self.0).output().expect("bash");

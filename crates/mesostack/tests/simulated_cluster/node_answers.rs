@@ -178,6 +178,10 @@ impl Masters for FakeNodes {
     ) -> Result<String, Error> {
         // The masters run a script one after another, so that a run can be killed in between.
         sleep(ROUND_TRIP * at.node.number.into()).await;
+        if !self.passwords.lock().expect("no panic").is_set_up(at) {
+            let output = self.disk(at).run(&script.replace("/zoo.cfg", "/missing"));
+            return Ok(String::from_utf8(output).expect("text"));
+        }
         let output = self.disk(at).run(script);
         if !self.disk(at).runs("mesos-master") {
             let mut machines = self.machines.lock().expect("no panic");
@@ -203,9 +207,10 @@ impl Masters for FakeNodes {
 
     async fn upload(&self, at: &NodeEndpoint, folder: &Path, target: &str, _: Instant) -> Result<(), Error> {
         sleep(ROUND_TRIP * at.node.number.into()).await;
+        let target = &self.disk(at).path_of(target);
         fs::create_dir(target).expect("a new folder");
         for file in fs::read_dir(folder).expect("a folder").map(|file| file.expect("a file")) {
-            fs::copy(file.path(), Path::new(target).join(file.file_name())).expect("a copy");
+            fs::copy(file.path(), target.join(file.file_name())).expect("a copy");
         }
         Ok(())
     }

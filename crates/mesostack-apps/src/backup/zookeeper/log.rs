@@ -2,10 +2,15 @@
 
 use std::io::{self, BufReader, ErrorKind, Read, Write};
 
-use super::input::{Adler32, Input, invalid};
+use super::{
+    input::{Adler32, Input, invalid},
+    tree::kind::CLOSE_SESSION,
+};
 
 /// Last byte of a record.
 const END_OF_RECORD: u8 = b'B';
+/// First half of the header, with the version of the format.
+const MAGIC: &[u8; 8] = b"ZKLG\0\0\0\x02";
 /// Size of the header.
 const HEADER: u64 = 16;
 
@@ -34,7 +39,7 @@ pub(super) fn read(
             Err(error)
         };
     }
-    if header[..8] != *b"ZKLG\0\0\0\x02" {
+    if header[..8] != *MAGIC {
         return Err(invalid("it is no transaction log of a known version"));
     }
     let mut bytes = 0;
@@ -57,16 +62,39 @@ pub(super) fn read(
             to.write_all(&header)?;
             bytes = HEADER;
         }
-        to.write_all(&checksum.to_be_bytes())?;
-        to.write_all(&(record.len() as u32).to_be_bytes())?;
-        to.write_all(&record)?;
-        to.write_all(&[END_OF_RECORD])?;
+        write_record(&mut to, checksum, &record)?;
         bytes += 8 + 4 + record.len() as u64 + 1;
     };
     to.flush()?;
     // The sender has to get rid of the rest.
     io::copy(&mut input.0, &mut io::sink())?;
     Ok((bytes, end))
+}
+
+/// Writes a log whose transactions end these sessions. The first transaction has the number `first`.
+pub(super) fn write_ends_of_sessions(mut to: impl Write, sessions: &[i64], first: u64) -> io::Result<()> {
+    to.write_all(&[*MAGIC, [0; 8]].concat())?;
+    for (session, transaction) in sessions.iter().zip(first..) {
+        // The zeros are the request's number and the time. Without a list of nodes, ZooKeeper deletes all nodes of the session.
+        let record = [
+            &session.to_be_bytes()[..],
+            &[0; 4],
+            &transaction.to_be_bytes(),
+            &[0; 8],
+            &CLOSE_SESSION.to_be_bytes(),
+        ]
+        .concat();
+        let mut checksum = Adler32::NEW;
+        checksum.update(&record);
+        write_record(&mut to, checksum.value(), &record)?;
+    }
+    Ok(())
+}
+
+fn write_record(to: &mut impl Write, checksum: i64, record: &[u8]) -> io::Result<()> {
+    [&checksum.to_be_bytes()[..], &(record.len() as u32).to_be_bytes(), record, &[END_OF_RECORD]]
+        .iter()
+        .try_for_each(|part| to.write_all(part))
 }
 
 /// Reads a record with its checksum. Returns `None` at the zeros after the last one.

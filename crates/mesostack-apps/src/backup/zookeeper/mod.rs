@@ -11,7 +11,9 @@ mod tree;
 
 use std::{
     collections::BTreeMap,
+    fs::File,
     io::{self, Read, Write},
+    path::Path,
 };
 
 use mesos::zookeeper::NodeCounts;
@@ -35,12 +37,27 @@ pub struct Contents {
     pub paths: BTreeMap<String, u64>,
     /// True if a server that starts with this data creates the node [`CONFIG_NODE`].
     pub(super) lacks_config: bool,
+    /// The sessions that own the ephemeral nodes.
+    pub(super) sessions: Vec<i64>,
 }
 
 /// Node that ZooKeeper 3.5 and later create if it is missing.
 const CONFIG_NODE: &str = "/zookeeper/config";
 
 impl Contents {
+    /// Adds a log to the copy in `folder`, after which no ephemeral node is left. These nodes name the leaders of the copied cluster.
+    pub(super) fn end_sessions(&self, folder: &Path) -> io::Result<()> {
+        let first = self.last_transaction + 1;
+        if self.sessions.is_empty() {
+            return Ok(());
+        }
+        log::write_ends_of_sessions(
+            File::create(folder.join(format!("log.{first:x}")))?,
+            &self.sessions,
+            first,
+        )
+    }
+
     /// Returns true if a server has all nodes of this copy and no others. Ephemeral ones are left out.
     pub(super) fn is_in(&self, server: NodeCounts) -> bool {
         // The server counts the root twice.
@@ -97,7 +114,12 @@ impl Replay {
             ));
         }
         let lacks_config = !self.tree.has(CONFIG_NODE);
-        let mut contents = Contents { last_transaction: self.last, lacks_config, ..Contents::default() };
+        let mut contents = Contents {
+            last_transaction: self.last,
+            lacks_config,
+            sessions: self.tree.sessions(),
+            ..Contents::default()
+        };
         for (path, is_ephemeral) in self.tree.nodes() {
             if is_ephemeral {
                 contents.ephemeral_nodes += 1;

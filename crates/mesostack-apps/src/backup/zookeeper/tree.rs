@@ -11,7 +11,7 @@ use super::input::Input;
 type Session = i64;
 
 /// Types of transactions that create or delete nodes.
-mod kind {
+pub(super) mod kind {
     pub(super) const CREATE: i32 = 1;
     pub(super) const DELETE: i32 = 2;
     pub(super) const MULTI: i32 = 14;
@@ -20,7 +20,7 @@ mod kind {
     pub(super) const DELETE_CONTAINER: i32 = 20;
     pub(super) const CREATE_TTL: i32 = 21;
     pub(super) const ERROR: i32 = -1;
-    pub(super) const CLOSE_SESSION: i32 = -11;
+    pub(in super::super) const CLOSE_SESSION: i32 = -11;
 }
 
 /// All nodes by their path.
@@ -42,6 +42,11 @@ impl Tree {
     pub(super) fn nodes(&self) -> impl Iterator<Item = (&str, bool)> {
         let all = self.nodes.iter().map(|(path, owner)| (path.as_str(), owner.is_some()));
         all.filter(|(path, _)| path.starts_with('/') && path.len() > 1)
+    }
+
+    /// Lists the sessions that have created ephemeral nodes.
+    pub(super) fn sessions(&self) -> Vec<Session> {
+        self.ephemeral.keys().copied().collect()
     }
 
     pub(super) fn has(&self, path: &str) -> bool {

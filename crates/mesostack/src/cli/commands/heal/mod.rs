@@ -59,8 +59,11 @@ fn text(overview: &HealOverview) -> String {
     if !overview.given_up.is_empty() {
         lines.push(given_up_text(&overview.given_up));
     }
-    if overview.repairs.is_empty() && !overview.problems.is_empty() {
-        lines.push(advice_text(&overview.problems).trim_end().to_owned());
+    let mut problems = overview.problems.clone();
+    problems
+        .retain(|problem| overview.given_up.values().all(|reason| !reason.starts_with(&problem.to_string())));
+    if overview.repairs.is_empty() && !problems.is_empty() {
+        lines.push(advice_text(&problems).trim_end().to_owned());
     }
     if lines.is_empty() {
         lines.push("the cluster is healthy".to_owned());

@@ -1,0 +1,25 @@
+# shellcheck shell=bash
+# The work on a master that may not be set up yet. DATA is the folder of ZooKeeper's data.
+set -eu
+settings=/etc/mesostack/zookeeper/zoo.cfg
+
+# Prints whether the master began with the data of the backup, began without that data, or has not begun.
+print_state() {
+    if [ -e "$DATA/filled-from-backup" ]; then
+        echo filled
+    elif [ -e "$settings" ]; then
+        echo started
+    else
+        rm -rf -- "$DATA/restored" "$DATA/version-2"
+        echo empty
+    fi
+}
+
+# Puts the copied data in place.
+fill() {
+    chown -R zookeeper:zookeeper -- "$DATA/restored"
+    mv -T -- "$DATA/restored" "$DATA/version-2"
+    sync -f "$DATA"
+    : >"$DATA/filled-from-backup"
+    sync -f "$DATA"
+}
