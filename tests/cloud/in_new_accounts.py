@@ -1,74 +1,34 @@
-"""Runs the conformance suite and a cluster's life on a CloudStack: in_new_accounts.py [PART…]
+"""Runs the conformance suite, a cluster's life and its snapshots on a CloudStack: in_new_accounts.py [PART…]
 
 Each part gets an account of its own, which is deleted afterwards with everything in it.
 docs/reference/real-cloudstack.md describes the parts and the variables.
 """
 
-import base64
-import hashlib
-import hmac
-import json
 import os
 import secrets
 import signal
 import subprocess
 import sys
+import tempfile
 import time
-import urllib.error
-import urllib.parse
-import urllib.request
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+
+import snapshots
+from cloud_api import CloudError, Keys, call, run_job
+
+# bench/beside_terraform.py imports these.
+__all__ = ["CloudError", "Keys", "call", "new_account"]
 
 ROOT = Path(__file__).resolve().parents[2]
 # The parts with a cluster, and the names of their kinds of network in the test.
 PLACES = {"isolated": "Isolated", "existing-network": "ExistingNetwork", "vpc": "Vpc", "existing-tier": "ExistingTier"}
-PARTS = ["conformance", *PLACES]
-CALL_TIMEOUT = 60
-DELETION_TIMEOUT = 30 * 60
+PARTS = ["conformance", *PLACES, "snapshots", "project-snapshots"]
 PART_TIMEOUT = 120 * 60
 # The account types of CloudStack.
 USER, ROOT_ADMIN = 0, 1
-
-
-class CloudError(Exception):
-    """A call or a job that the server has refused."""
-
-
-@dataclass(frozen=True, repr=False)
-class Keys:
-    api_key: str
-    secret_key: str
-
-    def variables(self, role: str = "") -> dict[str, str]:
-        return {f"CLOUDSTACK_{role}API_KEY": self.api_key, f"CLOUDSTACK_{role}SECRET_KEY": self.secret_key}
-
-
-def call(keys: Keys, command: str, **parameters: str) -> dict[str, Any]:
-    named = sorted({**parameters, "command": command, "response": "json", "apikey": keys.api_key}.items())
-    form = urllib.parse.urlencode(named, safe="*", quote_via=urllib.parse.quote)
-    signature = base64.b64encode(hmac.new(keys.secret_key.encode(), form.lower().encode(), hashlib.sha1).digest())
-    body = f"{form}&signature={urllib.parse.quote(signature, safe='')}".encode()
-    try:
-        with urllib.request.urlopen(os.environ["CLOUDSTACK_API_URL"], body, CALL_TIMEOUT) as reply:
-            answer: dict[str, Any] = next(iter(json.load(reply).values()))
-            return answer
-    except urllib.error.HTTPError as error:
-        raise CloudError(f"{command}: {error.code} {error.headers.get('X-Description', error.reason)}") from None
-    except (OSError, ValueError) as error:
-        raise CloudError(f"{command}: {error}") from None
-
-
-def delete_account(admin: Keys, account: str) -> None:
-    job = call(admin, "deleteAccount", id=account)["jobid"]
-    deadline = time.monotonic() + DELETION_TIMEOUT
-    while (result := call(admin, "queryAsyncJobResult", jobid=job))["jobstatus"] == 0 and time.monotonic() < deadline:
-        time.sleep(1)
-    if result["jobstatus"] != 1:
-        raise CloudError(f"the account {account} was not deleted: {result.get('jobresult', 'its job still runs')}")
 
 
 @contextmanager
@@ -82,7 +42,7 @@ def new_account(admin: Keys, password: str) -> Iterator[tuple[dict[str, Any], Ke
         keys = call(admin, "registerUserKeys", id=user["id"])["userkeys"]
         yield user, Keys(keys["apikey"], keys["secretkey"])
     finally:
-        delete_account(admin, account["id"])
+        run_job(admin, "deleteAccount", id=account["id"])
 
 
 def run(command: list[str], variables: dict[str, str]) -> tuple[bool, list[str]]:
@@ -123,6 +83,18 @@ def check_life(admin: Keys, place: str) -> tuple[bool, list[str]]:
     return passed and bool(stages), stages
 
 
+def check_snapshots(admin: Keys, in_project: bool) -> tuple[bool, list[str]]:
+    with ExitStack() as stack:
+        user, keys = stack.enter_context(new_account(admin, f"Aa1-{secrets.token_hex(12)}"))
+        owner = {"account": user["account"], "domainid": user["domainid"]}
+        if in_project:
+            project = run_job(admin, "createProject", name=user["account"], displaytext=user["account"], **owner)["project"]
+            stack.callback(run_job, admin, "deleteProject", id=project["id"], cleanup="true")
+            owner = {"projectid": project["id"]}
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        return snapshots.check(snapshots.Cluster(ROOT / "target/debug/mesostack", folder, admin, keys, owner))
+
+
 def main(parts: list[str]) -> int:
     missing = [name for name in ["API_URL", "API_KEY", "SECRET_KEY"] if not os.environ.get(f"CLOUDSTACK_{name}")]
     if missing or not set(parts) <= set(PARTS):
@@ -140,9 +112,15 @@ def main(parts: list[str]) -> int:
             raise CloudError("these keys cannot create the test's accounts: use those of a domain admin or of a root admin")
         for part in parts or PARTS:
             began = time.monotonic()
-            passed, lines = check_life(admin, PLACES[part]) if part in PLACES else check_conformance(admin, ROOT_ADMIN in types)
+            if part in PLACES:
+                passed, lines = check_life(admin, PLACES[part])
+            elif part == "conformance":
+                passed, lines = check_conformance(admin, ROOT_ADMIN in types)
+            else:
+                passed, lines = check_snapshots(admin, in_project=part == "project-snapshots")
             has_failed |= not passed
-            summary.append(f"{part:18} {time.monotonic() - began:5.0f} s  {'passed' if passed else 'FAILED'}")
+            verdict = "FAILED" if not passed else "passed" if lines else "skipped"
+            summary.append(f"{part:18} {time.monotonic() - began:5.0f} s  {verdict}")
             summary.extend(f"    {line}" for line in lines)
     except (CloudError, KeyboardInterrupt) as error:
         summary.append(f"FAILED: {error or 'interrupted'}. An account whose name starts with mesostack-test- can be deleted")

@@ -1,0 +1,246 @@
+"""The stages for snapshots: runs the program mesostack, and checks the results with the cloud's API."""
+
+import json
+import os
+import subprocess
+import time
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import Any
+
+from cloud_api import CloudError, Keys, call, run_job
+
+COMMAND_TIMEOUT = 30 * 60
+NAME = "snap"
+AGENTS = FIRST, SECOND = "agent-1", "agent-2"
+# CloudStack's number for the limit of snapshots, and its intervals in the order of their numbers.
+SNAPSHOT_LIMIT = "3"
+INTERVALS = ["hourly", "daily", "weekly", "monthly"]
+# The exit codes of mesostack.
+DONE, FAILED, HAS_CHANGES = 0, 1, 2
+
+Resource = dict[str, Any]
+
+
+class Mismatch(Exception):
+    """A result that a stage does not expect."""
+
+
+def expect(what: str, found: object, wanted: object) -> None:
+    if found != wanted:
+        raise Mismatch(f"{what}: expected {wanted}, found {found}")
+
+
+def chosen(variable: str, candidates: list[Resource]) -> Resource:
+    """Returns the candidate that a variable of the environment names, or the first one if the variable is not set."""
+    wanted = os.environ.get(variable)
+    for one in candidates:
+        if not wanted or wanted in (one["name"], one["id"]):
+            return one
+    raise CloudError(f"the cloud offers nothing that fits {variable}")
+
+
+@dataclass
+class Cluster:
+    program: Path
+    folder: Path
+    admin: Keys
+    keys: Keys
+    # The parameters that name the cluster's account or project.
+    owner: dict[str, str]
+
+    @cached_property
+    def zone(self) -> Resource:
+        return chosen("CLOUDSTACK_ZONE", call(self.keys, "listZones", networktype="Advanced").get("zone", []))
+
+    @cached_property
+    def template(self) -> Resource:
+        among = "executable" if os.environ.get("CLOUDSTACK_TEMPLATE") else "featured"
+        listed = call(self.keys, "listTemplates", templatefilter=among, zoneid=self.zone["id"]).get("template", [])
+        return chosen("CLOUDSTACK_TEMPLATE", [one for one in listed if one["isready"]])
+
+    @cached_property
+    def offering(self) -> Resource:
+        fixed = [one for one in call(self.keys, "listServiceOfferings").get("serviceoffering", []) if not one["iscustomized"]]
+        return chosen("CLOUDSTACK_OFFERING", sorted(fixed, key=lambda one: one["memory"]))
+
+    def write_file(self, **policies: int) -> None:
+        offerings = dict.fromkeys(["master_offering", "agent_offering"], self.offering["id"])
+        sections: dict[str, dict[str, Any]] = {
+            "cloud": {"zone": self.zone["name"]} | ({"project": self.owner["projectid"]} if "projectid" in self.owner else {}),
+            "access": {"allow": ["192.0.2.1"], "private_key": str(self.folder / "key")},
+            "image": {"name": self.template["name"]},
+            "cluster": {"name": NAME, "masters": 1, "agents": len(AGENTS), "agent_data_disk": "1GB", **offerings},
+            "snapshots": policies,
+        }
+        lines = [f"{name}.{key} = {json.dumps(value)}\n" for name, section in sections.items() for key, value in section.items()]
+        (self.folder / "mesostack.toml").write_text("".join(lines))
+
+    def run(self, arguments: str, *says: str, code: int = DONE) -> str:
+        """Runs mesostack, and checks its exit code and that its output has these texts. Returns the output."""
+        print(f"$ mesostack {arguments}", flush=True)
+        command = [str(self.program), *arguments.split()]
+        # The caller's own file, key and journals stay out of the test.
+        variables = {name: value for name, value in os.environ.items() if not name.startswith("MESOSTACK_")}
+        variables |= self.keys.variables() | {"XDG_STATE_HOME": str(self.folder)}
+        ended = subprocess.run(command, cwd=self.folder, env=variables, capture_output=True, text=True, timeout=COMMAND_TIMEOUT)
+        output = ended.stderr + ended.stdout
+        print(output, flush=True)
+        expect(f"the exit code of `{arguments}`", ended.returncode, code)
+        expect(f"texts that `{arguments}` lacks", [text for text in says if text not in " ".join(output.split())], [])
+        return output
+
+    def plan(self, *says: str, code: int = DONE) -> None:
+        self.run("plan --only infrastructure", *says, code=code)
+
+    def apply(self) -> None:
+        self.run("apply --only infrastructure --yes")
+        self.plan()
+
+    def limit_snapshots(self, most: int) -> None:
+        call(self.admin, "updateResourceLimit", resourcetype=SNAPSHOT_LIMIT, max=str(most), **self.owner)
+
+    def listed(self, command: str, key: str, **filters: str) -> list[Resource]:
+        return list(call(self.keys, command, **self.owner, **filters).get(key, []))
+
+    def disks(self) -> dict[str, Resource]:
+        return {one["id"]: one for one in self.listed("listVolumes", "volume", type="DATADISK") if one["state"] != "Destroy"}
+
+    def disk_of(self, agent: str) -> str:
+        attached = [disk for disk, one in self.disks().items() if one.get("vmname", "").startswith(f"{NAME}-{agent}")]
+        expect(f"the number of disks of {agent}", len(attached), 1)
+        return attached[0]
+
+    def policies(self, disk: str) -> dict[str, Resource]:
+        return {
+            INTERVALS[one["intervaltype"]]: one for one in self.listed("listSnapshotPolicies", "snapshotpolicy", volumeid=disk)
+        }
+
+    def expect_policies(self, disk: str, **kept: int) -> None:
+        expect(f"the policies of {disk}", {interval: one["maxsnaps"] for interval, one in self.policies(disk).items()}, kept)
+
+    def snapshots(self) -> set[str]:
+        """Returns the ids of the snapshots, without those that a policy happens to take during the test."""
+        return {one["id"] for one in self.listed("listSnapshots", "snapshot") if one["intervaltype"] == "MANUAL"}
+
+    def take_snapshot(self, agent: str, tags: dict[str, str] | None = None) -> str:
+        parameters = {"volumeid": self.disk_of(agent)}
+        for index, (key, value) in enumerate((tags or {}).items()):
+            parameters |= {f"tags[{index}].key": key, f"tags[{index}].value": value}
+        return str(run_job(self.keys, "createSnapshot", **parameters)["snapshot"]["id"])
+
+    def expect_restored(self, agent: str, snapshot: str) -> None:
+        disk = self.disk_of(agent)
+        expect("the name of the restored disk", self.disks()[disk]["name"], f"{NAME}-{agent}-data-from-{snapshot}")
+        self.expect_policies(disk, daily=3)
+        self.plan()
+
+
+def too_low_a_limit(cluster: Cluster) -> None:
+    cluster.write_file(daily=2)
+    cluster.limit_snapshots(5)
+    cluster.run("apply --only infrastructure --yes", "snapshot to 6", code=FAILED)
+    expect("the networks after a refusal", cluster.listed("listNetworks", "network", type="Isolated"), [])
+    cluster.limit_snapshots(20)
+
+
+def first_policies(cluster: Cluster) -> None:
+    cluster.apply()
+    for agent in AGENTS:
+        cluster.expect_policies(cluster.disk_of(agent), daily=2)
+
+
+def changed_policies(cluster: Cluster) -> None:
+    for policies in [{"hourly": 1, "daily": 3, "weekly": 1}, {"daily": 3}]:
+        cluster.write_file(**policies)
+        cluster.apply()
+        for agent in AGENTS:
+            cluster.expect_policies(cluster.disk_of(agent), **policies)
+
+
+def a_deleted_policy(cluster: Cluster) -> None:
+    disk = cluster.disk_of(FIRST)
+    call(cluster.keys, "deleteSnapshotPolicies", id=cluster.policies(disk)["daily"]["id"])
+    cluster.plan(f"+ daily snapshot policy of {NAME}-{FIRST}", code=HAS_CHANGES)
+    cluster.apply()
+    cluster.expect_policies(disk, daily=3)
+
+
+def a_policy_of_others(cluster: Cluster) -> None:
+    disk = cluster.disk_of(FIRST)
+    call(
+        cluster.keys, "createSnapshotPolicy", volumeid=disk, intervaltype="WEEKLY", schedule="0:1:1", maxsnaps="4", timezone="UTC"
+    )
+    before = cluster.policies(disk)["weekly"]
+    for policies in [{"daily": 3, "weekly": 1}, {}, {"daily": 3}]:
+        cluster.write_file(**policies)
+        cluster.apply()
+        expect("the policy of others", cluster.policies(disk).get("weekly"), before)
+        cluster.expect_policies(cluster.disk_of(SECOND), **policies)
+
+
+def a_restore_and_its_undo(cluster: Cluster) -> None:
+    first, snapshot = cluster.disk_of(SECOND), cluster.take_snapshot(SECOND)
+    cluster.run(f"restore --disk {SECOND} --yes", f"--kept-disk {first}")
+    cluster.expect_restored(SECOND, snapshot)
+    cluster.expect_policies(first)
+    copy = cluster.disk_of(SECOND)
+    cluster.run(f"restore --disk {SECOND} --kept-disk {first} --yes")
+    expect("the disk after the undo", cluster.disk_of(SECOND), first)
+    cluster.expect_policies(first, daily=3)
+    cluster.expect_policies(copy)
+    cluster.plan()
+    cluster.run("list", copy, snapshot)
+
+
+def a_lost_disk(cluster: Cluster) -> None:
+    disk, newest = cluster.disk_of(SECOND), cluster.take_snapshot(SECOND)
+    run_job(cluster.keys, "detachVolume", id=disk)
+    call(cluster.keys, "deleteVolume", id=disk)
+    cluster.plan(f"{NAME}-{SECOND} is lost, and its newest snapshot is from", f"restore --disk {SECOND}", code=HAS_CHANGES)
+    cluster.run(f"restore --disk {SECOND} --yes")
+    cluster.expect_restored(SECOND, newest)
+
+
+def snapshots_after_destroy(cluster: Cluster) -> None:
+    cluster.take_snapshot(FIRST)
+    of_others = cluster.snapshots()
+    # A backup needs real nodes, and a policy needs up to an hour. So these snapshots get the tags of both by hand.
+    of_policy = {tag["key"]: tag["value"] for tag in cluster.policies(cluster.disk_of(SECOND))["daily"]["tags"]}
+    own = {cluster.take_snapshot(FIRST, {"mesostack.agent": f"{NAME}-{FIRST}"}), cluster.take_snapshot(SECOND, of_policy)}
+    cluster.run("destroy --delete-data-disks --destroy-volumes --yes", "--delete-snapshots deletes them")
+    expect("the disks after destroy", cluster.disks(), {})
+    expect("the snapshots after destroy", cluster.snapshots(), own | of_others)
+    cluster.run("list", "backup", "[snapshots]", "others", *own, *of_others)
+    cluster.run("destroy --delete-snapshots --yes")
+    expect("the snapshots after --delete-snapshots", cluster.snapshots(), of_others)
+
+
+# Each stage continues with the cluster that the one before has left.
+STAGES = [
+    too_low_a_limit,
+    first_policies,
+    changed_policies,
+    a_deleted_policy,
+    a_policy_of_others,
+    a_restore_and_its_undo,
+    a_lost_disk,
+    snapshots_after_destroy,
+]
+
+
+def check(cluster: Cluster) -> tuple[bool, list[str]]:
+    """Runs the stages until one fails. Returns whether none has failed, and a line for each stage that has run."""
+    if cluster.template["hypervisor"] != "Simulator":
+        print("skipped: the stages for snapshots need a template of the simulator hypervisor")
+        return True, []
+    lines: list[str] = []
+    for stage in STAGES:
+        name, began = stage.__name__.replace("_", " "), time.monotonic()
+        try:
+            stage(cluster)
+        except (CloudError, Mismatch, subprocess.TimeoutExpired) as error:
+            return False, [*lines, f"FAILED: {name}: {error}"]
+        lines.append(f"passed: {name} ({time.monotonic() - began:.0f} s)")
+    return True, lines
