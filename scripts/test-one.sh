@@ -19,7 +19,7 @@ if [ ! -f "crates/$crate/Cargo.toml" ]; then
     exit 64
 fi
 
-export PATH=$PATH:/usr/sbin:/sbin RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/clippy-wrapper
+export PATH=$PATH:/usr/sbin:/sbin RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/clippy-wrapper WITHOUT_CLIPPY=1
 export PROPTEST_CASES=64 PROPTEST_RNG_SEED=${MESOSTACK_SEED:-1}
 # Ignored tests can need machines or a real cloud. They run only by name, and those of `no_tests` never run.
 # shellcheck source=scripts/test/requirements.sh
