@@ -138,7 +138,7 @@ pub async fn kept_disks(client: &Client) -> Result<Vec<KeptDisk>, Error> {
 /// # Errors
 /// The call that failed.
 pub async fn snapshots(client: &Client) -> Result<BTreeMap<String, Vec<Snapshot>>, Error> {
-    Snapshots::list(client, ListSnapshots::new(), |_| None).await
+    Snapshots::list(client, ListSnapshots::new(), |_| None).await.map(Option::unwrap_or_default)
 }
 
 fn summarize(networks: &[Network], machines: &[VirtualMachine]) -> Vec<ClusterSummary> {

@@ -15,19 +15,23 @@ pub struct LostDisk {
     pub agent: Node,
     pub(crate) host_name: String,
     /// The time and the age of the newest snapshot.
-    pub snapshot: Option<String>,
+    snapshot: Option<String>,
+    /// True if a snapshot exists or may exist. Only `restore --disk` gives the agent a disk then.
+    pub needs_decision: bool,
     /// Marathon's volumes on the disk, if Marathon has answered.
     volumes: Option<Vec<PersistentVolume>>,
 }
 
 impl LostDisk {
     pub(crate) fn of(wanted: &WantedMachine, observed: &Observed) -> Option<Self> {
-        observed.lost_data_disk(&wanted.host_name)?;
-        let snapshot =
-            observed.snapshots.of(&wanted.host_name).first().map(|one| observed.snapshots.time_and_age(one));
+        let (host_name, known) = (wanted.host_name.clone(), &observed.snapshots);
+        let snapshot = known
+            .newest(&host_name, Some(observed.lost_data_disk(&host_name)?))
+            .map(|one| known.time_and_age(one));
         Some(Self {
             agent: wanted.node.clone(),
-            host_name: wanted.host_name.clone(),
+            needs_decision: known.may_exist_for(&host_name),
+            host_name,
             snapshot,
             volumes: None,
         })
@@ -54,10 +58,13 @@ impl LostDisk {
 
     /// Describes the loss as far as the cloud knows it.
     pub(crate) fn loss_in_cloud(&self) -> String {
-        let snapshot = self
-            .snapshot
-            .as_ref()
-            .map_or("has no snapshot".to_owned(), |time| format!("its newest snapshot is from {time}"));
+        let snapshot = match &self.snapshot {
+            Some(time) => format!("its newest snapshot is from {time}"),
+            None if self.needs_decision => {
+                "its snapshots are unknown, since the account's role lacks listSnapshots".to_owned()
+            }
+            None => "has no snapshot".to_owned(),
+        };
         format!("the data disk of {} is lost, and {snapshot}", self.host_name)
     }
 

@@ -65,6 +65,16 @@ pub const DATA_DISKS: &[&str] = &[
     DeleteVolume::NAME,
     DetachVolume::NAME,
     ListDiskOfferings::NAME,
+    ListSnapshots::NAME,
+];
+
+/// Further commands for snapshots of data disks.
+pub const SNAPSHOTS: &[&str] = &[
+    CreateSnapshot::NAME,
+    CreateSnapshotPolicy::NAME,
+    DeleteSnapshot::NAME,
+    DeleteSnapshotPolicies::NAME,
+    ListSnapshotPolicies::NAME,
 ];
 
 /// Further commands for a cluster in a VPC.

@@ -126,7 +126,7 @@ pub async fn apply_with_snapshots(
         if deletes {
             operation.read(observed.read_snapshots(&operation.client)).await?;
             plan.delete_snapshots(desired, observed, request.destroys);
-        } else if request.destroys && !observed.data_disks.by_agent.is_empty() {
+        } else if request.destroys && desired.spec.cluster.has_data_disks() {
             operation.read(observed.read_snapshots(&operation.client)).await?;
             plan.remark_on_kept_snapshots(observed);
         }

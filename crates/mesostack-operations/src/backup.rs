@@ -9,6 +9,7 @@ use mesostack_apps::backup::{
     BackupSource, ClusterPart, Recipient, SavedAgent, SavedSecrets, SecretsPart, Taken,
 };
 use mesostack_cluster::{Action, Observed, Plan, plan_backup_snapshots};
+use mesostack_config::CertificateCopies;
 use mesostack_messages::{ErrorContext, UserError, events::Event};
 use mesostack_node::host_name;
 use miette::Result;
@@ -41,7 +42,18 @@ pub async fn backup(
     request: BackupRequest<'_>,
 ) -> Result<Taken> {
     let recipients = recipients(operation, observed, request)?;
-    write(operation, observed, BackupRequest { recipients: &recipients, ..request }, &Plan::default()).await
+    // A backup without the secrets is still worth having.
+    let secrets = secrets_part(operation, observed, &recipients).await?.unwrap_or_else(|why| {
+        warn(operation, format!("the backup lacks the secrets, the named logins and the authority: {why}"));
+        None
+    });
+    write(
+        operation,
+        observed,
+        BackupRequest { recipients: &recipients, ..request },
+        (secrets, &Plan::default()),
+    )
+    .await
 }
 
 /// Takes a snapshot of each data disk, and writes a backup that names these snapshots. Then deletes the snapshots of earlier backups
@@ -62,6 +74,13 @@ pub async fn backup_with_snapshots(
         operation.read(observed.read_snapshot_limits(client)).await?;
         let plan = plan_backup_snapshots(desired, &observed, client.now(), keep);
         check_obstacles(&plan.obstacles, &operation.source)?;
+        // This backup can take the place of an earlier complete backup.
+        let secrets = secrets_part(operation, &observed, &recipients).await?.map_err(|why| {
+            UserError::new(
+                format!("no backup was taken, since it would lack the secrets: {why}"),
+                "without --snapshots, a backup can lack the secrets",
+            )
+        })?;
         let planned = Planned::new(desired, observed, plan);
         // The output of a real backup is its result alone, for cron.
         if operation.command.is_dry_run() {
@@ -82,7 +101,7 @@ pub async fn backup_with_snapshots(
                 operation,
                 &observed,
                 BackupRequest { recipients: &recipients, ..request },
-                &planned.plan,
+                (secrets, &planned.plan),
             )
             .await?;
             if !deletions.plan.is_empty() {
@@ -159,14 +178,14 @@ async fn write(
     operation: &Operation<'_>,
     observed: &Observed,
     request: BackupRequest<'_>,
-    plan: &Plan,
+    (secrets, plan): (Option<SecretsPart>, &Plan),
 ) -> Result<Taken> {
     let (masters, nodes, cluster) =
         (operation.inventory(observed).masters()?, operation.nodes()?, operation.desired.cluster());
     let mut part = ClusterPart {
         public_address: observed.public_address().map(|address| address.address),
         agents: Vec::new(),
-        secrets: secrets_part(operation, observed, request.recipients).await?,
+        secrets,
     };
     for agent in operation.desired.existing(observed).agents(observed) {
         let name = host_name(&operation.desired.spec, &agent);
@@ -197,25 +216,26 @@ async fn write(
     operation.cancellable(LONGEST, async { Ok(source.take_with(request.file, part, of_whole).await?) }).await
 }
 
-/// Reads and encrypts the secrets. A backup without them is still worth having, so their lack is only a warning.
+/// Reads and encrypts the secrets, if the cluster has any. The inner error says why they cannot be saved.
 async fn secrets_part(
     operation: &Operation<'_>,
     observed: &Observed,
     recipients: &[Recipient],
-) -> Result<Option<SecretsPart>> {
+) -> Result<Result<Option<SecretsPart>, &'static str>> {
     let Some(recorded) = observed.protection().filter(|now| !now.accepted.is_empty()) else {
-        return Ok(None);
+        return Ok(Ok(None));
     };
-    let why = match kept_secrets::ask_masters(operation, observed, recorded, "").await? {
-        _ if recipients.is_empty() => "no key could decrypt them; name a public key with --recipient",
-        (Some(secrets), None) => {
-            let certificates = operation.copies_of_certificates(observed).await?.unwrap_or_default();
-            return SecretsPart::new(&SavedSecrets { secrets, certificates }, recipients)
-                .map(Some)
-                .context("could not encrypt the secrets");
-        }
-        _ => "no master with their last change has answered; `mesostack status` shows why",
+    if recipients.is_empty() {
+        return Ok(Err("no key could decrypt them; name a public key with --recipient"));
+    }
+    let (Some(secrets), None) = kept_secrets::ask_masters(operation, observed, recorded, "").await? else {
+        return Ok(Err("no master with their last change has answered; `mesostack status` shows why"));
     };
-    warn(operation, format!("the backup lacks the secrets, the named logins and the authority: {why}"));
-    Ok(None)
+    let certificates = operation.copies_of_certificates(observed).await?.unwrap_or_else(|| {
+        warn(operation, "the backup lacks any certificates of your own, since the masters differ or do not answer; see `mesostack plan`".to_owned());
+        CertificateCopies::default()
+    });
+    let part = SecretsPart::new(&SavedSecrets { secrets, certificates }, recipients)
+        .context("could not encrypt the secrets")?;
+    Ok(Ok(Some(part)))
 }

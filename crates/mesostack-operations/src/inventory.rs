@@ -172,7 +172,7 @@ impl<'a> Inventory<'a> {
         status.explain_unfinished_set_ups(&new.map(Node::name).collect());
         for lost in Box::pin(LostDisk::find_all(self.desired, observed, nodes)).await {
             // The remedies of the agent's other problems would be refused.
-            status.problems.retain(|other| lost.snapshot.is_none() || other.node != Some(lost.agent.name()));
+            status.problems.retain(|other| !lost.needs_decision || other.node != Some(lost.agent.name()));
             status.problems.push(lost.problem());
             status.healthy = false;
         }

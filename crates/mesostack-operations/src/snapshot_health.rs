@@ -1,5 +1,6 @@
 //! The findings of `status` about snapshots. None of them makes a cluster unhealthy.
 
+use mesostack_cluster::Observed;
 use mesostack_messages::first_few;
 use mesostack_node::{Cause, Problem, host_name};
 
@@ -9,7 +10,9 @@ impl Inventory<'_> {
     /// Lists the agents whose disks lack the snapshot of the file's shortest interval.
     pub fn overdue_snapshots(self) -> Vec<Problem> {
         let (spec, known) = (&self.desired.spec, &self.observed.snapshots);
-        let Some(interval) = spec.snapshots.keys().next() else { return Vec::new() };
+        let Some(interval) = spec.snapshots.keys().next().filter(|_| !known.is_forbidden) else {
+            return Vec::new();
+        };
         let overdue = self.desired.agents(self.observed).into_iter().filter_map(|agent| {
             let name = host_name(spec, &agent);
             let disk = self
@@ -25,11 +28,29 @@ impl Inventory<'_> {
         overdue.collect()
     }
 
+    /// Says that a restore has not finished, or that the file's snapshots could not be checked.
+    pub fn notes_on_restores(self) -> impl Iterator<Item = String> {
+        let Observed { snapshots, data_disks, .. } = self.observed;
+        let is_unknown = !self.desired.spec.snapshots.is_empty()
+            && !data_disks.by_agent.is_empty()
+            && (snapshots.read_at.is_none() || snapshots.is_forbidden);
+        let unknown = is_unknown.then(|| {
+            "the cloud has not listed the snapshots or their policies, so a snapshot may be overdue"
+                .to_owned()
+        });
+        let unfinished = self.observed.interrupted_restore().map(|backup| {
+            format!("the restore from the backup of {backup} has not finished. If it was interrupted, run the same `mesostack restore` again")
+        });
+        unfinished.into_iter().chain(unknown)
+    }
+
     /// Names the agents whose persistent volumes have no snapshot, and will get none.
     pub async fn volumes_without_snapshots(self, nodes: &dyn Services) -> Option<String> {
         let is_covered = |name: &String| {
             self.observed.mounted_data_disk(name).is_some()
-                && !(self.desired.spec.snapshots.is_empty() && self.observed.snapshots.of(name).is_empty())
+                && !(self.desired.spec.snapshots.is_empty()
+                    && self.observed.snapshots.read_at.is_some()
+                    && !self.observed.snapshots.may_exist_for(name))
         };
         let agents = nodes.registered_volumes(&self.masters_in_service()).await?.into_iter();
         let names = agents.filter(|one| !one.volumes.is_empty()).map(|one| one.agent.hostname);

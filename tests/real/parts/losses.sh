@@ -56,13 +56,38 @@ loses_everything() {
     for id in $(cloud listNetworks | jq -r '.[].network[].id'); do cloud_job deleteNetwork "id=$id" || return; done
 }
 
+# killed_at TEXT ARGUMENT…: runs mesostack, and kills it when it has printed this text.
+killed_at() {
+    local running
+    "$program" "${@:2}" --yes --lease 30s >killed.txt 2>&1 &
+    running=$!
+    timeout 300 grep -m 1 -F "$1" <(tail -n +1 -F --pid "$running" killed.txt) && kill -KILL "$running"
+}
+
+# Succeeds if the program age and mesostack both read a backup that is encrypted to a key of age.
+is_read_with_age() {
+    rm -f age.key && age-keygen -o age.key && mesostack backup --encrypt --recipient "$(age-keygen -y age.key)" whole.tar.gz.age &&
+        age -d -i key whole.tar.gz.age | tar -xzOf - marathon/apps.json | grep /shop/db &&
+        ends_with 0 "decrypts its secrets" mesostack backup --check whole.tar.gz.age --identity age.key
+}
+
+restores_only_on_request() {
+    check "a wholly encrypted backup" is_read_with_age
+    need "the login is removed" mesostack credentials remove ci --yes
+    check "restore into the running cluster" mesostack restore whole.tar.gz.age --yes
+    check "the login stays removed" ends_with 1 "refuse" mesostack apps --login-file moved.login
+    check "restore --secrets-only" ends_with 0 "+ login ci" mesostack restore whole.tar.gz.age --secrets-only --yes
+    check_shop "a removed login"
+}
+
 restores_disks() {
     local kept
     need "a policy takes snapshots under writes" under_writes awaits_policy
     need "the table is dropped" sql 'drop table orders'
     check "the restore names the application" ends_with 2 "of /shop/db on mesos-$agent returns to" mesostack restore --disk "$agent" --dry-run
     kept=$(disk_of "$agent")
-    need "restore --disk" mesostack restore --disk "$agent" --yes
+    need "a killed restore --disk" killed_at "the restored data disk: done" restore --disk "$agent"
+    need "restore --disk" mesostack restore --disk "$agent" --yes --wait=3m
     check_shop "a dropped table"
     need "the restore is undone" mesostack restore --disk "$agent" --kept-disk "$kept" --yes
     check "the table is gone again" within 120 ends_with 1 'relation "orders" does not exist' sql 'select * from orders'
@@ -77,6 +102,8 @@ restores_disks() {
     check "heal makes no empty disk" ends_with 3 "restore --disk $agent" mesostack heal --yes
     need "restore --disk" mesostack restore --disk "$agent" --yes
     check_shop "a deleted disk"
+    need "the agent reboots" cloud_job rebootVirtualMachine "id=$(machine_id "$agent")"
+    check_shop "a reboot"
     check "the kept disk and its snapshots are deleted" mesostack apply --yes --delete-data-disks --delete-snapshots
 }
 
@@ -86,7 +113,8 @@ rehearses() {
     rm -f stop
     send_requests >requests.txt &
     requests=$!
-    check "a rehearsal beside the cluster" with_requests rehearsal 0 mesostack --file rehearsal.toml restore shop.tar.gz --yes
+    check "a killed rehearsal" with_requests "its start" 0 killed_at "check the nodes' health" --file rehearsal.toml restore shop.tar.gz
+    check "a rehearsal beside the cluster" with_requests rehearsal 0 mesostack --file rehearsal.toml restore shop.tar.gz --yes --wait=3m
     cluster=rehearsal public=$(mesostack --file rehearsal.toml output --json | jq -r .public_ip) check_shop "the rehearsal"
     check "the rehearsal is destroyed" with_requests "its end" 0 ends_with 0 "1 named login, 1 secret" \
         mesostack --file rehearsal.toml destroy --yes --delete-data-disks --destroy-volumes --delete-snapshots
@@ -135,5 +163,19 @@ part_losses() {
     check "tar reads the applications" ends_with 0 /shop/db tar -xzOf shop.tar.gz marathon/apps.json
     rehearses
     restores_as_second_operator
-    [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes --delete-data-disks --destroy-volumes --delete-snapshots
+    restores_only_on_request
+    need "destroy" destroy_with_disks
+}
+
+destroy_with_disks() { mesostack destroy --yes --delete-data-disks --destroy-volumes; }
+
+# The summary has the time of each command.
+part_restore_time() {
+    local round
+    for round in 1 2 3; do
+        need "first apply $round" mesostack apply --yes
+        need "destroy" destroy_with_disks
+        need "whole restore $round" mesostack restore shop.tar.gz --yes
+        need "destroy" destroy_with_disks
+    done
 }

@@ -96,7 +96,7 @@ pub(super) fn check_target(target: &Path) -> Result<(), Error> {
         let mut file = BufReader::new(file);
         if file.fill_buf().ok()?.starts_with(MAGIC) {
             // Only the name says what an encrypted file is.
-            return Some(target.to_string_lossy().ends_with(".tar.gz.age"));
+            return Some(target.file_name()?.to_string_lossy().contains(".tar.gz"));
         }
         let mut archive = tar::Archive::new(GzDecoder::new(file));
         let mut entries = archive.entries().ok()?.raw(true);

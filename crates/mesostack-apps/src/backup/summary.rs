@@ -57,6 +57,8 @@ impl<'a> Summary<'a> {
                 "secrets    {logins}, {secrets} of applications, the authority; encrypted to {}",
                 part.recipients_text()
             );
+        } else {
+            text.push_str("secrets    not in this backup\n");
         }
         let agents = || self.of_cluster.agents.iter();
         if let disks @ 1.. = agents().flat_map(|agent| &agent.data_disk).count() {

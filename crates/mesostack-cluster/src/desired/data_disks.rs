@@ -3,9 +3,15 @@
 use mesostack_config::{DiskSize, Node, NodeName, Role, SnapshotInterval};
 
 use super::{Desired, WantedMachine};
-use crate::state::Observed;
+use crate::state::{Observed, Snapshot, SnapshotOrigin};
 
 impl Desired {
+    /// Returns true if one of the file's policies has taken the snapshot.
+    pub(crate) fn has_policy_of(&self, snapshot: &Snapshot) -> bool {
+        snapshot.origin == SnapshotOrigin::Policy
+            && snapshot.interval.is_none_or(|one| self.spec.snapshots.contains_key(&one))
+    }
+
     /// Lists the file's snapshot policies that an agent's present or next disk lacks. A policy of others is never overwritten.
     pub(crate) fn lacking_policies(
         &self,

@@ -32,14 +32,14 @@ impl Snapshots {
     }
 
     /// Lists the finished snapshots by the host names of their agents. `agent_of` names the agents of disks that have other names.
+    /// Returns `None` if the account's role lacks the command.
     pub(crate) async fn list(
         client: &Client,
         command: ListSnapshots,
         agent_of: impl Fn(&resource::Snapshot) -> Option<String>,
-    ) -> Result<BTreeMap<String, Vec<Snapshot>>, Error> {
+    ) -> Result<Option<BTreeMap<String, Vec<Snapshot>>>, Error> {
         let mut listed = match client.list(&command).await {
-            // A role without the command can use no snapshots.
-            Err(error) if error.is_forbidden() => Vec::new(),
+            Err(error) if error.is_forbidden() => return Ok(None),
             listed => listed?,
         };
         listed.sort_by_key(|snapshot| Reverse(snapshot.created));
@@ -51,7 +51,7 @@ impl Snapshots {
                 found.entry(agent).or_default().push(snapshot);
             }
         }
-        Ok(found)
+        Ok(Some(found))
     }
 }
 
@@ -70,8 +70,9 @@ impl Observed {
         let existing = self.all_data_disks().map(|(agent, disk)| (disk.reference.id.as_str(), agent.clone()));
         let agents = mounted.chain(existing).collect::<BTreeMap<_, _>>();
         let agent_of = |snapshot: &resource::Snapshot| agents.get(snapshot.volume_id.as_str()).cloned();
-        self.snapshots.by_agent =
-            Snapshots::list(client, ListSnapshots::new().zone_id(&zone.id), agent_of).await?;
+        let listed = Snapshots::list(client, ListSnapshots::new().zone_id(&zone.id), agent_of).await?;
+        (self.snapshots.is_forbidden, self.snapshots.by_agent) =
+            (listed.is_none(), listed.unwrap_or_default());
         self.snapshots.read_at = Some(client.now());
         Ok(())
     }
@@ -89,6 +90,7 @@ impl Observed {
             list_all(client, ListSnapshotPolicies::new().volume_id(&disk.reference.id))
         };
         let listed = match list_all(client, ListSnapshotPolicies::new()).await {
+            Err(error) if error.is_forbidden() && desired.spec.snapshots.is_empty() => Vec::new(),
             Err(error) if matches!(error.code(), Some(431 | 530)) => {
                 try_join_all(self.all_data_disks().map(of_disk)).await?.concat()
             }

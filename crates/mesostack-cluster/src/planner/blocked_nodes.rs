@@ -10,6 +10,7 @@ use mesostack_config::{NodeName, majority};
 use super::replacement_advice::checked;
 use crate::{
     desired::{Desired, WantedMachine},
+    lost_disks::LostDisk,
     plan::Plan,
     record::host_key_tag,
     state::{Observed, Obstacle, VirtualMachine, identity, removed::KEPT_UNTIL},
@@ -119,6 +120,11 @@ impl<'a> BlockedNodes<'a> {
         };
         let what = format!("virtual machine {name}: {taken_by} has its address {address}");
         self.add(wanted, Blocker { what, remedy: format!("not created; {frees}") });
+    }
+
+    /// Adds an agent that waits for the restore of its disk.
+    pub(super) fn add_lost_disk(&mut self, wanted: &'a WantedMachine, lost: &LostDisk) {
+        self.add(wanted, Blocker { what: lost.loss_in_cloud(), remedy: lost.remedy() });
     }
 
     /// Adds a master whose address a destroyed machine keeps. It is an obstacle unless the other masters can serve meanwhile.

@@ -24,7 +24,7 @@ pub(super) fn check(
     let disks = &observed.data_disks;
     obstacles.extend(disks.conflicts.iter().cloned());
     let lost =
-        new.iter().filter_map(|wanted| LostDisk::of(wanted, observed)).filter(|lost| lost.snapshot.is_some());
+        new.iter().filter_map(|wanted| LostDisk::of(wanted, observed)).filter(|lost| lost.needs_decision);
     obstacles
         .extend(lost.map(|lost| Obstacle::new("cluster", lost.loss_in_cloud()).with_help(lost.remedy())));
     let mut lacking = BTreeMap::new();
@@ -109,7 +109,7 @@ pub(super) fn describe(
         }
         let disk = if stays { mounted } else { mounted.or(gib.and(observed.data_disks.by_agent.get(name))) };
         let lost = LostDisk::of(wanted, observed);
-        if let Some(lost) = lost.as_ref().filter(|lost| stays && lost.snapshot.is_some()) {
+        if let Some(lost) = lost.as_ref().filter(|lost| stays && lost.needs_decision) {
             plan.add_unresolved(lost.loss_in_cloud(), lost.remedy());
             continue;
         }

@@ -50,6 +50,7 @@ pub fn plan_disk_restores(
             }
             DiskSource::Empty => {
                 observed.snapshots.by_agent.remove(agent);
+                observed.snapshots.is_forbidden = false;
                 continue;
             }
         };

@@ -12,6 +12,7 @@ use super::{
 };
 use crate::{
     desired::{Desired, WantedMachine, adopted},
+    lost_disks::LostDisk,
     plan::Plan,
     record::{Entry, SetUpMark, Tag},
     state::{MachineState, Observed, Obstacle, VirtualMachine, identity},
@@ -72,6 +73,14 @@ pub(super) fn classify<'a>(
         let made = matches!(state, None | Some(MachineState::Failed)) || replaced.is_some();
         if made && let Some(holder) = blocked_nodes::holder_of_address(wanted, observed) {
             sorted.blocked.add_taken_address((desired, observed), wanted, holder, obstacles);
+            continue;
+        }
+        // The restore of a disk needs the masters, so their recovery does without this agent.
+        if made
+            && desired.changes.recovers
+            && let Some(lost) = LostDisk::of(wanted, observed).filter(|lost| lost.needs_decision)
+        {
+            sorted.blocked.add_lost_disk(wanted, &lost);
             continue;
         }
         // An agent gets another address instead.

@@ -7,7 +7,7 @@ use super::{data_disks::steps_by_machine, insertions::Insertions, snapshots};
 use crate::{
     desired::Desired,
     plan::Plan,
-    state::{DataDisk, Observed, SnapshotOrigin, SnapshotPolicy},
+    state::{DataDisk, Observed, SnapshotPolicy},
     steps::{Action, DeleteSnapshotPolicy, SetSnapshotPolicy},
 };
 
@@ -51,7 +51,7 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
             let kept = present.iter().find(|one| one.interval == interval).map(|one| one.keep);
             added.push((SetSnapshotPolicy { agent: agent.clone(), interval, keep, kept }, after.clone()));
         }
-        let taken = known.of(agent).iter().filter(|one| one.origin == SnapshotOrigin::Policy);
+        let taken = known.of(agent).iter().filter(|one| desired.has_policy_of(one));
         let taken = taken.filter(|one| disk.is_some_and(|disk| disk.reference.id == one.volume)).count();
         // The cloud deletes the oldest snapshot only after it has taken another snapshot.
         needed += u64::from(desired.spec.snapshots.values().sum::<u32>()).saturating_sub(taken as u64) + 1;

@@ -106,14 +106,16 @@ fn own<'a>(cluster: &'a str, observed: &'a Observed) -> impl Iterator<Item = (&'
 
 impl Plan {
     /// Adds the deletion of the cluster's own snapshots: of all if the plan `destroys` the cluster, and otherwise of the snapshots of
-    /// disks that no agent has. An agent without a disk keeps its snapshots.
+    /// earlier disks and policies. An agent of the file keeps its newest snapshot, and all snapshots while it has no disk.
     pub fn delete_snapshots(&mut self, desired: &Desired, observed: &Observed, destroys: bool) {
         let desired = &desired.with_existing_agents(observed);
         let is_obsolete = |(agent, snapshot): &(&String, &Snapshot)| {
-            let disk = observed.mounted_data_disk(agent);
-            destroys
-                || desired.machine(agent).is_none()
-                || disk.is_some_and(|disk| disk.reference.id != snapshot.volume)
+            let disk = observed.mounted_data_disk(agent).map(|disk| disk.reference.id.as_str());
+            let is_outdated = disk != Some(snapshot.volume.as_str())
+                || snapshot.origin == SnapshotOrigin::Policy && !desired.has_policy_of(snapshot);
+            let is_needed =
+                disk.is_none() || !is_outdated || observed.snapshots.newest(agent, disk) == Some(snapshot);
+            destroys || desired.machine(agent).is_none() || !is_needed
         };
         let obsolete = own(desired.cluster(), observed).filter(is_obsolete).collect::<Vec<_>>();
         if obsolete.is_empty() || self.obstacles.iter().any(|one| !one.is_limit || one.path != PATH) {

@@ -40,6 +40,9 @@ impl Snapshot {
             created: listed.created.filter(|_| listed.state == FINISHED)?,
             size_gib: listed.virtual_size.div_ceil(1 << 30),
             origin,
+            interval: SnapshotInterval::ALL
+                .into_iter()
+                .find(|one| one.name().eq_ignore_ascii_case(&listed.interval_type)),
         })
     }
 }

@@ -17,6 +17,8 @@ pub struct Snapshots {
     pub by_agent: BTreeMap<String, Vec<Snapshot>>,
     /// The time at which the snapshots were listed.
     pub read_at: Option<Timestamp>,
+    /// True if the account's role may not list snapshots, so that a disk can have unknown snapshots.
+    pub is_forbidden: bool,
     /// The policies of the cluster's disks, also those of others, by the ids of the disks.
     pub(crate) policies: BTreeMap<Id, Vec<SnapshotPolicy>>,
     /// The disks that a restore has replaced, each with the host name of its agent.
@@ -44,6 +46,8 @@ pub struct Snapshot {
     /// The size of the volume.
     pub size_gib: u64,
     pub origin: SnapshotOrigin,
+    /// The interval of the policy that has taken the snapshot.
+    pub interval: Option<SnapshotInterval>,
 }
 
 /// The cause of a snapshot.
@@ -82,6 +86,17 @@ impl Snapshots {
     /// Lists the snapshots of an agent's present and earlier disks, the newest first.
     pub fn of(&self, host_name: &str) -> &[Snapshot] {
         self.by_agent.get(host_name).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the newest snapshot of the disk with this id, or else the newest snapshot of any disk that the agent has had.
+    pub fn newest(&self, host_name: &str, disk: Option<&str>) -> Option<&Snapshot> {
+        let all = self.of(host_name);
+        all.iter().find(|one| Some(one.volume.as_str()) == disk).or(all.first())
+    }
+
+    /// Returns true if an empty disk for this agent needs the user's decision.
+    pub fn may_exist_for(&self, host_name: &str) -> bool {
+        self.is_forbidden || !self.of(host_name).is_empty()
     }
 
     pub(crate) fn policies_of(&self, disk: &DataDisk) -> &[SnapshotPolicy] {

@@ -332,7 +332,7 @@ mod tests {
         let (mut secrets, name) = (secrets(), "ci".parse().expect("a name"));
         let text = secrets.to_text();
         assert!(text.expose_secret().contains("\"version\": 2") && !text.expose_secret().contains("logins"));
-        secrets.logins.add(&name, crate::protection::LoginKind::Framework);
+        secrets.logins.add(&name, LoginKind::Framework);
         let text = secrets.clone().for_protection(state(2, None, 2)).to_text();
         assert!(text.expose_secret().contains("\"version\": 3"));
         let password = |secrets: &Secrets| {
@@ -345,11 +345,7 @@ mod tests {
     #[test]
     fn only_a_file_with_a_login_for_deployments_has_the_format_4() {
         let (mut secrets, name) = (secrets(), "ci".parse().expect("a name"));
-        secrets.logins.add_for_group(
-            &name,
-            crate::protection::LoginKind::Deploy,
-            &"/shop".parse().expect("a group"),
-        );
+        secrets.logins.add_for_group(&name, LoginKind::Deploy, &"/shop".parse().expect("a group"));
         assert!(secrets.to_text().expose_secret().contains("\"version\": 4"));
         let mut read = Secrets::parse(&secrets.to_text()).expect("secrets");
         assert_eq!(read.logins.groups()[&name].to_string(), "/shop");

@@ -82,7 +82,7 @@ impl<'a> Healer<'a> {
             Some((lost.node.as_ref()?.parse().ok()?, format!("{lost}. Next: {}", lost.next_step())))
         });
         let awaiting_restore: BTreeMap<_, _> = lost
-            .filter(|(name, _)| !observed.snapshots.of(&host_name_of(&existing.spec, *name)).is_empty())
+            .filter(|(name, _)| observed.snapshots.may_exist_for(&host_name_of(&existing.spec, *name)))
             .collect();
         faults.retain(|name, _| !awaiting_restore.contains_key(name));
         if faults.is_empty() {

@@ -5,7 +5,7 @@
 use std::{collections::BTreeMap, fmt::Write};
 
 use mesostack_apps::backup::{Backup, Keys, RestoreTarget, Summary, compare};
-use mesostack_cluster::{ClusterRestore, Desired, DiskSource, Observed, name_of_copy, plan_disk_restores};
+use mesostack_cluster::{ClusterRestore, Desired, DiskSource, Observed, plan_disk_restores};
 use mesostack_messages::UserError;
 use mesostack_node::{
     marathon_role,
@@ -16,7 +16,7 @@ use serde::Serialize;
 
 use super::{
     DiskChoice, LONGEST, Prepared, RestoreRequest, Restored, all_masters, disk_choice::state_text,
-    end_recovery, present_definitions, role_change, volumes,
+    end_recovery, present_definitions, role_change, show_with_plan, volumes,
 };
 use crate::{
     Operation, Planned,
@@ -82,19 +82,17 @@ pub async fn restore_cluster(
             continues: observed.interrupted_restore().is_some(),
         };
         let text = overview.text(&observed, &manifest.cluster, desired.cluster());
-        // Marathon destroys the volumes that the backup does not know. On the copy of a snapshot, that loses nothing.
-        let is_copy = |agent: &str, name: &str| {
-            overview.continues && observed.snapshots.by_agent.values().flatten().any(|one| name == name_of_copy(agent, &one.id))
-        };
-        let has_only_copies = observed.data_disks.by_agent.iter().all(|(agent, disk)| is_copy(agent, &disk.reference.name));
+        // Marathon destroys the volumes that the backup does not know. On a new copy of a snapshot, that loses nothing.
+let wanted = desired.with_existing_agents(&observed);
+let is_unused = |agent: &String| wanted.machine(agent).is_none() || matches!(disks.get(agent), Some(DiskSource::Snapshot(_)));
+let has_only_copies = !overview.continues && observed.data_disks.by_agent.keys().all(is_unused);
         let request = RestoreRequest { destroy_volumes: request.destroy_volumes || has_only_copies, ..request };
         let has_all_data = !disks.is_empty() && disks.values().all(|source| *source != DiskSource::Empty);
         let plan = plan_disk_restores(&desired, &mut observed, &disks, None);
         let mut planned = Planned::new(&desired, observed, plan);
         planned.may_change_operators = true;
         check_obstacles(&planned.plan.obstacles, &operation.source)?;
-        operation.show("plan", &planned, &planned.to_string())?;
-        operation.show("restore_cluster", &overview, &text)?;
+        show_with_plan(operation, "restore_cluster", &planned, (&overview, &text))?;
         Ok(Proposal::ask("Create the cluster from this backup?", planned, async move |confirmed, mut planned| {
             let operation = confirmed.operation;
             provide_key(operation, &mut planned).await?;
@@ -157,9 +155,11 @@ async fn create(
 fn not_returned(desired: &Desired, backup: &Backup, has_secrets: bool) -> Vec<String> {
     let part = &backup.manifest.of_cluster;
     let address = part.public_address.map(|address| format!(" {address}")).unwrap_or_default();
-    let address = format!(
-        "the public address{address}. Write the new address into DNS and into login files, or first set network.public_address"
-    );
+    let advice = match backup.manifest.cluster == desired.cluster() {
+        true => "Write the new address into DNS and into login files, or first set network.public_address",
+        false => "Copies of the login files need the new address",
+    };
+    let address = format!("the public address{address}. {advice}");
     let all = [
         (
             part.public_address.is_none() || part.public_address != desired.spec.network.public_address,

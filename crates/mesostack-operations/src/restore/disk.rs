@@ -10,7 +10,7 @@ use mesostack_node::host_name_of;
 use miette::Result;
 use serde::Serialize;
 
-use super::{DiskChoice, disk_choice::state_text, volumes};
+use super::{DiskChoice, disk_choice::state_text, show_with_plan, volumes};
 use crate::{
     OBSERVE_TIMEOUT, Operation, Planned,
     change::{Proposal, running_image, use_image},
@@ -68,21 +68,22 @@ pub async fn restore_disk(
             other => *other != DiskSource::Empty,
         });
         let kept_disk = present.filter(|disk| !choice.empty && source != DiskSource::Disk(disk.clone())).map(|disk| disk.id);
+// Volumes on a root disk are not given up with a lost disk.
+let gives_up_volumes = choice.empty && observed.node(desired.cluster(), &agent).is_some_and(|node| node.data_disk.is_some());
         let state = state_text(&observed, &source);
         let image = running_image(&desired, &observed, Role::Agent, Some(&node.to_string()));
         use_image(&mut observed, image);
         let plan = plan_disk_restores(&desired, &mut observed, &BTreeMap::from([(agent.clone(), source.clone())]), agent_id.as_deref());
         let plan = if observed.is_simulated { plan.infrastructure_only() } else { plan };
         let mut planned = Planned::new(&desired, observed, plan);
-        operation.inspect(&mut planned, choice.empty).await?;
+        operation.inspect(&mut planned, gives_up_volumes).await?;
 planned.plan.remove_surge_advice();
         check_obstacles(&planned.plan.obstacles, &operation.source)?;
         if planned.plan.steps.iter().all(|step| !step.action.creates_machine()) {
             return Err(UserError::new(format!("{node} cannot get a new machine for its disk"), "nothing was changed. `mesostack plan` says why").into());
         }
         let restored = RestoredDisk { agent, source, kept_disk, returned, missing };
-        operation.show("plan", &planned, &planned.to_string())?;
-        operation.show("restore_disk", &restored, &restored.text(&state))?;
+        show_with_plan(operation, "restore_disk", &planned, (&restored, &restored.text(&state)))?;
         Ok(Proposal::ask("Restore this disk?", planned, async move |confirmed, planned| {
             let observed = planned.observed.clone();
             confirmed.apply(planned).await?;

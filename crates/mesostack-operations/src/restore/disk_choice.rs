@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use mesostack_apps::backup::Manifest;
-use mesostack_cluster::{Desired, DiskSource, Observed, Snapshot, name_of_copy};
+use mesostack_cluster::{Desired, DiskSource, Observed, ResourceRef, Snapshot, name_of_copy};
 use mesostack_messages::UserError;
 
 /// The user's choice for the disks of a restore.
@@ -38,12 +38,12 @@ impl DiskChoice {
             return refused("a disk has only one source".to_owned(), "Give either one --snapshot or --empty");
         }
         if self.empty {
-            return match (present, unfinished) {
-                (Some(_), None) => refused(
+            return match observed.lost_data_disk(agent).is_some() || unfinished.is_some() {
+                true => Ok(DiskSource::Empty),
+                false => refused(
                     format!("the data disk of {agent} is not lost"),
                     "--empty is only for a lost disk",
                 ),
-                _ => Ok(DiskSource::Empty),
             };
         }
         if let Some(id) = &self.kept_disk {
@@ -64,26 +64,42 @@ impl DiskChoice {
                 ),
             };
         }
-        let named = self.snapshots.first();
-        let mut candidates =
-            observed.snapshots.of(agent).iter().filter(|one| named.is_none_or(|text| is_named(one, text)));
-        let copy = unfinished
-            .filter(|disk| candidates.clone().any(|one| disk.reference.name == name_of_copy(agent, &one.id)));
-        match (copy, candidates.next()) {
-            (Some(copy), _) => Ok(DiskSource::Disk(copy.reference.clone())),
-            (_, Some(snapshot)) => Ok(DiskSource::Snapshot(snapshot.clone())),
-            _ => refused(
+        let (named, all) = (self.snapshots.first(), observed.snapshots.of(agent));
+        let is_copy_of =
+            |one: &Snapshot| present.is_some_and(|disk| disk.reference.name == name_of_copy(agent, &one.id));
+        let disk = present.map(|disk| disk.reference.id.as_str()).or(observed.lost_data_disk(agent));
+        let chosen = match named {
+            Some(text) => all.iter().find(|one| is_named(one, text)),
+            // The newest state of a copy without snapshots of its own is its source.
+            None => {
+                all.iter().find(|one| Some(one.volume.as_str()) == disk || is_copy_of(one)).or(all.first())
+            }
+        };
+        let Some(snapshot) = chosen else {
+            return refused(
                 format!(
                     "{agent} has no finished snapshot{}",
                     named.map(|text| format!(" {text:?}")).unwrap_or_default()
                 ),
                 LIST,
+            );
+        };
+        match (is_copy_of(snapshot), unfinished, named) {
+            (true, Some(copy), _) => Ok(DiskSource::Disk(copy.reference.clone())),
+            // A restore that was killed in its last wait must not go back a second time.
+            (true, None, None) => refused(
+                format!(
+                    "the restore of {agent} from its newest snapshot, of {}, has finished already",
+                    snapshot.time()
+                ),
+                &format!("To give up the writes since that restore, add --snapshot {}", snapshot.id),
             ),
+            _ => Ok(DiskSource::Snapshot(snapshot.clone())),
         }
     }
 
-    /// Chooses the sources for the agents of a backup, by their host names in the new cluster. A kept disk has the newest data, and
-    /// so counts before the backup's snapshot.
+    /// Chooses the sources for the agents of a backup, by their host names in the new cluster. The backup's own disk has
+    /// the newest data, and so counts before its snapshot. Another kept disk may be from a mistaken `apply` or an earlier rehearsal.
     pub(super) fn for_cluster(
         &self,
         desired: &Desired,
@@ -111,7 +127,7 @@ impl DiskChoice {
             unused.retain(|text| named.is_none_or(|one| !is_named(one, text)));
             let of_backup = match &saved.snapshot {
                 Some(id) => all.iter().find(|one| one.id.as_str() == id),
-                None => all.first(),
+                None => observed.snapshots.newest(&earlier, saved.data_disk.as_deref()),
             };
             let present = observed
                 .data_disks
@@ -119,11 +135,15 @@ impl DiskChoice {
                 .get(&agent)
                 .filter(|disk| disk.is_tagged)
                 .map(|disk| &disk.reference);
-            let is_chosen = |name: &str| {
+            let snapshot = named.or(of_backup);
+            let is_chosen = |disk: &&ResourceRef| {
+                let is_of_backup = saved.data_disk.as_deref() == Some(disk.id.as_str())
+                    || snapshot.is_none() && (self.empty || earlier == agent);
                 observed.machine(&agent).is_some()
-                    || named.is_none_or(|one| name == name_of_copy(&agent, &one.id))
+                    || snapshot.is_some_and(|one| disk.name == name_of_copy(&agent, &one.id))
+                    || named.is_none() && is_of_backup
             };
-            let source = match (present.filter(|disk| is_chosen(&disk.name)), named.or(of_backup)) {
+            let source = match (present.filter(is_chosen), snapshot) {
                 (Some(disk), _) => DiskSource::Disk(disk.clone()),
                 (_, Some(snapshot)) => DiskSource::Snapshot(snapshot.clone()),
                 _ if self.empty => DiskSource::Empty,

@@ -30,7 +30,7 @@ use mesostack_cluster::{
 use mesostack_config::{Node, NodeName};
 use mesostack_messages::{ErrorContext, UserError, events::Listener};
 use mesostack_node::{NodeEndpoint, RoleChange, StoredRoles, marathon_role, move_applications};
-use miette::{Report, Result};
+use miette::{IntoDiagnostic, Report, Result};
 use serde::Serialize;
 use tokio::time::Instant;
 
@@ -188,10 +188,7 @@ impl<'a> Prepared<'a> {
             Ok((overview, readiness, role))
         };
         let (overview, readiness, role) = operation.cancellable(LONGEST, asking).await?;
-        // The creation of a cluster has shown its own effects.
-        if planned.observed.interrupted_restore().is_none() {
-            operation.show("restore", &overview, &overview.text())?;
-        }
+        operation.show("restore", &overview, &overview.text())?;
         overview.volume_loss.check()?;
         Ok((planned, Self { request, keys, nodes, masters, readiness, role }))
     }
@@ -215,7 +212,7 @@ impl<'a> Prepared<'a> {
         let is_new_cluster = observed.interrupted_restore().is_some();
         let has_new_masters = (operation.desired.changes.recovers || is_new_cluster) && !is_interrupted;
         agents::await_registration(operation, observed, nodes, has_new_masters, listener.clone()).await?;
-        let saved = match is_interrupted || is_new_cluster {
+        let saved = match is_interrupted {
             true => None,
             false => operation.cancellable(LONGEST, self.save(operation, listener.clone())).await?,
         };
@@ -266,6 +263,18 @@ impl<'a> Prepared<'a> {
             }
         }
     }
+}
+
+/// Shows a plan and its effects on data as one event, since a dry run prints one document.
+fn show_with_plan(
+    operation: &Operation<'_>,
+    event: &str,
+    planned: &Planned,
+    (fields, text): (&impl Serialize, &str),
+) -> Result<()> {
+    let mut fields = serde_json::to_value(fields).into_diagnostic()?;
+    fields["plan"] = serde_json::to_value(planned).into_diagnostic()?;
+    operation.show(event, &fields, &format!("{planned}\n{text}"))
 }
 
 /// Ends a recovery in the cloud, if there was one: other commands can change the cluster again.

@@ -122,10 +122,6 @@ async fn a_lost_cluster_returns_with_its_agents_disks_and_secrets_also_after_a_k
             run(cluster, cluster.client()).await;
         }
         cluster.assert_restored(at);
-        assert!(
-            !cluster.nodes.master_disks()[0].keeps_first_data(),
-            "{at}: ZooKeeper has first started without the data"
-        );
         cluster.assert_complete(file).await;
         assert_eq!((kept(cluster), cluster.task_secrets().pop()), before, "{at}");
         assert_eq!(
@@ -151,7 +147,22 @@ async fn a_kept_disk_counts_before_the_snapshot_of_the_backup_unless_the_user_na
             .expect("a restore");
         assert_eq!(cluster.disk_of("mesos-agent-2").await.name, disk);
         cluster.assert_restored(disk);
+        // Marathon gets its data at once only if it can destroy no volume on a kept disk.
+        assert_eq!(cluster.nodes.master_disks()[0].keeps_first_data(), disk != copy);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_empty_disk_and_the_newer_snapshot_of_a_mistaken_apply_are_not_restored() {
+    let (file, (cluster, mut saved)) = (&file_with_snapshots(2), saved_cluster().await);
+    lose(&cluster, Request::deleting_disks(file.clone())).await;
+    cluster.apply(file).await;
+    cluster.pass_days(1).await;
+    cluster.destroy(file).await;
+    let copy = name_of_copy("mesos-agent-2", &saved.snapshot());
+    saved.backup.manifest.of_cluster.agents[0].snapshot = None;
+    saved.restore(&cluster, cluster.client(), file, &DiskChoice::default()).await.expect("a restore");
+    assert_eq!(cluster.disk_of("mesos-agent-2").await.name, copy);
 }
 
 #[tokio::test(start_paused = true)]

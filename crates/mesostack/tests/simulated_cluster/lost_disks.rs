@@ -13,8 +13,9 @@ use crate::{
     crashes::operations::kill_operation,
     data_disks::soon,
     limits::{changes, scenario::all_text},
+    plan_calls,
     snapshots::file_with_snapshots,
-    test_cluster::{Request, TestCluster, stock_settings},
+    test_cluster::{Request, TestCluster, file, stock_settings},
     volumes::DATABASE,
 };
 
@@ -135,10 +136,19 @@ async fn a_disk_returns_to_a_chosen_snapshot_and_the_kept_disk_undoes_that() {
             (Some(&first), vec![AGENT.to_owned()])
         );
 
+        let said = restore_as(&TestCommand::of(&cluster), &cluster, cluster.client(), &DiskChoice::default())
+            .await
+            .expect_err("a repetition");
+        assert!(said.contains("has finished already"), "{said}");
+        assert!(
+            cluster.run_with_snapshots(file, false, true).await.contains("no changes"),
+            "the newest snapshot stays"
+        );
+        cluster.snapshot_by_hand(AGENT).await;
         cluster.run_with_snapshots(file, false, true).await;
         assert_eq!(
             cluster.origins().await,
-            [SnapshotOrigin::Policy, SnapshotOrigin::Others],
+            [SnapshotOrigin::Policy, SnapshotOrigin::Others, SnapshotOrigin::Others],
             "the kept disk has lost its own snapshot"
         );
         restore(
@@ -177,6 +187,44 @@ async fn a_wrong_choice_and_a_dry_run_change_nothing() {
     assert!(restore_as(&command, &cluster, client.clone(), &none()).await.expect("a dry run").is_none());
     assert!(command.shown.take().contains("volume data of /old on mesos-agent-2 returns to 20"));
     assert_eq!(changes(&client), [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_empty_disk_is_refused_for_an_agent_whose_volumes_are_on_its_root_disk() {
+    let cluster = TestCluster::running(&file(1, 2)).await;
+    cluster.create_volume(DATABASE);
+    let choice = DiskChoice { empty: true, ..DiskChoice::default() };
+    assert!(
+        restore_as(&TestCommand::of(&cluster), &cluster, cluster.client(), &choice)
+            .await
+            .expect_err("no loss")
+            .contains("is not lost")
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_role_that_cannot_list_snapshots_gets_an_empty_disk_only_on_request() {
+    let cluster = running(true).await;
+    lose_disk(&cluster).await;
+    cluster.destroy_machine(AGENT).await;
+    let client = plan_calls::client(&cluster, &["listSnapshots"]);
+    let plan = cluster.plan(&client, file_with_snapshots(2)).await.0;
+    assert!(plan.obstacles[0].message.contains("its snapshots are unknown"), "{plan}");
+    restore(&cluster, client, &DiskChoice { empty: true, ..DiskChoice::default() }).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn lost_masters_are_recovered_while_an_agent_waits_for_its_disk() {
+    let file = &file_with_snapshots(2).replace("masters = 1", "masters = 3");
+    let cluster = TestCluster::running(file).await;
+    let snapshot = cluster.snapshot_by_hand(AGENT).await;
+    lose_disk(&cluster).await;
+    cluster.destroy_machine(AGENT).await;
+    cluster.lose_masters().await;
+    cluster.recover(cluster.client(), file).await.expect("a recovery");
+    restore(&cluster, cluster.client(), &DiskChoice::default()).await;
+    assert_eq!(cluster.disk_of(AGENT).await.name, name_of_copy(AGENT, &snapshot));
+    cluster.assert_complete(file).await;
 }
 
 /// After the kill, either the same command finishes the restore, or `apply` gives the agent one of its two disks.

@@ -41,7 +41,7 @@ impl Transport for FixedLatency {
     }
 }
 
-fn client(cluster: &TestCluster, forbidden: &'static [&'static str]) -> Client {
+pub(crate) fn client(cluster: &TestCluster, forbidden: &'static [&'static str]) -> Client {
     cluster.client_over(Arc::new(FixedLatency { zone: InProcess::new(cluster.zone.clone()), forbidden }))
 }
 

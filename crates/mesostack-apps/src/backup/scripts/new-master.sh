@@ -10,7 +10,7 @@ print_state() {
     elif [ -e "$settings" ]; then
         echo started
     else
-        rm -rf -- "$DATA/restored" "$DATA/version-2"
+        rm -rf -- "$DATA/restored"
         echo empty
     fi
 }
@@ -18,6 +18,7 @@ print_state() {
 # Puts the copied data in place.
 fill() {
     chown -R zookeeper:zookeeper -- "$DATA/restored"
+    rm -rf -- "$DATA/version-2"
     mv -T -- "$DATA/restored" "$DATA/version-2"
     sync -f "$DATA"
     : >"$DATA/filled-from-backup"

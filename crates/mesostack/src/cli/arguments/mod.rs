@@ -173,8 +173,12 @@ pub(crate) enum Command {
         /// The format
         format: ExportFormat,
     },
-    /// List the account's clusters and images, and the networks and data disks that destroyed clusters have left
-    List,
+    /// List the account's clusters, images and snapshots, and the networks and disks that destroyed clusters have left
+    List {
+        /// List only the snapshots of data disks
+        #[arg(long)]
+        snapshots: bool,
+    },
     /// Show how long the last runs took, and which steps took the time
     ///
     /// Commands such as apply, upgrade, destroy and image build record each run in a journal on this computer. The last 20
@@ -337,7 +341,7 @@ impl Command {
             | Self::Changes(_)
             | Self::Output
             | Self::Export { .. }
-            | Self::List
+            | Self::List { .. }
             | Self::Logs(_)
             | Self::Timeline(_)
             | Self::Status(_)
@@ -445,6 +449,7 @@ mod tests {
         let lines = dry_runs(&Cli::command(), "");
         assert!(lines.contains(&"mesostack image delete x --dry-run".to_owned()), "{lines:?}");
         for line in lines {
+            let line = line.replace(" backup", " backup --snapshots").replace(" restore", " restore x");
             let command = Cli::try_parse_from(line.split(' ')).unwrap().command;
             assert!(command.is_dry_run() && !command.makes_changes(), "{line}");
         }

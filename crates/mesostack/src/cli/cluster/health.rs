@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use mesostack_cluster::{Error, Observed};
+use mesostack_cluster::Observed;
 use mesostack_node::{
     self as node, ApplicationProblem, Cause, Condition, FailingService, NodeEndpoint, Problem, RefusedLogin,
     SshNodes, Status, Usage, condition_problems, transfer::NodeSelection,
@@ -180,6 +180,7 @@ impl<'a> HealthReader<'a> {
         let warnings = warnings.chain(image_problem(name, observed)).chain(unexpected).collect();
         let mut notes = observed.masters_on_one_host(name);
         notes.extend(conditions.unprotected.clone());
+        notes.extend(inventory.notes_on_restores());
         notes.extend(node::ingress_remarks(&ingress));
         if !silent.is_empty() {
             let names = silent.join(", ");
@@ -198,9 +199,11 @@ impl<'a> HealthReader<'a> {
 /// Reads the cluster's resources, and the snapshots and the policies of its data disks.
 async fn observe_with_snapshots(cluster: &Cluster) -> miette::Result<Observed> {
     let mut observed = cluster.observe_any().await?;
-    if !observed.data_disks.by_agent.is_empty() {
-        observed.read_snapshots(&cluster.client).await.map_err(Error::from)?;
-        observed.read_policies(&cluster.client, &cluster.desired).await.map_err(Error::from)?;
+    // The report has a note if these calls fail.
+    if !observed.data_disks.by_agent.is_empty()
+        && observed.read_policies(&cluster.client, &cluster.desired).await.is_ok()
+    {
+        observed.read_snapshots(&cluster.client).await.ok();
     }
     Ok(observed)
 }

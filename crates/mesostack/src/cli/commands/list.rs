@@ -41,6 +41,14 @@ pub(super) async fn list(run: &Run) -> miette::Result<Exit> {
     Ok(Exit::Done)
 }
 
+pub(super) async fn snapshots(run: &Run) -> miette::Result<Exit> {
+    let read =
+        async { inventory::snapshots(&open(run).await?.0).await.context("could not list the snapshots") };
+    let snapshots = run.within(TIMEOUT, read).await?;
+    run.print_answer(&snapshots, || snapshot_table(&snapshots))?;
+    Ok(Exit::Done)
+}
+
 /// Returns the client and the file's zone. Without a file, the keys come from the environment or from the default profile.
 async fn open(run: &Run) -> miette::Result<(Client, Option<String>)> {
     let missing = match run.read_file() {

@@ -1,4 +1,4 @@
-//! How the program is called: its help, errors in command lines, environment variables and exit codes.
+//! The use of the program: its help, errors in command lines, environment variables and exit codes.
 
 pub(super) mod environment;
 pub(super) mod exit;

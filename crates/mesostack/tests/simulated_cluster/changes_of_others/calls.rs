@@ -70,8 +70,8 @@ pub(super) const CHANGES: &[(&str, &str)] = &[
     // Volumes.
     ("detachVolume id=$disk", "attach to"),
     ("detachVolume id=$disk; attachVolume id=$disk virtualmachineid=$master", "is attached to mesos-master-"),
-    ("detachVolume id=$disk; deleteVolume id=$disk", "is gone"),
-    ("detachVolume id=$disk; destroyVolume id=$disk", "is gone"),
+    ("detachVolume id=$disk; deleteVolume id=$disk", "is lost"),
+    ("detachVolume id=$disk; destroyVolume id=$disk", "is lost"),
     ("detachVolume id=$disk; destroyVolume id=$disk; recoverVolume id=$disk", "attach to"),
     ("$stop; detachVolume id=$root_disk", "it is stopped"),
     ("resizeVolume id=$disk size=11", "11GB instead of 10GB"),

@@ -114,6 +114,7 @@ pub(super) fn permissions(allowed: &BTreeSet<String>) -> Check {
     let further = [
         (permissions::IMAGE, "build images"),
         (permissions::DATA_DISKS, "use data disks"),
+        (permissions::SNAPSHOTS, "take snapshots"),
         (permissions::GIVEN_ADDRESS, "keep a given public address"),
         (permissions::VPC, "put a cluster into a VPC"),
     ];
@@ -248,6 +249,7 @@ mod tests {
             permissions::CLUSTER,
             permissions::IMAGE,
             permissions::DATA_DISKS,
+            permissions::SNAPSHOTS,
             permissions::GIVEN_ADDRESS,
             permissions::VPC,
         ]
