@@ -55,8 +55,6 @@ pub fn plan_disk_restores(
             }
         };
         let from = present.filter(|present| Some(present) != to.as_ref());
-        // The next disk needs policies of its own.
-        from.iter().for_each(|from| drop(observed.snapshots.policies.remove(&from.id)));
         let reference =
             ResourceRef { id: Id::from(real.lost_data_disk(agent).unwrap_or_default()), name: String::new() };
         let assumed = DataDisk {
@@ -67,7 +65,11 @@ pub fn plan_disk_restores(
             is_tagged: true,
             is_new: false,
         };
-        observed.data_disks.by_agent.entry(agent.clone()).or_insert(assumed);
+        let assumed = observed.data_disks.by_agent.entry(agent.clone()).or_insert(assumed);
+        // The plan has to see the policies of the next disk, which can be those of others.
+        let policies =
+            to.as_ref().and_then(|to| real.snapshots.policies.get(&to.id)).cloned().unwrap_or_default();
+        observed.snapshots.policies.insert(assumed.reference.id.clone(), policies);
         switches.push(SwitchDataDisk {
             agent: agent.clone(),
             from,

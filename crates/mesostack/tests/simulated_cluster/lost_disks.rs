@@ -2,7 +2,7 @@
 
 use cloudstack::{
     Client, Id, JobLength,
-    resource::{DeleteVolume, DetachVolume},
+    resource::{CreateSnapshotPolicy, DeleteVolume, DetachVolume},
 };
 use devcloud::ZoneConfig;
 use mesostack_cluster::{SnapshotOrigin, name_of_copy};
@@ -225,6 +225,24 @@ async fn lost_masters_are_recovered_while_an_agent_waits_for_its_disk() {
     restore(&cluster, cluster.client(), &DiskChoice::default()).await;
     assert_eq!(cluster.disk_of(AGENT).await.name, name_of_copy(AGENT, &snapshot));
     cluster.assert_complete(file).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_policy_of_others_stays_on_a_disk_that_is_kept_and_returns() {
+    let cluster = running(true).await;
+    let first = cluster.disk_of(AGENT).await.id;
+    cluster
+        .client()
+        .call(&CreateSnapshotPolicy::new(&first, "DAILY", 7_u32, "0:1", "UTC"))
+        .await
+        .expect("a policy");
+    cluster.snapshot_by_hand(AGENT).await;
+    for kept_disk in [None, Some(first.to_string())] {
+        restore(&cluster, cluster.client(), &DiskChoice { kept_disk, ..DiskChoice::default() }).await;
+        assert!(
+            cluster.policies().await.iter().any(|policy| policy.volume_id == first && policy.max_snaps == 7)
+        );
+    }
 }
 
 /// After the kill, either the same command finishes the restore, or `apply` gives the agent one of its two disks.

@@ -130,6 +130,7 @@ async fn snapshots_outlast_the_cluster_until_an_option_deletes_those_of_mesostac
     let cluster = TestCluster::running(file).await;
     cluster.snapshot_by_hand("mesos-agent-1").await;
     cluster.pass_days(3).await;
+    assert_eq!(cluster.policies().await[0].tags.len(), 1, "CloudStack 4.22 lists only one tag of a snapshot");
     assert!(cluster.run_with_snapshots(file, true, false).await.contains("kept: 2 snapshots"));
     assert_eq!(cluster.policies().await, [], "a policy would replace the snapshots by those of an idle disk");
     cluster.run_with_snapshots(Request::deleting_disks(file.clone()), true, false).await;

@@ -76,3 +76,32 @@ pub(crate) async fn open(
     let keys = load(run, identity).await?;
     Ok((run.within(LONGEST, read_backup_with(file, keys.clone())).await?, Some(keys)))
 }
+
+#[cfg(test)]
+mod tests {
+    use remote::Identity;
+
+    use super::*;
+
+    #[test]
+    fn a_file_of_recipients_can_come_from_windows() {
+        let (file, key) = (tempfile::NamedTempFile::new().unwrap(), Identity::generate().public_openssh());
+        let text = format!("\u{feff}# the team\r\n{key}\tada\r\n\r\n  {key}\r\n");
+        for bytes in [text.encode_utf16().flat_map(u16::to_le_bytes).collect(), text.into_bytes()] {
+            std::fs::write(&file, bytes).unwrap();
+            assert_eq!(recipients(&[file.path().display().to_string(), key.clone()]).unwrap().len(), 3);
+        }
+    }
+
+    #[test]
+    fn a_value_that_is_no_public_key_is_refused_and_not_shown() {
+        let private = Identity::generate().private_openssh().unwrap();
+        for value in [private.expose_secret(), "", "missing.pub", "ssh-ed25519 AAAA"] {
+            let said = recipients(&[value.to_owned()]).unwrap_err().to_string();
+            assert_eq!(
+                said,
+                "recipient 1 is neither a usable public key, nor a file that has only such keys"
+            );
+        }
+    }
+}
