@@ -26,7 +26,7 @@ const LONGEST: Duration = Duration::from_secs(60 * 60);
 #[derive(Clone, Copy, Debug)]
 pub struct BackupRequest<'a> {
     pub file: &'a Path,
-    /// Those who can decrypt besides the operators.
+    /// The keys that can decrypt besides the operators' keys.
     pub recipients: &'a [Recipient],
     /// True to encrypt the whole backup, and false to encrypt only its secrets.
     pub encrypts_all: bool,

@@ -28,7 +28,7 @@ pub struct SetSnapshotPolicy {
     pub interval: SnapshotInterval,
     /// The number of snapshots that the cloud keeps.
     pub keep: u32,
-    /// That number in the present policy.
+    /// The number that the present policy keeps.
     pub kept: Option<u32>,
 }
 
