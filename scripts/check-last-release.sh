@@ -27,12 +27,13 @@ cargo metadata --no-deps --format-version 1 --manifest-path "$work/release/Cargo
 cargo metadata --locked --format-version 1 --filter-platform "$(rustc --print host-tuple)" >"$work/today.json"
 cargo "$command" --locked --workspace --all-targets --message-format json-render-diagnostics >"$work/artifacts.json"
 
-# rustc's options for today's crates and their direct dependencies.
+# rustc's options for today's crates and their direct dependencies. A crate that a macro uses too is compiled a second time, with fewer features.
 jq -rn --slurpfile today "$work/today.json" '
     $today[0] as {$workspace_members, $resolve}
     | [$resolve.nodes[] | select(.id | IN($workspace_members[])) | .id, .deps[].pkg] as $packages
-    | inputs | select(.reason == "compiler-artifact" and (.package_id | IN($packages[])))
-    | select((.target.kind[0] | IN("lib", "proc-macro")) and (.profile.test | not))
+    | [inputs | select(.reason == "compiler-artifact" and (.package_id | IN($packages[])))
+    | select((.target.kind[0] | IN("lib", "proc-macro")) and (.profile.test | not))]
+    | group_by(.target.name)[] | max_by(.features | length)
     | .filenames[-1] as $file
     | "--extern=\(.target.name)=\($file)", "-Ldependency=\($file | sub("/[^/]*$"; ""))"' "$work/artifacts.json" | sort -u >"$work/options"
 
