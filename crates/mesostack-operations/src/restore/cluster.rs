@@ -25,6 +25,9 @@ use crate::{
     check_obstacles, kept_secrets,
 };
 
+const UNFINISHED: &str =
+    "the cluster is not complete. Run the same `mesostack restore` again, and not `mesostack apply`";
+
 /// The effects of the restore, shown before the confirmation.
 #[derive(Debug, Serialize)]
 struct Overview<'a> {
@@ -48,7 +51,7 @@ pub fn needs_creation(observed: &Observed) -> bool {
 /// The restore was refused, or did not finish. The same restore continues it.
 pub async fn restore_cluster(
     operation: &Operation<'_>,
-    request: RestoreRequest<'_>,
+    mut request: RestoreRequest<'_>,
     keys: Keys,
     choice: &DiskChoice,
 ) -> Result<Option<Restored>> {
@@ -62,50 +65,82 @@ pub async fn restore_cluster(
     let protection = Protection::of_new_cluster(operation.desired.spec.security.measures);
     let secrets = protection.and(saved).map(|saved| saved.secrets);
     let restoring = operation.run(async |operation| {
-        let (mut desired, mut observed) = (operation.desired.clone(), operation.observe(&operation.desired).await?);
-        if !needs_creation(&observed) {
-            return Err(UserError::new("another run has created the cluster meanwhile", "run the command again").into());
-        }
-        operation.read(observed.read_snapshots(&operation.client)).await?;
-        let agents = manifest.of_cluster.agents.iter().map(|one| (format!("{}-agent-{}", desired.cluster(), one.number), one.group.clone()));
-        let backup = format!("{} from {:.0}", manifest.cluster, manifest.created);
-        observed.restore = Some(ClusterRestore { backup, agents: agents.collect() });
-        desired.changes.protection = protection.zip(secrets.as_ref()).map(|(first, secrets)| {
-            let (logins, task_secrets) = secrets.changes();
-            Protection { logins, task_secrets, ..first }
-        });
-        let disks = choice.for_cluster(&desired, &observed, manifest)?;
-        let overview = Overview {
-            backup: Summary::of(manifest),
-            disks: &disks,
-            not_returned: not_returned(&desired, request.backup, secrets.is_some()),
-            continues: observed.interrupted_restore().is_some(),
-        };
-        let text = overview.text(&observed, &manifest.cluster, desired.cluster());
-        // Marathon destroys the volumes that the backup does not know. On a new copy of a snapshot, that loses nothing.
-let wanted = desired.with_existing_agents(&observed);
-let is_unused = |agent: &String| wanted.machine(agent).is_none() || matches!(disks.get(agent), Some(DiskSource::Snapshot(_)));
-let has_only_copies = !overview.continues && observed.data_disks.by_agent.keys().all(is_unused);
-        let request = RestoreRequest { destroy_volumes: request.destroy_volumes || has_only_copies, ..request };
-        let has_all_data = !disks.is_empty() && disks.values().all(|source| *source != DiskSource::Empty);
-        let plan = plan_disk_restores(&desired, &mut observed, &disks, None);
-        let mut planned = Planned::new(&desired, observed, plan);
-        planned.may_change_operators = true;
-        check_obstacles(&planned.plan.obstacles, &operation.source)?;
-        show_with_plan(operation, "restore_cluster", &planned, (&overview, &text))?;
-        Ok(Proposal::ask("Create the cluster from this backup?", planned, async move |confirmed, mut planned| {
-            let operation = confirmed.operation;
-            provide_key(operation, &mut planned).await?;
-            let restoring = Box::pin(create(confirmed, planned, request, (secrets.as_ref(), keys)));
-            let (restored, observed) = restoring.await.inspect_err(|_| {
-                operation.command.note("the cluster is not complete. Run the same `mesostack restore` again, and not `mesostack apply`");
-            })?;
-            let definitions = request.backup.definitions.apps.iter().chain(&request.backup.definitions.pods);
-            let ids = definitions.filter_map(|one| one["id"].as_str()).filter(|_| has_all_data).map(str::to_owned);
-            volumes::await_applications(confirmed, &observed, &ids.collect(), None).await.map(|()| restored)
-        }))
+        let (planned, has_all_data) =
+            Box::pin(propose(operation, &mut request, secrets.as_ref(), choice)).await?;
+        Ok(Proposal::ask(
+            "Create the cluster from this backup?",
+            planned,
+            async move |confirmed, mut planned| {
+                let operation = confirmed.operation;
+                provide_key(operation, &mut planned).await?;
+                let restoring = Box::pin(create(confirmed, planned, request, (secrets.as_ref(), keys)));
+                let (restored, observed) =
+                    restoring.await.inspect_err(|_| operation.command.note(UNFINISHED))?;
+                let definitions =
+                    request.backup.definitions.apps.iter().chain(&request.backup.definitions.pods);
+                let ids = definitions
+                    .filter_map(|one| one["id"].as_str())
+                    .filter(|_| has_all_data)
+                    .map(str::to_owned);
+                volumes::await_applications(confirmed, &observed, &ids.collect(), None)
+                    .await
+                    .map(|()| restored)
+            },
+        ))
     });
     restoring.await
+}
+
+/// Plans and shows the restore, and allows the loss of volumes on new copies. Also returns true if each data disk gets data.
+async fn propose(
+    operation: &Operation<'_>,
+    request: &mut RestoreRequest<'_>,
+    secrets: Option<&Secrets>,
+    choice: &DiskChoice,
+) -> Result<(Planned, bool)> {
+    let manifest = &request.backup.manifest;
+    let (mut desired, mut observed) =
+        (operation.desired.clone(), operation.observe(&operation.desired).await?);
+    if !needs_creation(&observed) {
+        return Err(
+            UserError::new("another run has created the cluster meanwhile", "run the command again").into()
+        );
+    }
+    operation.read(observed.read_snapshots(&operation.client)).await?;
+    let agents = manifest
+        .of_cluster
+        .agents
+        .iter()
+        .map(|one| (format!("{}-agent-{}", desired.cluster(), one.number), one.group.clone()));
+    let backup = format!("{} from {:.0}", manifest.cluster, manifest.created);
+    observed.restore = Some(ClusterRestore { backup, agents: agents.collect() });
+    let first = Protection::of_new_cluster(desired.spec.security.measures);
+    desired.changes.protection = first.zip(secrets).map(|(first, secrets)| {
+        let (logins, task_secrets) = secrets.changes();
+        Protection { logins, task_secrets, ..first }
+    });
+    let disks = choice.for_cluster(&desired, &observed, manifest)?;
+    let overview = Overview {
+        backup: Summary::of(manifest),
+        disks: &disks,
+        not_returned: not_returned(&desired, request.backup, secrets.is_some()),
+        continues: observed.interrupted_restore().is_some(),
+    };
+    let text = overview.text(&observed, &manifest.cluster, desired.cluster());
+    // Marathon destroys the volumes that the backup does not know. On a new copy of a snapshot, that loses nothing.
+    let wanted = desired.with_existing_agents(&observed);
+    let is_unused = |agent: &String| {
+        wanted.machine(agent).is_none() || matches!(disks.get(agent), Some(DiskSource::Snapshot(_)))
+    };
+    let has_only_copies = !overview.continues && observed.data_disks.by_agent.keys().all(is_unused);
+    request.destroy_volumes |= has_only_copies;
+    let has_all_data = !disks.is_empty() && disks.values().all(|source| *source != DiskSource::Empty);
+    let plan = plan_disk_restores(&desired, &mut observed, &disks, None);
+    let mut planned = Planned::new(&desired, observed, plan);
+    planned.may_change_operators = true;
+    check_obstacles(&planned.plan.obstacles, &operation.source)?;
+    show_with_plan(operation, "restore_cluster", &planned, (&overview, &text))?;
+    Ok((planned, has_all_data))
 }
 
 /// Carries out the plan, and gives the masters the secrets and ZooKeeper's data.

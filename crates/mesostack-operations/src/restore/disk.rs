@@ -41,58 +41,97 @@ pub async fn restore_disk(
     choice: &DiskChoice,
 ) -> Result<Option<RestoredDisk>> {
     let restoring = operation.run(async |operation| {
-        let agent = host_name_of(&operation.desired.spec, node);
-        let mut observed = operation.observe(&operation.desired).await?;
-        operation.read(observed.read_snapshot_limits(&operation.client)).await?;
-        operation.read(observed.read_limits(&operation.client)).await?;
-        let changes = RequestedChanges { only: Some([node].into()), replace: [node].into(), ..RequestedChanges::default() };
-        let desired = operation.desired.existing(&observed).with_changes(changes);
-        let present = observed.data_disks.by_agent.get(&agent).map(|disk| disk.reference.clone());
-        if desired.machine(&agent).is_none_or(|wanted| desired.data_disk_gib(&wanted.node).is_none()) {
-            let help = "`mesostack output` lists the agents, and `mesostack restore FILE` creates a lost cluster again";
-            return Err(UserError::new(format!("the cluster has no {node} to which mesostack.toml gives a data disk"), help).into());
-        }
-        let source = choice.for_agent(&observed, &agent)?;
-        let nodes = operation.any_nodes(&observed)?;
-        let asking = async {
-            let known = VolumeSearch::new(&desired, &observed, Some(&*nodes)).of_marathon().await;
-            Ok((known, volumes::awaited_agent_id(&*nodes, operation.inventory(&observed), &agent).await))
-        };
-        let (known, agent_id) = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
-        let Some(known) = known.or(observed.is_simulated.then(Vec::new)) else {
-            let message = "Marathon does not answer, so it is not known which applications would return to an earlier time";
-            return Err(UserError::new(message, "nothing was changed. `mesostack heal` repairs the masters").into());
-        };
-        let (returned, missing) = known.into_iter().filter(|volume| volume.agent == agent).partition(|volume| match &source {
-            DiskSource::Snapshot(snapshot) => volume.created() <= Some(snapshot.created),
-            other => *other != DiskSource::Empty,
-        });
-        let kept_disk = present.filter(|disk| !choice.empty && source != DiskSource::Disk(disk.clone())).map(|disk| disk.id);
-// Volumes on a root disk are not given up with a lost disk.
-let gives_up_volumes = choice.empty && observed.node(desired.cluster(), &agent).is_some_and(|node| node.data_disk.is_some());
-        let state = state_text(&observed, &source);
-        let image = running_image(&desired, &observed, Role::Agent, Some(&node.to_string()));
-        use_image(&mut observed, image);
-        let plan = plan_disk_restores(&desired, &mut observed, &BTreeMap::from([(agent.clone(), source.clone())]), agent_id.as_deref());
-        let plan = if observed.is_simulated { plan.infrastructure_only() } else { plan };
-        let mut planned = Planned::new(&desired, observed, plan);
-        operation.inspect(&mut planned, gives_up_volumes).await?;
-planned.plan.remove_surge_advice();
-        check_obstacles(&planned.plan.obstacles, &operation.source)?;
-        if planned.plan.steps.iter().all(|step| !step.action.creates_machine()) {
-            return Err(UserError::new(format!("{node} cannot get a new machine for its disk"), "nothing was changed. `mesostack plan` says why").into());
-        }
-        let restored = RestoredDisk { agent, source, kept_disk, returned, missing };
-        show_with_plan(operation, "restore_disk", &planned, (&restored, &restored.text(&state)))?;
+        let (planned, restored) = Box::pin(propose(operation, node, choice)).await?;
         Ok(Proposal::ask("Restore this disk?", planned, async move |confirmed, planned| {
             let observed = planned.observed.clone();
             confirmed.apply(planned).await?;
-            let ids = |all: &[PersistentVolume]| all.iter().filter_map(|one| one.application.clone()).collect::<BTreeSet<_>>();
-            volumes::await_applications(confirmed, &observed, &(&ids(&restored.returned) - &ids(&restored.missing)), Some(&restored.agent)).await?;
+            let ids = |all: &[PersistentVolume]| {
+                all.iter().filter_map(|one| one.application.clone()).collect::<BTreeSet<_>>()
+            };
+            volumes::await_applications(
+                confirmed,
+                &observed,
+                &(&ids(&restored.returned) - &ids(&restored.missing)),
+                Some(&restored.agent),
+            )
+            .await?;
             Ok(restored)
         }))
     });
     restoring.await
+}
+
+/// Plans, checks and shows the restore. Changes nothing.
+async fn propose(
+    operation: &Operation<'_>,
+    node: NodeName,
+    choice: &DiskChoice,
+) -> Result<(Planned, RestoredDisk)> {
+    let agent = host_name_of(&operation.desired.spec, node);
+    let mut observed = operation.observe(&operation.desired).await?;
+    operation.read(observed.read_snapshot_limits(&operation.client)).await?;
+    operation.read(observed.read_limits(&operation.client)).await?;
+    let changes =
+        RequestedChanges { only: Some([node].into()), replace: [node].into(), ..RequestedChanges::default() };
+    let desired = operation.desired.existing(&observed).with_changes(changes);
+    let present = observed.data_disks.by_agent.get(&agent).map(|disk| disk.reference.clone());
+    if desired.machine(&agent).is_none_or(|wanted| desired.data_disk_gib(&wanted.node).is_none()) {
+        let help =
+            "`mesostack output` lists the agents, and `mesostack restore FILE` creates a lost cluster again";
+        return Err(UserError::new(
+            format!("the cluster has no {node} to which mesostack.toml gives a data disk"),
+            help,
+        )
+        .into());
+    }
+    let source = choice.for_agent(&observed, &agent)?;
+    let nodes = operation.any_nodes(&observed)?;
+    let asking = async {
+        let known = VolumeSearch::new(&desired, &observed, Some(&*nodes)).of_marathon().await;
+        Ok((known, volumes::awaited_agent_id(&*nodes, operation.inventory(&observed), &agent).await))
+    };
+    let (known, agent_id) = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
+    let Some(known) = known.or(observed.is_simulated.then(Vec::new)) else {
+        let message =
+            "Marathon does not answer, so it is not known which applications would return to an earlier time";
+        return Err(
+            UserError::new(message, "nothing was changed. `mesostack heal` repairs the masters").into()
+        );
+    };
+    let (returned, missing) =
+        known.into_iter().filter(|volume| volume.agent == agent).partition(|volume| match &source {
+            DiskSource::Snapshot(snapshot) => volume.created() <= Some(snapshot.created),
+            other => *other != DiskSource::Empty,
+        });
+    let kept_disk =
+        present.filter(|disk| !choice.empty && source != DiskSource::Disk(disk.clone())).map(|disk| disk.id);
+    // Volumes on a root disk are not given up with a lost disk.
+    let gives_up_volumes =
+        choice.empty && observed.node(desired.cluster(), &agent).is_some_and(|node| node.data_disk.is_some());
+    let state = state_text(&observed, &source);
+    let image = running_image(&desired, &observed, Role::Agent, Some(&node.to_string()));
+    use_image(&mut observed, image);
+    let plan = plan_disk_restores(
+        &desired,
+        &mut observed,
+        &BTreeMap::from([(agent.clone(), source.clone())]),
+        agent_id.as_deref(),
+    );
+    let plan = if observed.is_simulated { plan.infrastructure_only() } else { plan };
+    let mut planned = Planned::new(&desired, observed, plan);
+    operation.inspect(&mut planned, gives_up_volumes).await?;
+    planned.plan.remove_surge_advice();
+    check_obstacles(&planned.plan.obstacles, &operation.source)?;
+    if planned.plan.steps.iter().all(|step| !step.action.creates_machine()) {
+        return Err(UserError::new(
+            format!("{node} cannot get a new machine for its disk"),
+            "nothing was changed. `mesostack plan` says why",
+        )
+        .into());
+    }
+    let restored = RestoredDisk { agent, source, kept_disk, returned, missing };
+    show_with_plan(operation, "restore_disk", &planned, (&restored, &restored.text(&state)))?;
+    Ok((planned, restored))
 }
 
 impl RestoredDisk {
