@@ -3,13 +3,15 @@
 use std::net::Ipv4Addr;
 
 use cloudstack::Id;
-use mesostack_config::Node;
+use jiff::Timestamp;
+use mesostack_config::{Node, SnapshotInterval};
 use mesostack_node::Ensemble;
 use serde_json::json;
 
 use super::*;
 use crate::{
     plan::Plan,
+    state::{Snapshot, SnapshotOrigin},
     test_model::{desired, named},
 };
 
@@ -186,9 +188,40 @@ fn one_of_each() -> Vec<Action> {
     ]
 }
 
+/// Returns a step of each kind that concerns data disks and their snapshots.
+fn of_data_disks() -> Vec<Action> {
+    let (agent, disk, interval) = (|| "mesos-agent-1".to_owned(), || named("disk"), SnapshotInterval::Daily);
+    let snapshot = || Snapshot {
+        id: "1".into(),
+        name: "first".to_owned(),
+        volume: disk().id,
+        created: Timestamp::UNIX_EPOCH,
+        size_gib: 10,
+        origin: SnapshotOrigin::Policy,
+        interval: Some(interval),
+    };
+    vec![
+        CreateDataDisk {
+            host_name: agent(),
+            size_gib: 10,
+            offering: Some(named("offering")),
+            is_custom: true,
+        }
+        .into(),
+        AttachDataDisk { host_name: agent(), disk: Some(disk()) }.into(),
+        DeleteDataDisk { agent: Some(agent()), disk: disk(), with_cluster: false }.into(),
+        CopySnapshot { agent: agent(), snapshot: snapshot() }.into(),
+        SwitchDataDisk { agent: agent(), from: Some(disk()), to: None, agent_id: None }.into(),
+        SetSnapshotPolicy { agent: agent(), interval, keep: 3, kept: Some(2) }.into(),
+        DeleteSnapshotPolicy { disk: disk(), interval, policy: "1".into() }.into(),
+        TakeSnapshot { agent: agent(), disk: disk(), snapshot: "first".to_owned() }.into(),
+        DeleteSnapshot { agent: agent(), snapshot: snapshot() }.into(),
+    ]
+}
+
 #[test]
 fn plans_and_events_of_each_kind_of_step_are_pinned() {
-    let lines = one_of_each().into_iter().map(|action| {
+    let lines = one_of_each().into_iter().chain(of_data_disks()).map(|action| {
         let mut plan = Plan::default();
         plan.add(action.clone(), [], []);
         // What events and journals say, then what `plan --json` says: as text, since the order of the fields counts too.
