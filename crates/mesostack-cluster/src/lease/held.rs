@@ -22,6 +22,8 @@ use super::{
 
 /// Pause before a failed renewal is repeated.
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
+/// Time limit for the answer to a renewal that was sent before the work ended.
+const LAST_RENEWAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time limit for releasing the lease.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -34,6 +36,8 @@ pub struct Lease {
     write_deadline: SharedWriteDeadline,
     stop: CancellationToken,
     state: Mutex<State>,
+    /// A lock that is held during each attempt to renew.
+    attempt: tokio::sync::Mutex<()>,
 }
 
 struct State {
@@ -92,7 +96,8 @@ impl Lease {
             has_leftover_groups: false,
         });
         let (fence, stop) = (SharedWriteDeadline::new(grant.write_deadline()), stop.child_token());
-        Self { groups, cluster: cluster.to_owned(), run, id, write_deadline: fence, stop, state }
+        let attempt = tokio::sync::Mutex::default();
+        Self { groups, cluster: cluster.to_owned(), run, id, write_deadline: fence, stop, state, attempt }
     }
 
     /// Returns the client for the run's work. The server refuses its write calls after the lease's end.
@@ -118,13 +123,22 @@ impl Lease {
     /// Runs `work` and renews the lease meanwhile. If the lease is lost, [`Lease::stop`] is cancelled, and
     /// `work` has to finish.
     pub async fn run_with_renewal<T>(&self, work: impl Future<Output = T>) -> T {
-        let mut work = pin!(work);
+        let (mut work, mut renewing) = (pin!(work), pin!(self.renew_until_lost()));
+        let done = tokio::select! {
+            biased;
+            done = &mut work => done,
+            why = &mut renewing => {
+                self.mark_lost(why);
+                return work.await;
+            }
+        };
+        // A renewal without an answer could still arrive, and the lease could then only expire.
         tokio::select! {
             biased;
-            done = &mut work => return done,
-            why = self.renew_until_lost() => self.mark_lost(why),
+            _ = timeout(LAST_RENEWAL_TIMEOUT, self.attempt.lock()) => {}
+            _ = renewing => {}
         }
-        work.await
+        done
     }
 
     /// Checks that the lease was not lost.
@@ -247,6 +261,7 @@ impl Lease {
     }
 
     async fn renew(&self) -> Renewal {
+        let _attempt = self.attempt.lock().await;
         let (number, end) = {
             let state = self.state();
             (state.last_renewal + 1, state.period.next_end(Instant::now()))

@@ -6,10 +6,12 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    future::poll_fn,
     sync::{
         Arc, Mutex,
         atomic::{AtomicBool, Ordering},
     },
+    task::Poll,
     time::Duration,
 };
 
@@ -238,6 +240,20 @@ async fn a_lease_is_not_released_while_a_call_may_still_arrive() {
     assert!(kill_after_polls(1, working.start(&group)).await.is_none(), "cut off");
     assert!(matches!(lease.release().await, ReleaseOutcome::LeftToExpire(_)));
     assert!(take(&cluster, &no_wait(&cluster, "ben@desk")).await.expect_err("not yet").is_held());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lease_is_released_when_the_work_ends_during_a_renewal() {
+    let cluster = TestCluster::new().await;
+    let transport = cluster.transport();
+    let client = cluster.client_over(transport.clone());
+    let lease = take_by(&client, &no_wait(&cluster, "anna@laptop")).await.expect("the lease is free");
+    let before = transport.sent();
+    // The renewal runs in the same task, and so its timers wake the work too.
+    let work = poll_fn(|_| if transport.sent() > before { Poll::Ready(()) } else { Poll::Pending });
+    lease.run_with_renewal(work).await;
+    assert_eq!(lease.release().await, ReleaseOutcome::Released);
+    assert_eq!(groups(&cluster).await, Vec::<String>::new());
 }
 
 #[tokio::test(start_paused = true)]

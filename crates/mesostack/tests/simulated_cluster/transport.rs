@@ -82,6 +82,11 @@ impl TestTransport {
         Self { observer: Some(observer), ..self }
     }
 
+    /// The number of calls that have started.
+    pub(crate) fn sent(&self) -> usize {
+        self.sent.load(Ordering::Relaxed)
+    }
+
     /// The delay of a call.
     fn delay(&self, at: usize) -> Duration {
         let usual = usual_delay(at);
