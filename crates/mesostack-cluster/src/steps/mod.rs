@@ -352,7 +352,15 @@ impl Action {
     /// The reason why the step failed.
     pub(super) async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         // On the heap: a run's future would otherwise have room for the largest step on the stack, many times.
-        with_step!(self, step => Box::pin(step.run(run, work)).await)
+        // An unoptimised build gives each arm its own room on the stack, so another function makes the future.
+        fn start(
+            step: &impl StepKind,
+            run: &RunContext<'_>,
+            work: &Work,
+        ) -> impl Future<Output = StepResult> {
+            Box::pin(step.run(run, work))
+        }
+        with_step!(self, step => start(step, run, work).await)
     }
 
     /// Changes the planner's test model as the step would change the cloud.

@@ -133,6 +133,6 @@ impl Command for Upgrading<'_> {
 
     async fn apply(&self, desired: &Desired, observed: Observed, plan: &Plan) -> Result<()> {
         let confirmed = self.confirmed.ok_or_else(|| miette!("the upgrade was not confirmed"))?;
-        confirmed.apply(Planned::new(desired, observed, plan.clone())).await.map(drop)
+        Box::pin(confirmed.apply(Planned::new(desired, observed, plan.clone()))).await.map(drop)
     }
 }
