@@ -6,7 +6,7 @@ use toml::de::DeTable;
 
 use super::{
     Access, Cloud, Cluster, Daemons, Deadlines, GivenCertificate, Image, Ingress, Logs, Network, Parallel,
-    ProgramFlags, RegistryLogins, Security, Spec, Tasks,
+    ProgramFlags, Proxy, RegistryLogins, Security, Spec, Tasks,
     base_path::BasePath,
     file_checks, flag_checks, ingress, isolation_checks,
     misplaced_secrets::hide_secrets,
@@ -38,7 +38,7 @@ pub enum LocalFiles {
     None,
     /// The certificates that exist here, and only for their warnings.
     ExistingCertificates,
-    /// The packages of the image.
+    /// The packages of the image, and the proxy's login.
     OfImage,
     /// The files whose contents nodes get. Certificates may be missing, since the masters have copies.
     OfNodes,
@@ -68,6 +68,11 @@ impl Document {
         let mut document = Self::parse(&text, &path.display().to_string(), &folder)?;
         let with_packages = matches!(files, LocalFiles::OfImage | LocalFiles::All);
         let mut problems = file_checks::check_files(&document.spec, &document.source, with_packages);
+        if (with_packages || files == LocalFiles::OfNodes)
+            && let Some(Err(reason)) = document.spec.proxy.as_mut().map(Proxy::load)
+        {
+            problems.push(document.source.problem("network.proxy_login", reason));
+        }
         // Other commands use the operators' keys only to find the key in use.
         let of_operators = operators::load(&mut document.spec.access.operators);
         if matches!(files, LocalFiles::OfNodes | LocalFiles::All) {
@@ -221,6 +226,7 @@ pub(super) fn read_spec(table: &DeTable<'_>, found: &mut Findings, base_path: &B
     super::task_users::check(&spec, found);
     ingress::check(&spec, found);
     super::network::check(&spec, found);
+    super::proxy::check(&spec, found);
     // A flag that was refused would be missing in these checks.
     if found.problems.is_empty() {
         flag_checks::check(&spec, found);
@@ -237,8 +243,12 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let mut root = Section::root(table, found);
     let cloud = Cloud::read(root.section("cloud"), base_path);
     let access = Access::read(root.section("access"), base_path, default_login(table));
-    let network = Network::read(root.section("network"));
-    let image = Image::read(root.section("image"), base_path, &access.user);
+    let mut keys = root.section("network");
+    let proxy = Proxy::read(&mut keys, base_path);
+    let network = Network::read(keys);
+    let mut keys = root.section("image");
+    let installs_updates = keys.boolean("updates", true);
+    let image = Image::read(keys, base_path, &access.user);
     let cluster = Cluster::read(root.section("cluster"), base_path);
     let deadlines = Deadlines::read(root.section("deadlines"));
     let parallel = Parallel::read(root.section("parallel"));
@@ -265,6 +275,8 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         daemons,
         ingress,
         snapshots,
+        proxy,
+        installs_updates,
     }
 }
 

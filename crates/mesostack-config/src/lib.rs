@@ -41,6 +41,7 @@ mod parallel;
 mod parent_folder;
 mod ports;
 mod program_flags;
+mod proxy;
 mod public_keys;
 mod section;
 mod security;
@@ -88,6 +89,7 @@ pub use self::{
     parent_folder::parent_folder,
     ports::{MARATHON_PORT, MESOS_PORT},
     program_flags::{FlagValue, FlagValues, MesosValue, ProgramFlags, entries},
+    proxy::Proxy,
     security::{Measures, Security},
     settings::{Setting, without_passwords},
     similarity::most_similar,
@@ -131,6 +133,10 @@ pub struct Spec {
     pub ingress: Option<Ingress>,
     /// `[snapshots]`: the number of snapshots of each data disk that the cloud keeps for each interval.
     pub snapshots: BTreeMap<SnapshotInterval, u32>,
+    /// `network.proxy`, with its login and its exceptions.
+    pub proxy: Option<Proxy>,
+    /// `image.updates`: true if a build installs the distribution's updates.
+    pub installs_updates: bool,
 }
 
 /// Returns how many of `members` are a majority: half of them, rounded down, plus one.

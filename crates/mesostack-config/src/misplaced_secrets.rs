@@ -73,7 +73,9 @@ fn secret_values(path: &str, value: &Spanned<DeValue<'_>>) -> Vec<(Range<usize>,
             .collect(),
         DeValue::Table(table) => table.values().flat_map(|below| secret_values("", below)).collect(),
         DeValue::Array(list) => list.iter().flat_map(|entry| secret_values(path, entry)).collect(),
-        DeValue::String(text) if is_for_secrets(path) || looks_like_secret(text) => {
+        DeValue::String(text)
+            if is_for_secrets(path) || super::proxy::has_login(path, text) || looks_like_secret(text) =>
+        {
             vec![(value.span(), text.to_string())]
         }
         _ => Vec::new(),

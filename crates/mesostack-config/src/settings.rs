@@ -64,7 +64,8 @@ impl Source {
 
     fn setting(&self, name: &str) -> Setting {
         let written = self.written(name);
-        let is_secret = written.is_some() && can_be_secret(name);
+        let is_secret =
+            written.is_some_and(|text| can_be_secret(name) || super::proxy::has_login(name, text));
         let hidden = |text| hide_secrets(&without_passwords(text), &mut []);
         let value =
             written.map(|text| readable(&hidden(text))).or_else(|| self.default_of(name).map(str::to_owned));

@@ -71,7 +71,7 @@ impl AuditFacts {
         unlisted.chain(unlimited).collect()
     }
 
-    fn get(&self, name: &str) -> &str {
+    pub(super) fn get(&self, name: &str) -> &str {
         self.0.get(name).map_or("", String::as_str)
     }
 }
@@ -118,6 +118,9 @@ pub fn audit_script(node: &Node, masters: &[Node]) -> String {
         .variable("ENCRYPTION", encryption::FOLDER)
         .array("ROOT_FILES", ROOT_FILES)
         .text(include_str!("scripts/audit.sh"))
+        .then(super::service::proxy::docker_check())
+        .variable("UPDATE_METRICS", super::UPDATE_METRICS_PROGRAM)
+        .text(include_str!("scripts/audit-updates.sh"))
         .into_text()
 }
 
@@ -381,7 +384,7 @@ mod tests {
         assert_eq!(
             facts_of(&spec.masters()[0]),
             "arguments clean, authorizedkeyscommand none, firewall 0, journal exposed, marathon-gateway 200, master 200, \
-             mesos-gateway 200, pages /flags /state, readable ./operator"
+             mesos-gateway 200, pages /flags /state, readable ./operator, update-metrics missing"
         );
         assert_eq!(
             facts_of(&spec.agents()[0]),

@@ -35,7 +35,9 @@ pub(super) const SERVICE: Service = Service {
     hang_checks: |_| Vec::new(),
 };
 
+/// Settings of Docker. Since Docker 29, a container would get only 1,024 open files.
 const DOCKER_DAEMON: &str = r#"{
+  "default-ulimits": { "nofile": { "Name": "nofile", "Soft": 1048576, "Hard": 1048576 } },
   "live-restore": true,
   "log-driver": "json-file",
   "log-opts": { "max-size": "10m", "max-file": "2" }

@@ -13,7 +13,7 @@ use super::{
     File, SecretPart, Unit, authentication, containers, journal, marathon_user,
     ports::{self, AGENT_PORT, MARATHON_LIBPROCESS_PORT, MARATHON_PORT, MASTER_PORT},
     secret_part::{self, MastersPasswords},
-    service::Inputs,
+    service::{Inputs, proxy},
     settings,
 };
 
@@ -82,6 +82,8 @@ pub(super) fn agent(Inputs { spec, masters, own, facts, .. }: Inputs<'_>) -> Fil
     }
     variables.extend(facts.protection.map(authentication::of_agent).unwrap_or_default());
     variables.extend(spec.tasks.as_ref().and_then(containers::logins_variable));
+    // The fetcher and the pulls of images inherit these variables, and tasks do not.
+    variables.extend(proxy::variables(spec));
     file(spec, Unit::MesosAgent, "mesos-agent", &variables)
 }
 

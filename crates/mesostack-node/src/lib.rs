@@ -66,6 +66,7 @@ mod tasks;
 pub mod transfer;
 mod tunnel;
 mod unit;
+mod updates;
 mod user_data;
 mod volumes;
 mod watch;
@@ -124,6 +125,7 @@ pub use status::{
 pub use task_secrets::TASK_SECRETS_FOLDER;
 pub use tunnel::Tunnel;
 pub use unit::{Unit, image_files, units};
+pub use updates::{MAX_IMAGE_DAYS, MAX_LISTS_DAYS, UPDATE_METRICS_PROGRAM};
 pub use user_data::{SUDO_RULE, is_user_data_of_node, login, user_data, user_data_with_disk};
 pub use volumes::FrameworkVolumes;
 pub use workloads::{ChangeOutcome, WorkloadChange, Workloads};

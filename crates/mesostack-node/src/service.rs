@@ -7,6 +7,7 @@
 mod daemons;
 mod hangs;
 mod logs;
+pub(super) mod proxy;
 mod stopped;
 
 use std::{fmt::Display, net::Ipv4Addr};
@@ -45,6 +46,7 @@ pub(super) const ADDED: &[Service] = &[
     rotation::SERVICE,
     jobs::LAUNCHES,
     jobs::CLEANER,
+    proxy::SERVICE,
     ingress::acme::SERVICE,
 ];
 

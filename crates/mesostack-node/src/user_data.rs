@@ -6,15 +6,15 @@
 use std::io::Write as _;
 
 use lzma_rust2::{LzmaOptions, LzmaWriter};
-use mesostack_config::{Bootstrap, FlagValue, Node, Operator, Spec};
+use mesostack_config::{Bootstrap, FlagValue, Node, Operator, Proxy, Spec};
 use remote::HostKeyPair;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Map, Value, json};
 
 use super::{DataDiskMount, Facts, File, Script, ports, quote, render, script};
 
-/// Largest text for CloudStack's default limit of 32 KiB in base64. A larger configuration goes over SSH.
-const MAX_LENGTH: usize = 24_300;
+/// Largest text for CloudStack's default limit of 32 KiB in base64, without its first line. A larger configuration goes over SSH.
+const MAX_LENGTH: usize = 24_550;
 
 /// Rule that lets a login use sudo without a password.
 pub const SUDO_RULE: &str = "ALL=(ALL) NOPASSWD:ALL";
@@ -73,6 +73,8 @@ pub fn user_data_with_disk(
     }
     // The machine can have another name in the cloud. mesostack writes /etc/hosts.
     config.insert("hostname".to_owned(), json!(ports::host_name(spec, node)));
+    // Without this key, cloud-init 24 and 25 ask DHCP for the domain at each later boot, and fail since the network is not up yet.
+    config.insert("fqdn".to_owned(), json!(ports::host_name(spec, node)));
     config.insert("preserve_hostname".to_owned(), json!(false));
     config.insert("manage_etc_hosts".to_owned(), json!(false));
     // The file system grows with the disk, even if the image's base has turned that off.
@@ -88,6 +90,7 @@ pub fn user_data_with_disk(
     let has_secrets = spec.ingress.as_ref().is_some_and(|ingress| !ingress.certificates.is_empty())
         || spec.tasks.as_ref().is_some_and(|tasks| tasks.registry_logins.is_some())
         || spec.daemons.variables().iter().any(|(_, variables)| variables.iter().next().is_some())
+        || spec.proxy.as_ref().is_some_and(Proxy::has_login)
         || has_flag_with_file(spec);
     let at_boot = facts.filter(|_| spec.access.bootstrap == Bootstrap::UserData && !has_secrets);
     let whole = at_boot.and_then(|facts| {

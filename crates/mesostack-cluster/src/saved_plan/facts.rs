@@ -147,6 +147,8 @@ fn digest(spec: &Spec) -> String {
         ingress,
         // `disk_settings` lists the snapshots.
         snapshots: _,
+        proxy,
+        installs_updates: _,
     } = spec;
     let bootstrap = match access.bootstrap {
         Bootstrap::Ssh => "Ssh",
@@ -244,6 +246,7 @@ fn digest(spec: &Spec) -> String {
     text.extend(disk_settings(spec).into_iter().map(|(path, value)| format!("\n{path}={value:?}")));
     text.extend(cloud_settings(spec).into_iter().map(|(what, value)| format!("\n{what}={value:?}")));
     text.extend(ingress.iter().map(|ingress| ingress.text_for_saved_plans(sha256)));
+    text.extend(proxy.iter().map(|proxy| format!("\nproxy: {proxy:?} {}", proxy.url().expose_secret())));
     sha256(text.as_bytes())
 }
 

@@ -11,7 +11,7 @@ use crate::{
     ports::ZOOKEEPER_PORT,
     programs::Program,
     secret_part::ZOOKEEPER_URL_FILE,
-    service::{Inputs, Service, Start},
+    service::{Inputs, Service, Start, proxy},
 };
 
 const UNIT: &str = "mesostack-acme.service";
@@ -67,5 +67,5 @@ fn files(node: Inputs<'_>) -> Vec<File> {
     // Only root can read ZooKeeper's password. HAProxy reads the certificates through its group.
     let state = STATE_DIRECTORY.trim_start_matches("/var/lib/");
     let lines = format!("Group={USER}\nUMask=027\nNoNewPrivileges=yes\nStateDirectory={state}\n");
-    PROGRAM.with_unit(&settings, UNIT, &SERVICE, &lines)
+    PROGRAM.with_unit(&settings, UNIT, &SERVICE, &(lines + &proxy::unit_lines(node.spec)))
 }

@@ -119,6 +119,11 @@ impl Status {
         self.problems = named.chain(others).collect();
     }
 
+    /// Returns true if `mesostack stop` has stopped the cluster, or has begun to.
+    pub fn is_stopped(&self) -> bool {
+        self.problems.iter().any(|problem| matches!(problem.cause, Cause::ClusterStopped { .. }))
+    }
+
     /// Returns true if the node's set-up was interrupted.
     pub fn has_unfinished_set_up(&self, node: &str) -> bool {
         self.problems.contains(&Problem::of(node, Cause::SetUpUnfinished))

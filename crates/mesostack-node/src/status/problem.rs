@@ -128,6 +128,16 @@ pub enum Cause {
     },
     /// With the other nodes that do not reach the node through WireGuard.
     TunnelBroken(Vec<String>),
+    /// An image with its age in days, and its nodes.
+    OldImage {
+        days: i64,
+        nodes: Vec<String>,
+    },
+    /// `mesostack stop` has begun at this time, and no `mesostack start` has finished. This many machines are not stopped.
+    ClusterStopped {
+        since: String,
+        running: usize,
+    },
     /// Images with their nodes.
     DifferentImages(Vec<(String, Vec<String>)>),
     /// Problem of a cluster that has lost most masters with their data. Only new masters end it.
@@ -196,7 +206,8 @@ impl Cause {
             ClockDiffers { .. } => "clock",
             CertificateExpires { .. } | IngressCertificateExpires { .. } | OrderFails { .. } => "certificate",
             TunnelBroken(_) => "encryption",
-            DifferentImages(_) => "image",
+            DifferentImages(_) | OldImage { .. } => "image",
+            ClusterStopped { .. } => "stopped",
             MastersLost(cause) | RemedyRefused { cause, .. } => cause.about(),
         }
     }
@@ -224,6 +235,9 @@ impl Problem {
         let node = self.node();
         match &self.cause {
             Cause::MachineStopped => "`mesostack heal` starts it".to_owned(),
+            Cause::OldImage { .. } => crate::updates::NEW_IMAGE.to_owned(),
+            Cause::ClusterStopped { running: 0, .. } => "`mesostack start` starts the cluster".to_owned(),
+            Cause::ClusterStopped { .. } => "`mesostack start` starts the cluster, and `mesostack stop` stops all machines".to_owned(),
             Cause::RemedyRefused { obstacle, .. } => obstacle.clone(),
             // A master needs its earlier address. Users do not see a destroyed machine that keeps the address.
             Cause::MachineMissing if node.starts_with("master-") => {
@@ -270,8 +284,8 @@ impl Problem {
                     .to_owned()
             }
             Cause::AgentDrained(id) | Cause::AgentDeactivated(id) => format!(
-                "Mesos' operator call REACTIVATE_AGENT for {id} returns it to service; `mesostack replace {node}` gives \
-                 the node a new machine"
+                "Mesos' operator call REACTIVATE_AGENT for {id} returns it to service, and `mesostack start` returns all \
+                 agents; `mesostack replace {node}` gives the node a new machine"
             ),
             Cause::UnexpectedAgent(_) => {
                 "`mesostack plan` shows whether the file no longer has this node; otherwise \
@@ -372,6 +386,16 @@ impl fmt::Display for Problem {
         let node = self.node();
         match &self.cause {
             Cause::MachineStopped => write!(f, "{node} is stopped"),
+            Cause::OldImage { days, nodes } => {
+                write!(f, "the image of {} is {days} days old", first_few(nodes, MAX_NAMES))
+            }
+            Cause::ClusterStopped { since, running: 0 } => {
+                write!(f, "the cluster was stopped on purpose at {since}")
+            }
+            Cause::ClusterStopped { since, running } => write!(
+                f,
+                "the cluster was stopped on purpose at {since}, but a stop or a start has not finished (running machines: {running})"
+            ),
             Cause::MachineMissing => write!(f, "{node} has no virtual machine"),
             Cause::SetUpUnfinished => write!(f, "{node} was not set up completely"),
             Cause::MastersLost(cause) | Cause::RemedyRefused { cause, .. } => {

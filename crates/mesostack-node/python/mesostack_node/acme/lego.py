@@ -59,6 +59,11 @@ def order(settings: Settings, key: bytes, name: str) -> str:
         except subprocess.TimeoutExpired:
             raise OrderError(f"the order has not ended within {_TIMEOUT} s") from None
         pem = "".join(path.read_text() for end in ("crt", "key") for path in Path(folder).glob(f"certificates/{name}.{end}"))
+        if ended.returncode and re.search(rb"External Account Binding|externalAccountRequired", ended.stdout):
+            raise OrderError(
+                "the authority requires an external account binding, which mesostack does not support. "
+                "Choose another authority, or put the certificates into `ingress.certificates`"
+            )
         if ended.returncode or not certificates.parse(pem):
             lines = ended.stdout.decode(errors="replace").strip().splitlines() or ["lego has made no certificate"]
             raise OrderError(re.sub(r"^[0-9/]+ [0-9:]+ ", "", lines[-1])[:500])
