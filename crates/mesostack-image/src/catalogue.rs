@@ -128,6 +128,13 @@ pub fn outdated(images: &[Image]) -> Vec<&Image> {
         .collect()
 }
 
+/// Lists the [outdated] images of this name, except for the newest `keep` images that are ready.
+pub fn surplus<'a>(images: &'a [Image], name: &str, keep: usize) -> Vec<&'a Image> {
+    let is_named = |image: &&Image| is_same_name(&image.name, name);
+    let kept = images.iter().filter(is_named).filter(|image| image.ready).take(keep).collect::<Vec<_>>();
+    outdated(images).into_iter().filter(is_named).filter(|image| !kept.contains(image)).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use std::{

@@ -82,6 +82,10 @@ pub enum Error {
     #[error("image {image} is in use by {}; destroy them first", machines.join(", "))]
     InUse { image: String, machines: Vec<String> },
 
+    /// [`Builder::build_if_changed`](crate::Builder::build_if_changed) has made no template.
+    #[error("no package has changed since the image {template}")]
+    Unchanged { template: cloudstack::Id },
+
     /// The image does not exist.
     #[error("there is no image {image} built by mesostack in zone {zone}; `mesostack image list` shows all")]
     NoSuchImage { image: String, zone: String },

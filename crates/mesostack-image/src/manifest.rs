@@ -2,12 +2,15 @@
 //! `/etc/mesostack/manifest.json`, and written as tags of the template. The tags are the only part that can
 //! be read without starting a machine.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::resource::Template;
 use jiff::Timestamp;
 use mesostack_cluster::templates::{fields_in, label_fields, label_tags};
+use mesostack_node::{NodeEndpoint, SshNodes};
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use tokio::time::{Instant, timeout_at};
 
 /// Path of the manifest inside an image.
 pub const PATH: &str = "/etc/mesostack/manifest.json";
@@ -54,6 +57,14 @@ pub struct Manifest {
     pub packages: BTreeMap<String, String>,
 }
 
+/// A package with its versions in two images. `None` means that the image lacks the package.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct PackageChange {
+    pub name: String,
+    pub from: Option<String>,
+    pub to: Option<String>,
+}
+
 /// Content of a template's tags.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Label {
@@ -80,6 +91,41 @@ impl Manifest {
     /// Fails if the text is not a manifest.
     pub fn parse(text: &str) -> Result<Self, serde_json::Error> {
         serde_json::from_str(text)
+    }
+
+    /// Reads the manifest of the image from which a node was created. Returns `None` if the node does not tell it by `deadline`.
+    pub async fn of_node(nodes: &SshNodes, at: &NodeEndpoint, deadline: Instant) -> Option<Self> {
+        let script = format!("cat {PATH}");
+        let text =
+            timeout_at(deadline, nodes.output_as_root(at, "reading the manifest", &script, deadline)).await;
+        Self::parse(&text.ok()?.ok()?).ok()
+    }
+
+    /// Returns a digest that two images share if they have the same recipe, base and packages.
+    pub(super) fn contents_digest(&self) -> String {
+        let contents = serde_json::json!([self.head.recipe, self.head.base_id, self.programs, self.packages]);
+        hex::encode(Sha256::digest(contents.to_string()))
+    }
+
+    /// Lists the packages whose versions differ from those of an earlier image, by name.
+    pub fn changes_since(&self, earlier: &Self) -> Vec<PackageChange> {
+        // Marathon's container image has a digest, and is no package of the distribution.
+        let versions = |of: &Self| {
+            let image = of.programs.get_key_value("marathon").filter(|(_, name)| name.contains('@'));
+            of.packages
+                .iter()
+                .chain(image)
+                .map(|(name, version)| (name.clone(), version.clone()))
+                .collect::<BTreeMap<_, _>>()
+        };
+        let (from, to) = (versions(earlier), versions(self));
+        let names = from.keys().chain(to.keys()).collect::<BTreeSet<_>>().into_iter();
+        let all = names.map(|name| PackageChange {
+            name: name.clone(),
+            from: from.get(name).cloned(),
+            to: to.get(name).cloned(),
+        });
+        all.filter(|change| change.from != change.to).collect()
     }
 
     /// Part of the manifest that is written as tags.

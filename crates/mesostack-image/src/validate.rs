@@ -3,7 +3,7 @@
 
 use cloudstack::Client;
 use mesostack_cluster::Obstacle;
-use mesostack_config::{BuildAccess, Packages, Spec};
+use mesostack_config::{BuildAccess, Packages, Proxy, Spec};
 
 use super::{
     build,
@@ -38,6 +38,14 @@ pub fn recipe(spec: &Spec, recipe: &Recipe) -> Result<()> {
                        build machine";
         let help = "publish them and give their URLs, or use another access";
         obstacles.push(Obstacle::new("image.packages", message).with_help(help));
+    }
+    if image.access == BuildAccess::None && spec.proxy.as_ref().is_some_and(Proxy::has_login) {
+        let message =
+            "with access = \"none\", the proxy's password would be in the user-data, and on the image's disk";
+        obstacles.push(
+            Obstacle::new("image.access", message)
+                .with_help("use another access, or a proxy without a login"),
+        );
     }
     if image.access == BuildAccess::None
         && obstacles.is_empty()

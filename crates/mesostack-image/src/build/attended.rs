@@ -31,11 +31,18 @@ impl Build<'_> {
         let (machine, volume, shell) = self.start_build_machine(&site).await?;
         let manifest = self.run_recipe(&*shell).await?;
         drop(shell);
+        if self.needs_change
+            && let Some(template) =
+                template::with_same_contents(&self.run, &self.inputs.zone.id, &manifest).await?
+        {
+            return Err(Error::Unchanged { template });
+        }
         self.stop(&machine).await?;
         let template = self.make_template(&site, &volume).await?;
         let label = manifest.label();
         let test = Box::pin(self.test_template(&site, &template));
-        let (test_machine, build_machine) = self.test_and_publish(test, &machine, &template, &label).await?;
+        let (test_machine, build_machine) =
+            self.test_and_publish(test, &machine, &template, (&label, Some(&manifest))).await?;
         Ok(Finished { template, label, manifest: Some(manifest), site, test_machine, build_machine })
     }
 

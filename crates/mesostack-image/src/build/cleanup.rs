@@ -72,6 +72,7 @@ impl Build<'_> {
 
     pub(super) async fn after_failure(&self, failure: &Error) {
         let keep = match &self.options.on_error {
+            _ if matches!(failure, Error::Unchanged { .. }) => false,
             OnError::Cleanup => false,
             OnError::Keep => true,
             OnError::Ask(operator) => tokio::select! {

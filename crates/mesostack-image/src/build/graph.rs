@@ -17,6 +17,7 @@ const TEST_TEMPLATE: Step = ("try the template", "try_the_template");
 const TYPICAL_SECONDS: &[(&str, u64)] = &[
     ("start_build_machine", 60),
     ("reach_build_machine", 20),
+    ("install_updates", 60),
     ("install_zookeeper,_haproxy_and_java", 60),
     ("install_mesos_and_marathon", 60),
     ("let_the_machine_build_itself", 240),
@@ -120,6 +121,7 @@ mod tests {
                 "deliver_files",
                 "prepare",
                 "refresh_package_lists",
+                "install_updates",
                 "install_zookeeper,_haproxy_and_java",
                 "fetch_package_sources",
                 "refresh_package_lists_again",

@@ -35,6 +35,7 @@ use std::{
 pub use access::{Failure, MachineAccess, OnLine, ScriptOutcome, Shell, Ssh};
 use cloudstack::{Client, Id};
 pub use graph::typical_duration;
+use mesostack_cluster::Obstacle;
 pub use mesostack_cluster::builds::{BuildId, InvalidBuildId, Purpose};
 use mesostack_config::{BuildAccess, Spec};
 use mesostack_messages::events::{Event, Listener};
@@ -95,6 +96,8 @@ struct Build<'a> {
     recipe: &'a Recipe,
     options: &'a Options,
     inputs: BuildInputs,
+    /// True if no template is made that would equal the newest image.
+    needs_change: bool,
     purpose: Purpose,
     identity: Identity,
     /// Build machine that an operator may log in to after a failure.
@@ -122,6 +125,33 @@ impl Builder {
     /// # Errors
     /// Returns the first failure. Resources created until then are removed or kept, depending on `options`.
     pub async fn build(&self, spec: &Spec, recipe: &Recipe, options: &Options) -> Result<Built> {
+        self.run(spec, recipe, options, false).await
+    }
+
+    /// Builds like [`Self::build`], but makes a template only if the recipe, the base or a package differs from the newest image.
+    ///
+    /// # Errors
+    /// [`Error::Unchanged`] if nothing differs, and the errors of [`Self::build`].
+    pub async fn build_if_changed(&self, spec: &Spec, recipe: &Recipe, options: &Options) -> Result<Built> {
+        if spec.image.access == BuildAccess::None {
+            let obstacle = Obstacle::new(
+                "image.access",
+                "with access = \"none\", the build cannot read which packages have changed",
+            );
+            return Err(Error::Obstacles {
+                obstacles: vec![obstacle.with_help("use another access, or omit --if-changed")],
+            });
+        }
+        self.run(spec, recipe, options, true).await
+    }
+
+    async fn run(
+        &self,
+        spec: &Spec,
+        recipe: &Recipe,
+        options: &Options,
+        needs_change: bool,
+    ) -> Result<Built> {
         let began = Instant::now();
         let run = Run {
             client: &self.client,
@@ -170,6 +200,7 @@ impl Builder {
             recipe,
             options,
             inputs: place,
+            needs_change,
             purpose: Purpose { holder: options.holder.clone(), lifetime: options.lifetime, opened: None },
             identity: Identity::generate(),
             reachable: OnceLock::new(),
@@ -257,12 +288,12 @@ impl Build<'_> {
         test: impl Future<Output = Result<Id>>,
         build_machine: &Id,
         template: &Id,
-        label: &Label,
+        (label, manifest): (&Label, Option<&Manifest>),
     ) -> Result<(Id, Deletion)> {
         let (tested, destroyed, labelled) = tokio::join!(
             test,
             self.destroy_build_machine(build_machine),
-            template::label(&self.run, template, label)
+            template::label(&self.run, template, label, manifest)
         );
         let test_machine = tested?;
         labelled?;

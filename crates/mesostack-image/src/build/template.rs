@@ -6,10 +6,10 @@
 use std::time::Duration;
 
 use cloudstack::{
-    Id, JobLength,
+    Id, JobLength, is_same_name,
     resource::{CreateTemplate, ListTemplates, ListVolumes, Template, TemplateFilter, UpdateTemplate},
 };
-use mesostack_cluster::templates::{BY_MESOSTACK, tag_command};
+use mesostack_cluster::templates::{BY_MESOSTACK, label_fields, label_tags, tag_command};
 use tokio::time::sleep;
 
 use super::{
@@ -19,11 +19,25 @@ use super::{
 use crate::{
     error::{Error, Result},
     lookup::BuildInputs,
-    manifest::Label,
+    manifest::{Label, Manifest},
 };
 
 /// Interval for polling a template that is not ready when its job has finished.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Name of the tag with [`Manifest::contents_digest`].
+const CONTENTS: &str = "contents";
+
+/// Returns the id of the zone's newest image with the manifest's name, if that image has the same contents.
+pub(super) async fn with_same_contents(run: &Run<'_>, zone: &Id, manifest: &Manifest) -> Result<Option<Id>> {
+    let templates =
+        run.list("find the newest image", &ListTemplates::new(TemplateFilter::OwnOnly)).await?.into_iter();
+    let named = templates
+        .filter(|one| one.is_ready && one.zone_id == *zone && is_same_name(&one.name, &manifest.head.image));
+    let is_same =
+        |one: &Template| label_fields(one).get(CONTENTS) == Some(&manifest.contents_digest().as_str());
+    Ok(named.max_by_key(|one| one.created).filter(is_same).map(|one| one.id))
+}
 
 /// Finds the machine's root disk.
 pub(super) async fn root_volume(run: &Run<'_>, machine: &Id) -> Result<Id> {
@@ -64,8 +78,15 @@ pub(super) async fn make(
 }
 
 /// Writes the label as tags of the template.
-pub(super) async fn label(run: &Run<'_>, template: &Id, label: &Label) -> Result<()> {
-    let command = tag_command(template, label.tags());
+pub(super) async fn label(
+    run: &Run<'_>,
+    template: &Id,
+    label: &Label,
+    manifest: Option<&Manifest>,
+) -> Result<()> {
+    let digest = manifest.map(Manifest::contents_digest);
+    let contents = label_tags(digest.iter().map(|digest| (CONTENTS.to_owned(), digest.as_str())));
+    let command = tag_command(template, [label.tags(), contents].concat());
     run.run_job("write the template's tags", &command, JobLength::Short).await?;
     Ok(())
 }

@@ -21,6 +21,7 @@ mod existing_network;
 mod limits;
 mod stops;
 mod tiers;
+mod updates;
 mod vmware;
 mod without_user_expunge;
 

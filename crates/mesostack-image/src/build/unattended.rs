@@ -59,7 +59,8 @@ impl Build<'_> {
         let template = self.make_template(&site, &volume).await?;
         let label = Label::from_head(self.head());
         let test = Box::pin(self.run_machine(&site, true, &template, &check));
-        let (test_machine, build_machine) = self.test_and_publish(test, &machine, &template, &label).await?;
+        let (test_machine, build_machine) =
+            self.test_and_publish(test, &machine, &template, (&label, None)).await?;
         Ok(Finished { template, label, manifest: None, site, test_machine, build_machine })
     }
 

@@ -138,19 +138,22 @@ fn power_off_timer(lifetime: Duration) -> Value {
     ])
 }
 
+/// Describes a file for cloud-init. Plain text compresses far better than Base64, but YAML changes or refuses some characters.
 fn write_file(path: &str, mode: u32, contents: &[u8]) -> Value {
-    json!({
-        "path": path,
-        "permissions": format!("{mode:04o}"),
-        "owner": "root:root",
-        "encoding": "b64",
-        "content": STANDARD.encode(contents),
-    })
+    let is_plain = |text: &&str| text.chars().all(|c| matches!(c, '\n' | ' '..='~' | '…'));
+    let (encoding, content) = match str::from_utf8(contents).ok().filter(is_plain) {
+        Some(text) => ("text/plain", text.to_owned()),
+        None => ("b64", STANDARD.encode(contents)),
+    };
+    json!({ "path": path, "permissions": format!("{mode:04o}"), "owner": "root:root", "encoding": encoding, "content": content })
 }
 
 /// Compresses the text only if it is too large otherwise. cloud-init can read both, a person only plain text.
 fn encode(config: &Value) -> Result<Packed, TooLong> {
-    let text = Zeroizing::new(format!("#cloud-config\n{config}\n").into_bytes());
+    let text = Zeroizing::new(
+        format!("#cloud-config\n{}\n", *Zeroizing::new(config.to_string().replace('…', "\\u2026")))
+            .into_bytes(),
+    );
     if text.len() <= LIMIT {
         return Ok(text);
     }
@@ -209,8 +212,8 @@ mod tests {
         let mut sorted = paths[..12].to_vec();
         sorted.sort();
         assert_eq!(sorted, paths[..12]);
-        let run = STANDARD.decode(files[12]["content"].as_str().unwrap()).unwrap();
-        assert!(run.ends_with(b"done\nsystemctl poweroff\n"));
+        let run = files[12]["content"].as_str().unwrap();
+        assert!(run.ends_with("done\nsystemctl poweroff\n"));
     }
 
     #[test]

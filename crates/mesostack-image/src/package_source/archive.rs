@@ -17,8 +17,8 @@ use crate::Release;
 pub(super) struct Suite {
     pub(super) base: &'static str,
     pub(super) release: Release,
-    folder: &'static str,
-    name: &'static str,
+    pub(super) folder: &'static str,
+    pub(super) name: &'static str,
 }
 
 /// The suites that `recipe/scripts/clusterd_source.sh` chooses from.

@@ -9,7 +9,7 @@ use super::{
     openpgp::Key,
     web::{Cause, Failure},
 };
-use crate::Release;
+use crate::{Release, recipe::marathon_key};
 
 /// Number of versions that are named for each base.
 const MAX_VERSIONS: usize = 5;
@@ -32,8 +32,7 @@ impl Wanted<'_> {
         suites: &[(Suite, Result<Offer, Failure>)],
     ) -> Findings {
         let mut findings = Findings { offers: offers(suites), ..Findings::default() };
-        // A base whose name has no release can be any of them.
-        let named = suites.iter().find(|(suite, _)| Release::of(self.base) == Some(suite.release));
+        let named = self.named(suites);
         let candidates = named.map_or(suites, std::slice::from_ref);
         let keys = match keys.map(|keys| (self.key_problem(&keys), keys)) {
             Ok((None, keys)) => Some(keys),
@@ -78,6 +77,29 @@ impl Wanted<'_> {
             }
         }
         findings
+    }
+
+    /// Lists the suites that the base can use, and that are refused since the pinned key or their subkey has expired.
+    pub(super) fn with_expired_key(
+        self,
+        keys: &[Key],
+        suites: &[(Suite, Result<Offer, Failure>)],
+    ) -> Vec<Suite> {
+        let is_pinned = keys.iter().all(|key| !key.is_primary || key.fingerprint == self.archive.fingerprint);
+        let expired =
+            || keys.iter().filter(|key| is_pinned && key.expires.is_some_and(|end| end <= self.now));
+        let is_refused =
+            |offer: &Offer| expired().any(|key| key.is_primary || offer.issuers.contains(&key.id));
+        let candidates = self.named(suites).map_or(suites, std::slice::from_ref).iter();
+        candidates
+            .filter(|(_, found)| found.as_ref().is_ok_and(is_refused))
+            .map(|(suite, _)| *suite)
+            .collect()
+    }
+
+    /// Finds the suite of the base. A base whose name has no release can need any suite.
+    fn named<T>(self, suites: &[(Suite, T)]) -> Option<&(Suite, T)> {
+        suites.iter().find(|(suite, _)| Release::of(self.base) == Some(suite.release))
     }
 
     /// Applies the rules of `recipe/scripts/trust.sh`.
@@ -145,8 +167,7 @@ impl Wanted<'_> {
     }
 
     fn line(self, keys: &str) -> String {
-        let is_default = *self.marathon == ContainerImage::last_marathon_release();
-        let marathon = if is_default { String::new() } else { format!(", marathon = \"{}\"", self.marathon) };
+        let marathon = marathon_key(self.marathon);
         without_passwords(&format!("`packages = {{ clusterd = {{ {keys}{marathon} }} }}`"))
     }
 }

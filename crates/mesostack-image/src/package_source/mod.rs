@@ -1,10 +1,11 @@
 //! Checks ClusterD's archive, its key and Marathon's container image from this computer, before a machine is created.
 //!
 //! Only an answer that the build machine would get too is a problem. Everything else is a remark, since a source may be
-//! reachable for the cloud's machines alone. The check gives no trust: the build machine verifies all that it installs.
+//! reachable for the cloud's machines alone. The build machine verifies all that it installs.
 
 mod archive;
 mod container_registry;
+mod expired_key;
 mod judge;
 mod openpgp;
 mod web;
@@ -66,7 +67,7 @@ impl Findings {
     }
 }
 
-/// Checks the source of `packages` for the base template with this name, within 8 s. Only ClusterD is checked.
+/// Checks the source of `packages` for the base template with this name, within 8 s unless the key has expired. Only ClusterD is checked.
 pub async fn check(packages: &Packages, base: &str) -> Findings {
     let Packages::ClusterD { marathon, archive } = packages else { return Findings::default() };
     let wanted = Wanted { archive, marathon, base, now: Timestamp::now() };
@@ -88,7 +89,13 @@ async fn check_mesos(web: Web, wanted: Wanted<'_>) -> Findings {
     let Some(package) = &archive.package else {
         let suites = join_all(SUITES.map(|suite| async move { (suite, suite.read(web, archive).await) }));
         let (keys, suites) = tokio::join!(read_keys(web, &archive.key), suites);
-        return wanted.judge(keys, &suites);
+        let mut findings = wanted.judge(keys.clone().map(|(keys, _)| keys), &suites);
+        if let (Ok((keys, file)), Some(Obstacle { help: Some(help), .. })) =
+            (keys, findings.problems.first_mut())
+        {
+            expired_key::add_checksums(help, wanted, &file, &wanted.with_expired_key(&keys, &suites)).await;
+        }
+        return findings;
     };
     let mut findings = Findings::default();
     if let PackageSource::Url { url, .. } = &**package
@@ -99,13 +106,15 @@ async fn check_mesos(web: Web, wanted: Wanted<'_>) -> Findings {
     findings
 }
 
-/// Reads the keys at an address, or in a local file.
-async fn read_keys(web: Web, place: &str) -> Result<Vec<openpgp::Key>, Failure> {
+/// Reads the keys at an address, or in a local file. Returns the bytes too.
+async fn read_keys(web: Web, place: &str) -> Result<(Vec<openpgp::Key>, Vec<u8>), Failure> {
     let file = if place.starts_with("http://") || place.starts_with("https://") {
         web.get(place).await?
     } else {
         let file = tokio::fs::read(place).await.map_err(|error| Failure::other(place, error.to_string()))?;
         decode_text(&file).map_or(file, String::into_bytes)
     };
-    openpgp::keys(&file).ok_or_else(|| Failure::other(place, "it is no OpenPGP key that mesostack can read"))
+    openpgp::keys(&file)
+        .map(|keys| (keys, file))
+        .ok_or_else(|| Failure::other(place, "it is no OpenPGP key that mesostack can read"))
 }

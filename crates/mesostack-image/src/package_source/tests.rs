@@ -27,11 +27,11 @@ suite() {
     mkdir -p "$folder/${list%/*}"
     printf 'Package: zookeeper\nVersion: 3.9.4\nFilename: zookeeper.deb\n\n' >"$folder/$list"
     for version in "${@:4}"; do
-        printf 'Package: aventer-mesos\nVersion: %s\nFilename: %s.deb\n\n' "$version" "$version" >>"$folder/$list"
+        printf 'Package: aventer-mesos\nVersion: %s\nFilename: %s.deb\nSHA256: %064d\n\n' "$version" "$version" 7 >>"$folder/$list"
         : >"$1/$version.deb"
     done
     [ "$2" = bookworm ] || { gzip "$folder/$list" && list+=.gz; }
-    printf 'Codename: %s\n%bSHA256:\n 0 0 %s\n' "$2" "${FIELDS:-}" "$list" >"$folder/Release"
+    printf 'Codename: %s\n%bSHA256:\n %.64s 0 %s\n' "$2" "${FIELDS:-}" "$(sha256sum <"$folder/$list")" "$list" >"$folder/Release"
     at 3600 --local-user "$3@example.org" --clearsign --output "$folder/InRelease" "$folder/Release"
 }
 debian() { suite Debian bookworm "$@"; }
@@ -156,6 +156,56 @@ async fn keys_and_releases_that_the_build_refuses_are_problems() {
         let line = help.split('`').nth(1).unwrap().replace('…', &"0".repeat(64));
         assert!(line.contains(&source.url(&format!("Debian/{PINNED}.deb"))), "{line}");
         assert!(is_clean(&source.check_line(&line, "Debian 12").await), "{line}");
+    }
+}
+
+/// Returns the advice for an archive with an expired key, after this change. `$release` and `$list` are files of the archive.
+async fn advice_after(change: &str, base: &str) -> String {
+    let source = Source::made_by(&format!(
+        "key a ed25519 sign 1y; publish a; debian a $PINNED 1.11.0-0.10.0
+         release=Debian/dists/bookworm/InRelease list=Debian/dists/bookworm/main/binary-amd64/Packages; {change}"
+    ));
+    source.check(base).await.problems.remove(0).help.unwrap()
+}
+
+#[tokio::test]
+async fn an_expired_key_is_answered_with_the_checksum_of_the_signed_index() {
+    for (change, base) in [
+        ("", "Debian 12"),
+        ("", "a name without a release"),
+        ("suite Ubuntu/noble noble a $PINNED", "Ubuntu 24.04"),
+        ("cd ${release%/*}; rm InRelease; at 3600 --detach-sign --output Release.gpg Release", "Debian 12"),
+        (
+            "key b rsa2048 cert never; at 1 --quick-add-key $(fingerprint b) ed25519 sign 1y; publish b; debian b $PINNED",
+            "Debian 12",
+        ),
+    ] {
+        let help = advice_after(change, base).await;
+        assert!(
+            help.contains(&format!("/{PINNED}.deb\", sha256 = \"{:064}\" }}, marathon", 7)),
+            "{change}: {help}"
+        );
+        assert!(help.contains("dated 2020-09-13. By copying the line, you trust"), "{help}");
+    }
+}
+
+#[tokio::test]
+async fn no_checksum_is_offered_that_the_pinned_key_has_not_signed() {
+    let unsigned_sum = "echo >>$list; printf ' %.64s 0 main/binary-amd64/Packages\\n' $(sha256sum <$list | tr -d -) >>$release";
+    for (change, reason) in [
+        ("sed -i s/07$/08/ $list", "does not have the checksum in the signed release"),
+        (unsigned_sum, "does not have the checksum in the signed release"),
+        ("sed -i s/bookworm/trixie/ $release", "no correct signature"),
+        ("key b ed25519 sign never; debian b $PINNED", "no correct signature"),
+        (
+            "cp $release old; key b ed25519 sign never; debian b ${PINNED}b; cat old >>$release",
+            "no correct signature",
+        ),
+        ("sed 's/^:-/-/' gnupg/openpgp-revocs.d/*.rev | gpg --batch --import; publish a", "was revoked"),
+        ("debian a 1.11.0-0.8.0", "have no ClusterD 1.11.0-0.9."),
+    ] {
+        let help = advice_after(change, "Debian 12").await;
+        assert!(help.contains(reason) && help.contains("sha256 = \"…\""), "{change}: {help}");
     }
 }
 

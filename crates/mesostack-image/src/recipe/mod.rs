@@ -19,11 +19,13 @@ pub use additions::Additions;
 use digest::digest;
 use mesostack_config as config;
 pub use mesostack_config::CLUSTERD_KEY_FINGERPRINT;
-use mesostack_config::{ContainerImage, Spec, TaskFeatures};
+use mesostack_config::{ContainerImage, Proxy, Spec, TaskFeatures};
 pub use mesostack_node::quote;
 use mesostack_node::{self as node, Script};
 use packages::Source;
 pub use packages::{ResolvedPackages, STANDIN_VARIABLE};
+use secrecy::ExposeSecret as _;
+pub(crate) use sources::{EXPIRED_KEY, marathon_key};
 use sources::{
     add_sources, added_lists, base_packages, cluster_packages, download_clusterd, install, uploaded,
 };
@@ -57,8 +59,8 @@ pub struct File {
     pub contents: Arc<[u8]>,
 }
 
-/// A script of the recipe. It runs as root in bash, after all previous steps.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A script of the recipe. It runs as root in bash, after all previous steps. `Debug` omits the script, which can have passwords.
+#[derive(Clone, PartialEq, Eq)]
 pub struct Step {
     /// Name for the user, such as `install packages`.
     pub name: &'static str,
@@ -66,6 +68,12 @@ pub struct Step {
     pub kind: &'static str,
     /// Complete script.
     pub script: String,
+}
+
+impl std::fmt::Debug for Step {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.name)
+    }
 }
 
 /// Data that differs between builds of the same recipe. The digest does not include it.
@@ -92,6 +100,8 @@ pub struct Recipe {
     /// SHA-256 of the users' own files and scripts.
     added: BTreeMap<String, String>,
     features: TaskFeatures,
+    /// The digest does not include the proxy, and neither does the image.
+    proxy: Option<Proxy>,
 }
 
 impl From<&node::File> for File {
@@ -107,7 +117,13 @@ impl Recipe {
     /// # Errors
     /// As for [`Additions::load`] and [`ResolvedPackages::load`].
     pub async fn of_spec(spec: &Spec, standin: Option<&Path>) -> Result<Self> {
-        let recipe = Self::load_with(&spec.image, spec.task_features(), standin).await?;
+        let mut recipe = Self::load_with(&spec.image, spec.task_features(), standin).await?;
+        recipe.proxy.clone_from(&spec.proxy);
+        recipe.proxy.iter_mut().for_each(|proxy| proxy.exceptions.push(spec.network.range.to_string()));
+        if !spec.installs_updates {
+            recipe.steps.retain(|step| step.kind != UPDATES_KIND);
+            recipe.digest = digest_of(&recipe.steps, &recipe.files);
+        }
         let Some(ingress) = &spec.ingress else { return Ok(recipe) };
         let recipe = recipe.with_name_servers();
         let lego = "apt-get -q install -- lego || fail 'lego, the ACME client, could not be installed'\n";
@@ -192,6 +208,7 @@ impl Recipe {
             digest,
             added,
             features,
+            proxy: None,
         }
     }
 
@@ -264,6 +281,13 @@ impl Recipe {
             kind: SEAL,
             script: script(&[("BUILD_KEY", key), ("SUDO_MARK", SUDO_MARK)], SEAL_SCRIPTS),
         });
+        if let Some(proxy) = &self.proxy {
+            let direct = quote(&proxy.direct_hosts().collect::<Vec<_>>().join(","));
+            let url = quote(proxy.url().expose_secret());
+            let router = "$(ip -4 route list default | awk '{ print $3; exit }')";
+            let line = format!("export http_proxy={url} https_proxy={url} no_proxy={direct},{router}\n");
+            steps.iter_mut().for_each(|step| step.script.insert_str(0, &line));
+        }
         steps
     }
 
@@ -285,6 +309,7 @@ impl Recipe {
 
 /// Name of the step that prints the manifest as its last line.
 pub const MANIFEST: &str = "write manifest";
+const UPDATES_KIND: &str = "install_updates";
 const MANIFEST_KIND: &str = "write_manifest";
 
 /// Prefix of the lines with which a step reports a warning.
@@ -300,6 +325,7 @@ const SEAL: &str = "seal";
 const MARATHON_ARCHIVE: &str = "/usr/lib/mesostack/marathon.jsa";
 
 const PRELUDE: &str = include_str!("scripts/prelude.sh");
+const REFRESH_LISTS: &str = include_str!("scripts/lists.sh");
 const WRITE_MANIFEST: &str = include_str!("scripts/manifest.sh");
 const CHECK: &[&str] = &[include_str!("scripts/marathon_starts.sh"), include_str!("scripts/check.sh")];
 const SEAL_SCRIPTS: &[&str] =
@@ -329,15 +355,31 @@ fn steps(
         Step {
             name: "refresh package lists",
             kind: "refresh_package_lists",
-            script: script(&[], &[include_str!("scripts/index.sh")]),
+            script: script(&[], &[REFRESH_LISTS, include_str!("scripts/index.sh")]),
+        },
+        Step {
+            name: "install updates",
+            kind: UPDATES_KIND,
+            script: script(&[], &[include_str!("scripts/updates.sh")]),
         },
         Step {
             name: "install ZooKeeper, HAProxy and Java",
             kind: "install_zookeeper,_haproxy_and_java",
-            script: script(&[], &[&install(&base_packages(material)), include_str!("scripts/syslog.sh")]),
+            script: script(
+                &[
+                    ("METRICS_PROGRAM", node::UPDATE_METRICS_PROGRAM),
+                    ("METRICS_SCRIPT", include_str!("scripts/update-metrics.sh")),
+                ],
+                &[
+                    &install(&base_packages(material)),
+                    include_str!("scripts/syslog.sh"),
+                    include_str!("scripts/collectors.sh"),
+                ],
+            ),
         },
     ];
-    steps.extend(additions.certificates_step());
+    // A proxy that decrypts HTTPS needs its certificate for the first download.
+    steps.splice(1..1, additions.certificates_step());
     let instead = ("INSTEAD", if marathon.1.is_empty() { "" } else { INSTEAD_OF_CLUSTERD });
     let sources = add_sources(material);
     if !sources.is_empty() {
@@ -351,7 +393,7 @@ fn steps(
     let lists = added_lists(material);
     if !lists.is_empty() {
         let variables = [instead, ("NEW_SOURCES", &lists)];
-        let script = script(&variables, &[include_str!("scripts/new_lists.sh")]);
+        let script = script(&variables, &[REFRESH_LISTS, include_str!("scripts/new_lists.sh")]);
         steps.push(Step { name: "refresh package lists again", kind: "refresh_package_lists_again", script });
     }
     steps.push(Step {

@@ -3,11 +3,16 @@
 
 use std::collections::BTreeSet;
 
+use mesostack_config::ContainerImage;
+
 use super::{
     BUILD_DIRECTORY,
     packages::{Key, LocalFile, ResolvedPackages, Source},
     quote,
 };
+
+/// Script that defines the function `offer_package`.
+pub(crate) const EXPIRED_KEY: &str = include_str!("scripts/expired_key.sh");
 
 /// Dependencies that ClusterD's package does not declare, and the program that runs Marathon's container
 /// image.
@@ -28,6 +33,7 @@ pub(super) fn base_packages(material: &ResolvedPackages) -> BTreeSet<String> {
         "libzookeeper-java",
         "nftables",
         "prometheus-node-exporter",
+        "prometheus-node-exporter-collectors",
         "unzip",
         "wireguard-go",
         "wireguard-tools",
@@ -91,7 +97,7 @@ pub(super) fn add_sources(material: &ResolvedPackages) -> String {
     let mut text = String::new();
     for (at, source) in material.sources.iter().enumerate() {
         match source {
-            Source::ClusterD { archive, key, fingerprint, .. } => {
+            Source::ClusterD { archive, key, fingerprint, version } => {
                 let (url, file) = match key {
                     Key::Url(url) => (url.as_str(), format!("{BUILD_DIRECTORY}/clusterd.asc")),
                     Key::Local(file) => ("", uploaded(file)),
@@ -101,10 +107,13 @@ pub(super) fn add_sources(material: &ResolvedPackages) -> String {
                     ("CLUSTERD_KEY_URL", url),
                     ("CLUSTERD_KEY_FILE", &file),
                     ("CLUSTERD_KEY", fingerprint),
+                    ("CLUSTERD_VERSION", version),
+                    ("MARATHON_KEY", &super::marathon_image(material).map(marathon_key).unwrap_or_default()),
                 ];
                 for (name, value) in settings {
                     text.push_str(&format!("{name}={}\n", quote(value)));
                 }
+                text.push_str(EXPIRED_KEY);
                 text.push_str(include_str!("scripts/clusterd_source.sh"));
             }
             Source::Local(_) | Source::MarathonImage(_) => {}
@@ -134,6 +143,15 @@ pub(super) fn add_sources(material: &ResolvedPackages) -> String {
         }
     }
     text
+}
+
+/// Returns the last key of a suggested `packages.clusterd`, with its comma. The default image needs no key.
+pub(crate) fn marathon_key(image: &ContainerImage) -> String {
+    if *image == ContainerImage::last_marathon_release() {
+        String::new()
+    } else {
+        format!(", marathon = \"{image}\"")
+    }
 }
 
 /// Path of an uploaded file on the build machine. The checksum distinguishes files of the same name.

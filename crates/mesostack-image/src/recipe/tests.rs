@@ -12,6 +12,7 @@ mod sandbox;
 mod seal;
 mod sshd;
 mod tasks;
+mod updates_and_proxy;
 mod web_interface;
 
 use super::{
@@ -102,6 +103,7 @@ fn sealing_comes_last_and_the_check_before_the_manifest() {
         [
             "prepare",
             "refresh package lists",
+            "install updates",
             "install ZooKeeper, HAProxy and Java",
             "install Mesos and Marathon",
             "find the daemons",
@@ -122,7 +124,9 @@ fn clusterd_is_used_only_after_its_pinned_key_was_verified() {
     let at = |needle: &str| text.find(needle).unwrap_or_else(|| panic!("{needle} is missing"));
     assert!(text.contains(CLUSTERD_KEY_FINGERPRINT));
     assert!(at("trust clusterd") < at("/etc/apt/sources.list.d/clusterd.list"));
-    assert!(at("/etc/apt/sources.list.d/clusterd.list") < at("CLUSTERD_VERSION=1.11.0-0.9.\n"));
+    assert!(
+        at("/etc/apt/sources.list.d/clusterd.list") < at("CLUSTERD_VERSION=1.11.0-0.9.\nCLUSTERD_PACKAGE")
+    );
     assert!(at("libsasl2-modules") < at("CLUSTERD_VERSION=1.11.0-0.9.\n"));
     assert!(text.contains("signed-by=/etc/apt/keyrings/clusterd.gpg"));
 }

@@ -10,5 +10,9 @@ case "$ID:${VERSION_CODENAME:-}" in
         ;;
 esac
 [ -z "$CLUSTERD_KEY_URL" ] || fetch "$CLUSTERD_KEY_URL" "$CLUSTERD_KEY_FILE"
-trust clusterd "$CLUSTERD_KEY_FILE" "$CLUSTERD_KEY"
+advise() {
+    local said
+    if said=$(offer_package "${archive%% *}" "$VERSION_CODENAME" "$(dpkg --print-architecture)"); then echo "Instead, $said"; else echo "$INSTEAD; $said"; fi
+}
+trust clusterd "$CLUSTERD_KEY_FILE" "$CLUSTERD_KEY" advise
 printf 'deb [signed-by=/etc/apt/keyrings/clusterd.gpg] %s\n' "$archive" >/etc/apt/sources.list.d/clusterd.list

@@ -13,6 +13,6 @@ if systemd-detect-virt --quiet --container; then
     rm -rf /var/lib/containers/storage /run/containers/storage
 fi
 said=$(podman pull --quiet "$MARATHON_IMAGE" 2>&1) ||
-    fail "Marathon's container image $MARATHON_IMAGE could not be pulled: $(printf '%s\n' "$said" | tail -n 2 | tr '\n' ' ')"
+    fail "Marathon's container image $MARATHON_IMAGE could not be pulled: $(printf '%s\n' "$said" | tail -n 2 | paste -s -d ' '). $no_connection"
 install -d -m 0755 /etc/mesostack
 podman image inspect --format '{{.Digest}}' "$MARATHON_IMAGE" >/etc/mesostack/marathon.image-digest

@@ -14,7 +14,8 @@ marathon_starts() {
         JDK_JAVA_OPTIONS=--add-opens=java.base/java.lang=ALL-UNNAMED
     )
     if [ -n "$MARATHON_IMAGE" ]; then
-        said=$(timeout 600 podman run --rm --pull never --user 65534:65534 --network host "${settings[@]/#/--env=}" "$MARATHON_IMAGE" 2>&1) || state=$?
+        # podman would store the proxy's variables, with the password, in its database.
+        said=$(timeout 600 podman run --rm --http-proxy=false --pull never --user 65534:65534 --network host "${settings[@]/#/--env=}" "$MARATHON_IMAGE" 2>&1) || state=$?
     else
         # Marathon reads every MARATHON_… variable as a flag, also those of this script.
         said=$(timeout 600 env -i PATH="$PATH" HOME=/root LC_ALL="$LC_ALL" "${settings[@]}" /usr/bin/marathon 2>&1) || state=$?

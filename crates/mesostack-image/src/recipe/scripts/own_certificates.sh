@@ -1,1 +1,2 @@
-update-ca-certificates || fail "the certificates could not be added"
+# A base without this program gets the certificates when the package ca-certificates is installed.
+! command -v update-ca-certificates >/dev/null || update-ca-certificates || fail "the certificates could not be added"

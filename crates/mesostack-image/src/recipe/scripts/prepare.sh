@@ -29,11 +29,13 @@ fi
 printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d
 chmod 0755 /usr/sbin/policy-rc.d
 
+# A version in image.install can be lower than the update that the build installs first.
 # Unsafe only for a machine that loses its power now; ours ends with a sync, or is thrown away.
 cat >/etc/apt/apt.conf.d/99mesostack-build <<'END'
 APT::Install-Recommends "false";
 APT::Install-Suggests "false";
 APT::Get::Assume-Yes "true";
+APT::Get::allow-downgrades "true";
 APT::Update::Error-Mode "any";
 Acquire::Retries "5";
 Acquire::http::Timeout "30";

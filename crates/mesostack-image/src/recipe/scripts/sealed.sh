@@ -15,6 +15,9 @@ left=$(
     done
     if [ -s /etc/machine-id ]; then echo "/etc/machine-id (not empty)"; fi
     if [ -n "$BUILD_KEY" ]; then grep -rlsF -e "$BUILD_KEY" /etc /root /home || true; fi
+    if [[ ${http_proxy:-} == *@* ]]; then
+        grep -rlsF -D skip -f - /etc /root /home /opt /usr/local <<<"${http_proxy%@*}@" | sed "s/\$/ (has the proxy's password)/" || true
+    fi
     grep -rlsF -e "$SUDO_MARK" /etc/sudoers /etc/sudoers.d || true
     grep -rlsF -e "$build_host" /etc --exclude=manifest.json || true
 )

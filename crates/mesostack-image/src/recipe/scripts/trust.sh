@@ -1,4 +1,5 @@
-# trust NAME KEYFILE FINGERPRINT: KEYFILE has to hold exactly the one key we were told of, alive. Only then apt gets it.
+# trust NAME KEYFILE FINGERPRINT [COMMAND…]: KEYFILE has to hold exactly the one key we were told of, alive. Only then apt gets it.
+# COMMAND prints the advice for an expired key.
 trust() {
     local name=$1 file=$2 wanted=$3 listing primaries found validity expires home
     listing=$(gpg --batch --with-colons --show-keys "$file" 2>/dev/null) || fail "$name: $file is no OpenPGP key"
@@ -10,6 +11,7 @@ trust() {
     expires=$(printf '%s\n' "$listing" | awk -F: '$1 == "pub" { print $7; exit }')
     [ "$validity" != r ] || fail "$name: key $wanted has been revoked"
     if [ "$validity" = e ] || { [ -n "$expires" ] && [ "$expires" -le "$(date +%s)" ]; }; then
+        [ $# = 3 ] || INSTEAD=$("${@:4}")
         fail "$name: key $wanted expired on $(date -u -d "@$expires" +%F); its owner has to publish it again with a later date"
     fi
     home=$(mktemp -d)
@@ -24,8 +26,11 @@ trust() {
 
 # fetch URL FILE: with retries; a page that says "not found" is a failure.
 fetch() {
+    # The retries below would take minutes where packets are dropped. Any answer passes this check.
+    curl --head --silent --proto '=http,https' --retry 1 --connect-timeout 20 --max-time 300 --output /dev/null -- "$1" ||
+        [ $? != 28 ] || fail "the server of $1 does not answer. $no_connection"
     curl --fail --silent --show-error --location --proto '=http,https' --retry 5 --retry-delay 2 --retry-all-errors \
-        --connect-timeout 30 --max-time 900 --output "$2" -- "$1" || fail "$1 could not be fetched"
+        --connect-timeout 30 --max-time 900 --output "$2" -- "$1" || fail "$1 could not be fetched. $no_connection"
 }
 
 # expect_sum SHA256 FILE

@@ -38,7 +38,9 @@ fn files_packages_and_scripts_come_in_this_order_before_the_check() {
     recipe.steps(&circumstances()).iter().for_each(|step| is_bash(&step.script));
     let text = whole(&recipe);
     let (before_mesos, _) = text.rsplit_once("mesos.deb").unwrap();
-    assert!(before_mesos.contains("/ca-certificates/my ca.crt'\n\nupdate-ca-certificates"), "{text}");
+    let (before_downloads, _) = before_mesos.split_once("refresh_lists").unwrap();
+    let (_, after_copy) = before_downloads.split_once("/ca-certificates/my ca.crt'\n").unwrap();
+    assert!(after_copy.contains("|| update-ca-certificates"), "{text}");
     let (before, after) = text.split_once("apt-get -q install -- prometheus-node-exporter").unwrap();
     assert!(before.contains("policy-rc.d"), "no service starts during the build");
     assert!(

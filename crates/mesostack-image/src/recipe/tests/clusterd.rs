@@ -117,6 +117,17 @@ async fn packages_are_installed_from_a_mirror_with_its_own_key() {
 }
 
 #[tokio::test]
+async fn an_expired_key_stops_the_build_machine_with_a_line_that_installs_the_package() {
+    let archive = Archive::new("1y", &DAEMONS);
+    let said = archive.install().await.unwrap_err();
+    assert!(said.contains("expired on 2021-09-13") && said.contains("you trust"), "{said}");
+    let line = said.split('`').nth(1).unwrap();
+    let keys =
+        line.strip_prefix("packages = { clusterd = {").and_then(|rest| rest.strip_suffix("} }")).unwrap();
+    archive.install_from(keys).await.unwrap();
+}
+
+#[tokio::test]
 async fn errors_of_the_archive_are_reported_with_advice() {
     let expired = Archive::new("1y", &DAEMONS);
     let unsigned = Archive::new("never", &DAEMONS);
@@ -133,7 +144,6 @@ async fn errors_of_the_archive_are_reported_with_advice() {
     std::fs::remove_file(no_package.path("Debian/mesos.deb")).unwrap();
     let changed = Archive::new("never", &["/usr/bin/mesos-master", "/usr/bin/clusterd-agent"]);
     for (archive, step, reason) in [
-        (&expired, "fetch package sources", "expired on 2021-09-13"),
         (&no_key, "fetch package sources", "key.asc could not be fetched"),
         (&gone, "refresh package lists again", "does not have a Release file"),
         (&unsigned, "refresh package lists again", "is not signed"),

@@ -1,0 +1,56 @@
+//! The checksum of ClusterD's package from an archive whose key has expired. GnuPG verifies the archive's signature, in the
+//! script that the build machine runs too.
+
+use std::{io, process::Stdio, time::Duration};
+
+use futures::future::join_all;
+use mesostack_config::without_passwords;
+use mesostack_node::Script;
+use tokio::{fs, process::Command, time::timeout};
+
+use super::{archive::Suite, judge::Wanted};
+use crate::recipe::{EXPIRED_KEY, marathon_key};
+
+const TIME_LIMIT: Duration = Duration::from_secs(60);
+
+/// Replaces `help` by the complete lines for the suites that pass the verification. Adds the reason for each other suite.
+pub(super) async fn add_checksums(help: &mut String, wanted: Wanted<'_>, key: &[u8], suites: &[Suite]) {
+    let results = join_all(suites.iter().map(|suite| verify(wanted, key, *suite))).await.into_iter();
+    let results = results.map(|result| {
+        result
+            .unwrap_or_else(|error| (false, format!("the archive's signature could not be checked: {error}")))
+    });
+    let (verified, refused): (Vec<_>, Vec<_>) = results.partition(|(is_verified, _)| *is_verified);
+    if !verified.is_empty() {
+        *help = verified.into_iter().map(|(_, text)| text).collect::<Vec<_>>().join(". Or, ");
+    }
+    help.extend(refused.into_iter().map(|(_, reason)| format!("; {reason}")));
+}
+
+/// Returns whether the suite has passed, and what the script has printed.
+async fn verify(
+    Wanted { archive, marathon, .. }: Wanted<'_>,
+    key: &[u8],
+    suite: Suite,
+) -> io::Result<(bool, String)> {
+    // Only its owner can read the script, whose address of the archive can have a password.
+    let (key_file, script_file) = (tempfile::NamedTempFile::new()?, tempfile::NamedTempFile::new()?);
+    let script = Script::default()
+        .variable("CLUSTERD_KEY_FILE", key_file.path().display())
+        .variables(&[("CLUSTERD_KEY", &archive.fingerprint), ("CLUSTERD_VERSION", &archive.version)])
+        .variable("MARATHON_KEY", marathon_key(marathon))
+        .text(EXPIRED_KEY)
+        .command([
+            "offer_package",
+            &format!("{}/{}", archive.base_url, suite.folder),
+            suite.name,
+            "amd64",
+            "arm64",
+        ]);
+    fs::write(&key_file, key).await?;
+    fs::write(&script_file, script.into_text()).await?;
+    let running =
+        Command::new("bash").arg(script_file.path()).stdin(Stdio::null()).kill_on_drop(true).output();
+    let output = timeout(TIME_LIMIT, running).await??;
+    Ok((output.status.success(), without_passwords(String::from_utf8_lossy(&output.stdout).trim())))
+}

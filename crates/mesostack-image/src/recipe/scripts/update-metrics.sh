@@ -1,0 +1,24 @@
+#!/bin/bash
+# Written by mesostack. Prints metrics about waiting updates, and about a replaced kernel and libraries. Installs nothing.
+# With --refresh, the package lists are fetched first, unless that was done in the last 23 hours.
+collectors=/usr/share/prometheus-node-exporter-collectors
+stamp=/var/lib/apt/mesostack-lists.stamp
+if [ "${1:-}" = --refresh ] && [ -z "$(find "$stamp" -mmin -1380 2>/dev/null)" ]; then
+    timeout 900 apt-get -qq -o APT::Update::Error-Mode=any -o Acquire::Languages=none update >&2 && touch "$stamp"
+fi
+echo "mesostack_image_built_timestamp_seconds $(date +%s --date "$(grep -o '"built":"[^"]*' /etc/mesostack/manifest.json | cut -d '"' -f 4)")"
+
+# Debian writes /run/reboot-required only with unattended-upgrades. An update can also keep the name of the kernel's file.
+running=$(uname -r) is_replaced=0
+newest=$(find /boot -maxdepth 1 -regex "/boot/vmlinuz-[^-]*\(-[0-9]+\)?-$(sed -E 's/^[^-]*(-[0-9]+)?-//' <<<"$running")" | sort -V | tail -n 1)
+if [ -n "$newest" ] && ! systemd-detect-virt --quiet --container; then
+    [ "$newest" = "/boot/vmlinuz-$running" ] && [ "$(stat -c %Z "$newest")" -lt "$(awk '$1 == "btime" { print $2 }' /proc/stat)" ] || is_replaced=1
+fi
+echo "mesostack_kernel_replaced $is_replaced"
+
+# The collector also lists deleted data below /var/lib, and fails if a process ends while it is read.
+{ "$collectors/deleted_libraries.py" || "$collectors/deleted_libraries.py"; } | awk '/^#/ || /library_path="(\/usr)?\/lib/ && /\.so/'
+# Without lists, the collector reports that no update is waiting. Ubuntu 22.04 has only apt.sh.
+fetched=$(stat -c %Y "$stamp" 2>/dev/null)
+if [ -e "$collectors/apt_info.py" ]; then "$collectors/apt_info.py"; else "$collectors/apt.sh"; fi || fetched=
+echo "mesostack_package_lists_timestamp_seconds ${fetched:-0}"
