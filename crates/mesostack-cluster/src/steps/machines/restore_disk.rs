@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cloudstack::{
-    Id, JobLength,
+    AsyncCommand, Id, JobLength,
     resource::{CreateVolume, ListVolumes, Volume},
 };
 use mesostack_messages::events::Work;
@@ -126,28 +126,29 @@ impl StepKind for SwitchDataDisk {
 
 impl SwitchDataDisk {
     async fn untag(&self, run: &RunContext<'_>, work: &Work, disk: &Id) -> Result<(), StepError> {
-        let (engine, (mark, untag)) = (&run.engine, data_disks::untag_commands(disk, &self.agent));
-        let holds = async |is_done: fn(&Volume) -> bool| {
-            Ok::<_, StepError>(
-                engine.client.list(&ListVolumes::new().id(disk)).await?.iter().all(is_done).then_some(()),
-            )
-        };
-        let is_marked = async || holds(|volume| data_disks::former_agent(volume).is_some()).await;
-        if is_marked().await?.is_none() {
-            engine
-                .create_once(work, is_marked, async || {
-                    engine.run_job(&mark, JobLength::Short).await.map(drop)
-                })
-                .await?;
+        let (mark, untag) = data_disks::untag_commands(disk, &self.agent);
+        run.change_volume(work, disk, &mark, |volume| data_disks::former_agent(volume).is_some()).await?;
+        run.change_volume(work, disk, &untag, |volume| data_disks::tagged_agent(volume).is_none()).await
+    }
+}
+
+impl RunContext<'_> {
+    /// Runs a short job, unless the volume shows that the job `is_done`.
+    async fn change_volume<C: AsyncCommand>(
+        &self,
+        work: &Work,
+        disk: &Id,
+        command: &C,
+        is_done: fn(&Volume) -> bool,
+    ) -> Result<(), StepError> {
+        let (engine, list) = (&self.engine, ListVolumes::new().id(disk));
+        let find =
+            async || Ok::<_, StepError>(engine.client.list(&list).await?.iter().all(is_done).then_some(()));
+        if find().await?.is_some() {
+            return Ok(());
         }
-        let is_untagged = async || holds(|volume| data_disks::tagged_agent(volume).is_none()).await;
-        if is_untagged().await?.is_none() {
-            engine
-                .create_once(work, is_untagged, async || {
-                    engine.run_job(&untag, JobLength::Short).await.map(drop)
-                })
-                .await?;
-        }
-        Ok(())
+        engine
+            .create_once(work, find, async || engine.run_job(command, JobLength::Short).await.map(drop))
+            .await
     }
 }
