@@ -67,8 +67,8 @@ pub use self::{
         limits::{Needs, check as check_limits, shortage},
         plan, plan_adoption, plan_agent_replacements, plan_backup_snapshots, plan_destruction,
         plan_disk_restores, plan_keeping_marathon, plan_marathon, plan_masters_removal, plan_record_repair,
-        plan_recovery_end, plan_spreading, plan_upgrade_tags, replacement_obstacles, replacement_refusal,
-        spread_after_replacement, upgrade_target_remark,
+        plan_recovery_end, plan_spreading, plan_start, plan_stop, plan_upgrade_tags, replacement_obstacles,
+        replacement_refusal, spread_after_replacement, stop_obstacle, upgrade_target_remark,
     },
     record::{
         OperatorList, Record, Soak, builds, data_disks::name_of_copy, host_key_tag, is_network_of, tags_of,

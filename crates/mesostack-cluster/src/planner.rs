@@ -50,6 +50,7 @@ mod root_disks;
 mod rules;
 mod snapshot_policies;
 mod snapshots;
+mod stop;
 mod task_features;
 #[cfg(test)]
 mod tests;
@@ -75,6 +76,7 @@ pub use self::{
     recovery::{after_masters_removal, has_lost_masters, plan_masters_removal, plan_recovery_end},
     replacement_advice::{replacement_obstacles, replacement_refusal},
     snapshots::plan_backup_snapshots,
+    stop::{plan_start, plan_stop, stop_obstacle},
     upgrade_tags::{plan_upgrade_tags, upgrade_target_remark},
 };
 use self::{delete_protection::protection_obstacle, ensemble::EnsembleState};
@@ -93,6 +95,10 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     plan.obstacles.extend(observed.changes_of_others.lost_record.clone());
     if observed.record().own_keys().next().is_none() && !plan.obstacles.is_empty() {
         // Without the record, all other findings would be wrong.
+        return plan;
+    }
+    if let Some(stopped) = stop_obstacle(observed) {
+        plan.obstacles.push(stopped);
         return plan;
     }
     let mut obstacles = std::mem::take(&mut plan.obstacles);

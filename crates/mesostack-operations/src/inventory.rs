@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use mesostack_cluster::{Desired, LostDisk, MachineState, Observed, VirtualMachine, has_lost_masters};
+use mesostack_cluster::{
+    Desired, LostDisk, MachineState, Observed, VirtualMachine, has_lost_masters, stop_obstacle,
+};
 use mesostack_config::{Node, Role};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::{self as node, Absence, Cause, Members, NodeEndpoint, Problem, RefusedLogin, Status};
@@ -24,8 +26,17 @@ pub struct Inventory<'a> {
 }
 
 impl<'a> Inventory<'a> {
-    fn machine(self, node: &Node) -> Option<&'a VirtualMachine> {
+    pub(super) fn machine(self, node: &Node) -> Option<&'a VirtualMachine> {
         self.observed.machine(&node::host_name(&self.desired.spec, node))
+    }
+
+    /// Checks that `mesostack stop` has not stopped the cluster.
+    ///
+    /// # Errors
+    /// The cluster is stopped.
+    pub fn check_not_stopped(self) -> Result<(), UserError> {
+        stop_obstacle(self.observed)
+            .map_or(Ok(()), |stopped| Err(UserError::new(stopped.message, stopped.help.unwrap_or_default())))
     }
 
     /// Returns the addresses and the host key of a node.
@@ -69,6 +80,13 @@ impl<'a> Inventory<'a> {
     /// # Errors
     /// None has one, or an endpoint is not known.
     pub fn existing_endpoints(self, nodes: Vec<Node>) -> Result<Vec<NodeEndpoint>> {
+        if !nodes
+            .iter()
+            .filter_map(|node| self.machine(node))
+            .any(|machine| machine.state == MachineState::Running)
+        {
+            self.check_not_stopped()?;
+        }
         let endpoints =
             nodes.into_iter().filter(|node| self.machine(node).is_some()).map(|node| self.endpoint(node));
         let endpoints = endpoints.collect::<Result<Vec<_>>>()?;
@@ -151,6 +169,12 @@ impl<'a> Inventory<'a> {
         deadline: Instant,
     ) -> Result<Status> {
         let (spec, observed) = (&self.desired.spec, self.observed);
+        if let Some(since) = observed.stopped_since().map(node::one_line) {
+            let running =
+                spec.masters().len() + self.desired.agents(observed).len() - self.absent_nodes().len();
+            let problems = vec![Problem { node: None, cause: Cause::ClusterStopped { since, running } }];
+            return Ok(Status { problems, ..Status::default() });
+        }
         let masters = spec.masters().into_iter().filter(|master| !missing.contains(master));
         let masters = masters.map(|node| self.endpoint(node)).collect::<Result<Vec<_>>>()?;
         let agents = self.desired.agents(observed);

@@ -18,7 +18,7 @@ mod journal;
 mod kept_secrets;
 pub mod logins;
 mod missed_changes;
-mod mixed_images;
+mod node_images;
 mod node_requests;
 pub mod protect;
 pub mod recover;
@@ -27,6 +27,7 @@ mod repairs;
 pub mod restore;
 mod side_effects;
 mod snapshot_health;
+pub mod stop;
 pub mod task_secrets;
 mod time;
 pub mod timeline;
@@ -54,7 +55,7 @@ pub use self::{
     health::{HEALTH_INTERVAL, HEALTH_TIMEOUT, KnownCloud},
     inventory::Inventory,
     journal::Journal,
-    mixed_images::image_problem,
+    node_images::{NodeImage, image_problem},
     node_requests::Services,
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},
 };

@@ -123,6 +123,20 @@ pub enum StepError {
         /// The reason.
         why: String,
     },
+    /// `mesostack stop` could not end the tasks of some agents.
+    #[error(
+        "tasks may still run on {why}. `mesostack stop --force` stops the machines anyway, and `mesostack start` lets all tasks run again"
+    )]
+    TasksLeft {
+        /// The agents, each with the reason.
+        why: String,
+    },
+    /// `mesostack start` could not bring all nodes back.
+    #[error("not all nodes are back: {why}. Run `mesostack heal`, and then `mesostack start` again")]
+    NotBack {
+        /// The nodes and their state.
+        why: String,
+    },
     /// An application lacks instances although the agent that they ran on is back.
     #[error("an application has not recovered: {why}; see `mesostack status`")]
     NotRecovered {

@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use mesostack_config::majority;
+use mesostack_node::{MAX_IMAGE_DAYS, MAX_LISTS_DAYS};
 use serde_json::json;
 
 /// A rule. `CLUSTER` in its expression stands for a label matcher.
@@ -134,6 +135,35 @@ fn rules(masters: u16, agents: u16) -> Vec<Rule> {
             "min by (node, mountpoint) (node_filesystem_avail_bytes{CLUSTER,fstype!~\"tmpfs|ramfs|squashfs|overlay|iso9660\"} \
              / node_filesystem_size_bytes) < 0.1",
             "{{ $labels.node }} has {{ $value | humanizePercentage }} of {{ $labels.mountpoint }} left",
+        ),
+        warning(
+            "NodeImageOld",
+            "1h",
+            &format!(
+                "floor((time() - min(mesostack_image_built_timestamp_seconds{{CLUSTER}})) / 86400) >= {MAX_IMAGE_DAYS}"
+            ),
+            "nodes have an image that is {{ $value }} days old",
+        ),
+        // unattended-upgrades needs a day.
+        warning(
+            "NodeSecurityUpdatesWaiting",
+            "2d",
+            "sum by (node) (max_over_time(apt_upgrades_pending{CLUSTER,origin=~\".*[Ss]ecurity.*\"}[15m])) > 0",
+            "{{ $labels.node }} has {{ $value }} security updates waiting",
+        ),
+        warning(
+            "NodeRunsReplacedSoftware",
+            "1h",
+            "count by (node) (mesostack_kernel_replaced{CLUSTER} == 1 or node_processes_linking_deleted_libraries{CLUSTER} > 0)",
+            "{{ $labels.node }} still runs a replaced kernel or library",
+        ),
+        warning(
+            "NodeUpdatesUnknown",
+            "3h",
+            &format!(
+                "up{{CLUSTER,service=\"node\"}} == 1 unless on (node) time() - mesostack_package_lists_timestamp_seconds{{CLUSTER}} < {MAX_LISTS_DAYS} * 86400"
+            ),
+            "it is not known whether {{ $labels.node }} has updates waiting",
         ),
     ]
 }

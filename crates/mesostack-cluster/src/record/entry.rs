@@ -83,6 +83,8 @@ pub(crate) enum Entry<'a> {
     SnapshotPolicies,
     /// The backup from which the cluster is being created. It is written before the first machine, and stays until the data is back.
     Restoring(&'a str),
+    /// The time at which `mesostack stop` began. It is written before the first task ends, and `mesostack start` removes it.
+    Stopped(jiff::Timestamp),
 }
 
 impl Entry<'_> {
@@ -112,6 +114,7 @@ impl Entry<'_> {
             Self::Initializer(node, id) => (TagKind::Initializer.key_for(node), id.to_string()),
             Self::SnapshotPolicies => (TagKind::SnapshotPolicies.key(), flag()),
             Self::Restoring(backup) => (TagKind::Restoring.key(), backup.to_owned()),
+            Self::Stopped(time) => (TagKind::Stopped.key(), time.strftime("%F %R UTC").to_string()),
             Self::RotatesOutput => (TagKind::RotatesOutput.key(), flag()),
             Self::OutdatedLogins(node) => (TagKind::OutdatedLogins.key_for(node), flag()),
         }

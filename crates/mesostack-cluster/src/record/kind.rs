@@ -41,11 +41,12 @@ pub(crate) enum TagKind {
     RotatesOutput,
     SnapshotPolicies,
     Restoring,
+    Stopped,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 31] = [
+const KEYS: [(TagKind, &str); 32] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -77,6 +78,7 @@ const KEYS: [(TagKind, &str); 31] = [
     (TagKind::RotatesOutput, "rotation"),
     (TagKind::SnapshotPolicies, "snapshots"),
     (TagKind::Restoring, "restoring"),
+    (TagKind::Stopped, "stopped"),
 ];
 
 impl TagKind {

@@ -220,6 +220,11 @@ impl Observed {
         self.record().value(TagKind::Restoring, "")
     }
 
+    /// Returns the time of `mesostack stop`, unless `mesostack start` has followed.
+    pub fn stopped_since(&self) -> Option<&str> {
+        self.record().value(TagKind::Stopped, "")
+    }
+
     /// Returns true if a master has missed the removal of a login. Its secrets are never read, and its gateway gets no public requests.
     pub fn has_outdated_logins(&self, host_name: &str) -> bool {
         self.record().value(TagKind::OutdatedLogins, host_name).is_some()

@@ -44,7 +44,7 @@ fn is_readable(cluster: &str, key: &str, value: &str) -> bool {
         Cluster | AdoptedCluster | GuestCluster | AdoptedAddress | KeyPair | FurtherKeyPair => true,
         OwnAddress => value.parse::<std::net::Ipv4Addr>().is_ok(),
         ReconfiguringMasters | MarathonStopped | Recovering | Operator | RotatesOutput => true,
-        SnapshotPolicies | Restoring => true,
+        SnapshotPolicies | Restoring | Stopped => true,
         Masters => subject.parse::<u16>().is_ok(),
         Protection => read_protection(subject, value).is_some(),
         Target => subject.parse::<u32>().is_ok() && read_target(value).is_some(),

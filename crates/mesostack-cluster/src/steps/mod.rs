@@ -15,6 +15,7 @@ mod wait;
 
 /// Steps that take agents out of service, and move their tasks.
 mod agents {
+    pub(super) mod all_tasks;
     pub(super) mod departure;
     pub(super) mod drain;
     pub(super) mod lost_agent;
@@ -54,6 +55,7 @@ mod machines {
     mod retire;
     pub(super) mod snapshot;
     pub(super) mod start_machine;
+    pub(super) mod stop_machine;
     mod trial_deployment;
     mod user_data;
 
@@ -305,6 +307,10 @@ steps! {
     agents::spread => SpreadInstances,
     masters::marathon => SwitchMarathon,
     masters::outdated_logins => ExcludeMaster,
+    agents::all_tasks => EndTasks,
+    machines::stop_machine => Stop,
+    agents::all_tasks => ResumeTasks,
+    agents::all_tasks => AwaitService,
 }
 
 /// A step's data with the name of its kind.

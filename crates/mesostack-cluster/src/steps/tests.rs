@@ -221,7 +221,13 @@ fn of_data_disks() -> Vec<Action> {
 
 #[test]
 fn plans_and_events_of_each_kind_of_step_are_pinned() {
-    let lines = one_of_each().into_iter().chain(of_data_disks()).map(|action| {
+    let of_stops = [
+        EndTasks { agents: Vec::new(), is_forced: false }.into(),
+        Stop { host_name: "mesos-agent-1".to_owned() }.into(),
+        ResumeTasks { agents: Vec::new() }.into(),
+        AwaitService { nodes: Vec::new() }.into(),
+    ];
+    let lines = one_of_each().into_iter().chain(of_data_disks()).chain(of_stops).map(|action| {
         let mut plan = Plan::default();
         plan.add(action.clone(), [], []);
         // What events and journals say, then what `plan --json` says: as text, since the order of the fields counts too.

@@ -62,6 +62,9 @@ impl Healer<'_> {
             }
             Next::Wait(reason) => HealEvent::Waiting { reason },
             Next::GivenUp(nodes) => HealEvent::GivenUp { nodes },
+            Next::Nothing if found.status.is_stopped() => {
+                HealEvent::Waiting { reason: "the cluster was stopped on purpose" }
+            }
             Next::Nothing if found.status.healthy => HealEvent::Healthy,
             Next::Nothing => HealEvent::Waiting { reason: "the problems that are left need no repair" },
         };

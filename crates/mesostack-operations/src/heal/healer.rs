@@ -70,6 +70,9 @@ impl<'a> Healer<'a> {
             cancellable(stop, deadline, inventory.status_without(&missing, &*self.nodes, deadline)).await;
         self.cloud.note_problems(status.as_ref().ok().map(|status| status.problems.as_slice()));
         let mut status = status?;
+        if status.is_stopped() {
+            return Ok(Finding { status, faults: BTreeMap::new(), awaiting_restore: BTreeMap::new() });
+        }
         if status.leading_master.is_none() {
             let endpoints = inventory.condition_endpoints(&status, false);
             let asked = async { Ok(self.nodes.conditions(&endpoints, deadline).await) };

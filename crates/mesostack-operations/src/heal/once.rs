@@ -178,6 +178,7 @@ fn is_lasting(cause: &Cause) -> bool {
             | AgentDrained(_)
             | AgentDeactivated(_)
             | MachineStopped
+            | ClusterStopped { .. }
             | ServiceStopped(_)
             | LoginsOutdated
             | DataDiskLost { .. }

@@ -78,6 +78,7 @@ mod snapshots;
 mod speed;
 mod spread;
 mod stock_accounts;
+mod stop;
 mod stopped_services;
 mod surge;
 mod task_secrets;

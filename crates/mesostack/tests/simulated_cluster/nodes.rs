@@ -476,6 +476,9 @@ impl Nodes for FakeNodes {
             return DrainOutcome::TimedOut;
         }
         self.drained.lock().expect("no panic").push(agent.name());
+        if *keeps_volumes && self.scheduler.lock().expect("no panic").drain_for_stop(&agent.name()) {
+            return DrainOutcome::Completed;
+        }
         if !keeps_volumes {
             self.removals.lock().expect("no panic").push(format!("gone {}", agent.name()));
         }

@@ -24,6 +24,8 @@ const START: Duration = Duration::from_secs(20);
 /// The agents and the applications.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Scheduler {
+    /// Set if drained agents return with the same machines.
+    pub(crate) keeps_drained_agents: bool,
     agents: BTreeMap<String, Agent>,
     pub(crate) applications: BTreeMap<String, Application>,
     /// The number of ids that were given out. It also varies the placement.
@@ -161,6 +163,17 @@ impl Scheduler {
         self.agents.remove(name);
         self.end_tasks(name, Application::note_loss);
         self.place();
+    }
+
+    /// Ends the tasks of an agent that stays registered. Returns false, and does nothing, unless the test stops the cluster.
+    pub(crate) fn drain_for_stop(&mut self, name: &str) -> bool {
+        let Some(agent) = self.agents.get_mut(name).filter(|_| self.keeps_drained_agents) else {
+            return false;
+        };
+        agent.deactivated = true;
+        self.end_tasks(name, Application::note_loss);
+        self.place();
+        true
     }
 
     fn end_tasks(&mut self, agent: &str, after_loss: fn(&mut Application)) {

@@ -180,7 +180,7 @@ impl RunContext<'_> {
     }
 
     /// Waits until a machine is neither starting nor stopping, and returns its state.
-    pub(super) async fn wait_for_stable_state(
+    pub(crate) async fn wait_for_stable_state(
         &self,
         work: &Work,
         id: &Id,

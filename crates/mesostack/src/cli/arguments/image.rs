@@ -15,6 +15,9 @@ pub(crate) enum Image {
         /// Action for the resources of a failed build
         #[arg(long, value_enum, default_value_t = OnError::Cleanup, value_name = "WHAT")]
         on_error: OnError,
+        /// Make no template if the recipe, the base and all packages are those of the newest image
+        #[arg(long)]
+        if_changed: bool,
     },
     /// Check [image] in the file, and check that the zone, the offering, the base template and the network exist in the
     /// cloud
@@ -29,6 +32,15 @@ pub(crate) enum Image {
         #[command(flatten)]
         confirmation: Confirmation,
     },
+    /// Delete the older images with the name in the file that no machine uses
+    Prune {
+        /// Number of newest images that stay; `upgrade --back` needs two
+        #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u16).range(1..))]
+        keep: u16,
+        #[command(flatten)]
+        confirmation: Confirmation,
+    },
+
     /// Remove resources that interrupted builds left in the cloud
     Gc {
         /// Remove the resources of this build, even if it may still be running or was kept on purpose

@@ -119,6 +119,26 @@ pub(crate) enum Command {
     /// Starts stopped machines, creates missing ones, restarts services that failed, and replaces a node that stays broken.
     /// Changes of the file need `mesostack apply` instead. If most masters are lost, use `mesostack recover`.
     Heal(Heal),
+    /// End all tasks cleanly, and stop all machines
+    ///
+    /// The agents are drained and stopped first, and then the masters. Applications, data and addresses are kept for `mesostack
+    /// start`. If a stop is interrupted, run it again, or undo it with `mesostack start`.
+    Stop {
+        /// Stop the machines even if Mesos cannot end all tasks
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        options: OperationOptions,
+    },
+
+    /// Start a stopped cluster, and wait until its nodes and applications are healthy
+    ///
+    /// If a start is interrupted, run it again.
+    Start {
+        #[command(flatten)]
+        options: OperationOptions,
+    },
+
     /// Take over a running cluster that Terraform or somebody else made
     ///
     /// Shows which machines become which nodes, and which settings of the file do not fit yet. Then it writes tags of the
@@ -284,6 +304,8 @@ impl Command {
             | Self::Adopt(Adopt { options, .. })
             | Self::Rotate(Rotate { options, .. })
             | Self::Renew(Renew { options })
+            | Self::Stop { options, .. }
+            | Self::Start { options }
             | Self::Credentials(Credentials {
                 logins: Some(Logins::Add { options, .. } | Logins::Remove { options, .. }),
                 ..
@@ -292,7 +314,11 @@ impl Command {
             | Self::Restore(Restore { options, .. })
             | Self::Recover(Recover { options, .. }) => options.confirmation.dry_run,
             Self::Backup(backup) => backup.dry_run,
-            Self::Image(Image::Delete { confirmation, .. } | Image::Gc { confirmation, .. })
+            Self::Image(
+                Image::Delete { confirmation, .. }
+                | Image::Gc { confirmation, .. }
+                | Image::Prune { confirmation, .. },
+            )
             | Self::Keypair(Keypair::Delete { confirmation, .. }) => confirmation.dry_run,
             Self::Apps { command, .. } => command
                 .as_ref()
@@ -313,6 +339,8 @@ impl Command {
             | Self::Replace(_)
             | Self::Destroy(_)
             | Self::Copy(_)
+            | Self::Stop { .. }
+            | Self::Start { .. }
             | Self::Demo(_)
             | Self::Restore(_)
             | Self::Recover(_)
@@ -326,7 +354,10 @@ impl Command {
             Self::Backup(backup) => !backup.check,
             Self::Heal(heal) => !heal.unit,
             Self::Image(image) => {
-                matches!(image, Image::Build { .. } | Image::Delete { .. } | Image::Gc { .. })
+                matches!(
+                    image,
+                    Image::Build { .. } | Image::Delete { .. } | Image::Gc { .. } | Image::Prune { .. }
+                )
             }
             Self::Zone(zone) => {
                 matches!(zone, Zone::Up { .. } | Zone::Down(_) | Zone::Snapshot { .. } | Zone::Reset { .. })

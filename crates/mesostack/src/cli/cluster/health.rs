@@ -9,7 +9,7 @@ use mesostack_node::{
     SshNodes, Status, Usage, condition_problems, transfer::NodeSelection,
 };
 pub(crate) use mesostack_operations::{HEALTH_INTERVAL as INTERVAL, HEALTH_TIMEOUT as TIMEOUT};
-use mesostack_operations::{Inventory, KnownCloud, heal::explain_refused_advice, image_problem};
+use mesostack_operations::{Inventory, KnownCloud, NodeImage, heal::explain_refused_advice, image_problem};
 use serde::Serialize;
 use tokio::time::{Instant, timeout_at};
 
@@ -22,8 +22,8 @@ const CONDITION_INTERVAL: Duration = Duration::from_secs(60);
 /// Time limit for Marathon's lists of applications.
 const APPLICATIONS_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Time limit for the leading master's list of persistent volumes.
-const VOLUMES_TIMEOUT: Duration = Duration::from_secs(3);
+/// Time limit for the leading master's list of persistent volumes, and for the images' manifests.
+const REMARK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Time limit for the list calls that check the advised commands.
 const ADVICE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -63,6 +63,7 @@ pub(crate) struct HealthReader<'a> {
     deep: bool,
     cloud: KnownCloud,
     conditions: Option<KnownConditions>,
+    images: Vec<NodeImage>,
 }
 
 /// Disks and clocks, as they were read last.
@@ -83,7 +84,7 @@ struct KnownConditions {
 impl<'a> HealthReader<'a> {
     pub(crate) fn new(run: &'a Run, cluster: &Cluster, deep: bool) -> miette::Result<Self> {
         let (cloud, conditions) = (KnownCloud::default(), None);
-        Ok(Self { run, nodes: cluster.nodes()?, deep, cloud, conditions })
+        Ok(Self { run, nodes: cluster.nodes()?, deep, cloud, conditions, images: Vec::new() })
     }
 
     /// Reads the health of the cluster, and the last log lines of failing services.
@@ -139,6 +140,9 @@ impl<'a> HealthReader<'a> {
         deadline: Instant,
     ) -> miette::Result<HealthReport> {
         let mut status = cluster.inventory(observed).status(&self.nodes, deadline).await?;
+        if status.is_stopped() {
+            return Ok(HealthReport::new(status, Vec::new(), Vec::new(), Vec::new()));
+        }
         // The details get a second less, so that the status is printed before the deadline.
         let deadline = deadline - Duration::from_secs(1);
         let conditions = async {
@@ -152,7 +156,13 @@ impl<'a> HealthReader<'a> {
         };
         let failing = cluster.failing_services(&self.nodes, observed, &status, deadline);
         let ingress = read_ingress(&self.nodes, cluster, observed, &status, deadline);
-        let (conditions, failing, ingress) = tokio::join!(conditions, failing, ingress);
+        let images = cluster.inventory(observed).images(
+            &self.nodes,
+            &self.images,
+            deadline.min(Instant::now() + REMARK_TIMEOUT),
+        );
+        let (conditions, failing, ingress, images) = tokio::join!(conditions, failing, ingress, images);
+        self.images = images;
         status.explain_unfinished_restore(&conditions.all);
         if status.misses_agents()
             && let Some(leader) = &status.leading_master
@@ -177,6 +187,8 @@ impl<'a> HealthReader<'a> {
         let warnings = warnings.chain(inventory.unapplied_operators()).chain(conditions.missed.clone());
         let warnings = warnings.chain(node::certificate_problems(&ingress, jiff::Timestamp::now()));
         let warnings = warnings.chain(inventory.overdue_snapshots());
+        let warnings =
+            warnings.chain(self.images.iter().filter_map(|image| image.age_problem(jiff::Timestamp::now())));
         let warnings = warnings.chain(image_problem(name, observed)).chain(unexpected).collect();
         let mut notes = observed.masters_on_one_host(name);
         notes.extend(conditions.unprotected.clone());
@@ -238,10 +250,7 @@ async fn read_conditions(
         node::conditions(nodes, endpoints, deadline),
         node::stopped_services(nodes, endpoints, deadline),
         inventory.outdated_secrets(nodes, deadline),
-        timeout_at(
-            deadline.min(Instant::now() + VOLUMES_TIMEOUT),
-            inventory.volumes_without_snapshots(nodes)
-        )
+        timeout_at(deadline.min(Instant::now() + REMARK_TIMEOUT), inventory.volumes_without_snapshots(nodes))
     );
     let is_silent = |at: &&NodeEndpoint| !all.iter().any(|one| one.node == at.node.name());
     let silent = endpoints.iter().filter(is_silent).map(|at| at.node.name()).collect();

@@ -46,12 +46,25 @@ impl Cluster {
     /// Reads the file and the key, and makes the API client.
     pub(crate) async fn open(run: &Run) -> miette::Result<Self> {
         let document = run.read_file()?;
-        let spec = &document.spec;
-        let identity = private_key::load(run, &spec.access).await?;
+        let identity = private_key::load(run, &document.spec.access).await?;
         let client = connect(run, &document).await?;
-        let desired = Desired::of(spec, identity.as_ref().map(OperatorKey::of));
+        Ok(Self::new(run, document, client, identity))
+    }
+
+    /// Reads the key, for a command that has its file and its API client already.
+    pub(crate) async fn with_client(
+        run: &Run,
+        document: Document,
+        client: cloudstack::Client,
+    ) -> miette::Result<Self> {
+        let identity = private_key::load(run, &document.spec.access).await?;
+        Ok(Self::new(run, document, client, identity))
+    }
+
+    fn new(run: &Run, document: Document, client: cloudstack::Client, identity: Option<Identity>) -> Self {
+        let desired = Desired::of(&document.spec, identity.as_ref().map(OperatorKey::of));
         let identity = identity.map(OnceLock::from).unwrap_or_default();
-        Ok(Self { client, identity, desired, document, logins: run.logins.clone() })
+        Self { client, identity, desired, document, logins: run.logins.clone() }
     }
 
     /// Opens a cluster that exists, and reads its resources.
@@ -228,6 +241,7 @@ impl Cluster {
             return Err(UserError::new(format!("the cluster has no node {node}"), there).into());
         };
         if machine.state == MachineState::Stopped {
+            self.inventory(observed).check_not_stopped()?;
             return Err(UserError::new(format!("{node} is stopped"), "`mesostack apply` starts it").into());
         }
         self.endpoint(observed, wanted)

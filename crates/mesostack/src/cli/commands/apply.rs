@@ -1,11 +1,11 @@
-//! `mesostack apply`, `replace` and `destroy`: their options, and the text of their results.
+//! `mesostack apply`, `replace`, `stop`, `start` and `destroy`: their options, and the text of their results.
 
 use std::time::Duration;
 
 use mesostack_cluster::{Applied, Observed, interface_url};
 use mesostack_config::{MARATHON_PORT, MESOS_PORT};
 use mesostack_messages::counted;
-use mesostack_operations::{Planned, apply, protect::Change};
+use mesostack_operations::{Planned, apply, protect::Change, stop};
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -65,6 +65,16 @@ pub(super) async fn replace(run: &Run, arguments: Replace) -> miette::Result<Exi
     terminal.cluster.desired.moves = arguments.moves.into();
     let request = apply::ApplyRequest { destroy_volumes: arguments.destroy_volumes, ..Default::default() };
     print_outcome(&terminal, apply::apply(&terminal.operation("replace"), request).await?, Scope::Steps).await
+}
+
+pub(super) async fn stop(run: &Run, options: OperationOptions, is_forced: bool) -> miette::Result<Exit> {
+    let terminal = open(run, options).await?;
+    print_outcome(&terminal, stop::stop(&terminal.operation("stop"), is_forced).await?, Scope::Steps).await
+}
+
+pub(super) async fn start(run: &Run, options: OperationOptions) -> miette::Result<Exit> {
+    let terminal = open(run, options).await?;
+    print_outcome(&terminal, stop::start(&terminal.operation("start")).await?, Scope::Steps).await
 }
 
 pub(super) async fn destroy(run: &Run, arguments: Destroy) -> miette::Result<Exit> {

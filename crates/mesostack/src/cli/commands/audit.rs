@@ -1,10 +1,10 @@
 //! `mesostack audit`: checks what a running cluster lets others do.
 
-use std::{fmt::Write, net::Ipv4Addr, time::Duration};
+use std::{collections::BTreeMap, fmt::Write, net::Ipv4Addr, time::Duration};
 
 use futures::{StreamExt, stream};
 use mesostack_config::{MARATHON_PORT, MESOS_PORT, Node, Role};
-use mesostack_messages::counted;
+use mesostack_messages::{counted, first_few};
 use mesostack_node::{
     self as node, AuditFacts, IngressReport, NodeEndpoint, SshNodes, ZooKeeperData, protection::Protection,
     transfer::NodeSelection,
@@ -28,6 +28,9 @@ const ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(20);
 /// Number of nodes that are checked at the same time.
 const CONCURRENT_NODES: usize = 64;
 
+/// Largest number of nodes that the text of a remark names.
+const MAX_NAMES: usize = 10;
+
 /// Result of an audit.
 #[derive(Serialize)]
 struct Audit {
@@ -36,8 +39,17 @@ struct Audit {
     problems: Vec<Weakness>,
     /// Routes that serve more than their labels suggest. The user can have meant that, so they do not change the exit code.
     warnings: Vec<String>,
+    /// Outdated software on nodes. The remarks do not change the exit code.
+    remarks: Vec<Remark>,
     /// Nodes that did not answer.
     not_checked: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct Remark {
+    nodes: Vec<String>,
+    message: String,
+    cure: &'static str,
 }
 
 #[derive(Serialize)]
@@ -88,12 +100,15 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
     if let Some(address) = observed.public_address().filter(|_| wanted.tls) {
         problems.extend(outside(address.address, protection).await);
     }
-    let peers = observed.peer_list();
+    let (peers, mut remarks) = (observed.peer_list(), BTreeMap::<_, Vec<_>>::new());
     for (node, facts) in found {
         let Some(facts) = facts else {
             not_checked.push(node.name());
             continue;
         };
+        for (message, cure) in facts.remarks_on_updates() {
+            remarks.entry((cure, message)).or_default().push(node.name());
+        }
         let lacking = node::judge(node.role, &facts, protection, wanted).into_iter();
         let lacking = lacking
             .chain(peers.as_ref().and_then(|peers| facts.judge_peers(peers)))
@@ -114,6 +129,10 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         break;
     }
     Ok(Audit {
+        remarks: remarks
+            .into_iter()
+            .map(|((cure, message), nodes)| Remark { nodes, message, cure })
+            .collect(),
         warnings,
         protected: problems.is_empty(),
         nodes: endpoints.len() - not_checked.len(),
@@ -184,6 +203,13 @@ fn text(audit: &Audit) -> String {
         let _ = write!(text, "\n  ! {place}: {message}\n      {cure}");
     }
     text.extend(audit.warnings.iter().map(|warning| format!("\n  warning: {warning}")));
+    for same in audit.remarks.chunk_by(|one, other| one.cure == other.cure) {
+        text.extend(
+            same.iter()
+                .map(|one| format!("\n  remark: {}: {}", first_few(&one.nodes, MAX_NAMES), one.message)),
+        );
+        let _ = write!(text, "\n      {}", same[0].cure);
+    }
     if !audit.not_checked.is_empty() {
         let _ = write!(
             text,

@@ -51,6 +51,8 @@ pub(super) async fn perform(run: &Run, command: Command) -> miette::Result<Exit>
         Command::Apply(arguments) => apply::apply(run, arguments).await,
         Command::Adopt(arguments) => adopt::adopt(run, arguments).await,
         Command::Replace(arguments) => apply::replace(run, arguments).await,
+        Command::Stop { force, options } => apply::stop(run, options, force).await,
+        Command::Start { options } => apply::start(run, options).await,
         Command::Destroy(arguments) => apply::destroy(run, arguments).await,
         Command::Upgrade(arguments) => upgrade::upgrade(run, arguments).await,
         Command::Secrets(command) => secrets::secrets(run, command).await,

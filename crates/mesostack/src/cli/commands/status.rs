@@ -139,6 +139,9 @@ async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> mi
 /// Formats the status: a line for each service, then problems with their next steps, then log lines of failing services.
 fn text(report: &Report) -> String {
     let HealthReport { status, failing, advice, notes, .. } = &report.health;
+    if status.is_stopped() {
+        return format!("cluster    stopped\n{}", advice_text(advice));
+    }
     let applications = report.applications.as_deref().unwrap_or_default();
     let mut text = String::new();
     let zookeeper: Vec<_> =

@@ -1,6 +1,7 @@
 //! Prints errors: the causes, the underlined line of the file, the next step.
 
 use std::{
+    collections::BTreeSet,
     error::Error,
     fmt,
     io::{IsTerminal, Write},
@@ -34,7 +35,19 @@ pub(crate) fn print_error(error: &Report, json: bool, continuation: Option<&'sta
     if shown.is_err() {
         text = format!("error: {error}");
     }
+    if !json {
+        let lines =
+            error.chain().flat_map(|cause| long_settings(&cause.to_string())).collect::<BTreeSet<_>>();
+        text = lines.iter().fold(text.trim_end().to_owned(), |text, line| format!("{text}\n\n{line}"));
+    }
     let _ = writeln!(std::io::stderr(), "{}", text.trim_end());
+}
+
+/// Lists the complete lines for mesostack.toml that a message quotes and that are wrapped. They are repeated, so that they can be copied.
+fn long_settings(message: &str) -> Vec<String> {
+    let is_setting =
+        |text: &&str| text.len() > MAX_WIDTH && !text.contains('…') && text.parse::<toml::Table>().is_ok();
+    message.split('`').filter(is_setting).map(str::to_owned).collect()
 }
 
 /// An error without repeated causes: many messages include the message of their cause.

@@ -13,8 +13,8 @@ pub(crate) const GROUPS: &[(&str, &[&str])] = &[
     (
         "Cluster",
         &[
-            "init", "validate", "plan", "apply", "replace", "upgrade", "heal", "adopt", "backup", "restore",
-            "recover", "output", "export", "list", "timeline", "destroy",
+            "init", "validate", "plan", "apply", "replace", "upgrade", "heal", "stop", "start", "adopt",
+            "backup", "restore", "recover", "output", "export", "list", "timeline", "destroy",
         ],
     ),
     ("Protection", &["credentials", "secrets", "rotate", "renew", "audit", "changes"]),

@@ -14,5 +14,6 @@ pub(crate) use self::{
     at_every_poll::kill_at_every_poll,
     at_random::{CRASHES_NOTICED, ZoneFaults, seeds},
     kill::{RESTART, kill_after_polls},
+    operations::kill_operation,
     scenario::Scenario,
 };

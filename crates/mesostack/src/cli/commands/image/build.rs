@@ -13,7 +13,7 @@ use mesostack_image::{
 use mesostack_operations::check_obstacles;
 use serde_json::json;
 
-use super::key_directory;
+use super::{differences, key_directory};
 use crate::cli::{
     arguments,
     cloud::connect,
@@ -42,7 +42,11 @@ impl AskOperator for Progress {
 const DATASOURCE_HINT: &str = "On XenServer, XCP-ng and VMware, the base template gets its keys only if a file in \
     /etc/cloud/cloud.cfg.d says `datasource_list: [CloudStack]`";
 
-pub(in crate::cli) async fn build(run: &Run, on_error: arguments::OnError) -> miette::Result<()> {
+pub(in crate::cli) async fn build(
+    run: &Run,
+    on_error: arguments::OnError,
+    if_changed: bool,
+) -> miette::Result<()> {
     let document = run.read_file()?;
     let spec = &document.spec;
     let recipe = Recipe::of_spec(spec, None).await.context("the build recipe cannot be created")?;
@@ -58,7 +62,16 @@ pub(in crate::cli) async fn build(run: &Run, on_error: arguments::OnError) -> mi
         arguments::OnError::Keep => OnError::Keep,
         arguments::OnError::Ask => OnError::Ask(Arc::new(run.progress.clone())),
     };
-    let built = builder.build(spec, &recipe, &options).await;
+    let built = match if_changed {
+        true => Box::pin(builder.build_if_changed(spec, &recipe, &options)).await,
+        false => Box::pin(builder.build(spec, &recipe, &options)).await,
+    };
+    if let Err(unchanged @ Error::Unchanged { template }) = &built {
+        journal.finish(&Ok::<_, ()>(()), &run.stop);
+        return run.print_result(&json!({ "template": template, "changed": false }), || {
+            format!("{unchanged}, so no template was made")
+        });
+    }
     journal.finish(&built, &run.stop);
     if let (Err(Error::Cancelled { .. }), arguments::OnError::Cleanup | arguments::OnError::Ask) =
         (&built, on_error)
@@ -74,14 +87,17 @@ pub(in crate::cli) async fn build(run: &Run, on_error: arguments::OnError) -> mi
         (Some(hint), Err(error)) => return Err(UserError::new(message, hint).caused_by(error).into()),
         (_, built) => built.context(message)?,
     };
+    let differences = differences::read(run, &document, &builder.client, built.manifest.as_ref()).await;
     let result = json!({
+        "changed": true,
+        "differences": differences.as_ref().ok(),
         "template": built.template,
         "label": built.label,
         "manifest": built.manifest,
         "seconds": built.took.as_secs_f64(),
         "left": built.leftovers,
     });
-    run.print_result(&result, || text(&built))
+    run.print_result(&result, || text(&built) + &differences::text(&differences))
 }
 
 /// Returns the next step after a failed build, if the error suggests one.
@@ -94,6 +110,8 @@ fn hint(error: &Error, spec: &Spec) -> Option<String> {
         Some(DATASOURCE_HINT.to_owned())
     } else if error.is_disk_full() {
         Some("the build machine's disk is full: set a larger `image.root_disk`, such as \"20GB\"".to_owned())
+    } else if matches!(error, Error::Deadline { .. }) && spec.image.access == BuildAccess::None {
+        Some("with `--on-error keep`, the machine's console shows the failed step. A cloud behind a proxy needs `network.proxy`".to_owned())
     } else {
         error.refusal_advice()
     }

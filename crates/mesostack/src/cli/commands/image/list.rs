@@ -1,8 +1,9 @@
-//! `mesostack image list` and `mesostack image delete`.
+//! `mesostack image list`, `image delete` and `image prune`.
 
 use cloudstack::Client;
 use mesostack_config::Document;
 use mesostack_image::{catalogue, catalogue::Image};
+use mesostack_messages::counted;
 use serde_json::json;
 
 use super::{QUERY_TIMEOUT, REMOVAL_TIMEOUT};
@@ -84,5 +85,34 @@ pub(super) async fn delete(run: &Run, wanted: &str, confirmation: Confirmation) 
     run.print_result(&json!({ "deleted": image.id }), || {
         format!("image {} ({}) is deleted", image.name, image.id)
     })?;
+    Ok(Exit::Done)
+}
+
+pub(super) async fn prune(run: &Run, keep: u16, confirmation: Confirmation) -> miette::Result<Exit> {
+    let document = run.read_file()?;
+    let client = connect(run, &document).await?;
+    let images = run.within(QUERY_TIMEOUT, images(&client, &document)).await?;
+    let surplus = catalogue::surplus(&images, &document.spec.image.name, keep.into());
+    let lines =
+        surplus.iter().map(|image| format!("  - image {} ({})\n", image.name, image.id)).collect::<String>();
+    if run.is_dry_run {
+        run.print_answer(&surplus, || format!("{lines}{} to delete", counted(surplus.len(), "image")))?;
+        return Ok(Exit::of_preview(!surplus.is_empty()));
+    }
+    if !surplus.is_empty() {
+        run.print_note(lines.trim_end());
+        if !confirmation.confirm(run, "Delete these images?").await? {
+            run.print_note("nothing was deleted");
+            return Ok(Exit::Failed);
+        }
+    }
+    // The oldest image is first, since the cloud refuses an image whose destroyed machines are not expunged yet.
+    for image in surplus.iter().rev() {
+        let deleted =
+            run.until_interrupted(catalogue::delete(&client, image, run.deadline(REMOVAL_TIMEOUT))).await?;
+        deleted.context("not all images were deleted")?;
+    }
+    let ids = surplus.iter().map(|image| &image.id).collect::<Vec<_>>();
+    run.print_result(&json!({ "deleted": ids }), || format!("{} deleted", counted(ids.len(), "image")))?;
     Ok(Exit::Done)
 }

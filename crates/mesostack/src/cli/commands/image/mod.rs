@@ -1,6 +1,7 @@
 //! `mesostack image`: builds, lists and removes images.
 
 mod build;
+mod differences;
 mod gc;
 mod list;
 
@@ -28,10 +29,11 @@ const REMOVAL_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
 pub(super) async fn image(run: &Run, command: Image) -> miette::Result<Exit> {
     match command {
-        Image::Build { on_error } => build(run, on_error).await.map(|()| Exit::Done),
+        Image::Build { on_error, if_changed } => build(run, on_error, if_changed).await.map(|()| Exit::Done),
         Image::Validate => validate_image(run).await,
         Image::List => list::list(run).await,
         Image::Delete { image, confirmation } => list::delete(run, &image, confirmation).await,
+        Image::Prune { keep, confirmation } => list::prune(run, keep, confirmation).await,
         Image::Gc { build, confirmation } => gc::gc(run, build, confirmation).await,
     }
 }

@@ -1,0 +1,114 @@
+//! Plans that stop a whole cluster, and start it again.
+//!
+//! Agents are drained, so that Marathon's definitions stay as they are. The masters stop last, and all at once. Mesos counts
+//! a framework's `failover_timeout` only in the memory of a running master, so the time of a stop does not count.
+
+use jiff::Timestamp;
+use mesostack_config::{Node, Role};
+
+use super::empty_plan;
+use crate::{
+    desired::Desired,
+    plan::Plan,
+    record::{Entry, TagKind},
+    state::{MachineState, Observed, Obstacle, VirtualMachine},
+    steps::{AwaitNetwork, AwaitService, EndTasks, ResumeTasks, Start, Stop, WriteTags},
+};
+
+/// Returns the obstacle to the changes of a stopped cluster. Any other command would start the machines with drained agents.
+pub fn stop_obstacle(observed: &Observed) -> Option<Obstacle> {
+    let message =
+        format!("the cluster was stopped on purpose at {}", observed.stopped_since()?.escape_debug());
+    Some(Obstacle::new("cluster", message).with_help("run `mesostack start` first"))
+}
+
+/// Plans to end all tasks and to stop all machines. With `is_forced`, the machines stop also if tasks could not be ended.
+pub fn plan_stop(desired: &Desired, observed: &Observed, now: Timestamp, is_forced: bool) -> Plan {
+    let mut plan = checked_plan(desired, observed);
+    if !plan.obstacles.is_empty() {
+        return plan;
+    }
+    let tag = observed.stopped_since().is_none().then(|| WriteTags::setting(vec![Entry::Stopped(now).tag()]));
+    let mut before = Vec::from_iter(tag.map(|step| plan.add(step, [], [])));
+    let masters = machines(desired, observed, Role::Master);
+    let agents = machines(desired, observed, Role::Agent);
+    let running = agents.iter().filter(|machine| machine.state != MachineState::Stopped);
+    let running = running.filter_map(|machine| desired.node_of(machine)).collect::<Vec<_>>();
+    if !running.is_empty() && !observed.is_simulated {
+        before = vec![plan.add(EndTasks { agents: running, is_forced }, before, [])];
+    }
+    for group in [agents, masters] {
+        let running = group.into_iter().filter(|machine| machine.state != MachineState::Stopped);
+        let stops = running
+            .map(|machine| plan.add(Stop { host_name: machine.reference.name.clone() }, before.clone(), []));
+        before.extend(stops.collect::<Vec<_>>());
+    }
+    plan
+}
+
+/// Plans to start all machines, to let the agents take tasks, and to wait for the nodes and the applications.
+///
+/// The plan is the same without the tag of a stop, so that it finishes any earlier start.
+pub fn plan_start(desired: &Desired, observed: &Observed) -> Plan {
+    let mut plan = checked_plan(desired, observed);
+    if !plan.obstacles.is_empty() {
+        return plan;
+    }
+    // CloudStack stops the router of a network without running machines.
+    let network = Vec::from_iter(observed.router_is_changing().then(|| plan.add(AwaitNetwork, [], [])));
+    let mut over = Vec::new();
+    for role in [Role::Master, Role::Agent] {
+        let stopped = machines(desired, observed, role)
+            .into_iter()
+            .filter(|machine| machine.state != MachineState::Running);
+        let starts = stopped.map(|machine| Start { host_name: machine.reference.name.clone(), fresh: false });
+        let starts = starts.map(|start| plan.add(start, network.clone(), over.clone()));
+        over.extend(starts.collect::<Vec<_>>());
+    }
+    // An agent whose removal has begun stays drained.
+    let staying = |role| -> Vec<Node> {
+        let all = machines(desired, observed, role).into_iter();
+        all.filter(|machine| observed.pending_removal(machine).is_none())
+            .filter_map(|machine| desired.node_of(machine))
+            .collect()
+    };
+    if !observed.is_simulated {
+        over.push(plan.add(ResumeTasks { agents: staying(Role::Agent) }, network, over.clone()));
+        plan.add(AwaitService { nodes: [Role::Master, Role::Agent].map(staying).concat() }, over, []);
+    } else if observed.stopped_since().is_some() {
+        plan.add(WriteTags::removing(vec![TagKind::Stopped.key()]), over, []);
+    }
+    plan
+}
+
+fn machines<'a>(desired: &Desired, observed: &'a Observed, role: Role) -> Vec<&'a VirtualMachine> {
+    observed
+        .machines
+        .iter()
+        .filter(|machine| machine.state.is_usable() && desired.role_of(machine) == Some(role))
+        .collect()
+}
+
+/// Returns a plan without steps, with the obstacles to both commands.
+fn checked_plan(desired: &Desired, observed: &Observed) -> Plan {
+    let mut plan = empty_plan(desired, observed);
+    plan.obstacles.extend(observed.changes_of_others.lost_record.clone());
+    super::recovery::check(desired, observed, &mut plan.obstacles);
+    if observed.record().cluster().is_none() && plan.obstacles.is_empty() {
+        let obstacle = Obstacle::new("cluster", format!("there is no cluster {}", desired.cluster()));
+        plan.obstacles
+            .push(obstacle.with_help(
+                "`mesostack apply` creates it, and `mesostack list` shows the account's clusters",
+            ));
+    }
+    if let Some(machine) = observed.machines.iter().find(|machine| observed.is_adopted(machine)) {
+        let message = format!(
+            "others have set up {}, so its services may not return after a stop",
+            machine.reference.name
+        );
+        plan.obstacles.push(
+            Obstacle::new("cluster", message).with_help("`mesostack upgrade` replaces the adopted nodes"),
+        );
+    }
+    plan
+}

@@ -1,0 +1,243 @@
+//! The tasks of a whole cluster: their end before a stop, and their return after a start.
+
+use std::{cell::Cell, collections::BTreeMap, net::Ipv4Addr, time::Duration};
+
+use futures::future::{join_all, try_join_all};
+use mesos::{RegisteredAgent, RunSpec};
+use mesostack_config::Node;
+use mesostack_messages::{
+    counted,
+    events::{Event, Work},
+};
+use mesostack_node::{ChangeOutcome, DrainOutcome, DrainedAgent, JOB_LABEL, WorkloadChange};
+use serde::Serialize;
+use tokio::time::Instant;
+
+use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult};
+use crate::{
+    engine::StepError,
+    record::TagKind,
+    state::{MachineState, join_first_few},
+};
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Time for which the first agent waits for the other agents. Otherwise it would get all tasks that it has room for.
+const TIME_FOR_OTHERS: Duration = Duration::from_secs(120);
+
+/// Drains all agents. They keep their ids and their persistent volumes, and Marathon keeps its definitions.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct EndTasks {
+    pub agents: Vec<Node>,
+    /// True if tasks that could not be ended are only a warning.
+    pub is_forced: bool,
+}
+
+impl StepKind for EndTasks {
+    const KIND: &'static str = "end_tasks";
+    const TYPICAL_DURATION: Duration = Duration::from_secs(15);
+    const PHASE: Phase = Phase::Nodes;
+    const NEEDS_KEY: bool = true;
+
+    fn name(&self) -> String {
+        "end all tasks".to_owned()
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        Some((Sign::Change, format!("all tasks on {}: end", counted(self.agents.len(), "agent"))))
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        let mut agents = Vec::new();
+        for node in &self.agents {
+            // The job of an interrupted run can still be stopping the machine.
+            let name = run.host_name(node);
+            if run.observed.runs(&name)
+                || run.wait_for_stable_state(work, &run.machine_id(&name)?).await? == MachineState::Running
+            {
+                agents.push(node);
+            }
+        }
+        // Otherwise Marathon would start the first tasks again on agents that are not draining yet. A drain deactivates its agent too.
+        let registered = run.registered_agents().await?;
+        let active = agents
+            .iter()
+            .filter_map(|node| registered.get(&node.address))
+            .filter(|agent| agent.takes_tasks());
+        let changes = active.map(|agent| WorkloadChange::Deactivate(agent.id.clone())).collect::<Vec<_>>();
+        if !changes.is_empty() {
+            run.nodes()?.change_workloads(&run.reachable_masters(), &changes).await;
+        }
+        let outcomes = try_join_all(agents.iter().map(|node| run.drain_and_keep(work, node))).await?;
+        let failures = agents.iter().zip(outcomes).filter(|(_, outcome)| *outcome != DrainOutcome::Completed);
+        let why = join_first_few(failures.map(|(node, outcome)| format!("{} ({outcome})", node.name())));
+        match (why.is_empty(), self.is_forced) {
+            (true, _) => {}
+            (false, true) => run
+                .engine
+                .emit(Event::Warning { message: format!("tasks may end only with their machines on {why}") }),
+            (false, false) => return Err(StepError::TasksLeft { why }),
+        }
+        Ok(None)
+    }
+}
+
+/// Waits until the agents have registered, lets them take tasks, and removes the tag of the stop.
+///
+/// The tag is removed also if a node does not return, so that `heal` and `recover` can work. It stays if the cloud starts no master.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct ResumeTasks {
+    pub agents: Vec<Node>,
+}
+
+impl StepKind for ResumeTasks {
+    const KIND: &'static str = "resume_tasks";
+    const TYPICAL_DURATION: Duration = Duration::from_secs(30);
+    const PHASE: Phase = Phase::Nodes;
+    const NEEDS_KEY: bool = true;
+
+    fn name(&self) -> String {
+        "reactivate the agents".to_owned()
+    }
+
+    fn line(&self) -> Option<(Sign, String)> {
+        Some((Sign::Change, "all drained and deactivated agents: take tasks again".to_owned()))
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        let masters = run.reachable_masters();
+        if !masters.is_empty()
+            && masters.iter().all(|at| run.known().failed.contains(&run.host_name(&at.node)))
+        {
+            return Err(StepError::NothingToDo {
+                why: "no master has started, so the cluster stays stopped",
+            });
+        }
+        let resumed = self.resume(run, work).await;
+        run.wait(work, None).check_not_stopped()?;
+        run.update_tags(work, &[], &[TagKind::Stopped.key()]).await.and(resumed)
+    }
+}
+
+impl ResumeTasks {
+    async fn resume(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        let agents = self
+            .agents
+            .iter()
+            .filter(|node| !run.known().failed.contains(&run.host_name(node)))
+            .collect::<Vec<_>>();
+        let (deadline, first_seen) = (Instant::now() + run.engine.limits.health, Cell::new(None));
+        let check = async || {
+            let (registered, now) = (run.registered_agents().await?, Instant::now());
+            let found = agents
+                .iter()
+                .filter_map(|node| Some((*node, registered.get(&node.address)?)))
+                .collect::<Vec<_>>();
+            first_seen.set(first_seen.get().or(found.first().map(|_| now)));
+            if found.len() == agents.len()
+                || first_seen.get().is_some_and(|at| now >= deadline.min(at + TIME_FOR_OTHERS))
+            {
+                run.reactivate(work, found.into_iter().filter(|(_, agent)| agent.deactivated).collect())
+                    .await?;
+            }
+            let lacking = agents
+                .iter()
+                .filter(|node| !registered.get(&node.address).is_some_and(RegisteredAgent::takes_tasks));
+            let names = join_first_few(lacking.map(|node| node.name()));
+            if names.is_empty() {
+                return Ok(Check::Done(None));
+            }
+            let error = StepError::NotBack { why: format!("Mesos gives no tasks to {names}") };
+            Ok(Check::Again(
+                POLL_INTERVAL,
+                format!("{names} to take tasks"),
+                Deadline::At(deadline + 2 * POLL_INTERVAL, Err(error)),
+            ))
+        };
+        run.wait(work, None).until(check).await
+    }
+}
+
+/// Waits until the nodes are healthy, and each application and pod has its healthy instances.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct AwaitService {
+    pub nodes: Vec<Node>,
+}
+
+impl StepKind for AwaitService {
+    const KIND: &'static str = "await_service";
+    const TYPICAL_DURATION: Duration = Duration::from_secs(30);
+    const PHASE: Phase = Phase::Nodes;
+    const NEEDS_KEY: bool = true;
+
+    fn name(&self) -> String {
+        "await the nodes and applications".to_owned()
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        let missing = run.desired.machines.iter().filter(|wanted| run.machine_id(&wanted.host_name).is_err());
+        let missing = join_first_few(missing.map(|wanted| wanted.node.name()));
+        if !missing.is_empty() {
+            return Err(StepError::NotBack { why: format!("there is no virtual machine for {missing}") });
+        }
+        let waits =
+            self.nodes.iter().map(async |node| run.wait_until_healthy(work, &run.endpoint(node)?).await);
+        join_all(waits).await.into_iter().collect::<Result<(), _>>()?;
+        let deadline = Instant::now() + run.engine.limits.health;
+        // A job does not run a second time.
+        let lacks_instances = |one: &&RunSpec| {
+            one.instances.iter().filter(|instance| instance.is_ready).count() < one.wanted as usize
+                && !one.labels.contains_key(JOB_LABEL)
+        };
+        let check = async || {
+            let all = run
+                .nodes()?
+                .workloads(&run.reachable_masters())
+                .await
+                .and_then(|workloads| workloads.run_specs);
+            let waits_for = match all
+                .map(|all| join_first_few(all.iter().filter(lacks_instances).map(|one| one.id.clone())))
+            {
+                None => "Marathon's list of applications".to_owned(),
+                Some(ids) if ids.is_empty() => return Ok(Check::Done(None)),
+                Some(ids) => format!("healthy instances of {ids}"),
+            };
+            let error = StepError::NotRecovered {
+                why: format!("all nodes are healthy, but the wait for {waits_for} has timed out"),
+            };
+            Ok(Check::Again(POLL_INTERVAL, waits_for, Deadline::At(deadline, Err(error))))
+        };
+        run.wait(work, None).until(check).await
+    }
+}
+
+impl RunContext<'_> {
+    /// Returns the registered agents by their addresses. There are none while no master leads.
+    async fn registered_agents(&self) -> Result<BTreeMap<Ipv4Addr, RegisteredAgent>, StepError> {
+        let workloads = self.nodes()?.workloads(&self.reachable_masters()).await;
+        let agents = workloads.into_iter().flat_map(|workloads| workloads.capacity.agents);
+        Ok(agents.filter_map(|one| Some((one.agent.ip_address()?, one.agent))).collect())
+    }
+
+    /// Drains an agent that will return.
+    async fn drain_and_keep(&self, work: &Work, node: &Node) -> Result<DrainOutcome, StepError> {
+        let agent =
+            DrainedAgent { node: node.clone(), endpoint: self.endpoint(node).ok(), keeps_volumes: true };
+        let report = |what: &str| self.engine.emit_waiting_for_node(work, node, what);
+        Ok(self.nodes()?.drain(&self.reachable_masters(), &agent, self.engine.limits.drain, &report).await)
+    }
+
+    /// Reactivates agents. Mesos refuses that during a drain, so the drain of a refused agent is finished for the next attempt.
+    async fn reactivate(&self, work: &Work, agents: Vec<(&Node, &RegisteredAgent)>) -> Result<(), StepError> {
+        let changes =
+            agents.iter().map(|(_, agent)| WorkloadChange::Reactivate(agent.id.clone())).collect::<Vec<_>>();
+        if changes.is_empty() {
+            return Ok(());
+        }
+        let outcomes = self.nodes()?.change_workloads(&self.reachable_masters(), &changes).await;
+        let draining = agents.iter().zip(outcomes).filter(
+            |(_, outcome)| matches!(outcome, ChangeOutcome::Refused(why) if why.contains("DRAINING")),
+        );
+        try_join_all(draining.map(|((node, _), _)| self.drain_and_keep(work, node))).await.map(drop)
+    }
+}
