@@ -24,10 +24,10 @@ test)
         gnupg podman procps zsh fish nodejs nsd bind9-dnsutils lego pebble)
     ;;
 # For tests with real Mesos: registries, images, an archive of packages and an ACME authority. QEMU gives an agent its own kernel.
-# dosfstools, fdisk and qemu-utils make a disk image. age reads an encrypted backup.
+# dosfstools, fdisk and qemu-utils make a disk image. age reads an encrypted backup. tinyproxy is for `network.proxy`.
 real)
     packages+=(age apt-utils docker-registry dosfstools fdisk gnupg jq openssl pebble perl python3 qemu-system-x86 qemu-utils skopeo
-        tcpdump umoci wrk xz-utils)
+        tcpdump tinyproxy-bin umoci wrk xz-utils)
     ;;
 *) echo "usage: $0 demo|test|real|zone-packages" >&2 && exit 64 ;;
 esac

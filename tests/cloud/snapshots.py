@@ -203,6 +203,18 @@ def a_lost_disk(cluster: Cluster) -> None:
     cluster.expect_restored(SECOND, newest)
 
 
+def a_stop_and_a_start(cluster: Cluster) -> None:
+    def states() -> set[str]:
+        return {one["state"] for one in cluster.listed("listVirtualMachines", "virtualmachine")}
+
+    cluster.run("stop --yes")
+    expect("the machines after stop", states(), {"Stopped"})
+    cluster.plan("stopped on purpose", code=FAILED)
+    cluster.run("start --yes")
+    expect("the machines after start", states(), {"Running"})
+    cluster.plan()
+
+
 def snapshots_after_destroy(cluster: Cluster) -> None:
     cluster.take_snapshot(FIRST)
     of_others = cluster.snapshots()
@@ -226,6 +238,7 @@ STAGES = [
     a_policy_of_others,
     a_restore_and_its_undo,
     a_lost_disk,
+    a_stop_and_a_start,
     snapshots_after_destroy,
 ]
 

@@ -64,6 +64,16 @@ printf '%s\n' 'PermitRootLogin yes' 'PasswordAuthentication yes' >/etc/ssh/sshd_
 END
 }
 
+# The packages of the last point release, without later updates. rsyslog runs, as on Ubuntu's images.
+base_outdated() {
+    cat <<'END'
+printf '%s\n' 'Package: *' 'Pin: release n=bookworm' 'Pin-Priority: 1001' >/etc/apt/preferences.d/outdated
+apt-get -q update
+apt-get -qy --allow-downgrades --no-install-recommends dist-upgrade rsyslog
+rm /etc/apt/preferences.d/outdated
+END
+}
+
 # first_id FILTER COMMAND [NAME=VALUE…]: prints the id of the first listed resource that passes a filter of jq.
 first_id() { cloud "${@:2}" | jq -er "first(.[] | .[] | arrays[] | select($1)) | .id"; }
 

@@ -34,6 +34,7 @@ stop_servers() {
     [ -e "/run/netns/$namespace" ] || return 0
     ip netns pids "$namespace" | xargs -r kill -KILL
     ip link delete "servers$number" 2>/dev/null || true
+    nft delete table ip "$namespace" 2>/dev/null || true
     ip netns delete "$namespace"
 }
 

@@ -4,6 +4,7 @@
 # The packages, partitions and settings are those that the project debian-cloud-images gives that image (config_space/bookworm,
 # June 2025). Nothing is changed for mesostack. The image also gets this host's own certificate authorities and apt's proxies
 # and checks of dates, so that it reaches Debian's archive wherever this host does.
+# Its packages are those of the last point release, so that a build has updates to install, usually also for the kernel.
 # Unlike Debian's image, it boots only with a BIOS: its EFI partition is empty.
 set -euo pipefail
 
@@ -24,8 +25,7 @@ install_packages() {
     # shellcheck disable=SC2016 # mmdebstrap gives its hooks the tree as $1
     mmdebstrap --mode=root --variant=minbase --include="$packages" --aptopt="$work/host-settings" --dpkgopt=force-unsafe-io \
         --setup-hook='mkdir -p "$1/etc" && echo "do_symlinks = no" >"$1/etc/kernel-img.conf"' bookworm "$tree" \
-        'deb http://deb.debian.org/debian bookworm main' 'deb http://deb.debian.org/debian bookworm-updates main' \
-        'deb http://deb.debian.org/debian-security bookworm-security main'
+        'deb http://deb.debian.org/debian bookworm main'
     rm "$tree/etc/dpkg/dpkg.cfg.d/99mmdebstrap"
 }
 
