@@ -78,7 +78,8 @@ fn an_ingress_restarts_only_marathon_and_the_gateway_and_its_keys_restart_nothin
 fn containers_in_the_bridge_of_mesos_get_only_the_nodes_name_server() {
     let folder = tempfile::tempdir().unwrap();
     let scripts = [include_str!("../scripts/prepare-bridge.sh"), include_str!("../ingress/bridge-dns.sh")];
-    let script = format!("iptables() {{ :; }}\n{}", scripts.concat()).replace("/etc/mesostack", ".");
+    let script =
+        format!("iptables() {{ :; }}\nnft() {{ :; }}\n{}", scripts.concat()).replace("/etc/mesostack", ".");
     let mut shell = Command::new("sh");
     assert!(
         shell
