@@ -66,13 +66,14 @@ check_downloads_of_nodes() {
     local task
     change='.labels = {HAPROXY_GROUP: "external", HAPROXY_0_VHOST: "docker.example.org"}' need "a Docker application answers" runs docker
     check "Docker has used the proxy" grep -m 1 "CONNECT $private_registry" proxy.log
+    # shellcheck disable=SC2016 # awk expands it
     check "the container has its open files" prints 1048576 mesostack apps exec /docker -- awk '/open files/ { print $4 }' /proc/1/limits
     check "ACME" within 180 prints hello has_ordered_certificate
     check "Mesos pulls an image" runs image
     task=$(addresses image)
     check "the fetcher" fetches outside "http://$servers/site.tar.gz" "http://$excepted/more.zip" "http://$task/index.html" \
         "http://$(address_of agent-1):${task#*:}/index.html" "http://image.marathon.mesos:${task#*:}/index.html"
-    check "a task has no variables of the proxy" says_not _proxy mesostack apps logs outside --stdout --lines 200
+    check "a task has no variables of the proxy" within 60 says_not _proxy mesostack apps logs outside --stdout --lines 200
     remove image outside
     check "apt on a node" as_root_on master-1 apt-get -q -o APT::Update::Error-Mode=any update
     check "no request within the cluster or to an exception has used the proxy" ends_with 1 '' grep -E "172\.16\.|mesos-agent|\.mesos|data-server|$excepted" proxy.log

@@ -18,10 +18,10 @@ killed_at() {
     timeout 600 sh -c 'until grep -q "$0" killed.json; do sleep 0.1; done' "\"started\".*$1" && sleep 1 && kill -KILL $! && sleep 21
 }
 
-is_as_before() { mesostack status && prints "$before" identities && within 20 shop_has 1; }
+is_as_before() { mesostack status && prints "$at_first" identities && within 20 shop_has 1; }
 
 part_stop() {
-    local public before healer certificate_life=86400
+    local public at_first healer certificate_life=86400
     write_shop_file 2 '[marathon]' 'failover_timeout = "60s"' "${ENCRYPTION:+[security]}" "${ENCRYPTION:+encryption = true}"
     need "image build" build_image "$program"
     need "apply" mesostack apply --yes
@@ -32,17 +32,17 @@ part_stop() {
     shop_block 3 && cp shop-1.tar.gz served/
     need "the shop" shop_block 4
     need "the shop answers" within 90 shop_has 1
-    before=$(identities)
+    at_first=$(identities)
     "$program" heal --watch --yes >heal.log 2>&1 &
     healer=$!
-    check "stop" mesostack stop --yes
+    check "stop" run_block "$(guide_block 1 stopping)"
     check "status says so" ends_with 3 "stopped on purpose" mesostack status
     check "apply is refused" ends_with 1 "mesostack start" mesostack apply --yes
     check "apps is refused" ends_with 1 "mesostack start" mesostack apps
     sleep 90
     check "all machines are still stopped after the failover timeout" prints Stopped machine_states
     check "heal --watch knows why" grep "stopped on purpose" heal.log
-    check "start" mesostack start --yes
+    check "start" run_block "$(guide_block 2 stopping)"
     kill "$healer"
     wait "$healer" || true
     need "the same framework, applications and data" is_as_before

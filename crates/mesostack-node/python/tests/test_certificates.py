@@ -6,8 +6,11 @@ import shutil
 import socket
 import subprocess
 import tempfile
+import threading
 import time
 import unittest
+from functools import partial
+from http.server import HTTPServer, SimpleHTTPRequestHandler
 from pathlib import Path
 from unittest import mock
 
@@ -62,6 +65,17 @@ class Certificates(unittest.TestCase):
                     self.assertRaisesRegex(lego.OrderError, "connection refused"),
                 ):
                     lego.order(settings, lego.new_account_key(), "a.example")
+
+    def test_an_authority_that_requires_an_account_binding_gets_advice_that_mesostack_can_follow(self) -> None:
+        with (
+            tempfile.TemporaryDirectory() as folder,
+            HTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=folder)) as server,
+        ):
+            Path(folder, "dir").write_text('{"newAccount": "a", "newOrder": "o", "meta": {"externalAccountRequired": true}}')
+            threading.Thread(target=server.handle_request, daemon=True).start()
+            settings = mock.Mock(directory=f"http://127.0.0.1:{server.server_port}/dir", mail="a@a.example")
+            with self.assertRaisesRegex(lego.OrderError, "does not support. Choose another authority"):
+                lego.order(settings, lego.new_account_key(), "a.example")
 
     def test_a_master_keeps_its_valid_certificate_until_zookeeper_has_a_valid_one(self) -> None:
         short, long, other = (self_signed(days, "DNS:a.example") for days in (1, 90, 30))

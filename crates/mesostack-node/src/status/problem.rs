@@ -367,7 +367,7 @@ impl Problem {
             }
             Cause::IngressCertificateExpires { .. } | Cause::OrderFails { .. } => {
                 "the masters order again after a pause. The name has to lead to the public address, and `ingress.allow` has to \
-                 admit the authority; `mesostack logs masters --service acme` shows each order"
+                 admit the authority; `mesostack logs master-1 --service acme` shows the orders of that master"
                     .to_owned()
             }
             Cause::TunnelBroken(_) => format!(

@@ -51,3 +51,27 @@ async fn the_proxy_is_in_each_step_but_not_in_the_digest_or_in_user_data() {
         crate::validate::recipe(&spec, &recipe).unwrap_err().to_string().contains("the proxy's password")
     );
 }
+
+#[test]
+fn a_kernel_counts_as_replaced_by_a_later_kernel_of_its_flavour_and_by_a_new_file() {
+    // The running kernel, another installed kernel, the time of the files, and the metric.
+    for (running, other, written, metric) in [
+        ("6.1.0-9-cloud-amd64", "6.1.0-10-cloud-amd64", 0_u64, 1),
+        ("6.1.0-10-cloud-amd64", "6.1.0-9-cloud-amd64", 0, 0),
+        ("6.1.0-10-cloud-amd64", "6.1.0-9-cloud-amd64", 1 << 40, 1),
+        ("6.1.0-9-amd64", "6.1.0-10-cloud-amd64", 0, 0),
+        ("6.12.9+deb13-cloud-amd64", "6.12.10+deb13-cloud-amd64", 0, 1),
+        ("6.8.0-99-generic", "6.8.0-100-generic", 0, 1),
+    ] {
+        let script = format!(
+            "set +e; mkdir -p /boot; rm -f /boot/vmlinuz-*; touch /boot/vmlinuz-{{{running},{other}}}
+             uname() {{ echo {running}; }}; stat() {{ echo {written}; }}; systemd-detect-virt() {{ false; }}\n{}",
+            include_str!("../scripts/update-metrics.sh")
+        );
+        let said = sandbox::run(&script, &[]).unwrap();
+        assert!(
+            said.contains(&format!("mesostack_kernel_replaced {metric}\n")),
+            "{running}, {other}: {said}"
+        );
+    }
+}
