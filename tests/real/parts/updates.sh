@@ -47,7 +47,7 @@ part_updates() {
     check_outdated_nodes
     sed -i '/^updates = false$/d' mesostack.toml
     need "the monthly recipe names the new packages, and upgrades" ends_with 0 "~ libssl3:" monthly
-    for node in master-1 agent-1; do
+    for node in master-{1,2,3} agent-1; do
         refresh_metrics "$node"
         check "no update waits on $node" prints 0 waiting_updates "$node"
     done
@@ -66,7 +66,7 @@ boots_new_kernel() {
     local booted
     mesostack image build --deadline 3h --verbose 2>&1 | tee build.log | tail -n 20 || return
     booted=$(sed -n 's/.*kernel: \([0-9].*\)/\1/p' build.log)
-    note "the test machine has booted $booted; $(grep -m 1 -o '[0-9]* upgraded' build.log)"
+    note "the test machine has booted $booted; $(grep -m 1 -o '[0-9]\+ upgraded' build.log)"
     [ -n "$booted" ] && grep -F "Setting up linux-image-$booted " build.log
 }
 
