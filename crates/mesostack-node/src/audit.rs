@@ -389,7 +389,7 @@ mod tests {
         assert_eq!(
             facts_of(&spec.agents()[0]),
             "agent 200, agent-login 200, arguments clean, authorizedkeyscommand none, firewall 0, journal exposed, marathon-port open, \
-             pages /flags /state, readable ./operator"
+             pages /flags /state, readable ./operator, update-metrics missing"
         );
     }
 

@@ -422,7 +422,10 @@ fn steps(
     if !features.is_empty() {
         let (name, docker) =
             if features.docker { ("set up cgroups and Docker", "yes") } else { ("set up cgroups", "") };
-        let script = script(&[("DOCKER", docker)], &[include_str!("scripts/tasks.sh")]);
+        let script = script(
+            &[("DOCKER", docker), ("AGENT", node::Unit::MesosAgent.name())],
+            &[include_str!("scripts/tasks.sh")],
+        );
         steps.push(Step { name, kind: "set_up_tasks", script });
     }
     let bodies = [include_str!("scripts/layout.sh"), &install_files(ours), include_str!("scripts/units.sh")];

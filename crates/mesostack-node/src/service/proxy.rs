@@ -10,8 +10,8 @@ use secrecy::ExposeSecret;
 use super::{Inputs, Service, Start, remove, restart_when_changed};
 use crate::{File, Script, host_name_of, programs::unit_file};
 
-const UNIT: &str = "mesostack-proxy.service";
 const UNIT_PATH: &str = "/etc/systemd/system/mesostack-proxy.service";
+const UNIT: &str = UNIT_PATH.split_at("/etc/systemd/system/".len()).1;
 const CONFIGURATION_PATH: &str = "/etc/mesostack/proxy.cfg";
 const SUM_PATH: &str = "/etc/mesostack/proxy.sum";
 const VARIABLES_PATH: &str = "/etc/mesostack/proxy.env";

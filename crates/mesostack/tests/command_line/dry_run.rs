@@ -69,12 +69,15 @@ fn no_dry_run_makes_a_writing_call() {
     simulated.finish();
     real.finish();
     // Each case has its exit code, and its row of docs/reference/json.md or a part of its error.
-    let cases: [(_, &str, &[&str], _, _); 24] = [
+    let cases: [(_, &str, &[&str], _, _); 27] = [
         (&empty, "apply", &["--dry-run", "--yes"], 2, "plan"),
         (&simulated, "apply", &["--dry-run"], 0, "plan"),
         (&simulated, "replace", &["agent-1", "--dry-run"], 2, "plan"),
         (&simulated, "destroy", &["--dry-run", "--yes"], 2, "plan"),
         (&simulated, "upgrade", &["--dry-run"], 0, "upgrade --dry-run"),
+        (&simulated, "stop", &["--dry-run", "--yes"], 2, "plan"),
+        (&simulated, "start", &["--dry-run"], 0, "plan"),
+        (&empty, "image prune", &["--dry-run"], 0, "image prune --dry-run"),
         (&simulated, "heal", &["--dry-run"], 1, "are simulated"),
         (&simulated, "restore", &[BACKUP, "--dry-run"], 1, "are simulated"),
         (&simulated, "recover", &["--dry-run"], 1, "still have their data"),

@@ -96,7 +96,9 @@ pub(super) async fn prune(run: &Run, keep: u16, confirmation: Confirmation) -> m
     let lines =
         surplus.iter().map(|image| format!("  - image {} ({})\n", image.name, image.id)).collect::<String>();
     if run.is_dry_run {
-        run.print_answer(&surplus, || format!("{lines}{} to delete", counted(surplus.len(), "image")))?;
+        run.print_answer(&json!({ "images": surplus }), || {
+            format!("{lines}{} to delete", counted(surplus.len(), "image"))
+        })?;
         return Ok(Exit::of_preview(!surplus.is_empty()));
     }
     if !surplus.is_empty() {
