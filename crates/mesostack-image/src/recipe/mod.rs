@@ -423,7 +423,7 @@ fn steps(
         let (name, docker) =
             if features.docker { ("set up cgroups and Docker", "yes") } else { ("set up cgroups", "") };
         let script = script(
-            &[("DOCKER", docker), ("AGENT", node::Unit::MesosAgent.name())],
+            &[("DOCKER", docker), ("UNIT_OF_AGENT", node::Unit::MesosAgent.name())],
             &[include_str!("scripts/tasks.sh")],
         );
         steps.push(Step { name, kind: "set_up_tasks", script });

@@ -29,7 +29,7 @@ command -v docker >/dev/null || apt-get -q install -- docker-cli || fail "Docker
     fail "this Mesos cannot read the replies of the base's Docker $(major docker.io). $works, or write docker = false in [tasks]"
 if [ "$(major docker.io)" -ge 29 ]; then
     # From version 1.52 of its API, Docker omits empty fields, but ClusterD needs an image's Config.Env.
-    install -D -m 0644 /dev/stdin "/etc/systemd/system/$AGENT.d/mesostack-docker.conf" <<<$'[Service]\nEnvironment=DOCKER_API_VERSION=1.51'
+    install -D -m 0644 /dev/stdin "/etc/systemd/system/$UNIT_OF_AGENT.d/mesostack-docker.conf" <<<$'[Service]\nEnvironment=DOCKER_API_VERSION=1.51'
 fi
 # The agent's unit starts Docker. Masters don't run it.
 install -d /etc/systemd/system-preset
