@@ -73,7 +73,7 @@ struct Arguments {
     /// List the behaviours, and check nothing
     #[arg(long)]
     list: bool,
-    /// Print all behaviours as a Markdown page, with a column for each report of --json
+    /// Print all behaviours as a Markdown page, with the results of each report of --json
     #[arg(long, value_name = "LABEL=FILE", num_args = 0..)]
     markdown: Option<Vec<String>>,
 }
