@@ -4,6 +4,7 @@
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a program's output")]
 
 use std::collections::HashSet;
+use std::io::{ErrorKind, Write, stdout};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -73,7 +74,7 @@ struct Arguments {
     /// List the behaviours, and check nothing
     #[arg(long)]
     list: bool,
-    /// Print all behaviours as a Markdown page, with the results of each report of --json
+    /// Print all behaviours as a Markdown page, with a column for each report of --json
     #[arg(long, value_name = "LABEL=FILE", num_args = 0..)]
     markdown: Option<Vec<String>>,
 }
@@ -93,10 +94,16 @@ async fn main() -> ExitCode {
 
 async fn work(arguments: Arguments) -> Result<bool, String> {
     if arguments.list {
-        for behaviour in conformance::behaviours() {
-            println!("{}\n    {} ({})", behaviour.name, behaviour.description, behaviour.source);
-        }
-        return Ok(true);
+        let written = conformance::behaviours().into_iter().try_for_each(|behaviour| {
+            writeln!(stdout(), "{}\n    {} ({})", behaviour.name, behaviour.description, behaviour.source)
+        });
+        return match written {
+            // A pager can end before the list does.
+            Err(error) if error.kind() != ErrorKind::BrokenPipe => {
+                Err(format!("cannot print the list: {error}"))
+            }
+            _ => Ok(true),
+        };
     }
     if let Some(reports) = &arguments.markdown {
         let reports = reports.iter().map(|argument| report(argument)).collect::<Result<Vec<_>, _>>()?;

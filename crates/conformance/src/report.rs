@@ -110,13 +110,12 @@ impl Report {
     }
 }
 
-/// Renders all behaviours as a Markdown page, with the results of the reports that are not "passed".
+/// Renders all behaviours as a Markdown page, with a column of results for each report.
 pub fn markdown(reports: &[(String, Report)]) -> String {
     let mut page = String::from(
         "# Behaviours of CloudStack\n\n\
-         All behaviours that the conformance suite checks, with their sources. \
-         A row shows a result only if the behaviour has not passed. \
-         Written by `conformance --markdown`; [conformance-suite.md](conformance-suite.md) shows how to run it.\n",
+         All behaviours that the conformance suite checks, with their sources and results. Written by \
+         `conformance --markdown`; [conformance-suite.md](conformance-suite.md) shows how to run it.\n",
     );
     if !reports.is_empty() {
         page.push('\n');
@@ -130,20 +129,21 @@ pub fn markdown(reports: &[(String, Report)]) -> String {
         if behaviour.subject() != subject {
             subject = behaviour.subject();
             let heading = subject.replace('-', " ");
-            let _ = write!(page, "\n## {heading}\n\n| behaviour | source |\n| --- | --- |\n");
+            let columns: String = reports.iter().map(|(label, _)| format!(" {label} |")).collect();
+            let rules = " --- |".repeat(reports.len());
+            let _ = write!(page, "\n## {heading}\n\n| behaviour | source |{columns}\n| --- | --- |{rules}\n");
         }
         let results: String = reports
             .iter()
-            .map(|(label, report)| match report.of(behaviour.name) {
-                Some(Outcome::Passed) => String::new(),
-                Some(Outcome::Differs { .. }) => format!(". **{label}: differs**"),
-                Some(Outcome::Skipped { reason }) => format!(". **{label}: skipped** ({})", cell(reason)),
-                None => format!(". **{label}: not run**"),
+            .map(|(_, report)| match report.of(behaviour.name) {
+                Some(Outcome::Skipped { reason }) => format!(" skipped: {} |", cell(reason)),
+                Some(outcome) => format!(" {} |", outcome.word()),
+                None => " not run |".to_owned(),
             })
             .collect();
         let _ = writeln!(
             page,
-            "| {} | {}{results} |",
+            "| {} | {} |{results}",
             cell(behaviour.description),
             cell(&behaviour.source.to_string())
         );
