@@ -37,6 +37,7 @@ has_orders() {
 check_shop() {
     check "$1: the rows" within 120 has_orders
     check "$1: the shop" within 120 shop_has 1
+    check "$1: status names no replaced task" says_not Reconciliation mesostack status
     sed -E "/^address/s/[0-9]+(\.[0-9]+){3}/$public/" ci.login >moved.login && chmod 600 moved.login
     check "$1: the login of CI" ends_with 0 /shop/db mesostack apps --login-file moved.login
 }

@@ -21,6 +21,8 @@ const FAILURE_TIME: SignedDuration = SignedDuration::from_mins(10);
 const REPEATED_FAILURE_TIME: SignedDuration = SignedDuration::from_mins(1);
 /// Number of launches of an instance that has failed more than once.
 const REPEATED_LAUNCHES: u32 = 3;
+/// Beginning of the message for a task that Marathon has asked for and that Mesos no longer has, as after a restore.
+const RECONCILIATION: &str = "Reconciliation:";
 /// Largest number of characters of a message from Mesos.
 const MAX_MESSAGE: usize = 400;
 /// Request that ends the leading Marathon, so that another one takes over.
@@ -180,7 +182,9 @@ fn task_cause(spec: &RunSpec, entry: Option<&QueueEntry>, now: Timestamp) -> Opt
     let failure = spec.last_failure.as_ref().filter(|failure| {
         let age = now.duration_since(failure.at);
         let is_current = Some(failure.at) >= spec.changed_at && age < FAILURE_TIME;
-        is_delayed || is_incomplete && is_current || is_repeated && age < REPEATED_FAILURE_TIME
+        let is_replaced = failure.message.starts_with(RECONCILIATION) && running >= spec.wanted as usize;
+        !is_replaced
+            && (is_delayed || is_incomplete && is_current || is_repeated && age < REPEATED_FAILURE_TIME)
     });
     // Marathon records no failure when Mesos ends a task for its health check, and only launches the next one.
     let is_unhealthy = |instance: &&Instance| match instance.health {

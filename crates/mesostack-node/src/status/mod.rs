@@ -1,7 +1,7 @@
 //! Status of the whole cluster: what is wrong, and what to do about it.
 //!
 //! `ask` asks the masters' daemons over SSH, and `condition` asks nodes about their disk, their clock and unfinished restores. Pure
-//! functions judge the answers (`evaluate`, `agents`). `problem` has the texts and the next steps.
+//! functions judge the answers (`evaluate`, `agents`). `problem` has the texts and the next steps, and `summary` tells each cause once.
 //! `applications` asks Marathon which applications do not start.
 
 mod agents;
@@ -10,6 +10,7 @@ mod ask;
 mod condition;
 mod evaluate;
 mod problem;
+mod summary;
 mod usage;
 mod wait;
 

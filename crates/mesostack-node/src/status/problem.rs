@@ -29,6 +29,14 @@ pub enum Cause {
     MachineMissing,
     /// The machine runs, and no run has finished its set-up.
     SetUpUnfinished,
+    /// No service of a master answers, although the cloud says that its machine runs.
+    AllServicesSilent,
+    /// With the masters whose ZooKeeper does not answer, and the number of all masters.
+    NoMajority {
+        lacking: Vec<String>,
+        masters: usize,
+    },
+    NoMasterReached(String),
     ZooKeeperSilent(String),
     ZooKeeperDown(String),
     ZooKeeperWithoutQuorum,
@@ -180,12 +188,15 @@ impl Cause {
     fn about(&self) -> &'static str {
         use Cause::*;
         match self {
-            MachineStopped | MachineMissing | SetUpUnfinished => "machine",
+            MachineStopped | MachineMissing | SetUpUnfinished | AllServicesSilent | NoMasterReached(_) => {
+                "machine"
+            }
             ZooKeeperSilent(_)
             | ZooKeeperDown(_)
             | ZooKeeperWithoutQuorum
             | ZooKeeperAlone
             | RestoreUnfinished
+            | NoMajority { .. }
             | FollowersBehind { .. } => "zookeeper",
             MasterSilent(_) | NoLeadingMaster | SeveralLeadingMasters(_) => "mesos",
             RegistryBehind => "registry",
@@ -244,6 +255,19 @@ impl Problem {
                 "`mesostack heal` creates it again once the cloud has expunged its earlier machine".to_owned()
             }
             Cause::MachineMissing => "`mesostack heal` creates it again".to_owned(),
+            Cause::AllServicesSilent => {
+                "check its machine and its network in CloudStack; `mesostack heal` replaces a master that stays away".to_owned()
+            }
+            Cause::NoMajority { .. } => {
+                "bring these masters back, and they elect a leader by themselves. Unless a line below has the cause, check \
+                 their machines and their network in CloudStack. Use `mesostack recover` only if the machines are lost for good"
+                    .to_owned()
+            }
+            Cause::NoMasterReached(_) => {
+                "`mesostack doctor` checks the connection from this computer, whose address has to be in `access.allow`. \
+                 Otherwise check the router and the masters' machines in CloudStack"
+                    .to_owned()
+            }
             Cause::SetUpUnfinished => "`mesostack apply` continues the set-up".to_owned(),
             Cause::MastersLost(cause) if **cause == Cause::MachineStopped => {
                 "most masters are lost: start this machine in the cloud first, so that `mesostack recover` saves its data"
@@ -397,6 +421,19 @@ impl fmt::Display for Problem {
                 "the cluster was stopped on purpose at {since}, but a stop or a start has not finished (running machines: {running})"
             ),
             Cause::MachineMissing => write!(f, "{node} has no virtual machine"),
+            Cause::AllServicesSilent => {
+                write!(f, "{node} does not answer, although the cloud says that its machine runs")
+            }
+            Cause::NoMajority { lacking, masters } => write!(
+                f,
+                "the majority of the masters is missing: {} of {masters} do not work ({}). Applications keep running, but no task \
+                 can be started or replaced",
+                lacking.len(),
+                lacking.join(", ")
+            ),
+            Cause::NoMasterReached(reason) => {
+                write!(f, "no master answers, so the cluster's state is unknown: {reason}")
+            }
             Cause::SetUpUnfinished => write!(f, "{node} was not set up completely"),
             Cause::MastersLost(cause) | Cause::RemedyRefused { cause, .. } => {
                 write!(f, "{}", Self { node: self.node.clone(), cause: (**cause).clone() })

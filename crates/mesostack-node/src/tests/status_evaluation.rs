@@ -72,6 +72,7 @@ fn healthy_answers(spec: &Spec) -> Vec<Answers> {
 fn only_problem(status: &Status) -> String {
     assert!(!status.healthy);
     assert_eq!(status.problems.len(), 1, "{:?}", status.problems);
+    assert_eq!(status.causes(&status.problems), status.problems, "a single problem is never hidden");
     status.problems[0].to_string()
 }
 
@@ -102,6 +103,61 @@ fn a_lost_master_is_a_problem_though_the_rest_goes_on() {
     assert!(!status.masters[0].answers && !status.marathon[0].answers);
     assert_eq!(status.leading_master.as_deref(), Some("master-2"));
     assert_eq!(status.problems.len(), 4, "{:?}", status.problems);
+}
+
+/// Returns the status of three masters, of which the first `count` in the order 1, 3, 2 are frozen.
+fn with_frozen_masters(count: usize, absent: &[&str]) -> Status {
+    let (spec, reason) = (spec(3, 2), || "timed out".to_owned());
+    let mut answers = healthy_answers(&spec);
+    answers[1].zookeeper = Ok(monitor(Mode::Leader, Some(1)));
+    if count > 1 {
+        let last = &mut answers[1];
+        (last.zookeeper, last.agents) = (Ok(monitor(Mode::NotServing, None)), None);
+        (last.master, last.marathon) = (Ok(MasterState::default()), Err(reason()));
+    }
+    for at in [0, 2, 1].into_iter().take(count) {
+        let frozen = &mut answers[at];
+        (frozen.zookeeper, frozen.master) = (Err(NoAnswer::NotAsked(reason())), Err(reason()));
+        (frozen.marathon, frozen.gateway) = (Err(reason()), Some(Err(reason())));
+    }
+    judge(
+        &spec.agents(),
+        &answers,
+        &absent.iter().map(|node| ((*node).to_owned(), Absence::Stopped)).collect(),
+    )
+}
+
+fn causes(status: &Status) -> Vec<String> {
+    status.causes(&status.problems).iter().map(ToString::to_string).collect()
+}
+
+#[test]
+fn frozen_masters_are_one_cause() {
+    let expected = [
+        "master-1 does not answer, although the cloud says that its machine runs",
+        "the majority of the masters is missing: 2 of 3 do not work (master-1, master-3). Applications keep running, but no task can \
+         be started or replaced",
+        "no master answers, so the cluster's state is unknown: timed out",
+    ];
+    for (count, cause) in (1..).zip(expected) {
+        assert_eq!(causes(&with_frozen_masters(count, &[])), [cause]);
+    }
+    assert_eq!(causes(&with_frozen_masters(1, &["master-1"])), ["master-1 is stopped"]);
+    assert_eq!(causes(&with_frozen_masters(2, &["master-1"])), [expected[1], "master-1 is stopped"]);
+    assert_eq!(causes(&with_frozen_masters(3, &["master-1"])), [expected[2], "master-1 is stopped"]);
+}
+
+#[test]
+fn a_common_cause_keeps_the_advice_for_lost_masters_and_for_unfinished_set_ups() {
+    let mut lost = with_frozen_masters(2, &[]);
+    let mut unfinished = lost.clone();
+    lost.explain_lost_masters();
+    assert!(lost.causes(&lost.problems)[0].next_step().starts_with("most masters and their data are lost"));
+    unfinished.explain_unfinished_set_ups(&["master-1".to_owned(), "master-3".to_owned()].into());
+    assert_eq!(
+        causes(&unfinished),
+        ["master-1 was not set up completely", "master-3 was not set up completely"]
+    );
 }
 
 #[test]

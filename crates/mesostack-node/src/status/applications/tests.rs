@@ -123,6 +123,19 @@ async fn a_task_that_runs_again_is_named_only_soon_after_repeated_failures() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_task_that_a_restore_has_lost_is_no_problem_once_its_instance_runs_again() {
+    for (state, count) in [("TASK_RUNNING", 0), ("TASK_STAGING", 1)] {
+        let replies = crash(|app| {
+            app["tasks"][0]["state"] = json!(state);
+            app["tasks"][0]["id"] = json!("crash.instance-1._app.7");
+            app["lastTaskFailure"]["message"] = json!("Reconciliation: Task is unknown");
+            app["lastTaskFailure"]["timestamp"] = json!("2026-12-25T18:32:00Z");
+        });
+        assert_eq!(problems(&replies).await.len(), count, "{state}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_instance_on_a_lost_agent_is_named_and_so_is_its_volume() {
     let lost = |state: &str, volume: Value| {
         crash(|app| {

@@ -181,6 +181,7 @@ impl<'a> HealthReader<'a> {
         let inventory = cluster.inventory(observed);
         let refusing = cluster.logins.refusals().iter().map(RefusedLogin::problem).collect::<Vec<_>>();
         let mut silent = conditions.silent.clone();
+        silent.retain(|name| !status.silent_masters().contains(&name.as_str()));
         silent.retain(|name| refusing.iter().all(|problem| problem.node.as_ref() != Some(name)));
         let warnings =
             warnings.chain(inventory.outdated_logins()).chain(inventory.outdated_operators()).chain(refusing);
@@ -196,7 +197,7 @@ impl<'a> HealthReader<'a> {
         notes.extend(node::ingress_remarks(&ingress));
         if !silent.is_empty() {
             let names = silent.join(", ");
-            notes.push(format!("no answer over SSH, so disk and clock are unknown: {names}"));
+            notes.push(format!("disk and clock are unknown for {names}: no answer came over SSH in time, as happens on a busy node too"));
         }
         if let Some(error) = self.cloud.error() {
             notes.push(format!("the cloud could not be asked again, so machines may have changed: {error}"));

@@ -5,7 +5,7 @@ mod usage;
 use std::{fmt::Write, time::Duration};
 
 use jiff::Zoned;
-use mesostack_node::{ApplicationProblem, FailingService, Usage, ZooKeeperRole};
+use mesostack_node::{AgentState, ApplicationProblem, FailingService, Unit, Usage, ZooKeeperRole};
 use miette::IntoDiagnostic;
 use serde::Serialize;
 use serde_json::json;
@@ -158,22 +158,26 @@ fn text(report: &Report) -> String {
     let _ = writeln!(text, "ZooKeeper  {}", zookeeper.join(", "));
     let _ = writeln!(text, "Mesos      {}", leadership(masters));
     let _ = writeln!(text, "Marathon   {}", leadership(marathon));
-    let _ = writeln!(
-        text,
-        "agents     {registered} of {} registered{}",
-        status.agents.len(),
-        ready_in_groups(&status.agents)
-    );
+    let agents = match status.agents.iter().any(|agent| agent.state == AgentState::Unknown) {
+        true => "unknown".to_owned(),
+        false => {
+            format!("{registered} of {} registered{}", status.agents.len(), ready_in_groups(&status.agents))
+        }
+    };
+    let _ = writeln!(text, "agents     {agents}");
     if !status.unexpected_agents.is_empty() {
         let _ = writeln!(text, "           unexpected: {}", status.unexpected_agents.join(", "));
     }
     text.push_str(&usage::resources_text(&report.usage));
-    text.push_str(&advice_text(advice));
+    text.push_str(&advice_text(&status.causes(advice)));
     for note in notes {
         let _ = writeln!(text, "! {note}");
     }
     text.push_str(&applications_text(applications));
     text.push_str(&usage::frameworks_text(&report.usage));
+    // Without a majority, the logs of Mesos and Marathon only repeat that ZooKeeper is away.
+    let failing =
+        failing.iter().filter(|one| one.service == Unit::ZooKeeper.name() || !status.lacks_majority());
     for FailingService { node, service, disk_free_mb, last_lines } in failing {
         let lines = if last_lines.is_empty() { "nothing".to_owned() } else { last_lines.join("\n  ") };
         let _ = writeln!(text, "\nlast log lines of {service} on {node}:\n  {lines}");
