@@ -9,7 +9,7 @@ use mesostack_messages::{
     counted,
     events::{Event, Work},
 };
-use mesostack_node::{ChangeOutcome, DrainOutcome, DrainedAgent, JOB_LABEL, WorkloadChange};
+use mesostack_node::{ChangeOutcome, DrainOutcome, JOB_LABEL, WorkloadChange};
 use serde::Serialize;
 use tokio::time::Instant;
 
@@ -68,7 +68,7 @@ impl StepKind for EndTasks {
         if !changes.is_empty() {
             run.nodes()?.change_workloads(&run.reachable_masters(), &changes).await;
         }
-        let outcomes = try_join_all(agents.iter().map(|node| run.drain_and_keep(work, node))).await?;
+        let outcomes = try_join_all(agents.iter().map(|node| run.request_drain(work, node, true))).await?;
         let failures = agents.iter().zip(outcomes).filter(|(_, outcome)| *outcome != DrainOutcome::Completed);
         let why = join_first_few(failures.map(|(node, outcome)| format!("{} ({outcome})", node.name())));
         match (why.is_empty(), self.is_forced) {
@@ -219,14 +219,6 @@ impl RunContext<'_> {
         Ok(agents.filter_map(|one| Some((one.agent.ip_address()?, one.agent))).collect())
     }
 
-    /// Drains an agent that will return.
-    async fn drain_and_keep(&self, work: &Work, node: &Node) -> Result<DrainOutcome, StepError> {
-        let agent =
-            DrainedAgent { node: node.clone(), endpoint: self.endpoint(node).ok(), keeps_volumes: true };
-        let report = |what: &str| self.engine.emit_waiting_for_node(work, node, what);
-        Ok(self.nodes()?.drain(&self.reachable_masters(), &agent, self.engine.limits.drain, &report).await)
-    }
-
     /// Reactivates agents. Mesos refuses that during a drain, so the drain of a refused agent is finished for the next attempt.
     async fn reactivate(&self, work: &Work, agents: Vec<(&Node, &RegisteredAgent)>) -> Result<(), StepError> {
         let changes =
@@ -238,6 +230,6 @@ impl RunContext<'_> {
         let draining = agents.iter().zip(outcomes).filter(
             |(_, outcome)| matches!(outcome, ChangeOutcome::Refused(why) if why.contains("DRAINING")),
         );
-        try_join_all(draining.map(|((node, _), _)| self.drain_and_keep(work, node))).await.map(drop)
+        try_join_all(draining.map(|((node, _), _)| self.request_drain(work, node, true))).await.map(drop)
     }
 }

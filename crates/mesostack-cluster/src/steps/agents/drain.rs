@@ -96,14 +96,22 @@ impl StepKind for Drain {
 }
 
 impl RunContext<'_> {
+    /// Asks Mesos to drain an agent, and waits for the outcome. An agent that keeps its volumes can return.
+    pub(super) async fn request_drain(
+        &self,
+        work: &Work,
+        node: &Node,
+        keeps_volumes: bool,
+    ) -> Result<DrainOutcome, StepError> {
+        let agent = DrainedAgent { node: node.clone(), endpoint: self.endpoint(node).ok(), keeps_volumes };
+        let report = |what: &str| self.engine.emit_waiting_for_node(work, node, what);
+        Ok(self.nodes()?.drain(&self.reachable_masters(), &agent, self.engine.limits.drain, &report).await)
+    }
+
     /// Drains an agent, and returns how that ended. Fails if the agent has got a persistent volume while it waited.
     pub(super) async fn drain(&self, work: &Work, node: &Node) -> Result<DrainOutcome, StepError> {
         self.check_volumes_or_keep(work, node).await?;
-        let masters = self.reachable_masters();
-        let report = |what: &str| self.engine.emit_waiting_for_node(work, node, what);
-        let (endpoint, keeps_volumes) = (self.endpoint(node).ok(), self.keeps_volumes(&self.host_name(node)));
-        let agent = DrainedAgent { node: node.clone(), endpoint, keeps_volumes };
-        match self.nodes()?.drain(&masters, &agent, self.engine.limits.drain, &report).await {
+        match self.request_drain(work, node, self.keeps_volumes(&self.host_name(node))).await? {
             DrainOutcome::InMaintenance(why) => {
                 self.keep_agent(work, node).await?;
                 let address = self.public_address().map(|address| address.to_string()).unwrap_or_default();
