@@ -199,7 +199,10 @@ async fn carry_out(confirmed: &Confirmed<'_>, mut planned: Planned) -> Result<Ap
 }
 
 /// Returns a warning if the plan blocks the access of this run to the cluster. The masters are asked only if the plan closes ports.
-async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Result<Option<String>> {
+///
+/// # Errors
+/// The run was interrupted.
+pub async fn lock_out_warning(operation: &Operation<'_>, planned: &Planned) -> Result<Option<String>> {
     if planned.removes_key_in_use() {
         return Ok(Some(
             "after this, the nodes refuse your SSH key: access.operators does not list it".to_owned(),

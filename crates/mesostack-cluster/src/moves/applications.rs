@@ -80,11 +80,17 @@ impl Application {
     }
 
     /// Returns a warning, once, if a task has failed since all instances were ready.
-    pub(super) fn failure_warning(&mut self, spec: &RunSpec) -> Option<String> {
+    pub(super) fn failure_warning(&mut self, spec: &RunSpec, time_limit: Duration) -> Option<String> {
         let is_new = !self.has_warned && spec.last_failure != self.old_failure;
         let failure = spec.last_failure.as_ref().filter(|_| is_new)?;
         self.has_warned = true;
-        Some(format!("the run waits for {}, whose last task has failed: {}", spec.id, failure.message))
+        Some(format!(
+            "the run waits for {}, whose last task has failed: {}. Marathon tries again, so the run waits up to {} s: remove the cause \
+             meanwhile, or press Ctrl-C",
+            spec.id,
+            failure.message,
+            time_limit.as_secs()
+        ))
     }
 
     pub(super) fn may_raise(&self) -> bool {

@@ -45,7 +45,13 @@ pub(super) async fn deploy(
     // The test machine's template has the size already.
     command.root_disk_size =
         (place.disk.is_requested && *order.template == place.base.id).then_some(place.disk.gib);
-    let started = run.start_job(&doing, &command).await?;
+    let started = run.start_job(&doing, &command).await.map_err(|error| match (&error, command.ip_address) {
+// CloudStack does not tell users that an address is in use.
+(Error::Cloud { source, .. }, Some(address)) if source.code() == Some(530) => Error::invalid(format!(
+"{error}. A redundant router or a destroyed machine may have the address {address}: run `mesostack image build` \
+             again, which chooses other addresses")),
+_ => error,
+})?;
     let id = started
         .id
         .clone()

@@ -201,7 +201,11 @@ async fn the_wait_for_an_application_warns_at_once_of_the_first_new_failure() {
         ended = Box::pin(apply::apply(&operation, apply::ApplyRequest::default())) => panic!("{:?}", ended.map(drop)),
         () = watching => {}
     }
-    assert_eq!(command.warnings(), "the run waits for /web, whose last task has failed: No such user 'shop'");
+    assert_eq!(
+        command.warnings(),
+        "the run waits for /web, whose last task has failed: No such user 'shop'. Marathon tries again, so the run waits up to 300 s: \
+         remove the cause meanwhile, or press Ctrl-C"
+    );
 }
 
 #[tokio::test(start_paused = true)]

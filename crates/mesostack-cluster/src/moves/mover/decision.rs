@@ -294,7 +294,7 @@ impl Mover {
         if has_instances {
             (application.is_recovering, application.awaited_agent) = (false, None);
         } else {
-            self.warnings.extend(application.failure_warning(spec));
+            self.warnings.extend(application.failure_warning(spec, self.time_limit));
         }
         let is_away = application.awaited_agent.is_some_and(|agent| self.stage(agent) >= Some(Stage::Free));
         // The steps that replace an agent have time limits of their own, unless they wait for this move.

@@ -102,8 +102,8 @@ impl RunContext<'_> {
         let ensemble = Ensemble::of(self.desired.spec.cluster.masters);
         let configuration = self.configuration(work, host_name, node, ensemble).await?;
         let waits_for = match node.ssh_port {
-            Some(port) => format!("{host_name} to answer on port {port}"),
-            None => format!("{host_name} to answer through a master"),
+            Some(port) => format!("{host_name} to answer on port {port} and to finish its set-up"),
+            None => format!("{host_name} to answer through a master and to finish its set-up"),
         };
         self.engine.emit_waiting(work, waits_for);
         let mut set_up = pin!(async {

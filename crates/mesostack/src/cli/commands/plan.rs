@@ -30,6 +30,8 @@ pub(super) async fn plan(run: &Run, arguments: Plan) -> miette::Result<Exit> {
         let lease = lease::current(&operation.client, operation.desired.cluster());
         let (planned, other_run) = tokio::join!(apply::preview(&operation, request), lease);
         let mut planned = planned?;
+        let warning = apply::lock_out_warning(&operation, &planned).await?;
+        planned.plan.remarks.extend(warning);
         // Without the permission to see it, the plan is right all the same.
         planned.plan.remarks.extend(other_run.ok().flatten().map(|held| {
             let (name, process, since) = (held.holder.name, held.holder.process, lease::format_time(held.since));

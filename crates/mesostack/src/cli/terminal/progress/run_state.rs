@@ -15,6 +15,8 @@ use super::{readable, size, title::title, width::printable};
 
 /// Phases with more steps than this get one line for each kind of step, not one for each step.
 const GROUPED_ABOVE: usize = 60;
+/// Time by which a step may exceed its usual duration while the remaining time is still shown.
+const TOLERATED_DELAY: Duration = Duration::from_secs(60);
 /// Time before the remaining time of a large run is computed again. In large runs, the computation is slow.
 const ESTIMATE_VALID_FOR: Duration = Duration::from_secs(1);
 
@@ -215,6 +217,15 @@ impl RunState {
         now.saturating_sub(self.started_at)
     }
 
+    /// Returns true if a running step is so late that the estimate says nothing about the rest of the run.
+    pub(super) fn is_overdue(&self, now: Duration) -> bool {
+        self.running.iter().min_by_key(|one| one.since).is_some_and(|longest| {
+            let step = self.graph.steps.iter().find(|step| step.work == longest.work);
+            let takes = step.map(|step| self.durations.of_kind(&step.kind) * step.parts.unwrap_or(1));
+            takes.is_some_and(|takes| now.saturating_sub(longest.since) > takes + TOLERATED_DELAY)
+        })
+    }
+
     /// Estimates the remaining time. Returns `None` after a failure.
     pub(super) fn time_left(&mut self, now: Duration) -> Option<Duration> {
         if self.graph.steps.is_empty() || self.graph.failed || self.stopping {
@@ -356,6 +367,7 @@ pub(super) mod tests {
         run.on_event(started("start agent-2"), Duration::ZERO);
         assert_eq!(run.time_left(SECOND * 10), Some(SECOND * 20));
         assert_eq!(run.time_left(SECOND * 60), Some(SECOND * 6), "it is late");
+        assert!(!run.is_overdue(SECOND * 90) && run.is_overdue(SECOND * 91));
         run.on_event(ended("start agent-1", SECOND), SECOND);
         run.on_event(ended("start agent-2", SECOND), SECOND);
         assert_eq!(run.time_left(SECOND * 61), Some(Duration::ZERO));

@@ -45,6 +45,7 @@ impl RunState {
         let elapsed = readable(self.elapsed(now));
         let left = match self.time_left(now) {
             _ if self.stopping => ", stopping; press Ctrl-C again to stop at once".to_owned(),
+            Some(_) if self.is_overdue(now) => ", slower than estimated".to_owned(),
             Some(left) => format!(", about {} left", RoughDuration(left)),
             None => String::new(),
         };
