@@ -58,7 +58,7 @@ impl Client {
         let gateway = Gateway::at(connect, host, (MESOS_PORT, MARATHON_PORT));
         if let Err(error) = gateway.marathon.info(soon()).await {
             let new_file = format!(
-                "an operator writes the present login with `mesostack credentials --login {user} --login-file FILE`. `mesostack renew` \
+                "an operator writes the present login with `mesostack credentials --login {user} --login-file FILE`. `mesostack rotate --revoke` \
                  makes all earlier files useless"
             );
             let help = match &error {

@@ -96,7 +96,7 @@ impl Renewal {
     pub fn text(&self) -> String {
         let list = |lines: &[String]| lines.iter().map(|line| format!("\n  - {line}")).collect::<String>();
         format!(
-            "These clients need new files:{}\nmesostack cannot renew:{}",
+            "These clients need new files:{}\nmesostack cannot replace:{}",
             list(&self.new_files),
             list(&self.not_renewed)
         )
@@ -121,7 +121,7 @@ pub async fn renew(operation: &Operation<'_>) -> Result<Option<Renewal>> {
             let fields = json!({ "cluster": plan.cluster, "new_files": new_files, "not_renewed": not_renewed, "plan": plan });
             operation.show("renewal", &fields, &effects)?;
         }
-        Ok(Proposal::ask(format!("{effects}\nRenew the secrets?"), planned, async move |confirmed, planned| {
+        Ok(Proposal::ask(format!("{effects}\nReplace the passwords and the authority?"), planned, async move |confirmed, planned| {
             let operation = confirmed.operation;
             logins::carry_out(confirmed, planned, |planned, secrets| {
                 check_operators(operation, planned)?;

@@ -8,7 +8,7 @@ sorted_tasks() { addresses web | sort; }
 
 # delete_and_recover_tags NETWORK
 delete_and_recover_tags() {
-    local tags disks tasks command advice='mesostack recover --tags'
+    local tags disks tasks command advice='mesostack repair-tags'
     tags=$(tags_of "$1") disks=$(root_disks) tasks=$(sorted_tasks)
     cloud_job deleteTags "resourceids=$1" resourcetype=Network >/dev/null
     check "status finds the cluster, and names the command" ends_with 0 "$advice" mesostack status
@@ -19,7 +19,7 @@ delete_and_recover_tags() {
         check "$command is refused" ends_with 1 "$advice" mesostack $command
     done
     check "the network has no tags meanwhile" is_still "" tags_of "$1"
-    check "recover --tags" mesostack recover --tags --yes
+    check "repair-tags" mesostack repair-tags --yes
     check "the network has the same tags again" is_still "$tags" tags_of "$1"
     check "no node was replaced" is_still "$disks" root_disks
     check "no task was replaced" is_still "$tasks" sorted_tasks

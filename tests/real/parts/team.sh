@@ -4,7 +4,7 @@
 # team_block NUMBER: runs a block of the guide, and answers its questions.
 team_block() {
     # shellcheck disable=SC2016 # the block's shell expands them
-    local confirming='mesostack() { echo "\$ mesostack $*"; case "$*" in apply | renew | "credentials add"*) set -- "$@" --yes ;; esac; "$0" "$@"; }'
+    local confirming='mesostack() { echo "\$ mesostack $*"; case "$*" in apply | rotate* | "credentials add"*) set -- "$@" --yes ;; esac; "$0" "$@"; }'
     bash -eu -c "$confirming; $(guide_block "$1" team)" "$program" </dev/null
 }
 
@@ -170,6 +170,7 @@ removes_an_operator() {
     own=$!
     as bob log_in
     list_operators bob
+    check "plan warns ada" ends_with 2 "refuse your SSH key" as ada mesostack plan
     check "ada is warned of removing the own key" ends_with 2 "refuse your SSH key" as ada mesostack apply --dry-run
     in_machine agent-1 systemctl stop ssh
     check "the removal misses an agent" ends_with 1 agent-1 as bob mesostack apply --yes
@@ -178,7 +179,7 @@ removes_an_operator() {
     check "status names the agent" ends_with 0 "agent-1 has missed a change of the operators" as bob mesostack status
     in_machine agent-1 systemctl start ssh
     check "audit names the agent and the key" ends_with 3 "does not list: ada" as bob mesostack audit
-    need "bob removes ada and renews the secrets" as bob fails_no_request "apply and renew" team_block 6
+    need "bob removes ada and renews the secrets" as bob fails_no_request "apply and rotate --revoke" team_block 6
     as bob log_in
     check "ada's status is refused" is_refused as ada mesostack status
     check "ada's ssh is refused" is_refused as ada mesostack ssh agent-1 -- true

@@ -83,7 +83,7 @@ impl Observed {
             "somebody has deleted the cluster's tags from network {}. The nodes are not affected, and mesostack has a copy of the tags",
             network.reference.name
         );
-        let help = "`mesostack recover --tags` writes the tags back, and changes nothing else. If Terraform or Ansible manages \
+        let help = "`mesostack repair-tags` writes the tags back, and changes nothing else. If Terraform or Ansible manages \
                     the network, make that tool keep the tags whose keys start with `mesostack`";
         Some(Obstacle::new("network.name", message).with_help(help))
     }

@@ -69,7 +69,7 @@ fn no_dry_run_makes_a_writing_call() {
     simulated.finish();
     real.finish();
     // Each case has its exit code, and its row of docs/reference/json.md or a part of its error.
-    let cases: [(_, &str, &[&str], _, _); 27] = [
+    let cases: [(_, &str, &[&str], _, _); 28] = [
         (&empty, "apply", &["--dry-run", "--yes"], 2, "plan"),
         (&simulated, "apply", &["--dry-run"], 0, "plan"),
         (&simulated, "replace", &["agent-1", "--dry-run"], 2, "plan"),
@@ -84,7 +84,8 @@ fn no_dry_run_makes_a_writing_call() {
         (&simulated, "adopt", &["--dry-run"], 1, "nothing to adopt"),
         (&real, "apply", &["--secure", "--dry-run"], 0, "apply --secure --dry-run"),
         (&real, "rotate", &["--dry-run", "--yes"], 2, "rotate --dry-run"),
-        (&simulated, "renew", &["--dry-run", "--yes"], 1, "are simulated"),
+        (&simulated, "rotate", &["--revoke", "--dry-run", "--yes"], 1, "are simulated"),
+        (&simulated, "repair-tags", &["--dry-run", "--yes"], 0, "plan"),
         (&simulated, "credentials add", &["ann", "--dry-run", "--yes"], 1, "are simulated"),
         (
             &simulated,
@@ -127,4 +128,14 @@ fn a_dry_run_prints_its_plan_as_text() {
     assert_eq!((code, errors.as_str()), (2, "dry run: nothing was changed\n"));
     assert!(output.contains("  - virtual machine mesos-master-1, with its disk\n"), "{output}");
     assert_eq!(zone.run(&["upgrade", "--plan"]), zone.run(&["upgrade", "--dry-run"]));
+}
+
+#[test]
+fn the_released_spellings_do_what_the_present_names_do() {
+    let zone = TestZone::with(Limits::CLOUDSTACK);
+    zone.finish();
+    let dry_run = |line: &str| zone.run(&line.split(' ').chain(["--dry-run"]).collect::<Vec<_>>());
+    assert_eq!(dry_run("recover --tags"), dry_run("repair-tags"));
+    assert_ne!(dry_run("recover --tags"), dry_run("recover"));
+    assert_eq!(dry_run("renew"), dry_run("rotate --revoke"));
 }

@@ -1,4 +1,4 @@
-//! A cluster whose network has lost its tags: no command changes the cluster, and `recover --tags` writes the tags back.
+//! A cluster whose network has lost its tags: no command changes the cluster, and `repair-tags` writes the tags back.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -93,14 +93,14 @@ async fn one_command_writes_the_tags_back_in_each_kind_of_network_and_no_other_c
         assert_eq!(inventory::clusters(&zone.client()).await.expect("lists")[0].running, 5);
         for destroys in [false, true] {
             let request = apply::ApplyRequest { destroys, ..Default::default() };
-            assert_refused(Box::pin(apply(&operation, request)).await, "recover --tags");
+            assert_refused(Box::pin(apply(&operation, request)).await, "repair-tags");
         }
         assert_refused(
             Box::pin(protect(&operation, Change::NewPasswords { all: true })).await,
-            "recover --tags",
+            "repair-tags",
         );
         let request = recover::RecoverRequest { folder: zone.nodes.disks.folder(), without_data: true };
-        assert_refused(Box::pin(recover(&operation, request)).await, "recover --tags");
+        assert_refused(Box::pin(recover(&operation, request)).await, "repair-tags");
         assert_eq!(resources_by_id(&zone).await, before);
 
         zone.recover_tags(&file).await.expect("the tags");
@@ -120,7 +120,7 @@ async fn neither_an_upgrade_nor_a_repair_begins_without_the_tags() {
     cluster.break_agent("agent-1");
     let command = TestCommand::of(&cluster);
     let mut healer = Healer::new(command.operation(&cluster, cluster.client(), &three)).expect("a key");
-    assert_refused(Box::pin(healer.repair_all()).await, "recover --tags");
+    assert_refused(Box::pin(healer.repair_all()).await, "repair-tags");
     assert!(command.journals().is_empty());
 }
 

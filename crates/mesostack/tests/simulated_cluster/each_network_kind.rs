@@ -115,7 +115,7 @@ async fn live(account: &Account, place: Place, mut passed: impl FnMut(&str)) {
     for (plan, ..) in [account.plan(&file, nothing()).await, account.plan_destruction(&file).await] {
         let advice =
             plan.obstacles.iter().filter_map(|obstacle| obstacle.help.as_deref()).collect::<String>();
-        assert!(plan.is_empty() && advice.contains("`mesostack recover --tags`"), "{plan}");
+        assert!(plan.is_empty() && advice.contains("`mesostack repair-tags`"), "{plan}");
     }
     account.recover_tags(&file).await;
     let listed =

@@ -12,10 +12,11 @@ pub(crate) enum Apps {
     /// List the applications and pods; the same as `mesostack apps`
     #[command(hide = true)]
     List,
-    /// Create or change applications, pods and groups; exits with 3 if they do not become healthy
+    /// Create or change applications, pods and groups
     ///
     /// Shows what changes, follows the deployment, and prints the addresses. A file has a definition in Marathon's JSON, or a
-    /// list of definitions. It asks for confirmation only if a group's definition removes applications.
+    /// list of definitions. It asks for confirmation only if a group's definition removes applications. Exits with 3 if the
+    /// applications do not become healthy.
     Deploy {
         /// Files with definitions; - is standard input
         #[arg(required = true, value_name = "FILE")]
@@ -57,10 +58,10 @@ pub(crate) enum Apps {
         #[arg(trailing_var_arg = true, value_name = "COMMAND")]
         command: Vec<String>,
     },
-    /// Run a command once, with the image, variables, user and secrets of a definition; exits with the command's exit code
+    /// Run a command once, with the image, variables, user and secrets of a definition
     ///
     /// The definition need not be deployed. The command never runs twice. Ctrl-C ends it, and so does --deadline, which is a day
-    /// by default.
+    /// by default. Exits with the command's exit code.
     Run {
         /// File with the definition of an application; - is standard input
         #[arg(value_name = "FILE")]

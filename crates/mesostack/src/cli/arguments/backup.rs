@@ -83,8 +83,8 @@ pub(crate) struct Recover {
     /// Give up the data of the remaining masters
     #[arg(long)]
     pub(crate) without_data: bool,
-    /// Only write back the tags that somebody has deleted from the cluster's network; the nodes stay as they are
-    #[arg(long, conflicts_with = "without_data")]
+    /// The earlier spelling of `mesostack repair-tags`
+    #[arg(long, hide = true, conflicts_with = "without_data")]
     pub(crate) tags: bool,
     #[command(flatten)]
     pub(crate) options: OperationOptions,

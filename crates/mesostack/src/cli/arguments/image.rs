@@ -19,8 +19,7 @@ pub(crate) enum Image {
         #[arg(long)]
         if_changed: bool,
     },
-    /// Check [image] in the file, and check that the zone, the offering, the base template and the network exist in the
-    /// cloud
+    /// Check [image] in the file, and that everything a build needs exists in the cloud
     Validate,
     /// List the images in the cloud
     List,

@@ -30,7 +30,7 @@ pub(crate) use self::{
     machines::{Adopt, Replace, Upgrade, UpgradedNodes},
     moves::Moves,
     nodes::{CopyFiles, ExportFormat, Logs, Open, Ssh, Status},
-    protection::{Changes, Credentials, LoginFiles, Logins, Renew, Rotate, Secrets},
+    protection::{Changes, Credentials, LoginFiles, Logins, Rotate, Secrets},
     verify::Verify,
     zone::{
         DEMO_ZONE, Demo, DemoPackages, Direction, Zone, ZoneClock, ZoneCut, ZoneExtras, ZoneFaults,
@@ -87,21 +87,28 @@ pub(crate) enum Command {
     /// Looks up the cloud's zones, offerings and templates. On a terminal, you are asked to choose among them. API keys are
     /// never written to the file.
     Init(Init),
-    /// Check the file, and that everything it names exists in the cloud
+    /// Check mesostack.toml, and that everything it names exists in the cloud
     Validate(Validate),
     /// Show every setting, its value and where it is from
     Config,
-    /// Check this machine, the cloud and the cluster, with advice for each problem; changes nothing
+    /// Check this computer, your keys and the cloud, to find out why commands fail
+    ///
+    /// Also checks the cluster, and gives advice for each problem. Changes nothing.
     Doctor,
-    /// Build, list and remove images
+    /// Build the image from which all nodes are created; list and remove images
     #[command(subcommand)]
     Image(Image),
-    /// Show what apply would change; exits with 2 if there are changes
+    /// Show what apply would change
+    ///
+    /// Exits with 2 if there are changes.
     Plan(Plan),
-    /// Make the cloud match the file
+    /// Create the cluster, or change its nodes, operators and settings as the file says
     ///
     /// Shows the plan, asks for confirmation, applies it, sets up every node and waits until the cluster is healthy. If it is
     /// interrupted, the next apply continues from there.
+    ///
+    /// To grow or shrink the cluster, change cluster.agents or cluster.masters in mesostack.toml. To add or remove an operator, change
+    /// access.operators. After removing an operator, also run `mesostack rotate --revoke`.
     Apply(Apply),
     /// Replace the machine of a node with a new one from the current image
     ///
@@ -145,27 +152,29 @@ pub(crate) enum Command {
     /// cluster's network, by which the other commands know the cluster, and changes nothing else.
     Adopt(Adopt),
     /// Print the password for Mesos and Marathon; add and remove named logins
+    ///
+    /// Named logins are for developers, CI jobs and frameworks. Operators have SSH keys instead: see `mesostack help apply`.
     Credentials(Credentials),
     /// Set, list and remove the secrets of applications
     #[command(subcommand)]
     Secrets(Secrets),
-    /// Change the cluster's passwords and certificates, while it serves
+    /// Replace passwords and certificates, as a routine or after an operator has left
     ///
-    /// All services learn to accept the new passwords before any service sends them. If the command is interrupted, run it
-    /// again to continue.
+    /// Without an option, replaces the certificates and the passwords of the login mesos and of the agents. Applications keep
+    /// answering. If the command is interrupted, run it again.
     Rotate(Rotate),
-    /// Replace all passwords, the named logins and the certificate authority, after somebody has left
+    /// The earlier name of `mesostack rotate --revoke`
+    #[command(hide = true)]
+    Renew(OperationOptions),
+    /// Show who has changed what in Marathon and Mesos
     ///
-    /// Applications keep answering. The command lists the clients that need new files, and the secrets that it cannot replace.
-    /// If it is interrupted, run it again.
-    Renew(Renew),
-    /// Show who has changed what in Marathon and Mesos; exits with 3 if a master's log is missing
-    ///
-    /// Reads the logs of the gateways on all masters. A master that gets a new machine loses its log.
+    /// Reads the logs of the gateways on all masters. A master that gets a new machine loses its log. Exits with 3 if a master's
+    /// log is missing.
     Changes(Changes),
-    /// Check that a running cluster is protected as the file says; exits with 3 if it is not
+    /// Check that a running cluster is protected as the file says
     ///
     /// Sends harmless requests without a password, from here and from a master, and looks at files and processes of each node.
+    /// Exits with 3 if a protection is missing.
     Audit,
     /// Copy ZooKeeper's data, the applications and the encrypted secrets to one file
     ///
@@ -184,8 +193,12 @@ pub(crate) enum Command {
     /// Create new masters for a cluster that has lost most of them
     ///
     /// Saves the data of the remaining masters, says what is lost, and asks for confirmation. The new masters get the saved
-    /// data. Tasks keep running. With --tags, the command only writes back the deleted tags of the cluster's network.
+    /// data. Tasks keep running.
     Recover(Recover),
+    /// Write back the tags that somebody has deleted from the cluster's network
+    ///
+    /// The nodes stay as they are.
+    RepairTags(OperationOptions),
     /// Print the public address, SSH ports and user interfaces of the cluster
     Output,
     /// Print the cluster for another tool: ssh, Ansible, Prometheus, Grafana, Terraform
@@ -193,7 +206,9 @@ pub(crate) enum Command {
         /// The format
         format: ExportFormat,
     },
-    /// List the account's clusters, images and snapshots, and the networks and disks that destroyed clusters have left
+    /// List the account's clusters, images and snapshots
+    ///
+    /// Also lists the networks and disks that destroyed clusters have left.
     List {
         /// List only the snapshots of data disks
         #[arg(long)]
@@ -204,9 +219,10 @@ pub(crate) enum Command {
     /// Commands such as apply, upgrade, destroy and image build record each run in a journal on this computer. The last 20
     /// journals of a cluster are kept. Only timelines and time estimates use the journals.
     Timeline(Timeline),
-    /// Check the health of every node; exits with 3 unless the cluster is healthy
+    /// Show the health of nodes and applications, with the next step for each problem
     ///
-    /// The state of ZooKeeper, the masters, the agents and Marathon is read over SSH. No other port has to be open.
+    /// The state of ZooKeeper, the masters, the agents and Marathon is read over SSH. No other port has to be open. Exits with 3
+    /// unless the cluster is healthy.
     Status(Status),
     /// List, deploy, scale and remove applications and pods; show their logs
     ///
@@ -219,11 +235,11 @@ pub(crate) enum Command {
         #[command(subcommand)]
         command: Option<Apps>,
     },
-    /// Run small applications on the agents; exits with 3 if something does not work
+    /// Check that the agents can run tasks, by starting small test applications
     ///
     /// Checks a task with its health check and its log, a pod, and the features that [tasks] in the file turns on. The test
     /// applications are removed at the end, even after Ctrl-C. The checks have three minutes, unless --deadline gives them
-    /// more.
+    /// more. Exits with 3 if a check fails.
     Verify(Verify),
     /// Open a shell on a node, or run a command there
     Ssh(Ssh),
@@ -240,20 +256,19 @@ pub(crate) enum Command {
     Open(Open),
     /// Remove the cluster: machines, rules, public address and network
     Destroy(Destroy),
-    /// Create, register, list and delete SSH key pairs
+    /// Create, register, list and delete the SSH key pairs of your CloudStack account
     #[command(subcommand)]
     Keypair(Keypair),
     /// Run a local CloudStack zone for tests: start, inspect, inject faults, reset, remove
     #[command(subcommand)]
     Zone(Zone),
-    /// Try everything on this host: a zone, an image, and a cluster of 3 masters and 3 agents
+    /// Try mesostack without a cloud: a zone, an image and a cluster on this host
     Demo(Demo),
     /// Print the version
     Version,
     /// Print command completions for a shell
     ///
-    /// They also complete names of nodes, images, zones and profiles. For bash, add this line to ~/.bashrc:
-    /// source <(mesostack completions bash)
+    /// They also complete names of nodes, images, zones and profiles.
     Completions {
         /// The shell
         shell: clap_complete::Shell,
@@ -281,6 +296,7 @@ impl Command {
             | Self::Rotate(_)
             | Self::Renew(_)
             | Self::Restore(_)
+            | Self::RepairTags(_)
             | Self::Recover(_)
             | Self::Secrets(Secrets::Set { .. } | Secrets::Remove { .. })
             | Self::Credentials(Credentials {
@@ -303,7 +319,8 @@ impl Command {
             | Self::Destroy(Destroy { options, .. })
             | Self::Adopt(Adopt { options, .. })
             | Self::Rotate(Rotate { options, .. })
-            | Self::Renew(Renew { options })
+            | Self::Renew(options)
+            | Self::RepairTags(options)
             | Self::Stop { options, .. }
             | Self::Start { options }
             | Self::Credentials(Credentials {
@@ -345,6 +362,7 @@ impl Command {
             | Self::Restore(_)
             | Self::Recover(_)
             | Self::Renew(_)
+            | Self::RepairTags(_)
             | Self::Rotate(_) => true,
             Self::Credentials(given) => {
                 matches!(given.logins, Some(Logins::Add { .. } | Logins::Remove { .. }))

@@ -25,7 +25,7 @@ pub(crate) struct Credentials {
 pub(crate) enum Logins {
     /// Add a named login, and print its password
     ///
-    /// The gateways restart one at a time; for a framework, the Mesos masters do too. `mesostack rotate` keeps named logins.
+    /// The gateways restart one at a time; for a framework, the Mesos masters do too.
     Add {
         /// Name of the user, or principal of the framework
         name: LoginName,
@@ -125,13 +125,6 @@ pub(crate) struct LoginFiles {
     pub(crate) address: Option<String>,
 }
 
-/// `mesostack renew`
-#[derive(Args, Debug)]
-pub(crate) struct Renew {
-    #[command(flatten)]
-    pub(crate) options: OperationOptions,
-}
-
 /// `mesostack changes`
 #[derive(Args, Debug)]
 pub(crate) struct Changes {
@@ -146,10 +139,14 @@ pub(crate) struct Changes {
 /// `mesostack rotate`
 #[derive(Args, Debug)]
 pub(crate) struct Rotate {
-    /// Change the passwords that the masters and Marathon use among themselves too, and WireGuard's keys if the cluster has
+    /// Also replace the passwords that the masters and Marathon use among themselves, and WireGuard's keys if the cluster has
     /// encryption; Marathon's API is then briefly unavailable twice
     #[arg(long)]
     pub(crate) all: bool,
+    /// Like --all, and also replace the named logins' passwords and the certificate authority, so that every client needs new files.
+    /// The command lists these clients, and the secrets that it cannot replace
+    #[arg(long)]
+    pub(crate) revoke: bool,
     #[command(flatten)]
     pub(crate) options: OperationOptions,
 }

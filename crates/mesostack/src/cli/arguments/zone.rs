@@ -32,11 +32,13 @@ pub(crate) enum Zone {
         #[arg(long, value_name = "NAME", add = names::profiles())]
         profile: Option<String>,
     },
-    /// List the API commands that a zone supports; with --json, the answer of its listApis for a root admin
+    /// List the API commands that a zone supports
+    ///
+    /// With --json, prints the answer of listApis for a root admin.
     Apis,
     /// Set, clear or show the injected faults of a running zone
     Faults(ZoneFaults),
-    /// Show the clock of the zone, or move it forward; everything that becomes due happens at once
+    /// Show the clock of the zone, or move it forward
     Clock(ZoneClock),
     /// Run a command as root in a machine of the zone
     Exec {
@@ -55,11 +57,13 @@ pub(crate) enum Zone {
         /// The machine, by its name or id
         machine: String,
     },
-    /// Cut a machine off from the router and all other machines, or from some; replaces its earlier cut
+    /// Cut a machine off from the router and all other machines, or from some
+    ///
+    /// Replaces the machine's earlier cut.
     Cut(ZoneCut),
     /// End the cut of a machine
     Reconnect(ZoneMachine),
-    /// Pause a machine: no process runs and no packet is answered, while the cloud says Running
+    /// Pause all processes and packets of a machine, while the cloud says Running
     Freeze(ZoneMachine),
     /// Let a frozen machine continue
     Thaw(ZoneMachine),

@@ -1,4 +1,4 @@
-//! `mesostack apply --secure`, `rotate` and `renew`: change the protection of a running cluster.
+//! `mesostack apply --secure` and `rotate`: change the protection of a running cluster.
 
 use mesostack_node::protection::Goal;
 use mesostack_operations::{
@@ -8,19 +8,22 @@ use mesostack_operations::{
 use serde_json::json;
 
 use crate::cli::{
-    arguments::{Renew, Rotate},
+    arguments::{OperationOptions, Rotate},
     run::Run,
     terminal::Terminal,
     usage::exit::Exit,
 };
 
 pub(super) async fn rotate(run: &Run, arguments: Rotate) -> miette::Result<Exit> {
+    if arguments.revoke {
+        return revoke(run, arguments.options).await;
+    }
     let terminal = Terminal::open(run, arguments.options).await?;
     change(&terminal, Change::NewPasswords { all: arguments.all }).await
 }
 
-pub(super) async fn renew(run: &Run, arguments: Renew) -> miette::Result<Exit> {
-    let terminal = Terminal::open(run, arguments.options).await?;
+pub(super) async fn revoke(run: &Run, options: OperationOptions) -> miette::Result<Exit> {
+    let terminal = Terminal::open(run, options).await?;
     let Some(renewal) = renew::renew(&terminal.operation("renew")).await? else {
         return Ok(run.unconfirmed());
     };
@@ -58,7 +61,7 @@ fn done_text(change: Change, goal: Goal) -> String {
         ),
         Change::NewPasswords { .. } => {
             "the passwords and certificates are new; `mesostack credentials` prints the password. Named logins and the certificate \
-             authority are as before: `mesostack renew` replaces them too"
+             authority are as before: `mesostack rotate --revoke` replaces them too"
                 .to_owned()
         }
     }

@@ -1,4 +1,5 @@
-//! `mesostack recover`: new masters for a cluster that has lost most of them, with the data that is left; or its deleted tags.
+//! `mesostack recover`: new masters for a cluster that has lost most of them, with the data that is left.
+//! `mesostack repair-tags`: the deleted tags of a cluster.
 
 use std::path::Path;
 
@@ -12,14 +13,24 @@ use super::{
     apply::{Scope, print_outcome},
     restore::print_restored,
 };
-use crate::cli::{arguments::Recover, run::Run, terminal::Terminal, usage::exit::Exit};
+use crate::cli::{
+    arguments::{OperationOptions, Recover},
+    run::Run,
+    terminal::Terminal,
+    usage::exit::Exit,
+};
+
+pub(super) async fn repair_tags(run: &Run, options: OperationOptions) -> miette::Result<Exit> {
+    let terminal = Terminal::open(run, options).await?;
+    let outcome = recover::recover_tags(&terminal.operation("recover")).await?;
+    print_outcome(&terminal, outcome, Scope::Steps).await
+}
 
 pub(super) async fn recover(run: &Run, arguments: Recover) -> miette::Result<Exit> {
-    let terminal = Terminal::open(run, arguments.options).await?;
     if arguments.tags {
-        let outcome = recover::recover_tags(&terminal.operation("recover")).await?;
-        return print_outcome(&terminal, outcome, Scope::Steps).await;
+        return repair_tags(run, arguments.options).await;
     }
+    let terminal = Terminal::open(run, arguments.options).await?;
     let request = RecoverRequest { folder: Path::new(""), without_data: arguments.without_data };
     let recovered = recover::recover(&terminal.operation("recover"), request).await?;
     let Some(Recovered { restored }) = recovered else { return Ok(run.unconfirmed()) };

@@ -4,34 +4,30 @@ use std::fmt::Write;
 
 use clap::{Command, CommandFactory};
 
-use super::{environment, exit};
+use super::{environment, examples::with_examples, exit};
 use crate::cli::arguments::Cli;
 
-/// Groups of commands, in the order of the help.
+/// Groups of commands, in the order of the help. The first group is in the order in which a new user runs its commands.
 pub(crate) const GROUPS: &[(&str, &[&str])] = &[
-    ("Image", &["image"]),
-    (
-        "Cluster",
-        &[
-            "init", "validate", "plan", "apply", "replace", "upgrade", "heal", "stop", "start", "adopt",
-            "backup", "restore", "recover", "output", "export", "list", "timeline", "destroy",
-        ],
-    ),
-    ("Protection", &["credentials", "secrets", "rotate", "renew", "audit", "changes"]),
-    ("Applications", &["apps", "verify"]),
-    ("Nodes and keys", &["status", "ssh", "logs", "copy", "open", "keypair"]),
-    ("Local test zone", &["demo", "zone"]),
-    ("Settings", &["config", "doctor"]),
-    ("Program", &["help", "version", "completions"]),
+    ("Get started", &["demo", "init", "image", "apply", "status"]),
+    ("Run applications", &["apps", "secrets"]),
+    ("Change the cluster", &["plan", "upgrade", "stop", "start", "adopt", "destroy"]),
+    ("Check", &["validate", "doctor", "verify", "audit"]),
+    ("Repair and restore", &["heal", "replace", "backup", "restore", "recover", "repair-tags"]),
+    ("Control access", &["credentials", "rotate", "changes", "keypair"]),
+    ("Work on nodes", &["ssh", "logs", "copy", "open"]),
+    ("Look up", &["output", "export", "list", "timeline", "config"]),
+    ("Rehearse without a cloud", &["zone"]),
+    ("Get help", &["help", "version", "completions"]),
 ];
 
 /// Returns the command line with grouped commands in its help.
 pub(crate) fn command() -> Command {
-    let command = Cli::command();
+    let command = with_examples(Cli::command(), &[]);
     let commands = grouped(&command);
     command
         .help_template(format!("{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{commands}Options:\n{{options}}{{after-help}}"))
-        .after_help("`mesostack COMMAND --help` describes a command, `mesostack --help` lists environment variables and exit codes.")
+        .after_help("`mesostack COMMAND --help` describes a command, with examples.\n`mesostack --help` lists environment variables and exit codes.")
         .after_long_help(appendix())
 }
 
@@ -43,7 +39,8 @@ fn grouped(command: &Command) -> String {
         for name in *names {
             let about = command.find_subcommand(name).and_then(Command::get_about).cloned();
             // clap adds `help` itself, later.
-            let about = about.unwrap_or_else(|| "Print this help, or that of a command".into());
+            let about =
+                about.unwrap_or_else(|| "Print this help, or the help of a command with its examples".into());
             let _ = writeln!(text, "  {name:width$}  {about}");
         }
         text.push('\n');

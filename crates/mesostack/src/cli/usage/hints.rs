@@ -20,6 +20,14 @@ const OTHER_COMMANDS: &[(&[&str], &str)] = &[
     (&["diff", "preview", "refresh"], "`mesostack plan` compares the file with the cloud"),
     (&["show", "state", "nodes"], "`mesostack output` lists the nodes, and `mesostack status` their health"),
     (&["import"], "`mesostack adopt` takes over a running cluster"),
+    (
+        &["operator", "operators", "user", "users", "team"],
+        "for operators, change access.operators in the file and run `mesostack apply`; `mesostack credentials` has the other logins",
+    ),
+    (
+        &["disk", "disks", "snapshot", "snapshots"],
+        "`mesostack list --snapshots` lists the snapshots of data disks, and `mesostack restore --disk NODE` restores a disk",
+    ),
     (&["taint"], "`mesostack replace NODE` gives a node a new machine"),
     (&["scale"], "for nodes, change the numbers under [cluster] in the file, and run `mesostack apply`"),
 ];

@@ -1,6 +1,7 @@
 //! The use of the program: its help, errors in command lines, environment variables and exit codes.
 
 pub(super) mod environment;
+mod examples;
 pub(super) mod exit;
 pub(super) mod help;
 pub(super) mod hints;

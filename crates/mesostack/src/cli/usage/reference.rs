@@ -29,7 +29,7 @@ fn page() -> String {
     let global = program.get_arguments().filter(|option| option.is_global_set()).map(row);
     let mut text = format!(
         "# Commands\n\n<!-- Generated from the program. To write it again: {UPDATE} -->\n\n\
-         `mesostack COMMAND --help` prints the same texts. [JSON](json.md) has the fields that commands print with `--json`.\n\n\
+         `mesostack COMMAND --help` prints the same texts, and examples. [JSON](json.md) has the fields that commands print with `--json`.\n\n\
          ## Global options\n\n{}\n## Options of several commands\n\n{}",
         table("option", global),
         table("option", uses.keys().cloned()),

@@ -130,7 +130,7 @@ impl PlacedCluster {
                     .map(drop)
                     .map_err(|error| error.to_string());
             }
-            ["recover", "--tags"] => {
+            ["repair-tags"] => {
                 let user = TestCommand::of(zone);
                 let ended = Box::pin(recover_tags(&user.operation(zone, client, file))).await;
                 return ended.map(drop).map_err(|error| error.to_string());

@@ -82,7 +82,7 @@ pub(super) const CHANGES: &[(&str, &str)] = &[
     ),
     ("createSnapshot volumeid=$disk; $stop_agent; revertSnapshot id=$snapshot; $start_agent", ""),
     // Tags.
-    ("deleteTags resourceids=$network resourcetype=Network", "`mesostack recover --tags`"),
+    ("deleteTags resourceids=$network resourcetype=Network", "`mesostack repair-tags`"),
     ("deleteTags resourceids=$network resourcetype=Network tags[0].key=$tag", "somebody has deleted"),
     (
         "deleteTags resourceids=$network resourcetype=Network tags[0].key=$host_key_tag",
@@ -96,7 +96,7 @@ pub(super) const CHANGES: &[(&str, &str)] = &[
     ),
     (
         "deleteTags resourceids=$network resourcetype=Network; updateNetwork id=$network displaytext=theirs",
-        "`mesostack recover --tags`",
+        "`mesostack repair-tags`",
     ),
     (
         "deleteLoadBalancerRule id=$mesos_rule; deleteTags resourceids=$network resourcetype=Network; \

@@ -262,7 +262,7 @@ async fn status_advises_no_repair_that_is_refused() {
             "destroyVirtualMachine id=$machine; provider updateServiceOffering id=$offering name=earlier",
             "no repair is possible",
         ),
-        ("$stop; deleteTags resourceids=$network resourcetype=Network", "`mesostack recover --tags`"),
+        ("$stop; deleteTags resourceids=$network resourcetype=Network", "`mesostack repair-tags`"),
         (
             "deleteTags resourceids=$mesos_rule resourcetype=LoadBalancer; deleteTags resourceids=$network resourcetype=Network",
             "Write the tags back",
