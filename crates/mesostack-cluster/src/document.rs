@@ -1,4 +1,4 @@
-//! A plan as a JSON document: the output of `plan --json`, described in docs/guides/plan.md.
+//! A plan as a JSON document: the output of `plan --json`, described in docs/formats.md.
 //!
 //! Within a version, fields keep their names and meanings, and new ones may be added. Texts for readers (`text`,
 //! `what`, `note`, `message`) may change at any time.

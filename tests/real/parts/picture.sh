@@ -11,4 +11,5 @@ part_picture() {
     jq '.instances = 3 | .labels = {HAPROXY_GROUP: "external", HAPROXY_0_VHOST: "web.example"}' "$here/shared/applications/web.json" >web.json
     need "image build" build_image "$program"
     need "the picture" draw_picture
+    [ -n "${KEEP:-}" ] || check "destroy" mesostack destroy --yes
 }

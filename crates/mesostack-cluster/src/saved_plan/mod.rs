@@ -2,7 +2,7 @@
 //!
 //! No step is run because the file contains it. An apply reads the cloud, makes a new plan and compares the
 //! two; the file only shows what was approved. A file that was changed by hand can therefore add no step.
-//! A saved plan contains no secrets. docs/guides/plan.md describes the format.
+//! A saved plan contains no secrets. docs/formats.md describes the format.
 
 mod difference;
 mod facts;

@@ -45,18 +45,24 @@ pub(super) async fn deploy(
     // The test machine's template has the size already.
     command.root_disk_size =
         (place.disk.is_requested && *order.template == place.base.id).then_some(place.disk.gib);
-    let started = run.start_job(&doing, &command).await.map_err(|error| match (&error, command.ip_address) {
-// CloudStack does not tell users that an address is in use.
-(Error::Cloud { source, .. }, Some(address)) if source.code() == Some(530) => Error::invalid(format!(
-"{error}. A redundant router or a destroyed machine may have the address {address}: run `mesostack image build` \
-             again, which chooses other addresses")),
-_ => error,
-})?;
+    let started =
+        run.start_job(&doing, &command).await.map_err(|error| naming_address(error, command.ip_address))?;
     let id = started
         .id
         .clone()
         .ok_or_else(|| Error::invalid(format!("the cloud returned no id for the machine {}", order.name)))?;
     Ok((id, started))
+}
+
+/// Adds the likely cause to the refusal of a machine with a chosen address. CloudStack does not tell users that an address is in use.
+fn naming_address(error: Error, address: Option<std::net::Ipv4Addr>) -> Error {
+    match (error, address) {
+        (Error::Cloud { doing, source }, Some(address)) if source.code() == Some(530) => {
+            let advice = "a redundant router may have that address; the next build chooses another";
+            Error::Cloud { doing: format!("{doing} at {address} ({advice})"), source }
+        }
+        (error, _) => error,
+    }
 }
 
 /// Forwards a public port to the machine's SSH port.

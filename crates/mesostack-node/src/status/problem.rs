@@ -255,17 +255,18 @@ impl Problem {
                 "`mesostack heal` creates it again once the cloud has expunged its earlier machine".to_owned()
             }
             Cause::MachineMissing => "`mesostack heal` creates it again".to_owned(),
-            Cause::AllServicesSilent => {
-                "check its machine and its network in CloudStack; `mesostack heal` replaces a master that stays away".to_owned()
-            }
+            Cause::AllServicesSilent => format!(
+                "if `mesostack logs {node}` gets no answer either, check the machine and its network in CloudStack; `mesostack \
+                 heal` replaces a master that stays away"
+            ),
             Cause::NoMajority { .. } => {
                 "bring these masters back, and they elect a leader by themselves. Unless a line below has the cause, check \
                  their machines and their network in CloudStack. Use `mesostack recover` only if the machines are lost for good"
                     .to_owned()
             }
             Cause::NoMasterReached(_) => {
-                "`mesostack doctor` checks the connection from this computer, whose address has to be in `access.allow`. \
-                 Otherwise check the router and the masters' machines in CloudStack"
+                "unless a line below has the cause, run `mesostack doctor`: the address of this computer has to be in \
+                 `access.allow`. Otherwise check the router and the masters' machines in CloudStack"
                     .to_owned()
             }
             Cause::SetUpUnfinished => "`mesostack apply` continues the set-up".to_owned(),
@@ -424,9 +425,15 @@ impl fmt::Display for Problem {
             Cause::AllServicesSilent => {
                 write!(f, "{node} does not answer, although the cloud says that its machine runs")
             }
+            Cause::NoMajority { lacking, masters } if lacking.len() == *masters => {
+                write!(
+                    f,
+                    "none of the {masters} masters works. Agents that run keep their tasks, but no task can be started"
+                )
+            }
             Cause::NoMajority { lacking, masters } => write!(
                 f,
-                "the majority of the masters is missing: {} of {masters} do not work ({}). Applications keep running, but no task \
+                "the majority of the masters is missing: {} of {masters} do not answer ({}). Applications keep running, but no task \
                  can be started or replaced",
                 lacking.len(),
                 lacking.join(", ")

@@ -48,7 +48,7 @@ impl Status {
                         ..problem.clone()
                     });
                 }
-                ZooKeeperSilent(_) | GatewaySilent(_) | TunnelBroken(_) => is_silent,
+                ZooKeeperSilent(_) | GatewaySilent(_) => is_silent,
                 // Mesos and Marathon end when they lose ZooKeeper.
                 MasterSilent(_) | MarathonSilent(_) => is_silent || lacks_majority,
                 FollowersBehind { synced, expected } => *synced as usize + lacking.len() >= *expected,

@@ -135,7 +135,7 @@ fn causes(status: &Status) -> Vec<String> {
 fn frozen_masters_are_one_cause() {
     let expected = [
         "master-1 does not answer, although the cloud says that its machine runs",
-        "the majority of the masters is missing: 2 of 3 do not work (master-1, master-3). Applications keep running, but no task can \
+        "the majority of the masters is missing: 2 of 3 do not answer (master-1, master-3). Applications keep running, but no task can \
          be started or replaced",
         "no master answers, so the cluster's state is unknown: timed out",
     ];
@@ -145,6 +145,11 @@ fn frozen_masters_are_one_cause() {
     assert_eq!(causes(&with_frozen_masters(1, &["master-1"])), ["master-1 is stopped"]);
     assert_eq!(causes(&with_frozen_masters(2, &["master-1"])), [expected[1], "master-1 is stopped"]);
     assert_eq!(causes(&with_frozen_masters(3, &["master-1"])), [expected[2], "master-1 is stopped"]);
+    let all_stopped = causes(&with_frozen_masters(3, &["master-1", "master-2", "master-3"]));
+    assert!(
+        all_stopped.len() == 4 && all_stopped[0].starts_with("none of the 3 masters works"),
+        "{all_stopped:?}"
+    );
 }
 
 #[test]
