@@ -30,6 +30,8 @@ done < <(
 
 failed=0
 printf '%s\0' "${shell[@]}" | xargs -0 -n 20 -P "$(nproc)" shellcheck --external-sources --format=gcc || failed=1
+# tests/real/run.sh reads all these files, so a second function with the same name would replace the first.
+! grep -hoE '^\w+\(\)' tests/real/{shared,parts}/*.sh | sort | uniq -d | sed 's|$| is defined twice in tests/real|' | grep . || failed=1
 luacheck --quiet --no-color --formatter plain "${lua[@]}" || failed=1
 for file in "${awk[@]}"; do
     # The first program ends awk before a rule of the file runs.

@@ -16,7 +16,12 @@ COMMAND_SECONDS = 900
 def transcript(command: str) -> list[tuple[str, str]]:
     """Runs a command, and returns its lines with their colours. Ends the script if the command fails."""
     ended = subprocess.run(
-        ["bash", "-o", "pipefail", "-c", command], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=COMMAND_SECONDS, check=False
+        ["bash", "-o", "pipefail", "-c", command],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=COMMAND_SECONDS,
+        check=False,
     )
     if ended.returncode != 0:
         sys.exit(f"no picture was made, since `{command}` has failed:\n{ended.stdout}")

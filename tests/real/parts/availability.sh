@@ -35,8 +35,8 @@ keeps_six() {
     [ "$status" = 0 ] && [ "$fewest" -ge 6 ] && has_six && mesostack plan
 }
 
-# killed_at PATTERN OPTION…: runs an upgrade, and kills it at its first event with this pattern.
-killed_at() {
+# upgrade_killed_at PATTERN OPTION…: runs an upgrade, and kills it at its first event with this pattern.
+upgrade_killed_at() {
     local run
     : >events
     "$program" upgrade --yes --json --lease 30s --wait "${@:2}" >>events &
@@ -54,7 +54,7 @@ upgrade_killed_five_times() {
     local point
     for point in 'to have 8 healthy' '"started".*"drain mesos-agent' '"started".*"set up mesos-master' \
         '"done".*"let mesos-agent-2 leave' '"started".*"set up mesos-agent-3'; do
-        killed_at "$point" "$@" || return
+        upgrade_killed_at "$point" "$@" || return
     done
     mesostack upgrade --yes --wait "$@"
 }

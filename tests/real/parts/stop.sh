@@ -11,8 +11,8 @@ has_clean_starts() {
     [ "$(grep -c 'database system was shut down at' database.log)" -ge "$1" ] && ! grep -E 'was interrupted|recovery|redo' database.log
 }
 
-# killed_at TEXT COMMAND: kills a command of mesostack when one of its events has this text, and waits until its lease has expired.
-killed_at() {
+# killed_in_step TEXT COMMAND: kills a command of mesostack when one of its events has this text, and waits until its lease has expired.
+killed_in_step() {
     "$program" "$2" --yes --lease 20s --json >killed.json &
     # shellcheck disable=SC2016 # the inner shell expands it
     timeout 600 sh -c 'until grep -q "$0" killed.json; do sleep 0.1; done' "\"started\".*$1" && sleep 1 && kill -KILL $! && sleep 21
@@ -48,13 +48,13 @@ part_stop() {
     need "the same framework, applications and data" is_as_before
     check "PostgreSQL has not recovered from a crash" has_clean_starts 2
 
-    need "a stop is killed while tasks end" killed_at "end all tasks" stop
+    need "a stop is killed while tasks end" killed_in_step "end all tasks" stop
     check "status says that the stop is unfinished" ends_with 3 "has not finished" mesostack status
     check "start undoes the stop" mesostack start --yes
     check "the same applications and data" is_as_before
-    need "a stop is killed while agents shut down" killed_at "stop mesos-agent" stop
+    need "a stop is killed while agents shut down" killed_in_step "stop mesos-agent" stop
     check "the stop is run again" mesostack stop --yes
-    need "a start is killed while agents boot" killed_at "start mesos-agent" start
+    need "a start is killed while agents boot" killed_in_step "start mesos-agent" start
     check "the start is run again" mesostack start --yes
     check "the same applications and data" is_as_before
 

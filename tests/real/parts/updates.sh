@@ -4,7 +4,7 @@
 refresh_metrics() { in_machine "$1" systemctl start mesostack-updates.service; }
 waiting_updates() { in_machine "$1" apt-get -s dist-upgrade | grep -c ^Inst; }
 node_metrics() { curl --noproxy '*' --config cluster.curl -fsS "https://$public:5050/metrics/$(address_of "$1")/node"; }
-has_metric() { node_metrics "$1" | grep -E "$2"; }
+node_has_metric() { node_metrics "$1" | grep -E "$2"; }
 boots() { in_machine master-1 cat /etc/machine-id && in_machine agent-1 cat /etc/machine-id; }
 image_count() { mesostack image list --json | jq length; }
 monthly() { run_block "$(guide_block 1 updates)"; }
@@ -27,9 +27,9 @@ check_outdated_nodes() {
     in_machine master-1 sh -c 'apt-get -qqy install libssl3 && systemctl restart mesos-gateway && apt-get -qqy reinstall libssl3' >/dev/null
     check "audit names a replaced library" ends_with 0 "master-1: processes still use replaced libraries: lib" mesostack audit
     refresh_metrics master-1
-    check "the metrics have the updates" has_metric master-1 '^apt_upgrades_pending.*security.* [1-9]'
-    check "the metrics have the library" has_metric master-1 '^node_processes_linking_deleted_libraries.*lib(ssl|crypto)'
-    check "the metrics have the image's time" has_metric master-1 '^mesostack_image_built_timestamp_seconds 1'
+    check "the metrics have the updates" node_has_metric master-1 '^apt_upgrades_pending.*security.* [1-9]'
+    check "the metrics have the library" node_has_metric master-1 '^node_processes_linking_deleted_libraries.*lib(ssl|crypto)'
+    check "the metrics have the image's time" node_has_metric master-1 '^mesostack_image_built_timestamp_seconds 1'
     check "a timer writes the metrics" in_machine agent-1 systemctl is-active mesostack-updates.timer
     check "the base's rsyslog does not run" prints inactive in_machine agent-1 systemctl is-active rsyslog.service
 }
