@@ -54,7 +54,8 @@ impl AuditFacts {
     /// their keys. Names nothing without operators.
     pub fn judge_keys(&self, operators: &[Operator]) -> Vec<AuditProblem> {
         let listed = operators.iter().filter_map(|one| Some(one.key()?.fingerprint())).collect::<Vec<_>>();
-        let cure = "remove the key from that file and run `mesostack rotate --revoke`, or add the key to `access.operators`";
+        let cure = "run `mesostack apply`, remove the key from that file if it is still there, and run `mesostack rotate --revoke`. To keep \
+                    the key, add it to `access.operators`";
         let unlisted = self.0.iter().filter(|_| !operators.is_empty()).filter_map(|(name, comment)| {
             let (key, file) = name.strip_prefix("key=")?.split_once('=')?;
             let message = one_line(&format!(

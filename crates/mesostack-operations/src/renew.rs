@@ -67,12 +67,15 @@ impl Renewal {
             ),
             (
                 secrets.of_tasks.iter().next().is_some(),
-                "the secrets of applications: change each where it is checked, such as in a database, and with `mesostack secrets set`",
+                "the secrets of applications, which `mesostack secrets list` names: change each where it is checked, such as in a \
+                 database, then run `mesostack secrets set` and `mesostack apps restart`",
             ),
             (
                 spec.ingress.iter().any(|it| it.acme.is_some()),
-                "the keys of the ACME account and of its certificates: save the certificates, change `ingress.acme_mail`, run \
-                 `mesostack apply`, and revoke the saved certificates, whose copies stay valid until then. The old account can order \
+                "the keys of the ACME account and of its certificates: save each certificate (`mesostack ssh master-1 -- sudo cat \
+                 /var/lib/mesostack-acme/certificates/NAME.pem >NAME.pem`), change `ingress.acme_mail`, run \
+                 `mesostack apply`, and revoke the saved certificates (`certbot revoke --cert-path NAME.pem --key-path NAME.pem`), \
+                 whose copies stay valid until then. The old account can order \
                  more as long as the authority remembers its challenges",
             ),
             (true, "passwords in the definitions of applications, in flags and in backups"),
@@ -111,6 +114,7 @@ pub async fn renew(operation: &Operation<'_>) -> Result<Option<Renewal>> {
     let renewing = operation.run(async |operation| {
         let mut planned = protect::plan(operation, ALL_PASSWORDS).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
+planned.check_operators()?;
         let renewal = Renewal::of(&planned.desired.spec, &logins::read_secrets(operation, &planned).await?);
         let effects = "All passwords, all named logins and the certificate authority change. Masters restart one at a time, and \
                        applications keep answering.";

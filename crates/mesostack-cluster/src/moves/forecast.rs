@@ -64,7 +64,7 @@ impl fmt::Display for InstanceLoss {
             more => format!("{more} instances"),
         };
         let cause = match self.cause {
-            LossCause::NoRoom => "the other agents have no room for it",
+            LossCause::NoRoom => "the other agents have no room for it within its constraints",
             LossCause::PersistentVolume => "it has a persistent volume",
             LossCause::NoExtraInstance => "its definition allows no extra instance",
             LossCause::Incomplete => "it lacks healthy instances already, or is being deployed",

@@ -47,7 +47,7 @@ impl Planned {
     }
 
     /// Checks that only `apply` adds or removes an operator.
-    pub(super) fn check_operators(&self) -> Result<(), UserError> {
+    pub(crate) fn check_operators(&self) -> Result<(), UserError> {
         let change =
             self.plan.steps.iter().filter(|_| !self.may_change_operators).find_map(|step| {
                 match &step.action {

@@ -125,7 +125,7 @@ async fn without_room_an_application_loses_one_instance_at_a_time_and_the_plan_s
     cluster.start_application("/each", Application::new(App, 3).unique()).await;
     cluster.start_application("/fixed", Application::new(App, 4).without_extra_instances()).await;
     let plan = cluster.plan_with_effects(Request::replacing(file(3, 3), "agent-1")).await.to_string();
-    let line = "! /each loses one instance at a time on agent-1, since the other agents have no room for it; --surge adds";
+    let line = "! /each loses one instance at a time on agent-1, since the other agents have no room for it within its constraints; --surge adds";
     assert!(plan.contains(line) && plan.contains("/fixed loses one instance at a time"), "{plan}");
     cluster.upgrade(&file(3, 3), &OPTIONS).await;
     cluster.assert_instances("/each", 3, 2);

@@ -79,7 +79,10 @@ async fn a_second_operator_has_the_same_plans_and_locks_nobody_out() {
     let [one, two] = [1, 2].map(|agents| file_with(agents, &[("ada", &ada), ("bob", &bob)]));
     let (plan, ..) = cluster.plan(&cluster.client(), &one).await;
     assert!(matches!(&plan.steps[..], [step] if matches!(step.action, Action::AdmitOperators(_))), "{plan}");
-    assert!(plan.to_string().contains("operators: add ada, bob; no other key stays on 4 nodes"), "{plan}");
+    assert!(
+        plan.to_string().contains("operators: add ada, bob; only the listed keys stay on 4 nodes"),
+        "{plan}"
+    );
     cluster.apply(&one).await;
     assert_eq!(cluster.nodes.change_counts(), before);
     assert_eq!(

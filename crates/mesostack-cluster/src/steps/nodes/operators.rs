@@ -42,7 +42,7 @@ impl StepKind for AdmitOperators {
         let listed =
             |verb, names: &[String]| (!names.is_empty()).then(|| format!("{verb} {}", names.join(", ")));
         let nodes = (!self.host_names.is_empty())
-            .then(|| format!("no other key stays on {}", counted(self.host_names.len(), "node")));
+            .then(|| format!("only the listed keys stay on {}", counted(self.host_names.len(), "node")));
         let parts =
             [listed("add", &self.added), listed("remove", &self.removed), nodes].into_iter().flatten();
         Some((Sign::Change, format!("operators: {}", parts.collect::<Vec<_>>().join("; "))))

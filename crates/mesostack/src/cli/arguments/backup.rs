@@ -43,7 +43,8 @@ pub(crate) struct Restore {
     /// The backup
     #[arg(value_name = "FILE", required_unless_present = "disk")]
     pub(crate) backup: Option<PathBuf>,
-    /// Only give this agent its data disk back, from its newest snapshot; needs no backup, and the present disk is kept
+    /// Only give this agent its data disk back, from its newest snapshot. The agent gets a new machine, so its tasks move or stop.
+    /// Needs no backup, and the present disk is kept
     #[arg(long, value_name = "NODE", conflicts_with_all = ["backup", "part", "identity", "destroy_volumes"], add = names::nodes())]
     pub(crate) disk: Option<String>,
     /// Use the snapshot with this id or name; for a whole cluster, can be used once for each agent
