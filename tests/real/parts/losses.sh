@@ -83,6 +83,7 @@ restores_only_on_request() {
 
 restores_disks() {
     local kept
+    rm -f expected.txt
     need "a policy takes snapshots under writes" under_writes awaits_policy
     need "the table is dropped" sql 'drop table orders'
     check "the restore names the application" ends_with 2 "of /shop/db on mesos-$agent returns to" mesostack restore --disk "$agent" --dry-run
