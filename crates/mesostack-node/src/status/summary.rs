@@ -7,10 +7,11 @@ use super::{Cause, Problem, Status, ZooKeeperRole};
 impl Status {
     /// Lists the masters whose machines run according to the cloud, and of which no service answers.
     pub fn silent_masters(&self) -> Vec<&str> {
+        // A gateway holds requests during an election, so its field `answers` is true also after a timeout.
         let answers = |node: &str| {
             self.masters.iter().any(|one| one.node == node && one.answers)
                 || self.marathon.iter().any(|one| one.node == node && one.answers)
-                || self.gateways.iter().any(|one| one.node == node && one.answers)
+                || self.gateways.iter().any(|one| one.node == node && (one.finds_mesos || one.finds_marathon))
         };
         let silent =
             self.problems.iter().filter(|one| matches!(one.cause.original(), Cause::ZooKeeperSilent(_)));
@@ -50,7 +51,7 @@ impl Status {
                 }
                 ZooKeeperSilent(_) | GatewaySilent(_) => is_silent,
                 // Mesos and Marathon end when they lose ZooKeeper.
-                MasterSilent(_) | MarathonSilent(_) => is_silent || lacks_majority,
+                MasterSilent(_) | MarathonSilent(_) | GatewayWithout(_) => is_silent || lacks_majority,
                 FollowersBehind { synced, expected } => *synced as usize + lacking.len() >= *expected,
                 AgentsUnknown => has(NoLeadingMaster),
                 MarathonLeaderless => has(NoLeadingMarathon),
@@ -58,7 +59,6 @@ impl Status {
                 | RegistryBehind
                 | NoLeadingMaster
                 | NoLeadingMarathon
-                | GatewayWithout(_)
                 | Refusing { service: "Mesos" | "Marathon", .. } => lacks_majority,
                 _ => false,
             };

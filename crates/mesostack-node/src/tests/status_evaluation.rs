@@ -117,8 +117,10 @@ fn with_frozen_masters(count: usize, absent: &[&str]) -> Status {
     }
     for at in [0, 2, 1].into_iter().take(count) {
         let frozen = &mut answers[at];
+        // A request to the gateway either times out, or finds no route.
+        let gateway = if at == 0 { Ok(GatewayAnswer::default()) } else { Err(reason()) };
         (frozen.zookeeper, frozen.master) = (Err(NoAnswer::NotAsked(reason())), Err(reason()));
-        (frozen.marathon, frozen.gateway) = (Err(reason()), Some(Err(reason())));
+        (frozen.marathon, frozen.gateway) = (Err(reason()), Some(gateway));
     }
     judge(
         &spec.agents(),

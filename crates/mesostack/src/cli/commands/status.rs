@@ -175,9 +175,13 @@ fn text(report: &Report) -> String {
     }
     text.push_str(&applications_text(applications));
     text.push_str(&usage::frameworks_text(&report.usage));
-    // Without a majority, the logs of Mesos and Marathon only repeat that ZooKeeper is away.
-    let failing =
-        failing.iter().filter(|one| one.service == Unit::ZooKeeper.name() || !status.lacks_majority());
+    // Without a majority, only the log of a ZooKeeper that has failed can show a cause.
+    let has_failed = |node: &str| {
+        status.zookeeper.iter().any(|one| one.node == node && one.role != ZooKeeperRole::NotServing)
+    };
+    let failing = failing.iter().filter(|one| {
+        !status.lacks_majority() || one.service == Unit::ZooKeeper.name() && has_failed(&one.node)
+    });
     for FailingService { node, service, disk_free_mb, last_lines } in failing {
         let lines = if last_lines.is_empty() { "nothing".to_owned() } else { last_lines.join("\n  ") };
         let _ = writeln!(text, "\nlast log lines of {service} on {node}:\n  {lines}");
