@@ -12,6 +12,7 @@ part_frozen_masters() {
     log_in
     public=$(mesostack output --json | jq -r .public_ip)
     has_three || start_with_labels web '{HAPROXY_0_VHOST: "web.example"}' '.instances = 3'
+    need "the deployment has ended" within 120 has_three
     need "an application answers" soon_says_hello routed web.example
     mesostack zone freeze --name "$zone" mesos-master-1
     check "a frozen master is one problem" within 90 has_one_problem "! master-1 does not answer"
