@@ -97,11 +97,8 @@ impl Status {
     /// Names the interrupted set-up of these nodes as the cause, in place of the services that do not run yet. Masters whose
     /// ZooKeeper answers were set up, and were only not seen healthy.
     pub fn explain_unfinished_set_ups(&mut self, nodes: &BTreeSet<String>) {
-        let silent = |server: &ZooKeeperStatus| {
-            matches!(server.role, ZooKeeperRole::Down | ZooKeeperRole::Unreachable)
-        };
         let serving =
-            self.zookeeper.iter().filter(|server| !silent(server)).map(|server| server.node.clone());
+            self.zookeeper.iter().filter(|server| server.answers()).map(|server| server.node.clone());
         let serving = serving.collect::<BTreeSet<_>>();
         let follows = |node: &str, cause: &Cause| {
             nodes.contains(node) && !serving.contains(node) && cause.is_missing_service()
@@ -180,6 +177,13 @@ pub struct ZooKeeperStatus {
     pub node: String,
     /// Role in the ensemble.
     pub role: ZooKeeperRole,
+}
+
+impl ZooKeeperStatus {
+    /// Returns true if the server has answered, with or without a quorum.
+    fn answers(&self) -> bool {
+        !matches!(self.role, ZooKeeperRole::Down | ZooKeeperRole::Unreachable)
+    }
 }
 
 /// Role of a ZooKeeper server in the ensemble.

@@ -20,10 +20,7 @@ impl Status {
 
     /// Lists the masters whose ZooKeeper does not answer.
     fn without_zookeeper(&self) -> Vec<String> {
-        let servers = self.zookeeper.iter();
-        let lacking =
-            servers.filter(|one| matches!(one.role, ZooKeeperRole::Down | ZooKeeperRole::Unreachable));
-        lacking.map(|one| one.node.clone()).collect()
+        self.zookeeper.iter().filter(|one| !one.answers()).map(|one| one.node.clone()).collect()
     }
 
     /// Returns true if no ZooKeeper serves, and too few servers answer for an election.

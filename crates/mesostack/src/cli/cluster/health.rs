@@ -181,7 +181,8 @@ impl<'a> HealthReader<'a> {
         let inventory = cluster.inventory(observed);
         let refusing = cluster.logins.refusals().iter().map(RefusedLogin::problem).collect::<Vec<_>>();
         let mut silent = conditions.silent.clone();
-        silent.retain(|name| !status.silent_masters().contains(&name.as_str()));
+        let silent_masters = status.silent_masters();
+        silent.retain(|name| !silent_masters.contains(&name.as_str()));
         silent.retain(|name| refusing.iter().all(|problem| problem.node.as_ref() != Some(name)));
         let warnings =
             warnings.chain(inventory.outdated_logins()).chain(inventory.outdated_operators()).chain(refusing);
