@@ -268,7 +268,7 @@ pub(crate) enum Command {
     Version,
     /// Print command completions for a shell
     ///
-    /// They also complete names of nodes, images, zones and profiles.
+    /// The shell then also completes names of nodes, images, zones and profiles.
     Completions {
         /// The shell
         shell: clap_complete::Shell,

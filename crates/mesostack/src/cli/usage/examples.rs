@@ -2,9 +2,15 @@
 //!
 //! Each paragraph of examples.txt is one example. It belongs to the command that its last line runs.
 
+use std::sync::LazyLock;
+
 use clap::Command;
 
-const EXAMPLES: &str = include_str!("examples.txt");
+/// The examples, each with the arguments that mesostack gets.
+static EXAMPLES: LazyLock<Vec<(&str, Vec<&str>)>> = LazyLock::new(|| {
+    let paragraphs = include_str!("examples.txt").trim_end().split("\n\n");
+    paragraphs.map(|example| (example, words(example).collect())).collect()
+});
 /// Largest number of examples of one command.
 const MAX_EXAMPLES: usize = 3;
 
@@ -27,16 +33,10 @@ pub(super) fn with_examples(parent: Command, path: &[&str]) -> Command {
 
 /// Lists the examples of a command. The first example of each subcommand follows, as far as there is room.
 fn examples_of(command: &Command, path: &[&str]) -> Vec<&'static str> {
-    let is_own = |example: &&str| {
-        let mut words = words(example);
-        words.by_ref().take(path.len()).eq(path.iter().copied())
-            && words.next().is_none_or(|next| command.find_subcommand(next).is_none())
-    };
-    let own = EXAMPLES
-        .trim_end()
-        .split("\n\n")
-        .filter(|example| example.contains(path[path.len() - 1]))
-        .filter(is_own);
+    let own = EXAMPLES.iter().filter_map(|(example, words)| {
+        let next = words.strip_prefix(path)?.first();
+        next.is_none_or(|next| command.find_subcommand(next).is_none()).then_some(*example)
+    });
     let below = command.get_subcommands();
     let below =
         below.filter_map(|one| examples_of(one, &[path, &[one.get_name()]].concat()).first().copied());
@@ -57,8 +57,8 @@ mod tests {
     #[test]
     fn each_example_is_a_valid_command_line_and_is_in_the_help_of_its_command() {
         let mut program = help::command();
-        for example in EXAMPLES.trim_end().split("\n\n") {
-            let parsed = program.try_get_matches_from_mut(["mesostack"].into_iter().chain(words(example)));
+        for (example, words) in &*EXAMPLES {
+            let parsed = program.try_get_matches_from_mut(["mesostack"].iter().chain(words));
             let parsed = parsed.unwrap_or_else(|error| panic!("{example}\n{error}"));
             let (mut command, mut matches) = (&program, &parsed);
             while let Some((name, below)) = matches.subcommand() {
