@@ -6,6 +6,7 @@ use std::{
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
+    time::{Duration, Instant},
 };
 
 use remote::{HostKey, HostKeyPair, Target};
@@ -34,7 +35,25 @@ impl Server {
         Self::start_as(authorized, host_keys, "MaxStartups 100")
     }
 
+    /// Returns a server that listens. Until then, Linux can give its port to another server, also to one of the same test.
     fn start_as(authorized: &[String], host_keys: &[&Path], limits: &str) -> Self {
+        let mut servers = (0..5).map(|_| Self::spawn(authorized, host_keys, limits));
+        servers.find(Self::gets_its_port).expect("a free port")
+    }
+
+    fn gets_its_port(&self) -> bool {
+        let started = Instant::now();
+        loop {
+            match self.log() {
+                log if log.contains("Server listening on") => return true,
+                log if log.contains("Cannot bind any address") => return false,
+                log => assert!(started.elapsed() < Duration::from_secs(60), "sshd does not start: {log}"),
+            }
+            std::thread::sleep(Duration::from_millis(10));
+        }
+    }
+
+    fn spawn(authorized: &[String], host_keys: &[&Path], limits: &str) -> Self {
         let program = ["/usr/sbin/sshd", "/usr/local/sbin/sshd"].into_iter().find(|p| Path::new(p).exists());
         let program = program.expect("sshd, of the package openssh-server");
         if is_root() {
