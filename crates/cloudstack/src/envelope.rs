@@ -41,7 +41,8 @@ pub(crate) struct NamedId {
 /// The name of the top-level member is ignored. Most commands use their name in lower case with the suffix `response`; others
 /// use other names.
 pub(crate) fn open(command: &str, effect: Effect, reply: &RawReply) -> Result<Map<String, Value>, Error> {
-    let inner = serde_json::from_slice::<Map<String, Value>>(&reply.body).ok().and_then(only_object);
+    // `FromStr` is compiled with serde_json, and so is optimised in every build. The generic `from_slice` is not.
+    let inner = str::from_utf8(&reply.body).ok().and_then(|text| text.parse().ok()).and_then(only_object);
     match inner {
         Some(inner) if reply.status == 200 && !inner.contains_key("errorcode") => Ok(inner),
         Some(inner) if inner.contains_key("errorcode") => {

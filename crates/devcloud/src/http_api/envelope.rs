@@ -1,7 +1,5 @@
 //! Envelopes: the single top-level key around every answer and error, as JSON or XML.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Value, json};
 
 use super::{Reply, xml};
@@ -30,11 +28,8 @@ impl Form {
 
 fn reply(form: Form, status: u16, key: &str, inner: &Value, description: Option<&str>) -> Reply {
     let (content_type, body) = match form {
-        // Serialised by reference, so that the answer is not copied.
-        Form::Json => (
-            "application/json;charset=utf-8",
-            serde_json::to_vec(&BTreeMap::from([(key, inner)])).unwrap_or_default(),
-        ),
+        // `Display` is compiled with serde_json, and so is optimised in every build. The generic `to_vec` is not.
+        Form::Json => ("application/json;charset=utf-8", format!("{{{}:{inner}}}", json!(key)).into_bytes()),
         Form::Xml(release) => {
             let version = (status == 200).then_some(release);
             ("text/xml;charset=utf-8", xml::document(key, inner, version).into_bytes())

@@ -142,9 +142,9 @@ macro_rules! tables {
             /// Ends a transaction and returns the changed rows.
             pub(crate) fn commit(&mut self) -> Result<Vec<Row>, serde_json::Error> {
                 let mut rows = Vec::new();
-                $(self.$field.changes(&mut rows)?;)*
+                $(if self.$field.is_changed() { self.$field.changes(&mut rows)?; })*
                 if self.history_length.is_zero() {
-                    $(self.$field.forget_changes();)*
+                    $(if self.$field.is_changed() { self.$field.forget_changes(); })*
                 } else {
                     let now = Instant::now();
                     $(self.$field.remember_changes(now, self.history_length);)*
@@ -165,7 +165,7 @@ macro_rules! tables {
 
             /// Undoes the changes of a transaction.
             pub(crate) fn roll_back(&mut self) {
-                $(self.$field.roll_back();)*
+                $(if self.$field.is_changed() { self.$field.roll_back(); })*
             }
         }
     };

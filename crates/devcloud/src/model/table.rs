@@ -179,6 +179,11 @@ impl<T: Entity> Table<T> {
         self.rows.insert(entity.number(), entity);
     }
 
+    /// Returns whether the current transaction has changed the table.
+    pub(super) fn is_changed(&self) -> bool {
+        !self.before.is_empty()
+    }
+
     pub(super) fn changes(&self, rows: &mut Vec<Row>) -> Result<(), serde_json::Error> {
         for (&number, before) in &self.before {
             let json = self.numbered(number).map(serde_json::to_string).transpose()?;
@@ -213,7 +218,7 @@ impl<T: Entity> Table<T> {
         while self.past.front().is_some_and(|(end, _)| *end + kept < now) {
             self.past.pop_front();
         }
-        if !self.before.is_empty() {
+        if self.is_changed() {
             self.past.push_back((now, std::mem::take(&mut self.before)));
         }
     }
