@@ -12,18 +12,31 @@ zone=clients
 port=8971
 venv=target/clients
 mesostack=target/debug/mesostack
+# PyPI has the collection ngine_io.cloudstack only in this package, with about ninety other collections.
+collections=ansible==12.3.0
 
 say() { printf 'clients: %s\n' "$*"; }
+
+pip() { "$venv/bin/pip" --quiet --disable-pip-version-check --timeout 15 --retries 1 "$@"; }
+
+# Unpacks CloudStack's collection for Ansible. The others have many thousands of files.
+install_collection() {
+    pip download --no-deps --only-binary :all: --dest "$venv" "$collections" && "$venv/bin/python" -c '
+import sys, sysconfig, zipfile
+wheel = zipfile.ZipFile(sys.argv[1])
+wheel.extractall(sysconfig.get_path("purelib"), [name for name in wheel.namelist() if "/ngine_io/cloudstack/" in name])
+' "$venv"/ansible-*.whl && rm "$venv"/ansible-*.whl
+}
 
 # Installs the pinned clients, unless they are installed.
 install_clients() {
     local wanted
-    wanted=$(sha256sum <tests/clients/requirements.txt)
+    wanted="$collections $(sha256sum <tests/clients/requirements.txt)"
     [ "$(cat "$venv/installed" 2>/dev/null)" = "$wanted" ] && return
     say "installing the clients of tests/clients/requirements.txt"
     rm -rf "$venv"
-    python3 -m venv "$venv" && "$venv/bin/pip" install --quiet --no-compile --disable-pip-version-check --timeout 15 --retries 1 \
-        -r tests/clients/requirements.txt && printf '%s\n' "$wanted" >"$venv/installed"
+    python3 -m venv "$venv" && pip install --no-compile -r tests/clients/requirements.txt && install_collection &&
+        printf '%s\n' "$wanted" >"$venv/installed"
 }
 
 if ! install_clients; then
