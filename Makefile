@@ -56,7 +56,8 @@ test-cloud: build
 	python3 -B tests/cloud/in_new_accounts.py $(PARTS)
 
 bench:
-	CARGO_PROFILE_DEV_OPT_LEVEL=1 cargo build $(WORKSPACE) --bins --example bench --example numbers
+	CARGO_PROFILE_DEV_OPT_LEVEL=1 cargo build $(WORKSPACE) --config profile.dev.package.libsqlite3-sys.opt-level=1 \
+		--config profile.dev.package.rusqlite.opt-level=1 --bins --example bench --example numbers
 	target/debug/examples/bench
 	target/debug/examples/numbers
 	[ "$$(id -u)" != 0 ] || target/debug/examples/numbers machines

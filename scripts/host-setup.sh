@@ -146,7 +146,7 @@ set_up_linters() {
     local venv=target/linters wanted=crates/mesostack-node/python/requirements.txt
     [ "$purpose" = test ] && ! cmp -s "$wanted" "$venv/installed" || return 0
     say "installing the linters of $wanted"
-    if python3 -m venv --clear "$venv" && "$venv/bin/pip" install --quiet --disable-pip-version-check -r "$wanted"; then
+    if python3 -m venv --clear "$venv" && "$venv/bin/pip" install --quiet --no-compile --disable-pip-version-check -r "$wanted"; then
         cp "$wanted" "$venv/installed"
     else
         say "no linters for Python: PyPI cannot be reached, or python3-venv is missing"

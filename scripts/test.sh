@@ -20,6 +20,8 @@ long)
     ;;
 *) echo "usage: $0 [quick | long]" >&2 && exit 64 ;;
 esac
+# The tests of simulated zones spend more time in these libraries than their optimisation takes.
+[ "$mode" != all ] || export OPTIMISED_LIBRARIES="cloudstack devcloud"
 export PATH=$PATH:/usr/sbin:/sbin RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/clippy-wrapper CARGO_TERM_COLOR=never
 # nextest would start each test through a second copy of itself, only to be safe from a Ctrl-Z at that moment.
 export NEXTEST_DOUBLE_SPAWN=0

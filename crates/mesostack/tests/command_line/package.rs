@@ -41,7 +41,7 @@ fn make_packages(out: &Path) -> Vec<PathBuf> {
     let mut command = Command::new(script);
     command.arg("--programs").arg(programs).arg("--out").arg(out);
     // Compression would take most of the time.
-    command.env("DPKG_DEB_COMPRESSOR_TYPE", "none").env("CARGO_NET_OFFLINE", "true");
+    command.env("DPKG_DEB_COMPRESSOR_TYPE", "none").env("GZIP", "-1").env("CARGO_NET_OFFLINE", "true");
     tool(&mut command).lines().map(PathBuf::from).collect()
 }
 

@@ -2,8 +2,9 @@
 set -e
 cloud-init status --wait >/dev/null
 mkdir -p /etc/default/grub.d
+# With norandmaps, programs keep their addresses, so that QEMU does not translate their code again at each start.
 cat >/etc/default/grub.d/50-test.cfg <<'END'
-GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX systemd.unified_cgroup_hierarchy=0"
+GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX systemd.unified_cgroup_hierarchy=0 norandmaps"
 END
 
 cat >/root/report <<'END'
