@@ -3,7 +3,7 @@
 use devcloud::Limits;
 use serde_json::Value;
 
-use super::{first_steps::edit_file, mesostack, plans::TestZone, run};
+use super::{first_steps::edit_file, mesostack, run, test_zone::TestZone};
 
 /// Returns the only check with this name in the JSON output.
 #[track_caller]

@@ -10,7 +10,7 @@ use devcloud::Limits;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{json, mesostack, plans::TestZone, run};
+use super::{json, mesostack, run, test_zone::TestZone};
 
 const BACKUP: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../mesostack-apps/src/backup/archive/version-1.tar.gz");

@@ -4,7 +4,7 @@ use std::fs;
 
 use devcloud::Limits;
 
-use super::{mesostack, plans::TestZone, run};
+use super::{mesostack, run, test_zone::TestZone};
 
 const FILE: &str = "[cloud]\nzone = \"z\"\n[access]\nallow = [\"192.0.2.1\"]\n[cluster]\nagents = 7\n";
 

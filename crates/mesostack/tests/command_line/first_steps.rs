@@ -2,7 +2,7 @@
 
 use devcloud::Limits;
 
-use super::plans::TestZone;
+use super::test_zone::TestZone;
 
 /// Runs the program. Returns its exit code, and all its output without line breaks.
 pub(super) fn say(zone: &TestZone, arguments: &[&str]) -> (i32, String) {

@@ -60,7 +60,7 @@ fn the_files_of_2015_become_a_cluster() {
 
 #[test]
 fn the_profile_of_the_keys_is_named() {
-    let zone = super::plans::TestZone::with(devcloud::Limits::CLOUDSTACK);
+    let zone = super::test_zone::TestZone::with(devcloud::Limits::CLOUDSTACK);
     let [(_, key), (_, secret)] = zone.variables();
     let profile = format!("profile = lab\n[lab]\nurl = {}\napikey = {key}\nsecretkey = {secret}\n", zone.url);
     std::fs::create_dir(zone.path(".cmk")).unwrap();

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use devcloud::Limits;
 use serde_json::Value;
 
-use super::{mesostack, plans::TestZone, run};
+use super::{mesostack, run, test_zone::TestZone};
 
 const PAGE: &str = include_str!("../../../../docs/reference/json.md");
 

@@ -5,7 +5,7 @@ use std::fs;
 use devcloud::Limits;
 use remote::Identity;
 
-use super::{mesostack, plans::TestZone, run};
+use super::{mesostack, run, test_zone::TestZone};
 
 /// Returns a zone whose file has further keys in `[access]`, and further sections.
 fn zone_with(access: &str, sections: &str) -> TestZone {

@@ -26,6 +26,7 @@ mod released_names;
 mod settings;
 mod simulated_machines;
 mod terminal;
+mod test_zone;
 mod vpcs;
 mod zone;
 

@@ -13,9 +13,8 @@ use toml::{Table, Value};
 
 use super::{
     login_values::{OF_LINES, login_file},
-    mesostack,
-    plans::TestZone,
-    run,
+    mesostack, run,
+    test_zone::TestZone,
 };
 
 const COMMANDS: &str = include_str!("../../../../docs/reference/commands.md");

@@ -14,7 +14,7 @@ use base64::{Engine, engine::general_purpose::STANDARD};
 use cloudstack::{Effect, resource::ListVirtualMachines};
 use serde_json::Value;
 
-use super::{json, plans::TestZone};
+use super::{json, test_zone::TestZone};
 
 /// A cluster of one master and one agent.
 struct TestNodes {

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 
-use super::plans::TestZone;
+use super::test_zone::TestZone;
 
 /// Number of blocks that are not run. A new one needs a reason.
 const NOT_TESTED: usize = 10;

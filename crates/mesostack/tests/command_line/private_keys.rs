@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 
 use devcloud::Limits;
 
-use super::plans::TestZone;
+use super::test_zone::TestZone;
 
 const PUTTY: &str = include_str!("../../../remote/src/identity/test.ppk");
 const ED25519_PEM: &str = include_str!("../../../remote/src/identity/ed25519.pem");

@@ -8,7 +8,7 @@ use mesostack_cluster::find_or_make_key;
 use mesostack_config::Document;
 use remote::Identity;
 
-use super::{mesostack, plans::TestZone, run};
+use super::{mesostack, run, test_zone::TestZone};
 
 fn ssh_keygen(folder: &Path, arguments: &[&str]) -> String {
     let output = Command::new("ssh-keygen").current_dir(folder).args(arguments).output().unwrap();

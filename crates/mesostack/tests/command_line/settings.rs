@@ -6,7 +6,7 @@ use devcloud::Limits;
 use secrecy::ExposeSecret;
 use serde_json::Value;
 
-use super::{mesostack, plans::TestZone, run};
+use super::{mesostack, run, test_zone::TestZone};
 
 /// A file with keys of cloudmonkey, and a `mesostack.toml` without an address.
 fn with_profile(url: &str) -> tempfile::TempDir {

@@ -4,7 +4,7 @@ use std::{io::ErrorKind, net::TcpListener};
 
 use devcloud::Limits;
 
-use super::plans::TestZone;
+use super::test_zone::TestZone;
 
 /// Commands that need a node, with their arguments.
 const COMMANDS: &[&[&str]] = &[

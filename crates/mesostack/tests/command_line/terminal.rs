@@ -13,7 +13,7 @@ use std::{
 use cloudstack::Effect;
 use devcloud::Limits;
 
-use super::plans::TestZone;
+use super::test_zone::TestZone;
 
 const COLUMNS: usize = 60;
 /// Time after which a wait for output has failed.

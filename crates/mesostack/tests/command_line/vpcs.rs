@@ -4,7 +4,7 @@ use cloudstack::{Client, Effect};
 use devcloud::Limits;
 use serde_json::Value;
 
-use super::{plans::TestZone, terminal::create_vpc_and_network};
+use super::{terminal::create_vpc_and_network, test_zone::TestZone};
 
 /// Returns a zone whose VPC `shop` has the tier `web`, with an offering of the provider and without an ACL list.
 fn zone_with_tier(conserve_mode: &str) -> TestZone {

@@ -1,0 +1,248 @@
+//! The simulated zone that the tests run the program against.
+
+use std::{net::Ipv4Addr, sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use cloudstack::{Client, Credentials, Effect};
+use devcloud::{
+    Limits, MemoryRecords, PublicRange, Records, Zone, ZoneConfig, serve,
+    simulator::{Capacity, Latencies, Simulator},
+};
+use ipnet::Ipv4Net;
+use mesostack_cluster::{
+    self as cluster, Context, Desired, Observed, OperatorKey, apply, find_or_make_key, plan,
+};
+use mesostack_config::{Node, Spec};
+use mesostack_messages::events::NullListener;
+use mesostack_node::{
+    self as node, Configuration, DrainOutcome, DrainedAgent, Health, NodeEndpoint, Nodes, ReportWait, SetUp,
+    Status,
+};
+use secrecy::{ExposeSecret, SecretString};
+use tempfile::TempDir;
+use tokio::{net::TcpListener, runtime::Runtime, time::Instant};
+use tokio_util::sync::CancellationToken;
+
+use super::{mesostack, run};
+
+/// Nodes that report success for every request.
+#[derive(Clone, Copy, Debug)]
+struct SuccessfulNodes;
+
+#[async_trait]
+impl Nodes for SuccessfulNodes {
+    async fn admit_operators(&self, _: &NodeEndpoint, _: &[String], _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
+    async fn set_substitutes(&self, _: &NodeEndpoint, _: &str, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
+    async fn wait_until_reachable(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
+    async fn set_up(&self, _: &NodeEndpoint, _: &Configuration, _: Instant) -> Result<SetUp, node::Error> {
+        Ok(SetUp::Changed { restarted: Vec::new() })
+    }
+
+    async fn check(&self, _: &NodeEndpoint, _: Instant) -> Result<Health, node::Error> {
+        Ok(Health::Healthy)
+    }
+
+    async fn status(&self, _: &[NodeEndpoint], _: &[Node], _: Instant) -> Status {
+        unreachable!("no master is replaced or configured again")
+    }
+
+    async fn drain(
+        &self,
+        _: &[NodeEndpoint],
+        _: &DrainedAgent,
+        _: Duration,
+        _: &ReportWait<'_>,
+    ) -> DrainOutcome {
+        unreachable!("no agent is removed")
+    }
+
+    async fn agent_info(&self, _: &NodeEndpoint, _: Instant) -> Result<String, node::Error> {
+        Ok(String::new())
+    }
+
+    async fn read_secrets(&self, _: &NodeEndpoint, _: Instant) -> Result<Option<SecretString>, node::Error> {
+        Ok(None)
+    }
+
+    async fn save_secrets(&self, _: &NodeEndpoint, _: &SecretString, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+
+    async fn stored_roles(&self, _: &[NodeEndpoint]) -> Result<node::StoredRoles, node::Error> {
+        Ok(node::StoredRoles::default())
+    }
+
+    async fn protect_election(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {
+        Ok(())
+    }
+}
+
+/// A simulated zone with its API on a local port, and a folder with a `mesostack.toml` for it.
+pub(super) struct TestZone {
+    pub(super) runtime: Runtime,
+    pub(super) folder: TempDir,
+    pub(super) url: String,
+    pub(super) keys: devcloud::Keys,
+    pub(super) administrator: devcloud::Keys,
+    stop: CancellationToken,
+}
+
+impl Drop for TestZone {
+    fn drop(&mut self) {
+        self.stop.cancel();
+    }
+}
+
+impl TestZone {
+    pub(super) fn with(limits: Limits) -> Self {
+        Self::at(limits, 18)
+    }
+
+    /// Starts a zone whose public addresses are on this host: 127.`network`.0.10 is the first. Nothing is sent elsewhere.
+    pub(super) fn at(limits: Limits, network: u8) -> Self {
+        let simulator = Simulator::new(Latencies::default(), Capacity::default());
+        Self::start(ZoneConfig { limits, ..ZoneConfig::default() }, network, simulator)
+    }
+
+    /// Starts a zone whose users may not expunge machines, as in a stock CloudStack.
+    pub(super) fn without_expunge() -> Self {
+        let config =
+            ZoneConfig { limits: Limits::CLOUDSTACK, users_may_expunge: false, ..ZoneConfig::default() };
+        Self::start(config, 18, Simulator::default())
+    }
+
+    /// Starts a zone like [`Self::at`]. Its machines count as real, since other programs stand for them.
+    pub(super) fn with_machines_elsewhere(network: u8) -> Self {
+        let config = ZoneConfig { limits: Limits::CLOUDSTACK, ..ZoneConfig::default() };
+        let place = Self::start(config, network, Simulator::default().with_hypervisor("KVM"));
+        place.register_image();
+        place
+    }
+
+    /// Registers a template that counts as an image of mesostack's. The simulator fetches nothing.
+    fn register_image(&self) {
+        let client = self.client();
+        let call = async |command: &str, effect, parameters: &[(&str, &str)]| {
+            client.raw(command, effect, parameters).await.unwrap()
+        };
+        self.runtime.block_on(async {
+            let found = call("listTemplates", Effect::Read, &[("templatefilter", "executable")]).await;
+            let base = &found["template"][0];
+            let text = |field: &str| base[field].as_str().unwrap();
+            let wanted = [
+                ("name", "Debian 12"),
+                ("displaytext", "mesos from Debian 12, by mesostack 0"),
+                ("url", "http://images.invalid/mesos.qcow2"),
+                ("format", "QCOW2"),
+                ("hypervisor", text("hypervisor")),
+                ("ostypeid", text("ostypeid")),
+                ("zoneid", text("zoneid")),
+            ];
+            call("registerTemplate", Effect::Write, &wanted).await;
+            let own = [("templatefilter", "self"), ("name", "Debian 12")];
+            while call("listTemplates", Effect::Read, &own).await["template"][0]["isready"] != true {
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        });
+    }
+
+    fn start(config: ZoneConfig, network: u8, simulator: Simulator) -> Self {
+        let address = |last| Ipv4Addr::new(127, network, 0, last);
+        let public = PublicRange {
+            range: Ipv4Net::new(address(0), 24).unwrap(),
+            gateway: address(1),
+            first: address(10),
+            last: address(254),
+        };
+        let config = ZoneConfig { public, watch: None, ..config };
+        let runtime = Runtime::new().unwrap();
+        let zone = Zone::open(config, Arc::new(simulator), Records::memory(MemoryRecords::default()));
+        let zone = runtime.block_on(zone).unwrap();
+        let [keys, administrator] = ["mesostack", "admin"].map(|name| zone.credentials(name).unwrap());
+        let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
+        let url = format!("http://{}/client/api", listener.local_addr().unwrap());
+        let stop = CancellationToken::new();
+        runtime.spawn(serve(zone, listener, stop.clone()));
+        let place = Self { runtime, folder: tempfile::tempdir().unwrap(), url, keys, administrator, stop };
+        place.write(1, 1);
+        place
+    }
+
+    pub(super) fn path(&self, name: &str) -> std::path::PathBuf {
+        self.folder.path().join(name)
+    }
+
+    /// Returns the address of the API without its path.
+    pub(super) fn origin(&self) -> &str {
+        self.url.trim_end_matches("/client/api")
+    }
+
+    /// Writes `mesostack.toml` with these numbers of nodes.
+    pub(super) fn write(&self, masters: u16, agents: u16) {
+        let text = format!(
+            "[cloud]\napi_url = \"{}\"\nzone = \"devcloud\"\n[access]\nallow = [\"192.0.2.1\"]\nprivate_key = \"key\"\n\
+             [image]\nname = \"Debian 12\"\n[cluster]\nmasters = {masters}\nagents = {agents}\n",
+            self.url
+        );
+        std::fs::write(self.path("mesostack.toml"), text).unwrap();
+    }
+
+    /// Returns the variables with the API keys.
+    pub(super) fn variables(&self) -> [(&'static str, String); 2] {
+        let secret = self.keys.secret_key.expose_secret().to_owned();
+        [("CLOUDSTACK_API_KEY", self.keys.api_key.clone()), ("CLOUDSTACK_SECRET_KEY", secret)]
+    }
+
+    /// Returns a client for the account.
+    pub(super) fn client(&self) -> Client {
+        self.client_with(&self.keys)
+    }
+
+    pub(super) fn client_with(&self, keys: &devcloud::Keys) -> Client {
+        let credentials =
+            Credentials { api_key: keys.api_key.clone().into(), secret_key: keys.secret_key.clone() };
+        Client::builder(self.url.parse().unwrap(), credentials).build().unwrap()
+    }
+
+    /// Runs the program. Returns its exit code, standard output and standard error.
+    pub(super) fn run(&self, arguments: &[&str]) -> (i32, String, String) {
+        let mut command = mesostack(self.folder.path());
+        let (code, output, errors) = run(command.envs(self.variables()).args(arguments));
+        // The warning about a single master contains the time of day.
+        let errors = errors.lines().filter(|line| !line.contains(" warning: "));
+        (code, output, errors.map(|line| format!("{line}\n")).collect())
+    }
+
+    /// Completes an apply. The set-up of the nodes is only pretended.
+    pub(super) fn finish(&self) {
+        let text = std::fs::read_to_string(self.path("mesostack.toml")).unwrap();
+        let (spec, _) = Spec::parse(&text, "mesostack.toml", self.folder.path()).unwrap();
+        let key = OperatorKey::of(&find_or_make_key(&self.path("key")).unwrap());
+        let client = self.client();
+        let desired = Desired::of(&spec, Some(key));
+        self.runtime.block_on(async {
+            let observed = Observed::read(&client, &desired).await.unwrap();
+            let plan = plan(&desired, &observed);
+            let context = Context {
+                client,
+                desired,
+                observed,
+                nodes: Some(Arc::new(SuccessfulNodes)),
+                listener: Arc::new(NullListener),
+                stop: CancellationToken::new(),
+                deadline: None,
+                limits: cluster::Limits::from(&spec),
+            };
+            apply(&plan, &context).await.unwrap();
+        });
+    }
+}
