@@ -21,11 +21,8 @@ pip() { "$venv/bin/pip" --quiet --disable-pip-version-check --timeout 15 --retri
 
 # Unpacks CloudStack's collection for Ansible. The others have many thousands of files.
 install_collection() {
-    pip download --no-deps --only-binary :all: --dest "$venv" "$collections" && "$venv/bin/python" -c '
-import sys, sysconfig, zipfile
-wheel = zipfile.ZipFile(sys.argv[1])
-wheel.extractall(sysconfig.get_path("purelib"), [name for name in wheel.namelist() if "/ngine_io/cloudstack/" in name])
-' "$venv"/ansible-*.whl && rm "$venv"/ansible-*.whl
+    pip download --no-deps --only-binary :all: --dest "$venv" "$collections" &&
+        "$venv/bin/python" scripts/unpack_collection.py "$venv"/ansible-*.whl && rm "$venv"/ansible-*.whl
 }
 
 # Installs the pinned clients, unless they are installed.
