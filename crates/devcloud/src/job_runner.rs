@@ -12,7 +12,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::command::{
-    AcceptedJob, Caller, Command, EventRecorder, JobContext, JobKind, ReportedInstance, Work,
+    AcceptedJob, Caller, Command, EventRecorder, JobContext, JobKind, OnFault, ReportedInstance, Work,
 };
 use crate::error::ApiError;
 use crate::fault_rules::{JobFault, run_failing};
@@ -69,15 +69,16 @@ impl Core {
             // Joins the queues while the model is locked, so that jobs run in the order of their records.
             let positions = [accepted.queue, accepted.second_queue].map(|queue| self.queues().enqueue(queue));
             let lock = lock.filter(|_| accepted.keeps_address_lock);
-            Ok(Ok((id, accepted.created, instance, recorder, positions, lock, accepted.work)))
+            Ok(Ok((id, instance, recorder, positions, lock, accepted)))
         })?;
-        let (id, made, instance, recorder, positions, lock, work) = match accepted {
+        let (id, instance, recorder, positions, lock, accepted) = match accepted {
             Ok(accepted) => accepted,
             Err(error) => {
                 self.wait_until_written(transaction).await?;
                 return Err(error);
             }
         };
+        let AcceptedJob { created: made, work, on_fault, .. } = accepted;
         // Fault rules count jobs in the order in which they are created.
         let fault = self.job_faults().next_for_job(command.name);
         let core = Arc::clone(self);
@@ -89,7 +90,7 @@ impl Core {
             core.record_start(recorder.as_ref());
             let result = match core.wait_until_written(transaction).await {
                 Ok(()) => {
-                    let work = core.run_work(command.name, fault, work, context);
+                    let work = core.run_work(command.name, fault, work, on_fault, context);
                     AssertUnwindSafe(work).catch_unwind().await.unwrap_or_else(|_| Err(ApiError::panicked()))
                 }
                 Err(error) => Err(error),
@@ -119,6 +120,7 @@ impl Core {
         command: &'static str,
         fault: Option<JobFault>,
         work: Work,
+        on_fault: OnFault,
         context: JobContext,
     ) -> Result<Value, ApiError> {
         self.delay(&format!("job {command}"), self.settings().config.pace.of_job(command)).await;
@@ -135,10 +137,11 @@ impl Core {
                 std::future::pending().await
             }
             Some(JobFault::Fail { code, text, done }) => {
-                if done {
-                    drop(work(context).await);
-                } else {
-                    drop(run_failing(work(context)).await);
+                match on_fault {
+                    _ if done => drop(work(context).await),
+                    OnFault::Nothing => {}
+                    OnFault::FailInWork => drop(run_failing(work(context)).await),
+                    OnFault::Undo(undo) => drop(undo(context).await),
                 }
                 Err(ApiError::injected(code, text))
             }

@@ -6,7 +6,6 @@ use uuid::Uuid;
 
 use super::{Arguments, Call, Caller, View};
 use crate::error::ApiError;
-use crate::fault_rules::check_must_not_fail;
 use crate::model::Model;
 use crate::queues::OperationQueue;
 use crate::zone_core::{Core, DEFAULT_HOST};
@@ -39,6 +38,17 @@ pub(crate) struct AcceptedJob {
     /// Suppresses all events after the `Scheduled` event.
     pub(crate) without_progress_events: bool,
     pub(crate) work: Work,
+    pub(crate) on_fault: OnFault,
+}
+
+/// What a job does when a fault rule makes it fail without its work.
+pub(crate) enum OnFault {
+    /// Nothing, since the call has changed nothing.
+    Nothing,
+    /// The work runs and fails at its first step outside the records. It then undoes the changes of the call.
+    FailInWork,
+    /// This function undoes the changes of the call, in place of the work.
+    Undo(Box<dyn FnOnce(JobContext) -> BoxFuture<'static, Result<(), ApiError>> + Send>),
 }
 
 /// Instance fields that a job reports, as in CloudStack.
@@ -80,7 +90,6 @@ impl JobContext {
         change: impl FnOnce(&mut Call<'_>) -> Result<T, ApiError>,
     ) -> Result<T, ApiError> {
         let settings = self.core.settings();
-        check_must_not_fail()?;
         self.core
             .change(|model, now| {
                 change(&mut Call {
@@ -119,13 +128,17 @@ impl JobContext {
 }
 
 impl AcceptedJob {
-    /// Creates a job that creates a resource.
+    /// Creates a job that creates a resource. Unless the work removes the resource after a fault, add [`Self::undone_by`].
     pub(crate) fn creating<F, W>(id: Uuid, instance: &'static str, queue: OperationQueue, work: F) -> Self
     where
         F: FnOnce(JobContext) -> W + Send + 'static,
         W: Future<Output = Result<Value, ApiError>> + Send + 'static,
     {
-        Self { created: Some(id), ..Self::new(Some((instance, Some(id))), queue, work) }
+        Self {
+            created: Some(id),
+            on_fault: OnFault::FailInWork,
+            ..Self::new(Some((instance, Some(id))), queue, work)
+        }
     }
 
     /// Creates a job for a resource without an instance type in CloudStack. The job reports the type `None` and no id.
@@ -158,7 +171,17 @@ impl AcceptedJob {
             keeps_address_lock: false,
             without_progress_events: false,
             work,
+            on_fault: OnFault::Nothing,
         }
+    }
+
+    /// Sets the function that undoes the changes of the call after a fault.
+    pub(crate) fn undone_by<F, W>(self, undo: F) -> Self
+    where
+        F: FnOnce(JobContext) -> W + Send + 'static,
+        W: Future<Output = Result<(), ApiError>> + Send + 'static,
+    {
+        Self { on_fault: OnFault::Undo(Box::new(move |job| Box::pin(undo(job)))), ..self }
     }
 
     /// Adds a second queue.
@@ -185,6 +208,7 @@ impl AcceptedJob {
         let instance = Some(("FirewallRule", Some(rule)));
         Self {
             reported_instance: ReportedInstance::Nothing,
+            on_fault: OnFault::FailInWork,
             ..Self::new(instance, OperationQueue::Network(network), work)
         }
     }

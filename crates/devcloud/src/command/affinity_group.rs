@@ -1,6 +1,7 @@
 //! Affinity groups.
 
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 use super::call::{View, merge_objects};
 use super::response_fields::{OWNER_FIELDS, ResponseFields, ZONE_FIELDS};
@@ -9,8 +10,7 @@ use super::{
     AcceptedJob, Call, Command, CommonParameters, Entity, JobKind, Listing, Parameter, ReportedInstance,
 };
 use crate::error::ApiError;
-use crate::fault_rules::check_must_not_fail;
-use crate::model::{AffinityGroup, AffinityType, MachineState};
+use crate::model::{AffinityGroup, AffinityType, MachineState, Model};
 use crate::queues::OperationQueue;
 
 pub(super) const COMMANDS: &[Command] = &[
@@ -108,7 +108,23 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         Ok(json!({ "affinitygroup": view }))
     });
     job.instance = Some(("AffinityGroup", None));
-    Ok(job)
+    Ok(job.undone_by(move |job| async move {
+        let undo = |model: &mut Model, _| {
+            remove(model, id);
+            Ok(())
+        };
+        job.core.change(undo).await
+    }))
+}
+
+/// Removes a group, also from its machines.
+fn remove(model: &mut Model, id: Uuid) {
+    for member in model.virtual_machines.ids_where(|machine| machine.affinity_groups.contains(&id)) {
+        if let Some(machine) = model.virtual_machines.edit(member) {
+            machine.affinity_groups.retain(|group| *group != id);
+        }
+    }
+    model.affinity_groups.remove(id);
 }
 
 fn list(call: &Call<'_>) -> Result<Listing, ApiError> {
@@ -140,7 +156,6 @@ fn delete(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         if arguments.id("id").is_some() { ReportedInstance::Kind } else { ReportedInstance::Nothing };
     let job =
         AcceptedJob::new(Some(("AffinityGroup", None)), OperationQueue::Unqueued, move |job| async move {
-            check_must_not_fail()?;
             job.core
                 .change(|model, _| {
                     let found = model.affinity_groups.iter().find(|group| match arguments.id("id") {
@@ -157,18 +172,7 @@ fn delete(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
                         let text = format!("Unable to find affinity group {}", wanted.unwrap_or_default());
                         return Err(ApiError::invalid(text));
                     };
-                    let members: Vec<_> = model
-                        .virtual_machines
-                        .iter()
-                        .filter(|machine| machine.affinity_groups.contains(&id))
-                        .map(|machine| machine.id)
-                        .collect();
-                    for member in members {
-                        if let Some(machine) = model.virtual_machines.edit(member) {
-                            machine.affinity_groups.retain(|group| *group != id);
-                        }
-                    }
-                    model.affinity_groups.remove(id);
+                    remove(model, id);
                     Ok(json!({ "success": true }))
                 })
                 .await
@@ -177,7 +181,7 @@ fn delete(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
 }
 
 /// Finds the affinity groups that the command names, either by id or by name. Each has to belong to the account.
-pub(super) fn requested_groups(call: &Call<'_>, account: uuid::Uuid) -> Result<Vec<uuid::Uuid>, ApiError> {
+pub(super) fn requested_groups(call: &Call<'_>, account: Uuid) -> Result<Vec<Uuid>, ApiError> {
     match (call.arguments.ids("affinitygroupids"), call.arguments.texts("affinitygroupnames")) {
         (Some(_), Some(_)) => Err(ApiError::invalid(
             "affinitygroupids parameter is mutually exclusive with affinitygroupnames parameter",

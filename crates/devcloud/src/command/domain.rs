@@ -10,7 +10,6 @@ use super::call::{View, format_time, merge_objects};
 use super::response_fields::ResponseFields;
 use super::{AcceptedJob, Call, Command, CommonParameters, Entity, JobKind, Listing, Parameter};
 use crate::error::ApiError;
-use crate::fault_rules::check_must_not_fail;
 use crate::model::{Domain, Entity as _, Model};
 use crate::queues::OperationQueue;
 
@@ -219,7 +218,6 @@ fn delete(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let cleanup = call.arguments.boolean("cleanup") == Some(true);
     Ok(AcceptedJob::new(Some(("Domain", Some(id))), OperationQueue::Unqueued, move |job| async move {
         let core = &job.core;
-        check_must_not_fail()?;
         loop {
             // The check for remaining accounts and the removal are in one transaction.
             let left = core.change(|model, _| remove_if_empty(model, id, cleanup)).await?;

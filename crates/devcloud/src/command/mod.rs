@@ -61,7 +61,7 @@ mod volume;
 mod vpc;
 mod vpc_address;
 
-pub(crate) use self::accepted_job::{AcceptedJob, JobContext, JobKind, ReportedInstance, Work};
+pub(crate) use self::accepted_job::{AcceptedJob, JobContext, JobKind, OnFault, ReportedInstance, Work};
 pub use self::api::apis;
 pub(crate) use self::arguments::{Arguments, check};
 pub(crate) use self::call::{Call, Caller, View};

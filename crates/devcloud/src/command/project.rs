@@ -170,9 +170,10 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     };
     call.model.projects.insert(project);
     let arguments = call.arguments.clone();
-    Ok(AcceptedJob::creating(id, "Project", OperationQueue::Unqueued, move |job| async move {
+    let job = AcceptedJob::creating(id, "Project", OperationQueue::Unqueued, move |job| async move {
         job.change_as_caller(&arguments, |call| answer(call, id)).await
-    }))
+    });
+    Ok(job.undone_by(move |job| async move { job.core.remove_account(account).await }))
 }
 
 fn answer(call: &Call<'_>, id: Uuid) -> Result<Value, ApiError> {

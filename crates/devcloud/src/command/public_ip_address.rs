@@ -7,7 +7,6 @@ use super::call::{View, format_time, merge_objects};
 use super::response_fields::{OWNER_FIELDS, ResponseFields, ZONE_FIELDS};
 use super::{AcceptedJob, Call, Command, Entity, JobKind, Listing, Parameter, vpc_address};
 use crate::error::ApiError;
-use crate::fault_rules::check_must_not_fail;
 use crate::model::{AddressState, NetworkState, PublicIpAddress, Resource, Service};
 use crate::queues::OperationQueue;
 
@@ -220,7 +219,6 @@ fn disassociate(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let (network, vpc, account) = (address.network, address.vpc, address.account);
     let queue = network.map_or(OperationQueue::Unqueued, OperationQueue::Network);
     Ok(AcceptedJob::new(Some(("IpAddress", Some(id))), queue, move |job| async move {
-        check_must_not_fail()?;
         let network = job
             .core
             .change(|model, _| {

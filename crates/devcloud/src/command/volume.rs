@@ -280,6 +280,15 @@ fn create(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
         }
         Ok(made)
     });
+    let job = job.undone_by(move |job| async move {
+        let layers = job.core.change(|model, _| {
+            let volume = model.volumes.remove(id).ok_or_else(not_found)?;
+            model.mark_removed(id, Volume::KIND);
+            Ok(volume.layers)
+        });
+        job.core.remove_unused_layers(layers.await?).await;
+        Ok(())
+    });
     Ok(job.with_second_queue(OperationQueue::Volume(id)))
 }
 

@@ -4,7 +4,6 @@ use uuid::Uuid;
 
 use crate::driver::Stop;
 use crate::error::ApiError;
-use crate::fault_rules::check_must_not_fail;
 use crate::model::{Account, Entity, MachineState, Model, Project};
 use crate::queues::OperationQueue;
 use crate::zone_core::Core;
@@ -124,7 +123,6 @@ impl Core {
     /// First blocks the account, so that it gets no new resources. Waits for operations that are running on
     /// its machines and networks. If a resource can't be removed, the account stays with what is left.
     pub(crate) async fn remove_account(&self, account: Uuid) -> Result<(), ApiError> {
-        check_must_not_fail()?;
         self.set_being_removed(account, true).await?;
         let removed = self.remove_account_resources(account).await;
         if removed.is_err() {

@@ -192,7 +192,6 @@ impl Core {
 
     /// Stops a running machine. Does nothing if it is stopped.
     pub(crate) async fn stop_machine(&self, id: Uuid, how: Stop) -> Result<(), ApiError> {
-        check_must_not_fail()?;
         match self.machine_state(id)? {
             MachineState::Stopped => return Ok(()),
             MachineState::Running => {}
@@ -215,7 +214,6 @@ impl Core {
 
     /// Stops and starts a running machine. Its state stays `Running`.
     pub(crate) async fn reboot_machine(&self, id: Uuid, how: Stop) -> Result<(), ApiError> {
-        check_must_not_fail()?;
         if self.machine_state(id)? != MachineState::Running {
             let name = self.read(|model| model.virtual_machines.get(id).map(|machine| machine.name.clone()));
             return Err(ApiError::invalid(format!(
@@ -244,7 +242,6 @@ impl Core {
     /// Stops a machine for good. Returns true if it had failed to start, so that nothing of it needs to be
     /// kept.
     pub(crate) async fn destroy_machine(&self, id: Uuid) -> Result<bool, ApiError> {
-        check_must_not_fail()?;
         let state = self.machine_state(id)?;
         match state {
             MachineState::Running | MachineState::Starting | MachineState::Stopping => {
@@ -266,7 +263,6 @@ impl Core {
 
     /// Removes a destroyed machine with its disk, rules and records.
     pub(crate) async fn expunge_machine(&self, id: Uuid) -> Result<(), ApiError> {
-        check_must_not_fail()?;
         self.set_machine_state(id, MachineState::Expunging).await?;
         let (volume, networks) = self
             .read(|model| {
@@ -319,7 +315,6 @@ impl Core {
         template: Option<Uuid>,
         bytes: Option<u64>,
     ) -> Result<(), ApiError> {
-        check_must_not_fail()?;
         let before = self.machine_state(id)?;
         match before {
             MachineState::Running => self.stop_machine(id, Stop::Forced).await?,

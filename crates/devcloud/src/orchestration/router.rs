@@ -163,9 +163,6 @@ impl Core {
     /// Programs a running router again in any case. With `recreate`, restarts its services and creates its missing
     /// parts first.
     pub(crate) async fn restart_router(&self, network: Uuid, recreate: bool) -> Result<(), DriverError> {
-        if must_fail() {
-            return Err(injected_failure());
-        }
         let router = self.routers().of(network);
         let mut programmed = router.lock().await;
         *programmed = Programmed::default();
@@ -205,7 +202,7 @@ impl Core {
     /// Removes a network without machines, with its router, addresses and rules.
     pub(crate) async fn remove_network(&self, id: Uuid) -> Result<(), ApiError> {
         let failed = || ApiError::internal("Failed to delete network");
-        if must_fail() || self.read(|model| model.machines_in(id).next().is_some()) {
+        if self.read(|model| model.machines_in(id).next().is_some()) {
             return Err(failed());
         }
         loop {

@@ -13,6 +13,7 @@ mod deployment_parameters;
 mod destroyed_machines;
 mod domains_and_users;
 mod events;
+mod failed_jobs;
 mod faults;
 mod filters;
 mod fuzz;

@@ -228,7 +228,7 @@ fn add_address(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     let own = edited.nics.iter_mut().find(|own| own.id == nic).ok_or_else(not_found)?;
     own.secondary.push((address_id, address));
     let arguments = call.arguments.clone();
-    Ok(AcceptedJob::creating_without_kind(
+    let job = AcceptedJob::creating_without_kind(
         address_id,
         OperationQueue::Network(network),
         move |job| async move {
@@ -247,7 +247,18 @@ fn add_address(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
             })
             .await
         },
-    ))
+    );
+    Ok(job.undone_by(move |job| remove_secondary_address(job, id, address_id)))
+}
+
+async fn remove_secondary_address(job: JobContext, machine: Uuid, address: Uuid) -> Result<(), ApiError> {
+    let removing = job.core.change(|model, _| {
+        for nic in &mut model.virtual_machines.edit(machine).ok_or_else(not_found)?.nics {
+            nic.secondary.retain(|(own, _)| *own != address);
+        }
+        Ok(())
+    });
+    removing.await
 }
 
 fn remove_address(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
@@ -261,15 +272,8 @@ fn remove_address(call: &mut Call<'_>) -> Result<AcceptedJob, ApiError> {
     }
     let machine = machine.id;
     Ok(AcceptedJob::new(None, OperationQueue::Machine(machine), move |job| async move {
-        job.core
-            .change(|model, _| {
-                let machine = model.virtual_machines.edit(machine).ok_or_else(not_found)?;
-                for nic in &mut machine.nics {
-                    nic.secondary.retain(|(own, _)| *own != id);
-                }
-                Ok(json!({ "success": true }))
-            })
-            .await
+        remove_secondary_address(job, machine, id).await?;
+        Ok(json!({ "success": true }))
     }))
 }
 
