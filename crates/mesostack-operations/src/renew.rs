@@ -66,6 +66,10 @@ impl Renewal {
                 "the passwords in tasks.registry_logins",
             ),
             (
+                spec.proxy.as_ref().is_some_and(mesostack_config::Proxy::has_login),
+                "the password of the proxy: change it at the proxy and in network.proxy_login or network.proxy, and run `mesostack apply`",
+            ),
+            (
                 secrets.of_tasks.iter().next().is_some(),
                 "the secrets of applications, which `mesostack secrets list` names: change each where it is checked, such as in a \
                  database, then run `mesostack secrets set` and `mesostack apps restart`",

@@ -173,6 +173,19 @@ async fn nobody_is_locked_out_unasked() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_renewal_names_the_password_of_the_proxy_without_showing_it() {
+    for login in ["", "ada:sesame@"] {
+        let file = format!("{}[network]\nproxy = 'http://{login}proxy.invalid:3128'\n", file(1, 0));
+        let cluster = TestCluster::running(&file).await;
+        let command = TestCommand::of(&cluster);
+        let operation = command.operation(&cluster, cluster.client(), &file);
+        let text = Box::pin(renew(&operation)).await.unwrap().unwrap().text();
+        assert_eq!(text.contains("the password of the proxy"), !login.is_empty(), "{text}");
+        assert!(!text.contains("sesame"), "{text}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_renewal_leaves_no_secret_of_an_interrupted_rotation_either() {
     let cluster = TestCluster::running(&file(3, 1)).await;
     change(&cluster, &LoginChange::AddForGroup("ci".parse().unwrap(), "/shop".parse().unwrap()))
