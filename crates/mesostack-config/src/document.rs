@@ -73,6 +73,9 @@ impl Document {
         {
             problems.push(document.source.problem("network.proxy_login", reason));
         }
+        if let Some(message) = document.spec.proxy.as_ref().and_then(Proxy::warning_about_file) {
+            document.warnings.push(document.source.warning("network.proxy_login", message));
+        }
         // Other commands use the operators' keys only to find the key in use.
         let of_operators = operators::load(&mut document.spec.access.operators);
         if matches!(files, LocalFiles::OfNodes | LocalFiles::All) {

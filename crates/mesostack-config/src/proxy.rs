@@ -1,8 +1,10 @@
 //! The keys of `[network]` for an HTTP proxy.
 
+mod exceptions;
+mod login_warnings;
+
 use std::{fmt, path::PathBuf};
 
-use ipnet::Ipv4Net;
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use secrecy::SecretString;
 
@@ -17,8 +19,6 @@ use super::{
 
 /// The largest file with a login, in bytes.
 const MAX_LOGIN_SIZE: u64 = 4096;
-/// The largest number of exceptions. All exceptions have to fit into one environment variable.
-const MAX_EXCEPTIONS: usize = 100;
 
 /// The HTTP proxy for what builds and nodes download. [`Debug`](fmt::Debug) omits the login.
 #[derive(Clone, PartialEq, Eq)]
@@ -34,7 +34,8 @@ pub struct Proxy {
 
 impl Proxy {
     pub(super) fn read(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Option<Self> {
-        let (exceptions, file) = (read_exceptions(keys), keys.optional_text("proxy_login"));
+        let exceptions = exceptions::read(keys);
+        let file = keys.optional_text("proxy_login");
         let Some(url) = keys.optional_text("proxy") else {
             if !keys.contains("proxy") && (keys.contains("no_proxy") || file.is_some()) {
                 let problem =
@@ -44,14 +45,19 @@ impl Proxy {
             return None;
         };
         let (message, help) = match Self::parse(url.value.trim()) {
-            None => (
-                "`network.proxy` is not the address of an HTTP proxy",
-                "write it like \"http://proxy.example.org:3128\"",
+            None if percent_decode_str(&url.value).decode_utf8().is_err() => (
+                "`network.proxy` has a `%` that does not begin the code of a UTF-8 character",
+                "write each `%` of the login as `%25`, or write the login unchanged into the file of `network.proxy_login`",
             ),
-            Some(proxy) if proxy.host == "localhost" || proxy.host.starts_with("127.") => (
-                "`network.proxy` is a loopback address",
-                "write the address at which the cloud's machines reach the proxy",
-            ),
+            None => ("`network.proxy` is not the address of an HTTP proxy", advice_for_address(&url.value)),
+            Some(proxy)
+                if ["localhost", "0.0.0.0"].contains(&&*proxy.host) || proxy.host.starts_with("127.") =>
+            {
+                (
+                    "`network.proxy` is a loopback address",
+                    "write the address at which the cloud's machines reach the proxy",
+                )
+            }
             Some(proxy) if proxy.login.is_some() && file.is_some() => (
                 "`network.proxy` has a login beside `network.proxy_login`",
                 "remove the login from the address",
@@ -61,6 +67,9 @@ impl Proxy {
                 "write USER:PASSWORD into that file",
             ),
             Some(proxy) => {
+                if let Some(warning) = login_warnings::of_address(&url.value) {
+                    keys.found.warn_at(url.span, format!("the login in `network.proxy` {warning}"));
+                }
                 return Some(Self {
                     exceptions,
                     login_file: file.map(|file| base_path.resolve(&file.value)),
@@ -96,6 +105,14 @@ impl Proxy {
             pair.ok_or_else(|| format!("{} must have one line, USER:PASSWORD", path.display()))?;
         self.login = Some((user.to_owned(), password.to_owned()));
         Ok(())
+    }
+
+    /// Says why the proxy will probably refuse the login that [`load`](Self::load) has read.
+    pub(super) fn warning_about_file(&self) -> Option<String> {
+        let path = self.login_file.as_ref()?;
+        let (user, password) = self.login.as_ref()?;
+        let warning = login_warnings::of_file(user, password, &self.host)?;
+        Some(format!("the proxy's login in {} {warning}", path.display()))
     }
 
     pub fn has_login(&self) -> bool {
@@ -149,28 +166,21 @@ pub(super) fn has_login(path: &str, value: &str) -> bool {
     path.ends_with("proxy") && value.contains('@') || path.ends_with("proxy_login") && value.contains(':')
 }
 
-/// Reads the exceptions in the form that curl and Go both understand: a domain has no `*.` or `.` before it.
-fn read_exceptions(keys: &mut Section<'_, '_>) -> Vec<String> {
-    let Some(list) = keys.texts("no_proxy") else { return Vec::new() };
-    if list.value.len() > MAX_EXCEPTIONS {
-        let problem =
-            Mistake::new(list.span, format!("`network.no_proxy` has more than {MAX_EXCEPTIONS} entries"));
-        keys.found.add_problem(problem.help("name a domain or a range instead of its hosts"));
+/// Returns the advice for an address that cannot be parsed.
+fn advice_for_address(text: &str) -> &'static str {
+    let text = text.trim().to_ascii_lowercase();
+    let (login, address) = text.rsplit_once('@').unwrap_or(("", &text));
+    if address.contains(['$', '%', '{']) {
+        "variables are not expanded here: write the host and the port themselves"
+    } else if text.starts_with("https:") || text.starts_with("socks") {
+        "nodes reach a proxy only with plain HTTP, also for HTTPS downloads: write it like \"http://proxy.example.org:3128\""
+    } else if address.contains(".pac") || address.contains("wpad.dat") {
+        "nodes read no PAC file: write the proxy that this file names, like \"http://proxy.example.org:3128\""
+    } else if !login.is_empty() && !login.trim_start_matches("http://").contains(':') {
+        "a login has a user and a password: write USER:PASSWORD before the `@`"
+    } else {
+        "write it like \"http://proxy.example.org:3128\", with a name or an IPv4 address, and with the port"
     }
-    let exceptions = list.value.into_iter().map(|entry| {
-        let text = entry.value.trim().trim_start_matches("*.").trim_matches('.').to_ascii_lowercase();
-        if !is_host(&text) && text.parse::<Ipv4Net>().is_err() {
-            let problem = Mistake::new(
-                entry.span,
-                "this entry of `network.no_proxy` is no domain, IPv4 address or range",
-            );
-            keys.found.add_problem(
-                problem.help("write a list such as [\"example.org\", \"10.0.0.0/8\"], without ports"),
-            );
-        }
-        text
-    });
-    exceptions.collect()
 }
 
 #[cfg(test)]
@@ -213,10 +223,73 @@ mod tests {
     }
 
     #[test]
+    fn the_entries_of_a_company_s_list_are_accepted() {
+        let list = "'::1', '[::1]', 'FD00::/8', '10.*', '192.168.*.*', '169.254/16', 'my_host', '<local>'";
+        let document = read(&format!("proxy = 'http://p:1'\nno_proxy = [{list}]"), b"").unwrap();
+        assert_eq!(
+            document.spec.proxy.unwrap().exceptions,
+            ["::1", "::1", "fd00::/8", "10.0.0.0/8", "192.168.0.0/16", "169.254.0.0/16", "my_host"]
+        );
+        assert!(document.warnings.iter().any(|one| one.message.contains("`<local>`")));
+    }
+
+    fn assert_warning(document: &Document, reason: Option<&str>) {
+        let found = document.warnings.iter().map(|one| &one.message).find(|text| text.contains("login in"));
+        assert_eq!(found.is_some(), reason.is_some(), "{found:?} instead of {reason:?}");
+        if let Some((found, reason)) = found.zip(reason) {
+            assert!(found.contains(reason) && !found.to_lowercase().contains("sesame"), "{found}");
+        }
+    }
+
+    #[test]
+    fn a_login_in_the_address_that_cannot_work_gets_a_warning() {
+        for (login, reason) in [
+            ("ada:${SESAME}", Some("variable")),
+            ("$USER:sesame", Some("variable")),
+            ("ada:$(cat sesame)", Some("variable")),
+            ("ada:%SESAME%", Some("variable")),
+            ("ada:{{ sesame }}", Some("variable")),
+            ("ada:<sesame>", Some("variable")),
+            ("ada:", Some("empty")),
+            ("ada:sesame%0A", Some("%25")),
+            ("ada:sesame@50%41", Some("%25")),
+            ("ada:sesame@50%25de", None),
+            ("ada:%24%7BSESAME%7D", None),
+            ("ada:%C3%A4$sesame", None),
+            ("ada:sesame50%", None),
+        ] {
+            assert_warning(&read(&format!("proxy = 'http://{login}@p:1'"), b"").unwrap(), reason);
+        }
+    }
+
+    #[test]
+    fn a_login_in_a_file_that_cannot_work_gets_a_warning() {
+        for (login, reason) in [
+            ("http://ada:sesame@other:1", Some("address")),
+            ("ada:sesame@p:1", Some("address")),
+            ("export LOGIN=ada:sesame", Some("`=`")),
+            ("\"ada:sesame\"", Some("quotation")),
+            ("ada: sesame", Some("space")),
+            ("ada:${SESAME}", Some("variable")),
+            ("ada%40example.org:sesame", Some("not decoded")),
+            (":sesame", Some("empty")),
+            ("CORP\\ada:p@ss50%de=", None),
+        ] {
+            let keys = "proxy = 'http://p:1'\nproxy_login = 'login'";
+            assert_warning(&read(keys, login.as_bytes()).unwrap(), reason);
+        }
+    }
+
+    #[test]
     fn wrong_keys_are_refused_without_their_password() {
         for (keys, reason) in [
             ("proxy = 'ada:sesame@p:1'", "not the address"),
             ("proxy = 'https://ada:sesame x@p:1'", "not the address"),
+            ("proxy = 'http://ada:sesame@50%de@p:1'", "`%25`"),
+            ("proxy = '${HTTP_PROXY}'", "not expanded"),
+            ("proxy = 'socks5://p:1'", "plain HTTP"),
+            ("proxy = 'http://sesame@p:1'", "USER:PASSWORD"),
+            ("proxy = 'http://p:1'\nno_proxy = ['*']", "remove `network.proxy`"),
             ("proxy = 'http://p'", "not the address"),
             ("proxy = 'http://p:1/proxy.pac'", "not the address"),
             ("proxy = 'http://127.0.0.1:1'", "loopback"),

@@ -71,7 +71,8 @@ fn files(Inputs { spec, .. }: Inputs<'_>) -> Vec<File> {
     let Some(proxy) = &spec.proxy else { return Vec::new() };
     let file = |path, text: String| File::public(path, format!("# Written by mesostack\n{text}"), &[]);
     let mut hosts = direct_hosts(spec, proxy);
-    hosts.retain(|host| !host.contains('/'));
+    // apt knows no ranges, and takes the `::` of an IPv6 address for a separator.
+    hosts.retain(|host| !host.contains(['/', ':']));
     let direct = hosts.iter().map(|host| format!("{host} \"DIRECT\";\n")).collect::<String>();
     let of_apt = ["http", "https"]
         .map(|scheme| format!("Acquire::{scheme}::Proxy \"http://{ADDRESS}\" {{\n{direct}}};\n"));
