@@ -19,9 +19,10 @@ demo) ;;
 zone-packages) printf '%s\n' "${zone_packages[@]}" && exit ;;
 # For tests: the library of ZooKeeper without a daemon, podman for the image's scripts, Python for third-party clients, QEMU,
 # linters, the interpreters of completions and of the web interface, the ingress' name server with a client, and an ACME client with an authority.
+# age makes encrypted backups and their keys.
 test)
     packages+=(git openssh-server libzookeeper-java default-jre-headless python3-venv shellcheck lua-check qemu-system-x86 jq
-        gnupg podman procps zsh fish nodejs nsd bind9-dnsutils lego pebble)
+        gnupg podman procps zsh fish nodejs nsd bind9-dnsutils lego pebble age)
     ;;
 # For tests with real Mesos: registries, images, an archive of packages and an ACME authority. QEMU gives an agent its own kernel.
 # dosfstools, fdisk and qemu-utils make a disk image. age reads an encrypted backup. tinyproxy is for `network.proxy`.
@@ -48,6 +49,11 @@ units=({haproxy,ssh,dnsmasq,nsd,nftables,docker-registry,podman,podman-restart,p
 install_packages() {
     local sudo=() missing=("$@") unit before=()
     [ "$(id -u)" = 0 ] || sudo=(sudo)
+    local apt_get=("${sudo[@]}" scripts/apt-get-waiting.sh 900)
+    say "installing ${missing[*]}"
+    "${apt_get[@]}" -qq update
+    # This waits for another installation, whose services the policy would keep from starting.
+    "${apt_get[@]}" -qq check
     for unit in "${units[@]}"; do
         systemctl list-unit-files "$unit" 2>/dev/null | grep -q "^$unit" && before+=("$unit")
     done
@@ -57,9 +63,7 @@ install_packages() {
         # shellcheck disable=SC2064 # the words are known now
         trap "${sudo[*]} rm -f $policy" EXIT
     fi
-    say "installing ${missing[*]}"
-    "${sudo[@]}" apt-get -q update
-    "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -q -y --no-install-recommends install "${missing[@]}"
+    "${apt_get[@]}" -q -y --no-install-recommends install "${missing[@]}"
     # Newly installed units must not start at the next boot either.
     for unit in "${units[@]}"; do
         case " ${before[*]-} " in *" $unit "*) continue ;; esac

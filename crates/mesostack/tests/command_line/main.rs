@@ -9,6 +9,7 @@ mod dry_run;
 mod finding_the_file;
 mod first_steps;
 mod help;
+mod host_setup;
 mod init;
 mod interrupt;
 mod job_output;
