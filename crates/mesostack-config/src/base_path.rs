@@ -7,7 +7,7 @@ use std::{
 
 use url::Url;
 
-use super::misplaced_secrets::{HIDDEN_SECRET, looks_like_secret};
+use super::misplaced_secrets::{HIDDEN_SECRET, looks_like_secret, without_age_keys};
 
 /// The folder of the file, and the home that `~` means.
 #[derive(Clone, Debug)]
@@ -58,8 +58,9 @@ impl BasePath {
     /// Returns true if the text, or the variable that it names, has a secret instead of a path. An existing file is no secret,
     /// unless an earlier release has named that file after a private key.
     fn is_secret(&self, written: &str) -> bool {
+        let is_private_key = || written.contains("PRIVATE KEY-") || without_age_keys(written) != written;
         looks_like_secret(expand_variables(written).as_deref().unwrap_or(written))
-            && !self.expand(written).is_ok_and(|path| path.exists() && !written.contains("PRIVATE KEY-"))
+            && !self.expand(written).is_ok_and(|path| path.exists() && !is_private_key())
     }
 
     fn expand(&self, written: &str) -> Result<PathBuf, String> {

@@ -79,7 +79,9 @@ pub use self::{
     image::{BuildAccess, Image},
     ingress::Ingress,
     logs::{Logs, SyslogServer},
-    misplaced_secrets::{HIDDEN_SECRET, MISPLACED_SECRET_HELP, hide_secrets, looks_like_secret},
+    misplaced_secrets::{
+        HIDDEN_SECRET, MISPLACED_SECRET_HELP, hide_secrets, looks_like_secret, without_age_keys,
+    },
     mistake::{Error, Invalid, Mistake, Warning},
     network::Network,
     node::{InvalidNodeName, Node, NodeName, Role},
@@ -90,6 +92,7 @@ pub use self::{
     ports::{MARATHON_PORT, MESOS_PORT},
     program_flags::{FlagValue, FlagValues, MesosValue, ProgramFlags, entries},
     proxy::Proxy,
+    public_keys::{parse as parse_public_keys, public_key_format_problem},
     security::{Measures, Security},
     settings::{Setting, without_passwords},
     similarity::most_similar,

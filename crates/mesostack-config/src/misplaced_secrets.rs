@@ -21,11 +21,15 @@ pub const HIDDEN_SECRET: &str = "<a secret, not shown>";
 pub const MISPLACED_SECRET_HELP: &str = "write the secret into a file that only you can read, and give the path of that \
     file. If the value is a path, begin it with `./`";
 
+/// A private key of age or of one of its plugins, or the beginning of such a key.
+const AGE_KEY: &str = r"(?i:AGE-(?:SECRET-KEY-(?:PQ-)?|PLUGIN-[\w.+-]+-)1([A-Z0-9]{16,}))";
+
 /// Secrets that the text before them marks. Each pattern has the secret as its only group.
 static MARKED: LazyLock<Regex> = LazyLock::new(|| {
     let patterns = [
         r"(?s:BEGIN[A-Z2 ]* PRIVATE KEY(.*?)(?:-END |\z))",
         r"(?s:PuTTY-User-Key-File(.*?)(?:Private-MAC|\z))",
+        AGE_KEY,
         r#"://[^/\s:"']*:([^\s"']+)@"#,
         r#"(?i:password|secret|(?:secret|api)_?key|\bauth)(?:\\?" *:|: | *=) *(?:true\b|false\b|\{|(.+))"#,
     ];
@@ -62,6 +66,12 @@ pub fn looks_like_secret(value: &str) -> bool {
     let is_in_folder =
         || Path::new(value).ancestors().any(|path| path.file_name().is_some() && path.exists());
     marked_secrets(value).next().is_some() || is_random(value) && is_base64() && !is_in_folder()
+}
+
+/// Replaces the private keys of age in a message. Such a key is one word, so any argument that takes a name accepts it.
+pub fn without_age_keys(text: &str) -> String {
+    static KEY: LazyLock<Regex> = LazyLock::new(|| Regex::new(AGE_KEY).expect("a valid pattern"));
+    KEY.replace_all(text, HIDDEN_SECRET).into_owned()
 }
 
 /// Lists the texts below a TOML value that are secrets by their key or by their form, each with its span.

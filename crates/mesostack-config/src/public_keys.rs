@@ -11,12 +11,14 @@ const MAX_PARTS: usize = 50;
 const DAMAGED: &str = "is no public key such as `ssh-ed25519 AAAA…`: a part is missing or changed; copy the whole line of the .pub file again";
 
 /// Parses the contents of a `.pub` file with one or more keys. An error continues a sentence about the text.
-pub(super) fn parse(text: &str) -> Result<Vec<PublicKey>, String> {
+///
+/// # Errors
+/// The text has anything else than keys that nodes admit, and comments.
+pub fn parse(text: &str) -> Result<Vec<PublicKey>, String> {
     let lines = text.lines().map(|line| line.split_whitespace().take_while(|word| !word.starts_with('#')));
     let lines =
         (1..).zip(lines.map(Vec::from_iter)).filter(|(_, words)| !words.is_empty()).collect::<Vec<_>>();
-    let words = lines.iter().flat_map(|(_, words)| words).copied().collect::<Vec<_>>();
-    if let Some(reason) = format_problem(text, &words) {
+    if let Some(reason) = public_key_format_problem(text) {
         return Err(reason.to_owned());
     }
     let mut keys = Vec::new();
@@ -25,6 +27,13 @@ pub(super) fn parse(text: &str) -> Result<Vec<PublicKey>, String> {
         keys.extend(parse_line(words).map_err(|reason| place + reason)?);
     }
     Ok(keys)
+}
+
+/// Says why a text as a whole is no list of public keys. The reason continues a sentence about the text.
+pub fn public_key_format_problem(text: &str) -> Option<&'static str> {
+    let words =
+        text.lines().flat_map(|line| line.split_whitespace().take_while(|word| !word.starts_with('#')));
+    format_problem(text, &words.collect::<Vec<_>>())
 }
 
 fn format_problem(text: &str, words: &[&str]) -> Option<&'static str> {

@@ -2,7 +2,7 @@
 
 use std::{
     fs::File,
-    io::{self, BufRead, BufReader, BufWriter, Read, Write},
+    io::{self, BufReader, BufWriter, Read, Write},
     path::{Path, PathBuf},
 };
 
@@ -13,9 +13,13 @@ use sha2::{Digest, Sha256};
 use tar::{Builder, EntryType, Header};
 
 use super::{
-    Contents, Definitions, Error, Keys, Manifest, Recipient,
-    encryption::{MAGIC, encrypt},
-    error::local,
+    BackupFile, Contents, Definitions, Error, Keys, Manifest, Recipient,
+    encryption::encrypt,
+    error::{local, unreadable},
+    file::Origin,
+    format::{Format, read_head},
+    json_budget::JsonBudget,
+    layers,
     manifest::{FileEntry, Refused},
     zookeeper::{Replay, transaction_in},
 };
@@ -24,8 +28,8 @@ use super::{
 pub(super) const MAX_BYTES: u64 = 16 << 30;
 /// Largest manifest.
 const MAX_MANIFEST: u64 = 16 << 20;
-/// Largest file with definitions.
-const MAX_DEFINITIONS: u64 = 256 << 20;
+/// Number of files of another archive in which a backup is searched.
+const MAX_SEARCHED: usize = 100;
 
 const MANIFEST: &str = "manifest.json";
 const GROUPS: &str = "marathon/groups.json";
@@ -57,7 +61,23 @@ impl Backup {
     /// # Errors
     /// Those of [`Self::read`], and [`Error::WrongKey`].
     pub fn read_with(path: &Path, keys: &Keys) -> Result<Self, Error> {
-        read(path, keys, None)
+        Self::of(&BackupFile::open(path)?, keys)
+    }
+
+    /// Checks everything in the bytes of a backup.
+    ///
+    /// # Errors
+    /// Those of [`Self::read_with`].
+    pub fn of(file: &BackupFile, keys: &Keys) -> Result<Self, Error> {
+        read(file, keys, None)
+    }
+
+    /// Returns the bytes from which this backup was read. Opens `path` only for a value that was made in another way.
+    ///
+    /// # Errors
+    /// Those of [`BackupFile::open`].
+    pub fn file(&self, path: &Path) -> Result<BackupFile, Error> {
+        self.contents.origin.0.clone().map_or_else(|| BackupFile::open(path), Ok)
     }
 }
 
@@ -92,25 +112,29 @@ impl NewFile {
 
 /// Checks that a new backup overwrites at most an earlier one, which can be damaged.
 pub(super) fn check_target(target: &Path) -> Result<(), Error> {
-    let is_backup = |file: File| {
-        let mut file = BufReader::new(file);
-        if file.fill_buf().ok()?.starts_with(MAGIC) {
-            // Only the name says what an encrypted file is.
-            return Some(target.file_name()?.to_string_lossy().contains(".tar.gz"));
-        }
-        let mut archive = tar::Archive::new(GzDecoder::new(file));
-        let mut entries = archive.entries().ok()?.raw(true);
-        Some(&*entries.next()?.ok()?.path_bytes() == MANIFEST.as_bytes())
-    };
-    let file = match File::open(target) {
+    let metadata = match target.metadata() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        opened => opened.map_err(local(target))?,
+        found => found.map_err(local(target))?,
     };
-    let is_empty = file.metadata().map_err(local(target))?.len() == 0;
-    if is_empty || is_backup(file) == Some(true) {
+    if !metadata.is_file() {
+        return Err(Error::NoRegularFile { path: target.to_owned() });
+    }
+    if metadata.len() == 0 || is_backup(target).map_err(local(target))? {
         return Ok(());
     }
     Err(Error::WouldOverwrite { path: target.to_owned() })
+}
+
+/// Returns true if a file begins like one that mesostack has written.
+fn is_backup(path: &Path) -> io::Result<bool> {
+    let head = read_head(File::open(path)?)?;
+    if matches!(Format::of(&head, path), Ok(Format::Age)) {
+        // Only the name says what an encrypted file is.
+        return Ok(path.file_name().is_some_and(|name| name.to_string_lossy().contains(".tar.gz")));
+    }
+    let mut archive = tar::Archive::new(GzDecoder::new(&head[..]));
+    let first = archive.entries()?.raw(true).next().and_then(Result::ok);
+    Ok(first.is_some_and(|entry| &*entry.path_bytes() == MANIFEST.as_bytes()))
 }
 
 /// Returns the folder for temporary files. The folder of an encrypted backup may be shared, and so gets no plain data.
@@ -162,7 +186,7 @@ pub(super) fn write(
         return Err(Error::TooLarge { path: target.to_owned() });
     }
     // An earlier backup is replaced only by one that can be read.
-    read_from(BufReader::new(new.reopen().map_err(local(target))?), target, None)?;
+    read_from(new.reopen().map_err(local(target))?, &Keys::default(), target, None)?;
     if !recipients.is_empty() {
         let plain = new.reopen().map_err(local(target))?;
         new = encrypt(recipients, plain, create(folder)?).map_err(local(target))?;
@@ -174,37 +198,55 @@ pub(super) fn write(
 }
 
 /// Reads a backup and checks everything in it. `unpack_to` gets ZooKeeper's files.
-pub(super) fn read(path: &Path, keys: &Keys, unpack_to: Option<&Path>) -> Result<Backup, Error> {
-    let file = File::open(path).map_err(local(path))?;
-    if file.metadata().map_err(local(path))?.is_dir() {
-        return Err(Error::NotABackup { path: path.to_owned(), reason: "it is a folder".to_owned() });
-    }
-    let mut file = BufReader::new(file);
-    let is_encrypted = file.fill_buf().map_err(local(path))?.starts_with(MAGIC);
-    let mut plain: Box<dyn Read> =
-        if is_encrypted { Box::new(keys.decrypt(file, path, "other keys")?) } else { Box::new(file) };
-    read_from(&mut plain, path, unpack_to).map_err(|error| match error {
-        // age notices a change before the archive's first bytes are read.
-        Error::NotABackup { path, reason } if is_encrypted => Error::Damaged { path, reason },
-        other => other,
-    })
+pub(super) fn read(file: &BackupFile, keys: &Keys, unpack_to: Option<&Path>) -> Result<Backup, Error> {
+    let mut backup = read_from(file.reader(), keys, file.path(), unpack_to)?;
+    backup.contents.origin = Origin(Some(file.clone()));
+    Ok(backup)
 }
 
-fn read_from(from: impl Read, path: &Path, unpack_to: Option<&Path>) -> Result<Backup, Error> {
+/// Returns the error for a tar archive that does not begin with the manifest. `names` are those of its files.
+fn other_archive(names: impl Iterator<Item = String>, path: &Path) -> Error {
+    let path = path.to_owned();
+    for name in names.take(MAX_SEARCHED) {
+        if name.contains(".tar.gz") {
+            return Error::Packed {
+                path,
+                form: "an archive around another archive",
+                command: "tar -xf FILE",
+            };
+        }
+        if name.contains("zookeeper/snapshot.") {
+            return Error::Packed {
+                path,
+                form: "a backup whose unpacked files were packed again in another way",
+                command: "tar --format=ustar -czf NEW manifest.json $(jq -r '.files[].path' manifest.json)",
+            };
+        }
+    }
+    Error::NotABackup { path, reason: format!("it does not begin with {MANIFEST}") }
+}
+
+fn read_from(from: impl Read, keys: &Keys, path: &Path, unpack_to: Option<&Path>) -> Result<Backup, Error> {
     let not_a_backup = |reason: String| Error::NotABackup { path: path.to_owned(), reason };
     let damaged = |reason: String| Error::Damaged { path: path.to_owned(), reason };
-    let failed = |error: io::Error| damaged(error.to_string());
-    // A small file can become a large one: nothing after this limit is unpacked.
-    let mut archive = tar::Archive::new(GzDecoder::new(from).take(MAX_BYTES + MAX_MANIFEST));
+    let failed = |error: io::Error| unreadable(path, &error);
+    let mut archive = tar::Archive::new(layers::open(from, keys, path)?);
     let mut entries = archive.entries().map_err(failed)?.raw(true);
     let first = entries.next().ok_or_else(|| not_a_backup("it is empty".to_owned()))?;
-    let mut first = first.map_err(|error| not_a_backup(error.to_string()))?;
+    let mut first = first.map_err(failed)?;
     if &*first.path_bytes() != MANIFEST.as_bytes() {
-        return Err(not_a_backup(format!("it does not begin with {MANIFEST}")));
+        let all = std::iter::once(first).chain(entries.map_while(Result::ok));
+        return Err(other_archive(
+            all.map(|entry| String::from_utf8_lossy(&entry.path_bytes()).into_owned()),
+            path,
+        ));
     }
     let manifest = read_text(&mut first, MAX_MANIFEST).map_err(failed)?;
+    let mut budget = JsonBudget::default();
+    let manifest = budget.read(&manifest[..]).map_err(failed)?;
     let mut manifest = Manifest::parse(&manifest).map_err(|refused| match refused {
         Refused::NotAManifest(reason) => not_a_backup(reason),
+        Refused::Damaged(reason) => damaged(format!("{MANIFEST}: {reason}")),
         Refused::Newer(found) => Error::Newer { path: path.to_owned(), found },
     })?;
     let total = manifest.files.iter().try_fold(0_u64, |sum, file| sum.checked_add(file.bytes));
@@ -222,12 +264,13 @@ fn read_from(from: impl Read, path: &Path, unpack_to: Option<&Path>) -> Result<B
         if !is_expected {
             return Err(damaged(format!("{} is not where the manifest has it", file.path)));
         }
-        let in_file = |error: io::Error| damaged(format!("{}: {error}", file.path));
+        let in_file =
+            |error: io::Error| failed(io::Error::new(error.kind(), format!("{}: {error}", file.path)));
         let mut data = Hashing { from: &mut entry, hash: Sha256::new() };
         match file.path.as_str() {
-            GROUPS => definitions.groups = read_list(&mut data).map_err(in_file)?,
-            APPS => definitions.apps = read_list(&mut data).map_err(in_file)?,
-            PODS => definitions.pods = read_list(&mut data).map_err(in_file)?,
+            GROUPS => definitions.groups = read_list(&mut data, &mut budget).map_err(in_file)?,
+            APPS => definitions.apps = read_list(&mut data, &mut budget).map_err(in_file)?,
+            PODS => definitions.pods = read_list(&mut data, &mut budget).map_err(in_file)?,
             SECRETS => {
                 if let Some(part) = &mut manifest.of_cluster.secrets {
                     part.encrypted = read_text(&mut data, MAX_MANIFEST).map_err(in_file)?;
@@ -287,11 +330,15 @@ fn read_zookeeper(
 fn read_text(from: &mut impl Read, limit: u64) -> io::Result<Vec<u8>> {
     let mut text = Vec::new();
     from.take(limit + 1).read_to_end(&mut text)?;
-    if text.len() as u64 > limit { Err(io::Error::other("it is too long")) } else { Ok(text) }
+    if text.len() as u64 > limit {
+        let message = format!("one of its files has more than the limit of {} MiB", limit >> 20);
+        return Err(io::Error::new(io::ErrorKind::OutOfMemory, message));
+    }
+    Ok(text)
 }
 
-fn read_list(from: &mut impl Read) -> io::Result<Vec<Value>> {
-    Ok(serde_json::from_slice(&read_text(from, MAX_DEFINITIONS)?)?)
+fn read_list(from: &mut impl Read, budget: &mut JsonBudget) -> io::Result<Vec<Value>> {
+    Ok(serde_json::from_slice(&budget.read(from)?)?)
 }
 
 /// A reader that computes the checksum.

@@ -2,7 +2,7 @@
 
 use std::{
     fmt,
-    io::{self, BufRead, Read, Write},
+    io::{self, BufRead, Cursor, Read, Write},
     path::Path,
     sync::Arc,
 };
@@ -10,10 +10,14 @@ use std::{
 use age::{DecryptError, Decryptor, Encryptor};
 use secrecy::{ExposeSecret, SecretString};
 
-use super::Error;
+use super::{Error, error::unreadable, format::find};
 
-/// The first bytes of an encrypted file.
-pub(super) const MAGIC: &[u8] = b"age-encryption.org/";
+/// Largest header of an encrypted file. It has room for over 300 recipients with the largest keys.
+const MAX_HEADER: u64 = 256 << 10;
+/// The beginning of each private key of `age-keygen`.
+const KEY_PREFIX: &str = "AGE-SECRET-KEY-";
+
+type PrivateKey = Arc<dyn age::Identity + Send + Sync>;
 
 /// A public key that a backup is encrypted to.
 #[derive(Clone)]
@@ -25,7 +29,7 @@ pub struct Recipient {
 
 /// The private keys that are tried for a backup.
 #[derive(Clone, Default)]
-pub struct Keys(Vec<Arc<dyn age::Identity + Send + Sync>>);
+pub struct Keys(Vec<PrivateKey>);
 
 impl fmt::Debug for Recipient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -65,13 +69,29 @@ pub(super) fn encrypt<W: Write>(recipients: &[Recipient], mut plain: impl Read, 
     writer.finish()
 }
 
+/// Parses each word of a text that begins like a key of `age-keygen`. A damaged key gives `None`.
+fn age_keys(text: &str) -> impl Iterator<Item = Option<PrivateKey>> {
+    let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '-');
+    words.filter_map(|word| {
+        let word = SecretString::from(word.to_ascii_uppercase());
+        let start = word.expose_secret().find(KEY_PREFIX)?;
+        Some(parse_age_key(&word.expose_secret()[start..]))
+    })
+}
+
+fn parse_age_key(word: &str) -> Option<PrivateKey> {
+    match word.parse::<age::x25519::Identity>() {
+        Ok(key) => Some(Arc::new(key)),
+        Err(_) => Some(Arc::new(word.parse::<age::pq::Identity>().ok()?)),
+    }
+}
+
 impl Keys {
-    /// Parses a file of `age-keygen`, or a key in OpenSSH's format without a passphrase. Another text has no keys.
+    /// Finds the keys of `age-keygen` anywhere in a text, or parses a key in OpenSSH's format without a passphrase.
+    /// Another text has no keys.
     pub fn parse(text: &SecretString) -> Self {
-        let (text, mut keys) = (text.expose_secret(), Self::default());
-        for key in text.lines().filter_map(|line| line.trim().parse::<age::x25519::Identity>().ok()) {
-            keys.0.push(Arc::new(key));
-        }
+        let text = text.expose_secret();
+        let mut keys = Self(age_keys(text).flatten().collect());
         if let Ok(key @ age::ssh::Identity::Unencrypted(_)) =
             age::ssh::Identity::from_buffer(text.as_bytes(), None)
         {
@@ -80,24 +100,50 @@ impl Keys {
         keys
     }
 
+    /// Returns the number of the first line with a damaged key of `age-keygen`.
+    pub fn damaged_line(text: &SecretString) -> Option<usize> {
+        let index = text.expose_secret().lines().position(|line| age_keys(line).any(|key| key.is_none()))?;
+        Some(index + 1)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Decrypts the backup at `path`, or a part of that backup. An error names the `recipients`.
     pub(super) fn decrypt<R: BufRead>(
         &self,
-        from: R,
+        mut from: R,
         path: &Path,
         recipients: &str,
     ) -> Result<impl Read + use<R>, Error> {
+        let damaged = |why: String| Error::Damaged {
+            path: path.to_owned(),
+            reason: format!("it cannot be decrypted: {why}"),
+        };
+        let mut head = Vec::new();
+        from.by_ref().take(MAX_HEADER).read_to_end(&mut head).map_err(|error| unreadable(path, &error))?;
+        if find(&head, b"\n--- ").is_none() {
+            return Err(damaged(format!(
+                "its header is incomplete, or has more than {} KiB",
+                MAX_HEADER >> 10
+            )));
+        }
+        let decryptor = Decryptor::new_buffered(Cursor::new(head).chain(from))
+            .map_err(|error| damaged(error.to_string()))?;
+        if decryptor.is_scrypt() {
+            return Err(Error::Packed {
+                path: path.to_owned(),
+                form: "encrypted with a passphrase",
+                command: "age -d -o NEW FILE",
+            });
+        }
         let keys = self.0.iter().map(|key| &**key as &dyn age::Identity);
-        Decryptor::new_buffered(from).and_then(|decryptor| decryptor.decrypt(keys)).map_err(|error| {
-            match error {
-                DecryptError::NoMatchingKeys => {
-                    Error::WrongKey { path: path.to_owned(), recipients: recipients.to_owned() }
-                }
-                other => Error::Damaged {
-                    path: path.to_owned(),
-                    reason: format!("it cannot be decrypted: {other}"),
-                },
+        decryptor.decrypt(keys).map_err(|error| match error {
+            DecryptError::NoMatchingKeys => {
+                Error::WrongKey { path: path.to_owned(), recipients: recipients.to_owned() }
             }
+            other => damaged(other.to_string()),
         })
     }
 }

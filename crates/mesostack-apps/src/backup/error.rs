@@ -1,6 +1,9 @@
 //! Errors of backups and restores.
 
-use std::{io, path::PathBuf};
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
 
 use miette::Diagnostic;
 
@@ -18,7 +21,7 @@ pub enum Error {
     #[diagnostic(help("`mesostack backup` writes one"))]
     NotABackup { path: PathBuf, reason: String },
     /// A new backup would overwrite something else.
-    #[error("{} exists, and is not a backup", path.display())]
+    #[error("{} exists, and is not recognized as a backup", path.display())]
     #[diagnostic(help("choose another name; nothing was written"))]
     WouldOverwrite { path: PathBuf },
     /// The file has a newer format.
@@ -42,6 +45,20 @@ pub enum Error {
     /// The data is larger than any ZooKeeper can hold.
     #[error("{} is too large: its data has over {} GB", path.display(), super::MAX_BYTES >> 30)]
     TooLarge { path: PathBuf },
+    /// A part of the file would need too much memory.
+    #[error("{} is too large: {reason}", path.display())]
+    #[diagnostic(help(
+        "use another backup, or remove unused data from the cluster before a new backup; nothing was changed"
+    ))]
+    OverLimit { path: PathBuf, reason: String },
+    /// Another program has to unpack or decrypt the file first.
+    #[error("{} cannot be read, since it is {form}", path.display())]
+    #[diagnostic(help("`{command}` gives the backup in a form that mesostack reads; nothing was changed"))]
+    Packed { path: PathBuf, form: &'static str, command: &'static str },
+    /// A new backup would replace a pipe, a device or a folder.
+    #[error("no backup can be written to {}, since it is no regular file", path.display())]
+    #[diagnostic(help("write the backup to a file, and then copy that file"))]
+    NoRegularFile { path: PathBuf },
     /// No ZooKeeper server leads.
     #[error("ZooKeeper has no leader, so no server is known to be in sync")]
     #[diagnostic(help("`mesostack status` shows what is wrong"))]
@@ -70,4 +87,14 @@ pub enum Error {
 pub(super) fn local(path: impl Into<PathBuf>) -> impl FnOnce(io::Error) -> Error {
     let path = path.into();
     move |source| Error::Local { path, source }
+}
+
+/// Makes the error for a backup whose contents cannot be read. The kind `OutOfMemory` stands for a limit.
+pub(super) fn unreadable(path: &Path, error: &io::Error) -> Error {
+    let path = path.to_owned();
+    let reason = error.to_string();
+    match error.kind() {
+        io::ErrorKind::OutOfMemory => Error::OverLimit { path, reason },
+        _ => Error::Damaged { path, reason },
+    }
 }

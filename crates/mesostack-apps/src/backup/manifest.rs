@@ -97,6 +97,8 @@ struct Head {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Refused {
     NotAManifest(String),
+    /// The text is no JSON, or is a manifest with wrong fields.
+    Damaged(String),
     Newer(u64),
 }
 
@@ -122,7 +124,10 @@ impl Manifest {
     }
 
     pub(super) fn parse(text: &[u8]) -> Result<Self, Refused> {
-        let wrong = |error: serde_json::Error| Refused::NotAManifest(error.to_string());
+        let wrong = |error: serde_json::Error| match error.classify() {
+            serde_json::error::Category::Data => Refused::NotAManifest(error.to_string()),
+            _ => Refused::Damaged(error.to_string()),
+        };
         let head: Head = serde_json::from_slice(text).map_err(wrong)?;
         if head.kind != KIND {
             return Err(Refused::NotAManifest(format!("its `kind` is not \"{KIND}\"")));
@@ -130,7 +135,7 @@ impl Manifest {
         if head.version > VERSION {
             return Err(Refused::Newer(head.version));
         }
-        serde_json::from_slice(text).map_err(wrong)
+        serde_json::from_slice(text).map_err(|error| Refused::Damaged(error.to_string()))
     }
 }
 

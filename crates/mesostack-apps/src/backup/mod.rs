@@ -9,6 +9,10 @@ mod connections;
 mod definitions;
 mod encryption;
 mod error;
+mod file;
+mod format;
+mod json_budget;
+mod layers;
 mod manifest;
 mod merge;
 mod new_masters;
@@ -27,6 +31,7 @@ pub use self::{
     definitions::Definitions,
     encryption::{Keys, Recipient},
     error::Error,
+    file::BackupFile,
     manifest::{ClusterPart, Manifest, MarathonPart, SavedAgent, ZooKeeperPart},
     merge::{Change, Comparison, Merge, compare, merge, send},
     over_ssh::{Restore, Taking},

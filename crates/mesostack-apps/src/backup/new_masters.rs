@@ -6,7 +6,12 @@ use futures::{FutureExt, future::try_join_all};
 use mesostack_node::{NodeEndpoint, ZOOKEEPER_DATA, daemon_variables};
 use tokio::time::Instant;
 
-use super::{Error, Keys, RestoreTarget, error::local, restore::unpack, servers::SCRIPT_TIMEOUT};
+use super::{
+    BackupFile, Error, Keys, RestoreTarget,
+    error::local,
+    restore::{open, unpack},
+    servers::SCRIPT_TIMEOUT,
+};
 
 impl RestoreTarget<'_> {
     /// Gives the data to each master that is not set up, if an earlier run has begun that or if this run `may_begin`.
@@ -15,6 +20,19 @@ impl RestoreTarget<'_> {
     /// # Errors
     /// A master does not get the data. No master may be set up then.
     pub async fn fill_new_masters(&self, file: &Path, keys: Keys, may_begin: bool) -> Result<bool, Error> {
+        self.fill_new_masters_from(open(file).await?, keys, may_begin).await
+    }
+
+    /// Gives the data like [`Self::fill_new_masters`], from bytes that were read before.
+    ///
+    /// # Errors
+    /// Those of [`Self::fill_new_masters`].
+    pub async fn fill_new_masters_from(
+        &self,
+        file: BackupFile,
+        keys: Keys,
+        may_begin: bool,
+    ) -> Result<bool, Error> {
         let soon = || Instant::now() + SCRIPT_TIMEOUT;
         let run = async |at: &NodeEndpoint, function: &str| {
             let script = daemon_variables()

@@ -19,7 +19,7 @@ use mesostack_node::{Members, NodeEndpoint, Status};
 use tokio::time::{Instant, sleep};
 
 use super::{
-    Backup, Comparison, Contents, Definitions, Error, Keys, Masters, Readiness, archive, compare,
+    Backup, BackupFile, Comparison, Contents, Definitions, Error, Keys, Masters, Readiness, archive, compare,
     error::local,
     servers::{self, Script},
 };
@@ -77,6 +77,19 @@ impl RestoreTarget<'_> {
     /// # Errors
     /// Those of [`Self::send`].
     pub async fn send_with(&self, file: &Path, keys: Keys, readiness: &[Readiness]) -> Result<Backup, Error> {
+        self.send_from(open(file).await?, keys, readiness).await
+    }
+
+    /// Copies the data like [`Self::send_with`], from bytes that were read before.
+    ///
+    /// # Errors
+    /// Those of [`Self::send`].
+    pub async fn send_from(
+        &self,
+        file: BackupFile,
+        keys: Keys,
+        readiness: &[Readiness],
+    ) -> Result<Backup, Error> {
         let (backup, folder) = unpack(file, keys, readiness).await?;
         let all = self.masters.iter().zip(readiness);
         let sending = try_join_all(all.map(|(at, own)| servers::send(self.nodes, at, own, folder.path())));
@@ -190,15 +203,22 @@ impl RestoreTarget<'_> {
 const START_ZOOKEEPER: &str = "start ZooKeeper";
 const START_OTHERS: &str = "start the Mesos masters and Marathon";
 
+/// Reads a file in its own thread.
+pub(super) async fn open(path: &Path) -> Result<BackupFile, Error> {
+    let path = path.to_owned();
+    let opening = tokio::task::spawn_blocking(move || BackupFile::open(&path));
+    opening.await.map_err(|error| Error::Incomplete(error.to_string()))?
+}
+
 /// Unpacks the files that all servers get into a temporary folder.
 pub(super) async fn unpack(
-    file: &Path,
+    file: BackupFile,
     keys: Keys,
     readiness: &[Readiness],
 ) -> Result<(Backup, tempfile::TempDir), Error> {
     let folder = tempfile::tempdir().map_err(local(std::env::temp_dir()))?;
-    let (from, to) = (file.to_owned(), folder.path().to_owned());
-    let unpacking = tokio::task::spawn_blocking(move || archive::read(&from, &keys, Some(&to)));
+    let to = folder.path().to_owned();
+    let unpacking = tokio::task::spawn_blocking(move || archive::read(&file, &keys, Some(&to)));
     let backup = unpacking.await.map_err(|error| Error::Incomplete(error.to_string()))??;
     let epoch = next_epoch(&backup.contents, readiness);
     for name in ["acceptedEpoch", "currentEpoch"] {

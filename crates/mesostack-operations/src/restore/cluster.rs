@@ -159,7 +159,9 @@ async fn create(
         let may_begin = request.destroy_volumes;
         operation
             .cancellable(LONGEST, async {
-                Ok(target.fill_new_masters(request.file, keys.clone(), may_begin).await?)
+                Ok(target
+                    .fill_new_masters_from(request.backup.file(request.file)?, keys.clone(), may_begin)
+                    .await?)
             })
             .await
     };

@@ -217,8 +217,8 @@ impl<'a> Prepared<'a> {
             false => operation.cancellable(LONGEST, self.save(operation, listener.clone())).await?,
         };
         let restore = RestoreTarget { nodes, masters, listener };
-        let sending =
-            async { Ok(restore.send_with(self.request.file, self.keys.clone(), &self.readiness).await?) };
+        let file = self.request.backup.file(self.request.file)?;
+        let sending = async { Ok(restore.send_from(file, self.keys.clone(), &self.readiness).await?) };
         let backup = operation.cancellable(LONGEST, sending).await?;
         let replacing =
             async { restore.replace(&backup).await.map_err(|error| interrupted(error, saved.as_deref())) };

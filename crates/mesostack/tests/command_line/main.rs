@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 
+mod backup_inputs;
 mod bad_input;
 mod demo;
 mod doctor;

@@ -40,6 +40,8 @@ fn forms(zone: &TestZone) -> Vec<String> {
         key(""),
         key("RSA ").replace('\n', ""),
         format!("PuTTY-User-Key-File-3: ssh-ed25519\nPrivate-Lines: 3\n{body}Private-MAC: 00\n"),
+        format!("AGE-SECRET-KEY-1{}", MARK.repeat(5).to_uppercase()),
+        format!("# created: today\nKEY=AGE-SECRET-KEY-PQ-1{}\n", MARK.repeat(5).to_uppercase()),
         body.clone(),
         password,
         format!("{0}-{0}_{MARK}", MARK.repeat(3)),

@@ -58,7 +58,7 @@ fn archive(files: &[(&str, &[u8])]) -> Vec<u8> {
 }
 
 fn reading(archive: &[u8]) -> Result<Backup, Error> {
-    read_from(archive, Path::new("x.tar.gz"), None)
+    read_from(archive, &Keys::default(), Path::new("x.tar.gz"), None)
 }
 
 #[test]
@@ -67,13 +67,54 @@ fn a_written_backup_is_read_back_and_only_its_owner_can_do_so() {
     let path = written(&folder);
     assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
     let unpacked = tempfile::tempdir().unwrap();
-    let backup = read(&path, &Keys::default(), Some(unpacked.path())).unwrap();
+    let backup = read(&BackupFile::open(&path).unwrap(), &Keys::default(), Some(unpacked.path())).unwrap();
     assert_eq!((backup.definitions, backup.contents.nodes), (definitions(), 6));
     assert_eq!(backup.manifest.files.len(), 5);
     for (name, data) in sample() {
         assert_eq!(fs::read(unpacked.path().join(name)).unwrap(), data, "{name}");
     }
     assert_eq!(fs::read_dir(unpacked.path()).unwrap().count(), 2);
+}
+
+#[test]
+fn a_backup_is_unpacked_although_its_file_has_changed_since_it_was_read() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = written(&folder);
+    let backup = Backup::read(&path).unwrap();
+    fs::write(&path, "something else").unwrap();
+    let unpacked = tempfile::tempdir().unwrap();
+    read(&backup.file(&path).unwrap(), &Keys::default(), Some(unpacked.path())).unwrap();
+    assert_eq!(fs::read_dir(unpacked.path()).unwrap().count(), 2);
+}
+
+#[test]
+fn small_values_that_would_fill_the_memory_are_refused() {
+    let error_of = |paths: &[&str], list: &str| {
+        let mut manifest = manifest();
+        let sha256 = hex::encode(Sha256::digest(list));
+        for path in paths {
+            manifest.files.push(FileEntry {
+                path: (*path).to_owned(),
+                bytes: list.len() as u64,
+                sha256: sha256.clone(),
+            });
+        }
+        let manifest = serde_json::to_vec(&manifest).unwrap();
+        let mut files = vec![(MANIFEST, &manifest[..])];
+        files.extend(paths.iter().map(|path| (*path, list.as_bytes())));
+        reading(&archive(&files)).unwrap_err().to_string()
+    };
+    let objects = |count| format!("[{}0]", "{},".repeat(count));
+    for error in [
+        error_of(&[APPS], &objects(700_000)),
+        error_of(&[PODS], &format!("[{{\"id\":[{}0]}}]", "[[[0]]],".repeat(800_000))),
+        error_of(&[GROUPS, APPS, PODS], &objects(250_000)),
+        reading(&archive(&[(MANIFEST, objects(700_000).as_bytes())])).unwrap_err().to_string(),
+    ] {
+        assert!(error.contains("too large") && error.contains("limit of 512 MiB"), "{error}");
+    }
+    let in_a_string = format!("[\"\\\"{}\"]", objects(700_000));
+    assert!(error_of(&[APPS], &in_a_string).contains("no snapshot"));
 }
 
 #[test]

@@ -39,6 +39,8 @@ pub struct Contents {
     pub(super) lacks_config: bool,
     /// The sessions that own the ephemeral nodes.
     pub(super) sessions: Vec<i64>,
+    /// The file that has the data itself.
+    pub(super) origin: super::file::Origin,
 }
 
 /// Node that ZooKeeper 3.5 and later create if it is missing.

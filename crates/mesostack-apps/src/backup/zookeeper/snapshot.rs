@@ -74,7 +74,7 @@ pub(super) fn read(from: impl Read, to: impl Write, tree: &mut Tree) -> io::Resu
         let owner = input.long()?;
         let children_modified = input.long()?;
         newest = newest.max(created).max(modified).max(children_modified);
-        tree.add(path, owner);
+        tree.add(path, owner)?;
     }
     check_seals(&mut input)?;
     input.0.to.flush()?;

@@ -1,107 +1,174 @@
-//! The keys that the command line names for the encryption of a backup.
+//! The private keys that decrypt a backup: the file of `--identity`, or else the operator's SSH keys.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use mesostack_apps::backup::{self, Backup, Keys, Recipient};
-use mesostack_config::{expand_path, read_text};
-use mesostack_operations::restore::{LONGEST, read_backup_with};
+use mesostack_apps::backup::{Backup, BackupFile, Keys, Recipient};
+use mesostack_config::{decode_text, expand_path, read_bytes};
+use mesostack_operations::restore::LONGEST;
+use remote::Identity;
 use secrecy::{ExposeSecret, SecretString};
+use zeroize::Zeroizing;
 
-use super::private_key;
+use super::{backup_path, private_key};
 use crate::cli::{
     run::Run,
-    terminal::report::{ErrorContext, UserError},
+    terminal::report::{ErrorContext, Interrupted, UserError},
+    usage::environment,
 };
 
-/// Reads the values of `--recipient`: public keys, or files with a key in each line. No error quotes a value, which may be a private key.
-pub(crate) fn recipients(values: &[String]) -> miette::Result<Vec<Recipient>> {
-    let mut recipients = Vec::new();
-    for (number, value) in (1..).zip(values) {
-        let file = Some(expand_path(value)).filter(|path| path.is_file());
-        let text = file
-            .as_ref()
-            .map_or(Ok(value.clone()), |path| read_text(path))
-            .context(format!("could not read recipient {number}"))?;
-        let lines = text.lines().map(|line| Vec::from_iter(line.split_whitespace()));
-        let keys = lines.filter(|words| words.first().is_some_and(|first| !first.starts_with('#')));
-        let keys = keys.map(|words| {
-            Recipient::new(if file.is_some() { value } else { words[words.len() - 1] }, &words.join(" "))
-        });
-        recipients.extend(keys.collect::<Option<Vec<_>>>().filter(|keys| !keys.is_empty()).ok_or_else(
-            || {
-                let message = format!(
-                    "recipient {number} is neither a usable public key, nor a file that has only such keys"
-                );
-                UserError::new(message, format!("backups can be encrypted to {}", Recipient::KINDS))
-            },
-        )?);
-    }
-    Ok(recipients)
-}
-
-/// Loads the private key in the file `identity`, or else the operator's SSH key.
-pub(crate) async fn load(run: &Run, identity: Option<&Path>) -> miette::Result<Keys> {
-    let loaded = match identity {
-        Some(path) => {
-            let text = SecretString::from(read_text(path).context("could not read the file of --identity")?);
-            if text.expose_secret().contains("AGE-SECRET-KEY-") {
-                return Ok(Keys::parse(&text));
-            }
-            private_key::load_file(run, path).await?
-        }
-        None if run.lacks_default_file() => None,
-        None => {
-            private_key::load_file(run, &run.read_file()?.spec.access.private_key).await.map_err(|error| {
-                error.wrap_err(
-                    "your SSH key cannot decrypt the backup; --identity names the file of another key",
-                )
-            })?
-        }
-    };
-    Ok(loaded.and_then(|key| key.private_openssh()).map(|text| Keys::parse(&text)).unwrap_or_default())
-}
+/// The default of `access.private_key`, and those of OpenSSH's default keys that can decrypt.
+const DEFAULT_FILES: [&str; 3] = ["~/.ssh/mesostack", "~/.ssh/id_ed25519", "~/.ssh/id_rsa"];
+/// The largest file with keys, in bytes.
+const MAX_SIZE: u64 = 4 << 20;
+const IDENTITY_HELP: &str = "name the file of a recipient's private key with --identity; a key in ssh-agent cannot decrypt. Nothing was changed";
 
 /// Reads a backup, and returns it with the keys that were loaded. The operator's key is loaded only if the whole backup is encrypted.
 pub(crate) async fn open(
     run: &Run,
-    file: &Path,
+    path: &Path,
     identity: Option<&Path>,
 ) -> miette::Result<(Backup, Option<Keys>)> {
-    if identity.is_none() {
-        match run.within(LONGEST, read_backup_with(file, Keys::default())).await {
-            Err(error) if matches!(error.downcast_ref(), Some(backup::Error::WrongKey { .. })) => {}
-            read => return Ok((read?, None)),
-        }
-    }
-    let keys = load(run, identity).await?;
-    Ok((run.within(LONGEST, read_backup_with(file, keys.clone())).await?, Some(keys)))
+    let file = backup_path::read(run, path).await?;
+    let keys = match identity {
+        Some(identity) => Some(load_file(run, identity).await?),
+        None if needs_other_keys(run, &file, &Keys::default()).await? => Some(find(run, Some(&file)).await?),
+        None => None,
+    };
+    let used = keys.clone().unwrap_or_default();
+    let backup = in_thread(run, move || Backup::of(&file, &used)).await??;
+    Ok((backup, keys))
 }
 
-#[cfg(test)]
-mod tests {
-    use remote::Identity;
+/// Loads the private key in the file `identity`, or else the operator's SSH key.
+pub(crate) async fn load(run: &Run, identity: Option<&Path>) -> miette::Result<Keys> {
+    match identity {
+        Some(path) => load_file(run, path).await,
+        None => find(run, None).await,
+    }
+}
 
-    use super::*;
+async fn in_thread<T: Send + 'static>(
+    run: &Run,
+    read: impl FnOnce() -> T + Send + 'static,
+) -> miette::Result<T> {
+    run.within(LONGEST, async {
+        tokio::task::spawn_blocking(read).await.context("the backup could not be read")
+    })
+    .await
+}
 
-    #[test]
-    fn a_file_of_recipients_can_come_from_windows() {
-        let (file, key) = (tempfile::NamedTempFile::new().unwrap(), Identity::generate().public_openssh());
-        let text = format!("\u{feff}# the team\r\n{key}\tada\r\n\r\n  {key}\r\n");
-        for bytes in [text.encode_utf16().flat_map(u16::to_le_bytes).collect(), text.into_bytes()] {
-            std::fs::write(&file, bytes).unwrap();
-            assert_eq!(recipients(&[file.path().display().to_string(), key.clone()]).unwrap().len(), 3);
+async fn needs_other_keys(run: &Run, file: &BackupFile, keys: &Keys) -> miette::Result<bool> {
+    let file = file.clone();
+    let keys = keys.clone();
+    in_thread(run, move || file.needs_other_keys(&keys)).await
+}
+
+/// Lists the files that may have the operator's key, in the order in which they are tried.
+fn candidates(run: &Run) -> miette::Result<Vec<PathBuf>> {
+    if let Some(named) = environment::path(environment::SSH_KEY)? {
+        return Ok(vec![named]);
+    }
+    let mut files = Vec::new();
+    if !run.lacks_default_file() {
+        files.push(run.read_file()?.spec.access.private_key);
+    }
+    for file in DEFAULT_FILES.map(expand_path) {
+        if file.exists() && !files.contains(&file) {
+            files.push(file);
         }
     }
+    Ok(files)
+}
 
-    #[test]
-    fn a_value_that_is_no_public_key_is_refused_and_not_shown() {
-        let private = Identity::generate().private_openssh().unwrap();
-        for value in [private.expose_secret(), "", "missing.pub", "ssh-ed25519 AAAA"] {
-            let said = recipients(&[value.to_owned()]).unwrap_err().to_string();
-            assert_eq!(
-                said,
-                "recipient 1 is neither a usable public key, nor a file that has only such keys"
-            );
+/// Loads the operator's first usable key. With a `backup`, the key has to decrypt it. An error has the fault of each file.
+async fn find(run: &Run, backup: Option<&BackupFile>) -> miette::Result<Keys> {
+    let mut faults = Vec::new();
+    for path in candidates(run)? {
+        match load_file(run, &path).await {
+            Ok(keys) => match backup {
+                Some(backup) if needs_other_keys(run, backup, &keys).await? => {
+                    faults.push(format!("it is encrypted to other keys than {}", path.display()));
+                }
+                _ => return Ok(keys),
+            },
+            Err(error) if error.is::<Interrupted>() => return Err(error),
+            Err(error) => {
+                faults.push(error.chain().take(2).map(ToString::to_string).collect::<Vec<_>>().join(": "))
+            }
         }
     }
+    if faults.is_empty() {
+        let variable = environment::SSH_KEY.name;
+        faults.push(format!("{variable} is not set, and none of {} exists", DEFAULT_FILES.join(", ")));
+    }
+    Err(UserError::new(
+        format!("no key on this computer decrypts the backup: {}", faults.join("; ")),
+        IDENTITY_HELP,
+    )
+    .into())
+}
+
+fn unusable(path: &Path, cause: &str, help: &str) -> miette::Report {
+    UserError::new(format!("the key in {} cannot be used: {cause}", path.display()), help).into()
+}
+
+/// Loads a file or a pipe with keys of age, or with an SSH key. Fails unless it has a key that can decrypt.
+async fn load_file(run: &Run, path: &Path) -> miette::Result<Keys> {
+    let text = read_key_text(path)?;
+    if text.expose_secret().to_ascii_uppercase().contains("AGE-SECRET-KEY") {
+        return age_keys(run, path, &text);
+    }
+    if text.expose_secret().contains("AGE-PLUGIN-") {
+        let help = "decrypt with `age -d -i KEY -o NEW FILE`, or name the key of another recipient";
+        return Err(unusable(path, "it needs a plugin of age", help));
+    }
+    if text.expose_secret().split_whitespace().any(|word| Recipient::new("", word).is_some()) {
+        return Err(unusable(path, "the file has only a public key of age", IDENTITY_HELP));
+    }
+    let identity = if path.is_file() {
+        private_key::load_file(run, path).await?
+    } else {
+        Some(
+            Identity::from_openssh_or_pem(&text)
+                .map_err(|error| unusable(path, &error.to_string(), IDENTITY_HELP))?,
+        )
+    };
+    let keys = identity.and_then(|key| key.private_openssh()).map(|text| Keys::parse(&text));
+    keys.filter(|keys| !keys.is_empty())
+        .ok_or_else(|| unusable(path, &format!("only {} can decrypt", Recipient::KINDS), IDENTITY_HELP))
+}
+
+fn read_key_text(path: &Path) -> miette::Result<SecretString> {
+    let unreadable = |error: std::io::Error| unusable(path, &error.to_string(), IDENTITY_HELP);
+    let bytes =
+        Zeroizing::new(read_bytes(backup_path::or_standard_input(path), MAX_SIZE).map_err(unreadable)?);
+    let start = bytes.trim_ascii_start();
+    if start.is_empty() {
+        return Err(unusable(path, "the file is empty", IDENTITY_HELP));
+    }
+    if start.starts_with(b"age-encryption.org/") || start.starts_with(b"-----BEGIN AGE ENCRYPTED") {
+        return Err(unusable(
+            path,
+            "the file is itself encrypted with age",
+            "write `--identity <(age -d KEY)`",
+        ));
+    }
+    // age accepts comments in any encoding.
+    Ok(decode_text(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned()).into())
+}
+
+/// Parses keys of `age-keygen`. A damaged key beside intact keys causes only a warning.
+fn age_keys(run: &Run, path: &Path, text: &SecretString) -> miette::Result<Keys> {
+    let keys = Keys::parse(text);
+    let damage = Keys::damaged_line(text).map(|line| {
+        format!("line {line} has a key of age in which a character is missing, added or changed")
+    });
+    if keys.is_empty() {
+        let cause = damage.as_deref().unwrap_or("its key of age is incomplete");
+        return Err(unusable(path, cause, "copy the whole key again, as one line"));
+    }
+    if let Some(damage) = damage {
+        run.warn(format!("{}: {damage}, so only its other keys are tried", path.display()));
+    }
+    Ok(keys)
 }

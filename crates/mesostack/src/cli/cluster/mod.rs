@@ -1,6 +1,8 @@
 //! The cluster of a command: its file, the operator's key, the API client and the desired state.
 
 pub(super) mod backup_keys;
+pub(super) mod backup_path;
+pub(super) mod backup_recipients;
 pub(super) mod file;
 pub(super) mod health;
 pub(super) mod holder;

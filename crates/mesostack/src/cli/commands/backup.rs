@@ -16,7 +16,7 @@ use serde::Serialize;
 
 use crate::cli::{
     arguments::{Backup, Confirmation, OperationOptions},
-    cluster::{backup_keys, note_deleted_tags},
+    cluster::{backup_keys, backup_path, backup_recipients, note_deleted_tags},
     run::Run,
     terminal::{Terminal, progress::size, report::ErrorContext},
     usage::exit::Exit,
@@ -46,7 +46,10 @@ pub(super) async fn backup(run: &Run, arguments: Backup) -> miette::Result<Exit>
     if let Some(file) = arguments.backup.as_ref().filter(|_| arguments.check) {
         return check(run, file, arguments.identity.as_deref()).await;
     }
-    let recipients = &backup_keys::recipients(&arguments.recipient)?;
+    if let Some(path) = &arguments.backup {
+        backup_path::check_target(run, path)?;
+    }
+    let recipients = &backup_recipients::read(run, &arguments.recipient)?;
     // A backup asks no question, since cron runs it.
     let confirmation = Confirmation { yes: true, dry_run: arguments.dry_run };
     let terminal =

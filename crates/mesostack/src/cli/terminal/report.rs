@@ -7,6 +7,7 @@ use std::{
     io::{IsTerminal, Write},
 };
 
+use mesostack_config::without_age_keys;
 pub(crate) use mesostack_messages::{ErrorContext, UserError};
 pub(crate) use mesostack_operations::{
     DeadlinePassed, Interrupted, SimulatedMachines, check_machines_are_real,
@@ -79,7 +80,7 @@ impl<'a> DistinctCauses<'a> {
             let text = cause.to_string();
             if !printed.contains(&text) {
                 printed.clone_from(&text);
-                new.push(text);
+                new.push(without_age_keys(&text));
             }
             next = cause.source();
         }
@@ -97,7 +98,7 @@ impl<'a> DistinctCauses<'a> {
 
 impl fmt::Display for DistinctCauses<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self.part.unwrap_or(self.error), f)
+        f.write_str(&without_age_keys(&self.part.unwrap_or(self.error).to_string()))
     }
 }
 
@@ -117,9 +118,9 @@ impl Diagnostic for DistinctCauses<'_> {
     }
 
     fn help<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
-        let help = self.part.unwrap_or(self.error).help()?;
-        let other = self.continuation.filter(|_| help.to_string().contains("the same command"));
-        Some(other.map_or(help, |other| Box::new(other)))
+        let help = self.part.unwrap_or(self.error).help()?.to_string();
+        let other = self.continuation.filter(|_| help.contains("the same command"));
+        Some(Box::new(without_age_keys(other.unwrap_or(&help))))
     }
 
     fn url<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
