@@ -32,6 +32,7 @@ mod removed;
 mod replaced_machines;
 mod root_disks;
 pub(super) mod separated_machines;
+mod snapshot_health;
 mod snapshots;
 mod user_resources;
 

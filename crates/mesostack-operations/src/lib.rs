@@ -28,6 +28,7 @@ pub mod restore;
 mod side_effects;
 mod snapshot_health;
 pub mod stop;
+pub mod strict;
 pub mod task_secrets;
 mod time;
 pub mod timeline;
@@ -57,6 +58,7 @@ pub use self::{
     journal::Journal,
     node_images::{NodeImage, image_problem},
     node_requests::Services,
+    snapshot_health::read_snapshot_health,
     time::{CONFIRMATION_TIMEOUT, OBSERVE_TIMEOUT, TimeBudget, cancellable},
 };
 

@@ -1,39 +1,78 @@
 //! The findings of `status` about snapshots. None of them makes a cluster unhealthy.
 
-use mesostack_cluster::Observed;
+use cloudstack::Client;
+use mesostack_cluster::{DataDisk, Desired, Observed, node_of};
 use mesostack_messages::first_few;
-use mesostack_node::{Cause, Problem, host_name};
+use mesostack_node::{Cause, Problem};
 
-use crate::{Inventory, Services};
+use crate::{Inventory, Services, strict::Strictness};
+
+/// Reads the snapshots and the policies of the data disks. Both count as unknown after a failed call.
+pub async fn read_snapshot_health(
+    observed: &mut Observed,
+    client: &Client,
+    desired: &Desired,
+    strictness: Strictness,
+) {
+    if observed.data_disks.by_agent.is_empty() {
+        return;
+    }
+    let needs_policies =
+        strictness == Strictness::Strict || Inventory { desired, observed }.may_have_policies();
+    if needs_policies && observed.read_all_policies(client).await.is_err() {
+        // The snapshots were read before if a disk is lost.
+        observed.snapshots.read_at = None;
+        return;
+    }
+    observed.read_snapshots(client).await.ok();
+}
 
 impl Inventory<'_> {
-    /// Lists the agents whose disks lack the snapshot of the file's shortest interval.
-    pub fn overdue_snapshots(self) -> Vec<Problem> {
-        let (spec, known) = (&self.desired.spec, &self.observed.snapshots);
-        let Some(interval) = spec.snapshots.keys().next().filter(|_| !known.is_forbidden) else {
-            return Vec::new();
-        };
-        let overdue = self.desired.agents(self.observed).into_iter().filter_map(|agent| {
-            let name = host_name(spec, &agent);
-            let disk = self
-                .observed
-                .mounted_data_disk(&name)
-                .filter(|disk| known.is_overdue((&name, disk), *interval))?;
-            let newest = known.of(&name).iter().find(|one| one.volume == disk.reference.id);
-            Some(Problem::of(
-                &agent.name(),
-                Cause::SnapshotOverdue(newest.map(|one| known.time_and_age(one))),
-            ))
-        });
-        overdue.collect()
+    fn may_have_policies(self) -> bool {
+        !self.desired.spec.snapshots.is_empty() || self.observed.has_had_snapshot_policies()
     }
 
-    /// Says that a restore has not finished, or that the file's snapshots could not be checked.
-    pub fn notes_on_restores(self) -> impl Iterator<Item = String> {
+    /// Returns true if there are data disks, and the cloud has not listed their snapshots or their policies.
+    pub(crate) fn has_unknown_snapshots(self) -> bool {
         let Observed { snapshots, data_disks, .. } = self.observed;
-        let is_unknown = !self.desired.spec.snapshots.is_empty()
-            && !data_disks.by_agent.is_empty()
-            && (snapshots.read_at.is_none() || snapshots.is_forbidden);
+        !data_disks.by_agent.is_empty() && (snapshots.read_at.is_none() || snapshots.is_forbidden)
+    }
+
+    /// Lists the agents whose disks lack a snapshot: it has failed, is overdue, or has no policy.
+    /// The agents are those of the cloud, since the file can be outdated.
+    pub fn overdue_snapshots(self) -> Vec<Problem> {
+        if self.has_unknown_snapshots() {
+            return Vec::new();
+        }
+        let problems = self.observed.data_disks.by_agent.keys().filter_map(|host_name| {
+            let agent = node_of(self.desired.cluster(), host_name)?;
+            let cause = self.lacking_snapshot(host_name, self.observed.mounted_data_disk(host_name)?)?;
+            Some(Problem::of(&agent.to_string(), cause))
+        });
+        problems.collect()
+    }
+
+    /// Judges a disk by the shortest interval of its policies and of the file.
+    fn lacking_snapshot(self, host_name: &str, disk: &DataDisk) -> Option<Cause> {
+        let known = &self.observed.snapshots;
+        let newest = known.of(host_name).iter().find(|one| one.volume == disk.reference.id);
+        if let Some(failed) = known.last_failure(disk)
+            && newest.is_none_or(|newest| newest.created < failed)
+        {
+            return Some(Cause::SnapshotFailed(failed.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()));
+        }
+        let of_file = self.desired.spec.snapshots.keys().copied();
+        let Some(interval) = of_file.chain(known.shortest_interval(disk)).min() else {
+            let mut disks = self.observed.data_disks.by_agent.values();
+            return disks.any(|other| known.has_own_policy(other)).then_some(Cause::SnapshotPolicyMissing);
+        };
+        let is_overdue = known.is_overdue((host_name, disk), interval);
+        is_overdue.then(|| Cause::SnapshotOverdue(newest.map(|one| known.time_and_age(one))))
+    }
+
+    /// Says that a restore has not finished, or that the snapshots could not be checked.
+    pub fn notes_on_restores(self) -> impl Iterator<Item = String> {
+        let is_unknown = self.may_have_policies() && self.has_unknown_snapshots();
         let unknown = is_unknown.then(|| {
             "the cloud has not listed the snapshots or their policies, so a snapshot may be overdue"
                 .to_owned()
@@ -47,10 +86,12 @@ impl Inventory<'_> {
     /// Names the agents whose persistent volumes have no snapshot, and will get none.
     pub async fn volumes_without_snapshots(self, nodes: &dyn Services) -> Option<String> {
         let is_covered = |name: &String| {
-            self.observed.mounted_data_disk(name).is_some()
-                && !(self.desired.spec.snapshots.is_empty()
-                    && self.observed.snapshots.read_at.is_some()
-                    && !self.observed.snapshots.may_exist_for(name))
+            let known = &self.observed.snapshots;
+            self.observed.mounted_data_disk(name).is_some_and(|disk| {
+                let gets_snapshots =
+                    !self.desired.spec.snapshots.is_empty() || known.shortest_interval(disk).is_some();
+                gets_snapshots || known.read_at.is_none() || known.may_exist_for(name)
+            })
         };
         let agents = nodes.registered_volumes(&self.masters_in_service()).await?.into_iter();
         let names = agents.filter(|one| !one.volumes.is_empty()).map(|one| one.agent.hostname);

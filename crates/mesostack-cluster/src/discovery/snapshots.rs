@@ -36,7 +36,7 @@ impl Snapshots {
     pub(crate) async fn list(
         client: &Client,
         command: ListSnapshots,
-        agent_of: impl Fn(&resource::Snapshot) -> Option<String>,
+        mut agent_of: impl FnMut(&resource::Snapshot) -> Option<String>,
     ) -> Result<Option<BTreeMap<String, Vec<Snapshot>>>, Error> {
         let mut listed = match client.list(&command).await {
             Err(error) if error.is_forbidden() => return Ok(None),
@@ -69,10 +69,15 @@ impl Observed {
             agents.filter_map(|agent| Some((agent.data_disk?, format!("{cluster}-{}", agent.name))));
         let existing = self.all_data_disks().map(|(agent, disk)| (disk.reference.id.as_str(), agent.clone()));
         let agents = mounted.chain(existing).collect::<BTreeMap<_, _>>();
-        let agent_of = |snapshot: &resource::Snapshot| agents.get(snapshot.volume_id.as_str()).cloned();
+        let mut failed = BTreeMap::new();
+        let agent_of = |snapshot: &resource::Snapshot| {
+            super::snapshot_health::note_failure(&mut failed, snapshot);
+            agents.get(snapshot.volume_id.as_str()).cloned()
+        };
         let listed = Snapshots::list(client, ListSnapshots::new().zone_id(&zone.id), agent_of).await?;
         (self.snapshots.is_forbidden, self.snapshots.by_agent) =
             (listed.is_none(), listed.unwrap_or_default());
+        self.snapshots.failed = failed;
         self.snapshots.read_at = Some(client.now());
         Ok(())
     }
@@ -86,11 +91,21 @@ impl Observed {
         if !has_policies || self.all_data_disks().next().is_none() {
             return Ok(());
         }
+        match self.read_all_policies(client).await {
+            Err(error) if error.is_forbidden() && desired.spec.snapshots.is_empty() => Ok(()),
+            read => read,
+        }
+    }
+
+    /// Reads the policies, whatever the file has.
+    ///
+    /// # Errors
+    /// A call fails, or the account's role lacks the command.
+    pub async fn read_all_policies(&mut self, client: &Client) -> Result<(), Error> {
         let of_disk = |(_, disk): (_, &DataDisk)| {
             list_all(client, ListSnapshotPolicies::new().volume_id(&disk.reference.id))
         };
         let listed = match list_all(client, ListSnapshotPolicies::new()).await {
-            Err(error) if error.is_forbidden() && desired.spec.snapshots.is_empty() => Vec::new(),
             Err(error) if matches!(error.code(), Some(431 | 530)) => {
                 try_join_all(self.all_data_disks().map(of_disk)).await?.concat()
             }

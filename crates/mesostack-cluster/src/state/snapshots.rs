@@ -15,6 +15,8 @@ use super::{Allowance, DataDisk};
 pub struct Snapshots {
     /// The finished snapshots by the host names of their agents, the newest first.
     pub by_agent: BTreeMap<String, Vec<Snapshot>>,
+    /// The time of each disk's newest failed snapshot, by the ids of the disks.
+    pub(crate) failed: BTreeMap<Id, Timestamp>,
     /// The time at which the snapshots were listed.
     pub read_at: Option<Timestamp>,
     /// True if the account's role may not list snapshots, so that a disk can have unknown snapshots.

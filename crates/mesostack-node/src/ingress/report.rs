@@ -5,7 +5,10 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 use jiff::Timestamp;
 use serde::Deserialize;
 
-use super::NAMES;
+use super::{
+    NAMES,
+    units::{FOLLOWER, HAPROXY},
+};
 use crate::{Cause, Problem, one_line};
 
 /// Largest number of remarks about applications in a status.
@@ -20,7 +23,7 @@ pub struct IngressReport {
     /// Services that do not run.
     stopped: Vec<String>,
     applications: Option<Vec<ApplicationRoutes>>,
-    tls: Tls,
+    tls: Option<Tls>,
 }
 
 /// The certificates that a master serves, and the reason for each name whose order fails. Earlier followers report neither.
@@ -75,13 +78,32 @@ impl IngressReport {
         let (stopped, document) = output.split_once('\n').unwrap_or_default();
         let document = serde_json::from_str::<serde_json::Value>(document).unwrap_or_default();
         let applications = Vec::<ApplicationRoutes>::deserialize(&document["applications"]).ok();
-        let tls = Tls::deserialize(&document).unwrap_or_default();
+        let tls = Tls::deserialize(&document).ok();
         Self { node, stopped: stopped.split_whitespace().map(str::to_owned).collect(), applications, tls }
     }
 
     /// Returns true if HAProxy and the follower run, and Marathon was read.
     pub(crate) fn serves_routes(&self) -> bool {
         self.applications.is_some() && self.stopped.iter().all(|service| is_name_server(service))
+    }
+
+    /// Returns the master's name.
+    pub fn node(&self) -> &str {
+        &self.node
+    }
+
+    /// Returns true if the master has no ingress: its services do not run, and have left no report.
+    pub fn is_absent(&self) -> bool {
+        self.is_stopped(HAPROXY) && self.is_stopped(FOLLOWER) && self.applications.is_none()
+    }
+
+    /// Returns true if a running follower has reported the certificates.
+    pub fn knows_certificates(&self) -> bool {
+        self.tls.is_some() && !self.is_stopped(FOLLOWER)
+    }
+
+    fn is_stopped(&self, unit: &str) -> bool {
+        self.stopped.iter().any(|service| unit.strip_suffix(".service") == Some(service))
     }
 
     /// Returns the applications and pods. Returns `None` if the follower has not read Marathon yet.
@@ -116,7 +138,7 @@ impl ApplicationRoutes {
 /// Lists the certificates that a master serves and that expire soon, and the names whose orders fail. Each is listed once.
 pub fn certificate_problems(reports: &[IngressReport], now: Timestamp) -> Vec<Problem> {
     let mut causes = BTreeMap::new();
-    for Tls { certificates, failed_orders } in reports.iter().map(|report| &report.tls) {
+    for Tls { certificates, failed_orders } in reports.iter().filter_map(|report| report.tls.as_ref()) {
         for Certificate { file, name, ends, .. } in
             certificates.iter().filter(|one| one.warns_from <= now.as_second())
         {
@@ -223,6 +245,7 @@ mod tests {
             "mesostack-ingress mesostack-follower mesostack-names \n",
         );
         assert!(!absent.serves_routes() && report("mesostack-names ", 0).serves_routes());
+        assert!(absent.is_absent() && !absent.knows_certificates() && !report("", 0).is_absent());
         let remarks = ingress_remarks(&[absent, report("mesostack-names ", 12)]);
         assert!(remarks[0].starts_with("the ingress of master-2 does not run"), "{remarks:#?}");
         assert!(remarks[1].starts_with("master-1 serves no names"), "{remarks:#?}");
@@ -239,6 +262,9 @@ mod tests {
         let reports = ["master-1", "master-2"]
             .map(|node| IngressReport::parse(node.to_owned(), &format!("\n{document}")));
         let at = |second| certificate_problems(&reports, Timestamp::from_second(second).unwrap());
+        let outdated =
+            IngressReport::parse("master-3".to_owned(), &format!("mesostack-follower \n{document}"));
+        assert!(reports[0].knows_certificates() && !outdated.knows_certificates());
         assert_eq!(at(99).len(), 1);
         assert_eq!(
             at(100).iter().map(ToString::to_string).collect::<Vec<_>>(),

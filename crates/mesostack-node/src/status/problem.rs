@@ -110,6 +110,10 @@ pub enum Cause {
     },
     /// With the time of the newest finished snapshot of the agent's data disk, if the disk has a snapshot.
     SnapshotOverdue(Option<String>),
+    /// With the time of a failed snapshot of the agent's data disk. No later snapshot has finished.
+    SnapshotFailed(String),
+    /// The agent's data disk has no policy, and another disk has one of `[snapshots]`.
+    SnapshotPolicyMissing,
     DiskNearlyFull {
         free_mb: u64,
         size_mb: u64,
@@ -213,7 +217,7 @@ impl Cause {
             ChangeMissed(_) | ChangeInterrupted(_) => "access",
             ServiceStopped(_) => "service",
             DiskNearlyFull { .. } | DataDiskLost { .. } => "disk",
-            SnapshotOverdue(_) => "snapshot",
+            SnapshotOverdue(_) | SnapshotFailed(_) | SnapshotPolicyMissing => "snapshot",
             ClockDiffers { .. } => "clock",
             CertificateExpires { .. } | IngressCertificateExpires { .. } | OrderFails { .. } => "certificate",
             TunnelBroken(_) => "encryption",
@@ -369,6 +373,12 @@ impl Problem {
             ),
             Cause::ServiceStopped(unit) => format!("`mesostack ssh {node} -- sudo systemctl restart {unit}` starts it"),
             Cause::DataDiskLost { remedy, .. } => remedy.clone(),
+            Cause::SnapshotFailed(_) => {
+                "the events SNAPSHOT.CREATE in CloudStack have the reason. The next finished snapshot ends this finding".to_owned()
+            }
+            Cause::SnapshotPolicyMissing => {
+                "`mesostack apply` with the team's present mesostack.toml sets the policy again".to_owned()
+            }
             Cause::SnapshotOverdue(_) => {
                 "`mesostack plan` shows a missing policy. Otherwise read the events SNAPSHOT.CREATE in CloudStack, and check the \
                  account's limits: the cloud takes no snapshot while the snapshots or the secondary storage are used up"
@@ -531,6 +541,15 @@ impl fmt::Display for Problem {
             }
             Cause::ServiceStopped(unit) => write!(f, "{unit} does not run on {node}"),
             Cause::DataDiskLost { loss, .. } => f.write_str(loss),
+            Cause::SnapshotFailed(time) => {
+                write!(f, "the snapshot of the data disk of {node} from {time} has failed")
+            }
+            Cause::SnapshotPolicyMissing => {
+                write!(
+                    f,
+                    "the data disk of {node} has no snapshot policy, although other data disks have one"
+                )
+            }
             Cause::SnapshotOverdue(None) => {
                 write!(f, "the first snapshot of the data disk of {node} is overdue")
             }

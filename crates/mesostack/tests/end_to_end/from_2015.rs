@@ -24,6 +24,10 @@ for attempt in 1 2 3 4 5; do
     grep -q 'no answer over SSH' status.txt || break
 done
 grep -q 'certificate of the gateway of master-1 expires within 3 days' status.txt
+status=0
+mesostack status --strict >strict.txt || status=$?
+[ "$status" = 3 ]
+grep -q '^  - the certificate of the gateway' strict.txt
 "#;
 
 /// Runs the commands with stand-ins as packages and without protection, in a zone without a cluster.

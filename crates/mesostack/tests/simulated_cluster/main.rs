@@ -80,6 +80,7 @@ mod spread;
 mod stock_accounts;
 mod stop;
 mod stopped_services;
+mod strict_status;
 mod surge;
 mod task_secrets;
 mod terraform;

@@ -18,6 +18,9 @@ pub(crate) struct Status {
     /// Check the disks and clocks of all agents; otherwise only in clusters of up to 20 agents
     #[arg(long)]
     pub(crate) deep: bool,
+    /// Exit with 3 also if an application lacks instances, a snapshot is overdue or has failed, a certificate ends soon, or one of these could not be checked
+    #[arg(long, conflicts_with = "watch")]
+    pub(crate) strict: bool,
 }
 
 /// `mesostack ssh`

@@ -1,6 +1,6 @@
 //! Reads the health of the cluster, once or again and again. The cloud is asked seldom, and the nodes often.
 
-use std::time::Duration;
+use std::{borrow::Cow, time::Duration};
 
 use futures::future::join_all;
 use mesostack_cluster::Observed;
@@ -9,7 +9,12 @@ use mesostack_node::{
     SshNodes, Status, Usage, condition_problems, transfer::NodeSelection,
 };
 pub(crate) use mesostack_operations::{HEALTH_INTERVAL as INTERVAL, HEALTH_TIMEOUT as TIMEOUT};
-use mesostack_operations::{Inventory, KnownCloud, NodeImage, heal::explain_refused_advice, image_problem};
+use mesostack_operations::{
+    Inventory, KnownCloud, NodeImage,
+    heal::explain_refused_advice,
+    image_problem, read_snapshot_health,
+    strict::{Strictness, Unchecked},
+};
 use serde::Serialize;
 use tokio::time::{Instant, timeout_at};
 
@@ -44,13 +49,19 @@ pub(crate) struct HealthReport {
     /// Remarks without a next step of their own.
     #[serde(skip)]
     pub(crate) notes: Vec<String>,
+    /// The findings that leave the cluster healthy.
+    #[serde(skip)]
+    pub(crate) warnings: Vec<Problem>,
+    /// The checks of `--strict` that could not be made.
+    #[serde(skip)]
+    pub(crate) unchecked: Vec<Unchecked>,
 }
 
 impl HealthReport {
     fn new(status: Status, failing: Vec<FailingService>, warnings: Vec<Problem>, notes: Vec<String>) -> Self {
         let remarks = warnings.iter().map(ToString::to_string).chain(notes.iter().cloned()).collect();
-        let advice = status.problems.iter().cloned().chain(warnings).collect();
-        Self { status, failing, remarks, advice, notes }
+        let advice = status.problems.iter().cloned().chain(warnings.clone()).collect();
+        Self { status, failing, remarks, advice, notes, warnings, unchecked: Vec::new() }
     }
 }
 
@@ -61,6 +72,7 @@ pub(crate) struct HealthReader<'a> {
     nodes: SshNodes,
     /// True to read the disks and clocks of all agents.
     deep: bool,
+    strictness: Strictness,
     cloud: KnownCloud,
     conditions: Option<KnownConditions>,
     images: Vec<NodeImage>,
@@ -82,21 +94,46 @@ struct KnownConditions {
 }
 
 impl<'a> HealthReader<'a> {
-    pub(crate) fn new(run: &'a Run, cluster: &Cluster, deep: bool) -> miette::Result<Self> {
-        let (cloud, conditions) = (KnownCloud::default(), None);
-        Ok(Self { run, nodes: cluster.nodes()?, deep, cloud, conditions, images: Vec::new() })
+    pub(crate) fn new(
+        run: &'a Run,
+        cluster: &Cluster,
+        deep: bool,
+        strictness: Strictness,
+    ) -> miette::Result<Self> {
+        let cloud = KnownCloud::default();
+        Ok(Self {
+            run,
+            nodes: cluster.nodes()?,
+            deep,
+            strictness,
+            cloud,
+            conditions: None,
+            images: Vec::new(),
+        })
+    }
+
+    /// Returns the cluster whose nodes are checked. A strict check takes them from the cloud, since its file can be outdated.
+    fn checked<'c>(&self, cluster: &'c Cluster) -> Cow<'c, Cluster> {
+        let Some(observed) = self.cloud.observed().filter(|_| self.strictness == Strictness::Strict) else {
+            return Cow::Borrowed(cluster);
+        };
+        let mut existing = cluster.clone();
+        existing.desired = cluster.desired.existing(observed);
+        existing.document.spec = existing.desired.spec.clone();
+        Cow::Owned(existing)
     }
 
     /// Reads the health of the cluster, and the last log lines of failing services.
     pub(crate) async fn read(&mut self, cluster: &Cluster) -> miette::Result<HealthReport> {
         let (run, deadline) = (self.run, self.run.deadline(TIMEOUT));
         // A cloud that does not answer leaves the last state. A destroyed cluster ends the command.
-        let reading = run.run_cancellable(deadline, observe_with_snapshots(cluster));
+        let reading = run.run_cancellable(deadline, observe_with_snapshots(cluster, self.strictness));
         let is_first = self.cloud.observed().is_none();
         let observed = cluster.check_exists(self.cloud.observe(reading).await?)?;
         if is_first {
             super::note_deleted_tags(run, &observed);
         }
+        let cluster = &self.checked(cluster);
         let read = run.run_cancellable(deadline, self.ask_nodes(cluster, &observed, deadline)).await;
         let problems = read.as_ref().ok().map(|report| report.status.problems.as_slice());
         self.cloud.note_problems(problems);
@@ -112,7 +149,10 @@ impl<'a> HealthReader<'a> {
     ) -> miette::Result<Applications> {
         let Some(leader) = &status.leading_marathon else { return Ok(None) };
         let observed = self.cloud.observed().ok_or_else(Interrupted::default)?;
-        let leader = cluster.select_endpoints(observed, &NodeSelection::One(leader.to_owned()))?.remove(0);
+        let leader = self
+            .checked(cluster)
+            .select_endpoints(observed, &NodeSelection::One(leader.to_owned()))?
+            .remove(0);
         let read = node::application_problems(&self.nodes, &leader, self.run.deadline(APPLICATIONS_TIMEOUT));
         self.run.until_interrupted(read).await.map(Some)
     }
@@ -128,7 +168,7 @@ impl<'a> HealthReader<'a> {
     pub(crate) async fn read_usage(&self, cluster: &Cluster, status: &Status) -> Option<Usage> {
         let leader =
             NodeSelection::One(status.leading_master.clone().filter(|_| status.leading_marathon.is_some())?);
-        let leader = cluster.select_endpoints(self.cloud.observed()?, &leader).ok()?.pop()?;
+        let leader = self.checked(cluster).select_endpoints(self.cloud.observed()?, &leader).ok()?.pop()?;
         let read = node::usage(&self.nodes, &leader, self.run.deadline(APPLICATIONS_TIMEOUT));
         self.run.until_interrupted(read).await.ok()?
     }
@@ -155,7 +195,15 @@ impl<'a> HealthReader<'a> {
             }
         };
         let failing = cluster.failing_services(&self.nodes, observed, &status, deadline);
-        let ingress = read_ingress(&self.nodes, cluster, observed, &status, deadline);
+        let is_strict = self.strictness == Strictness::Strict;
+        let expects_ingress = cluster.spec().ingress.is_some();
+        let ingress = async {
+            if is_strict || expects_ingress {
+                read_ingress(&self.nodes, cluster, observed, &status, deadline).await
+            } else {
+                Vec::new()
+            }
+        };
         let images = cluster.inventory(observed).images(
             &self.nodes,
             &self.images,
@@ -195,30 +243,33 @@ impl<'a> HealthReader<'a> {
         let mut notes = observed.masters_on_one_host(name);
         notes.extend(conditions.unprotected.clone());
         notes.extend(inventory.notes_on_restores());
-        notes.extend(node::ingress_remarks(&ingress));
+        if expects_ingress || ingress.iter().any(|report| !report.is_absent()) {
+            notes.extend(node::ingress_remarks(&ingress));
+        }
+        let mut unchecked =
+            if is_strict { inventory.unchecked(&conditions.all, &ingress) } else { Vec::new() };
         if !silent.is_empty() {
             let names = silent.join(", ");
             notes.push(format!("disk and clock are unknown for {names}: no answer came over SSH in time, as happens on a busy node too"));
         }
         if let Some(error) = self.cloud.error() {
             notes.push(format!("the cloud could not be asked again, so machines may have changed: {error}"));
+            unchecked.push(Unchecked::Cloud);
         }
-        self.conditions = Some(conditions);
-        let mut report = HealthReport::new(status, failing, warnings, notes);
+        // The next reading asks again for a certificate that is unknown.
+        let is_complete =
+            !unchecked.iter().any(|check| matches!(check, Unchecked::GatewayCertificate { .. }));
+        self.conditions = is_complete.then_some(conditions);
+        let mut report = HealthReport { unchecked, ..HealthReport::new(status, failing, warnings, notes) };
         inventory.explain_refused_remedies(&mut report.advice);
         Ok(report)
     }
 }
 
 /// Reads the cluster's resources, and the snapshots and the policies of its data disks.
-async fn observe_with_snapshots(cluster: &Cluster) -> miette::Result<Observed> {
+async fn observe_with_snapshots(cluster: &Cluster, strictness: Strictness) -> miette::Result<Observed> {
     let mut observed = cluster.observe_any().await?;
-    // The report has a note if these calls fail.
-    if !observed.data_disks.by_agent.is_empty()
-        && observed.read_policies(&cluster.client, &cluster.desired).await.is_ok()
-    {
-        observed.read_snapshots(&cluster.client).await.ok();
-    }
+    read_snapshot_health(&mut observed, &cluster.client, &cluster.desired, strictness).await;
     Ok(observed)
 }
 
@@ -230,11 +281,7 @@ async fn read_ingress(
     status: &Status,
     deadline: Instant,
 ) -> Vec<node::IngressReport> {
-    let masters = cluster
-        .spec()
-        .ingress
-        .as_ref()
-        .and_then(|_| cluster.select_endpoints(observed, &NodeSelection::Masters).ok());
+    let masters = cluster.select_endpoints(observed, &NodeSelection::Masters).ok();
     let answers =
         |at: &&NodeEndpoint| status.masters.iter().any(|one| one.answers && one.node == at.node.name());
     let reports = masters.iter().flatten().filter(answers).map(|at| nodes.ingress_report(at, deadline));

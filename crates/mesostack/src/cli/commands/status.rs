@@ -6,6 +6,7 @@ use std::{fmt::Write, time::Duration};
 
 use jiff::Zoned;
 use mesostack_node::{AgentState, ApplicationProblem, FailingService, Unit, Usage, ZooKeeperRole};
+use mesostack_operations::strict::{Readings, Strictness, Verdict};
 use miette::IntoDiagnostic;
 use serde::Serialize;
 use serde_json::json;
@@ -26,6 +27,8 @@ use crate::cli::{
 const LOW_DISK_MB: u64 = 100;
 /// Largest number of applications in the text.
 const MAX_APPLICATIONS: usize = 10;
+/// Largest number of reasons of `--strict` in the text.
+const MAX_REASONS: usize = 10;
 /// Interval for reading the applications of a cluster that is watched. Their list can have megabytes.
 const APPLICATIONS_INTERVAL: Duration = Duration::from_secs(30);
 /// Time after which a healthy result is read again before it is printed.
@@ -40,6 +43,8 @@ struct Report {
     applications: Option<Vec<ApplicationProblem>>,
     #[serde(flatten)]
     usage: Usage,
+    /// `None` without `--strict`.
+    strict: Option<Verdict>,
 }
 
 impl Report {
@@ -49,14 +54,32 @@ impl Report {
             health.remarks.push(note.clone());
             health.notes.push(note);
         }
-        Self { health, applications: applications.and_then(Result::ok), usage: Usage::default() }
+        Self {
+            health,
+            applications: applications.and_then(Result::ok),
+            usage: Usage::default(),
+            strict: None,
+        }
+    }
+
+    /// Adds the verdict of `--strict`.
+    fn judged(self, strictness: Strictness) -> Self {
+        let HealthReport { status, warnings, unchecked, .. } = &self.health;
+        let readings = Readings { status, warnings, applications: self.applications.as_deref(), unchecked };
+        Self { strict: (strictness == Strictness::Strict).then(|| Verdict::of(readings)), ..self }
+    }
+
+    fn has_passed(&self) -> bool {
+        self.strict.as_ref().map_or(self.health.status.healthy, |verdict| verdict.passed)
     }
 }
 
 pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::Result<Exit> {
     let cluster = run.within(TIMEOUT, Cluster::open(run)).await?;
-    let mut reader =
-        cluster.explain_missing_key(run, HealthReader::new(run, &cluster, arguments.deep)).await?;
+    let strictness = if arguments.strict { Strictness::Strict } else { Strictness::HealthOnly };
+    let mut reader = cluster
+        .explain_missing_key(run, HealthReader::new(run, &cluster, arguments.deep, strictness))
+        .await?;
     if arguments.watch {
         return watch(run, &cluster, reader).await;
     }
@@ -71,16 +94,18 @@ pub(super) async fn status(run: &Run, arguments: arguments::Status) -> miette::R
             }
             other => other.map(|health| Report::new(health, None)),
         };
-        match report {
-            Ok(report) if report.health.status.healthy || is_last => break report,
+        match report.map(|report| report.judged(strictness)) {
+            Ok(report) if report.has_passed() || is_last => break report,
             Err(error) if error.is::<SimulatedMachines>() || is_last => return Err(error),
             // A cluster that is being created or repaired may not answer yet.
             _ => run.until_interrupted(sleep(INTERVAL)).await?,
         }
     };
     reader.check_advice(&cluster, &mut report.health).await;
-    run.print_answer(&report, || text(&report))?;
-    Ok(if report.health.status.healthy { Exit::Done } else { Exit::Unhealthy })
+    run.print_answer(&report, || {
+        text(&report) + &report.strict.as_ref().map(strict_text).unwrap_or_default()
+    })?;
+    Ok(if report.has_passed() { Exit::Done } else { Exit::Unhealthy })
 }
 
 /// Adds the applications and the use of the agents to the health.
@@ -192,6 +217,18 @@ fn text(report: &Report) -> String {
     text
 }
 
+/// Formats the verdict of `--strict` with its first reasons.
+fn strict_text(verdict: &Verdict) -> String {
+    let mut text = format!("\nstrict     {}\n", if verdict.passed { "passed" } else { "failed" });
+    for reason in verdict.reasons.iter().take(MAX_REASONS) {
+        let _ = writeln!(text, "  - {}", reason.message);
+    }
+    if verdict.reasons.len() > MAX_REASONS {
+        let _ = writeln!(text, "  - {} more; --json lists all", verdict.reasons.len() - MAX_REASONS);
+    }
+    text
+}
+
 /// Lists the first applications that lack healthy instances. Neighbours with the same next step share it.
 fn applications_text(problems: &[ApplicationProblem]) -> String {
     let (shown, others) = problems.split_at(problems.len().min(MAX_APPLICATIONS));
@@ -264,6 +301,30 @@ mod tests {
         assert!(!printed(true, false).await);
         assert!(printed(true, true).await);
         assert!(!printed(false, true).await, "a problem that was seen is printed");
+    }
+
+    #[test]
+    fn a_certificate_near_its_end_fails_only_the_strict_check_which_says_why() {
+        let health = HealthReport {
+            status: Status { healthy: true, ..Status::default() },
+            warnings: vec![Problem::of("master-1", Cause::CertificateExpires { days_left: 0 })],
+            ..HealthReport::default()
+        };
+        let plain = Report::new(health, Some(Ok(Vec::new()))).judged(Strictness::HealthOnly);
+        assert!(plain.has_passed());
+        let strict = plain.judged(Strictness::Strict);
+        assert!(!strict.has_passed());
+        let message = "the certificate of the gateway of master-1 expires within a day";
+        assert_eq!(
+            strict_text(strict.strict.as_ref().unwrap()),
+            format!("\nstrict     failed\n  - {message}\n")
+        );
+        let json = serde_json::to_value(&strict).unwrap();
+        assert_eq!(json["healthy"], true);
+        assert_eq!(
+            json["strict"],
+            json!({ "passed": false, "reasons": [{ "kind": "certificate", "message": message }] })
+        );
     }
 
     #[test]
