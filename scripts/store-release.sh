@@ -10,6 +10,8 @@
 #   journals/              the journals of all runs
 #   key.pub, created       the operator's public key, and the time after the last run
 #   secrets.json, backup.tar.gz, ci.login   the master's secrets, a backup and a login file, if the release has them
+#   whole.tar.gz.age, key   a wholly encrypted backup that names snapshots, and its private key, if the release has them.
+#                          The states `stopped` and `lost` are from after that backup
 set -euo pipefail
 [ $# = 2 ] || { echo "usage: $0 COMMIT PROGRAM" >&2 && exit 64; }
 # Leases record the computer's name.
@@ -32,12 +34,18 @@ export XDG_STATE_HOME=$work/state PATH=${program%/*}:$PATH
 # help_has TEXT COMMAND…: succeeds if the release has the command, and its help has the text.
 help_has() { [[ $("$program" "${@:2}" --help 2>/dev/null) == *"$1"* ]]; }
 
+# save_records STATE: stores the zone's records, once for each state.
+save_records() {
+    mkdir -p "stored/$1"
+    [ -e "stored/$1/records.sqlite" ] || sqlite3 "/var/lib/mesostack/zones/$zone/records.sqlite" "vacuum into 'stored/$1/records.sqlite'"
+}
+
 # save_plan STATE NAME EDIT: stores the zone's records, and a plan for the file after an edit by sed.
 save_plan() {
     mkdir -p "stored/$1"
     sed "$3" mesostack.toml | tee edited.toml >"stored/$1/$2.toml"
     "$program" plan --file edited.toml --out "stored/$1/$2.plan" || [ $? = 2 ]
-    [ -e "stored/$1/records.sqlite" ] || sqlite3 "/var/lib/mesostack/zones/$zone/records.sqlite" "vacuum into 'stored/$1/records.sqlite'"
+    save_records "$1"
 }
 
 ssh-keygen -q -t ed25519 -N '' -C '' -f key
@@ -67,6 +75,10 @@ END
 if help_has --login-file credentials; then
     sed -i "/^private_key/a operators = { ada = \"$(cut -d' ' -f1,2 key.pub)\" }" mesostack.toml
 fi
+# Snapshots, encrypted backups, version 6 of the secrets and `stop` have come with the same release.
+if help_has --snapshots backup; then
+    sed -i '/^agents = /a agent_data_disk = "1GB"\n\n[snapshots]\ndaily = 2' mesostack.toml
+fi
 
 "$program" zone up --name "$zone" --port $((8800 + number)) --public-range "198.18.$number.0/24"
 "$program" image build
@@ -77,6 +89,10 @@ save_plan infrastructure more-agents 's/^agents = 1/agents = 2/'
 
 if help_has --login-file credentials; then
     "$program" credentials add ci --kind deploy --group /shop --login-file stored/ci.login --yes >/dev/null
+fi
+if help_has --snapshots backup; then
+    # No login can have this name, so the secrets get version 6.
+    echo sesame | "$program" secrets set DB_PASSWORD --user nobody --yes
 fi
 if help_has --check backup; then
     "$program" credentials --certificate cluster.pem --curl cluster.curl >/dev/null
@@ -91,6 +107,15 @@ save_plan running fewer-agents 's/^agents = 1/agents = 0/'
 # 10b1a07 cannot add masters to a single master.
 [ "$1" = 10b1a07 ] || save_plan running more-masters 's/^masters = 1/masters = 3/'
 save_plan running other-allow 's|^allow = .*|allow = ["198.18.0.0/16"]|'
+
+if help_has --snapshots backup; then
+    "$program" backup --encrypt --snapshots stored/whole.tar.gz.age
+    cp key stored/
+    "$program" stop --yes
+    save_records stopped
+    "$program" destroy --yes --delete-data-disks --destroy-volumes
+    save_records lost
+fi
 
 mkdir stored/journals
 cp state/mesostack/*/*.jsonl stored/journals/

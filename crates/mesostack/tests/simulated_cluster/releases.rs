@@ -8,13 +8,16 @@ use std::{
 use devcloud::{MemoryRecords, PublicRange, Zone, ZoneConfig, simulator::Simulator};
 use flate2::read::GzDecoder;
 use jiff::Timestamp;
-use mesostack_apps::{GatewayLogin, backup::Backup};
-use mesostack_cluster::{OperatorKey, SavedPlan};
+use mesostack_apps::{
+    GatewayLogin,
+    backup::{Backup, Keys},
+};
+use mesostack_cluster::{OperatorKey, SavedPlan, SnapshotOrigin, name_of_copy};
 use mesostack_messages::events::Outcome;
 use mesostack_operations::{
     Inventory,
     apply::{ApplyRequest, apply},
-    restore::restore_applications,
+    restore::{DiskChoice, RestoreRequest, restore_applications, restore_cluster},
     timeline::RecordedRun,
 };
 use secrecy::ExposeSecret;
@@ -28,7 +31,7 @@ use crate::{
 };
 
 /// The releases, from the oldest to the newest.
-const RELEASES: &[&str] = &["10b1a07", "8cac21e", "a88e1dd", "94ed5e00", "77f7ed69"];
+const RELEASES: &[&str] = &["10b1a07", "8cac21e", "a88e1dd", "94ed5e00", "77f7ed69", "353bda0b"];
 /// The saved plans of each release, each with the state of the cluster in which it was saved.
 const PLANS: [(&str, &str); 7] = [
     ("empty", "create"),
@@ -197,6 +200,62 @@ async fn the_backups_of_each_release_are_read_and_their_applications_are_restore
         let operation = command.operation(&cluster, cluster.client(), &file(1, 0));
         let sent = Box::pin(restore_applications(&operation, &backup, false)).await.expect(release);
         assert_eq!(sent.unwrap().created, ["/shop/web"], "{release}");
+    }
+}
+
+#[test]
+fn the_secrets_in_the_backups_of_each_release_are_decrypted() {
+    for release in releases_since("353bda0b") {
+        let stored = Stored::of(release);
+        let keys = Keys::parse(&stored.text("key").into());
+        let of_master = serde_json::from_str::<Value>(&stored.text("secrets.json")).unwrap();
+        assert!(of_master["version"].as_u64() >= Some(6), "{release}");
+        for file in ["backup.tar.gz", "whole.tar.gz.age"].map(|name| stored.path(name)) {
+            let part =
+                Backup::read_with(&file, &keys).expect(release).manifest.of_cluster.secrets.expect(release);
+            let text = part.open(&keys, &file).expect(release).secrets.to_text();
+            let saved = serde_json::from_str::<Value>(text.expose_secret()).unwrap();
+            for name in ["authority", "logins", "of_tasks"] {
+                assert!(!saved[name].is_null() && saved[name] == of_master[name], "{release}: {name}");
+            }
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lost_cluster_of_each_release_returns_from_a_backup_that_is_read_once() {
+    for release in releases_since("353bda0b") {
+        let stored = Stored::of(release);
+        let cluster = stored.cluster("lost").await;
+        assert!(cluster.origins().await.contains(&SnapshotOrigin::Backup), "{release}");
+        let path = stored.path("whole.tar.gz.age");
+        let keys = Keys::parse(&stored.text("key").into());
+        let backup = Backup::read_with(&path, &keys).expect(release);
+        fs::remove_file(&path).unwrap();
+        cluster.nodes.applications.lock().unwrap().all.clone_from(&backup.definitions.apps);
+        let file = stored.text("running/unchanged.toml");
+        let command = TestCommand::of(&cluster);
+        let operation = command.operation(&cluster, cluster.client(), &file);
+        let request =
+            RestoreRequest { file: &path, backup: &backup, folder: stored.0.path(), destroy_volumes: false };
+        Box::pin(restore_cluster(&operation, request, keys, &DiskChoice::default())).await.expect(release);
+        cluster.assert_complete(&file).await;
+        let snapshot = backup.manifest.of_cluster.agents[0].snapshot.as_deref().expect(release);
+        assert_eq!(
+            cluster.disk_of("mesos-agent-1").await.name,
+            name_of_copy("mesos-agent-1", &snapshot.into())
+        );
+        assert!(cluster.secrets().iter().any(|text| text.contains("DB_PASSWORD")), "{release}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stopped_cluster_of_each_release_is_recognized() {
+    for release in releases_since("353bda0b") {
+        let stored = Stored::of(release);
+        let cluster = stored.cluster("stopped").await;
+        let (_, _, observed) = cluster.plan(&cluster.client(), &stored.text("running/unchanged.toml")).await;
+        assert!(observed.stopped_since().is_some(), "{release}");
     }
 }
 

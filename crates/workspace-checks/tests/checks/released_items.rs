@@ -1,4 +1,4 @@
-//! The public items of 77f7ed69. scripts/released_items.py has generated this file, which only has to compile.
+//! The public items of 353bda0b. scripts/released_items.py has generated this file, which only has to compile.
 #![allow(warnings, clippy::all, reason = "the items are named and not used")]
 
 fn any<T>() -> T { loop {} }
