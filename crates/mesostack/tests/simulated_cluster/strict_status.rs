@@ -27,7 +27,7 @@ struct Findings {
 }
 
 async fn findings(cluster: &TestCluster, client: Client) -> Findings {
-    let desired = cluster.desired(&file(1, 1));
+    let desired = cluster.desired(file(1, 1));
     let mut observed = Observed::read_existing(&client, &desired).await.expect("a cluster");
     read_snapshot_health(&mut observed, &client, &desired, Strictness::Strict).await;
     let inventory = Inventory { desired: &desired, observed: &observed };
@@ -59,7 +59,7 @@ async fn the_policies_and_the_agents_are_those_of_the_cloud() {
     let policy = cluster.policies().await.remove(0).id;
     cluster.client().raw("deleteSnapshotPolicies", Effect::Write, &[("id", policy.as_str())]).await.unwrap();
     assert_findings(&cluster, &["has no snapshot policy"]).await;
-    cluster.apply(&file_with_disks(2)).await;
+    cluster.apply(file_with_disks(2)).await;
     assert_findings(&cluster, &[]).await;
 }
 
