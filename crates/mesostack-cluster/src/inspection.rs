@@ -44,8 +44,10 @@ pub async fn inspect(
     host_names.sort_unstable();
     host_names.dedup();
     let mut found = VolumeSearch::new(desired, observed, nodes).on(host_names).await;
-    // A cluster can be destroyed while it is stopped or broken.
-    if plan.steps.iter().any(|step| matches!(step.action, Action::Destroy(_))) {
+    // A broken cluster can be destroyed. The volumes of a stopped cluster are expected back, and so keep their guard.
+    if observed.stopped_since().is_none()
+        && plan.steps.iter().any(|step| matches!(step.action, Action::Destroy(_)))
+    {
         found.loss.unchecked_agents.clear();
     }
     plan.volume_loss = found.loss;

@@ -1,20 +1,23 @@
 //! The clusters of an account.
 
+mod snapshots;
+
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use cloudstack::{
     Client, Error, Id,
     resource::{
-        ListLoadBalancerRules, ListNetworks, ListPublicIpAddresses, ListSnapshots, ListVirtualMachines,
-        ListVolumes, Network, VirtualMachine,
+        ListLoadBalancerRules, ListNetworks, ListPublicIpAddresses, ListVirtualMachines, ListVolumes,
+        Network, VirtualMachine,
     },
 };
 use jiff::Timestamp;
 use mesostack_config::Role;
 use serde::Serialize;
 
+pub use self::snapshots::{judged_snapshots, snapshots};
 use crate::{
-    Record, Snapshot, Snapshots, add_deleted_tags,
+    Record, add_deleted_tags,
     data_disks::{agent_of_unused_copy, former_agent, tagged_agent},
     host_name_of, left_by, node_of, tags_of,
 };
@@ -131,14 +134,6 @@ pub async fn kept_disks(client: &Client) -> Result<Vec<KeptDisk>, Error> {
     let mut kept = kept.collect::<Vec<_>>();
     kept.sort();
     Ok(kept)
-}
-
-/// Lists the finished snapshots of data disks in all zones by the host names of their agents, the newest first.
-///
-/// # Errors
-/// The call that failed.
-pub async fn snapshots(client: &Client) -> Result<BTreeMap<String, Vec<Snapshot>>, Error> {
-    Snapshots::list(client, ListSnapshots::new(), |_| None).await.map(Option::unwrap_or_default)
 }
 
 fn summarize(networks: &[Network], machines: &[VirtualMachine]) -> Vec<ClusterSummary> {

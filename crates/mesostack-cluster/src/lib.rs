@@ -35,6 +35,7 @@ mod output;
 mod plan;
 mod planner;
 mod record;
+mod retention;
 mod saved_plan;
 mod state;
 mod steps;
@@ -62,22 +63,24 @@ pub use self::{
     output::{Endpoint, Output, interface_url, output},
     plan::{Drift, Plan, Resources, ServiceEffects, Step, Totals},
     planner::{
-        AdoptedNode, DiskSource, after_adoption, after_masters_removal, encryption_obstacle,
+        AdoptedNode, BackupPlans, DiskSource, after_adoption, after_masters_removal, encryption_obstacle,
         has_lost_masters,
         limits::{Needs, check as check_limits, shortage},
         plan, plan_adoption, plan_agent_replacements, plan_backup_snapshots, plan_destruction,
         plan_disk_restores, plan_keeping_marathon, plan_marathon, plan_masters_removal, plan_record_repair,
-        plan_recovery_end, plan_spreading, plan_start, plan_stop, plan_upgrade_tags, replacement_obstacles,
-        replacement_refusal, spread_after_replacement, stop_obstacle, upgrade_target_remark,
+        plan_recovery_end, plan_restored_mark, plan_spreading, plan_start, plan_stop, plan_upgrade_tags,
+        replacement_obstacles, replacement_refusal, spread_after_replacement, stop_obstacle,
+        upgrade_target_remark,
     },
     record::{
         OperatorList, Record, Soak, builds, data_disks::name_of_copy, host_key_tag, is_network_of, tags_of,
         templates,
     },
+    retention::{JudgedSnapshot, Reason as SnapshotReason},
     saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
     state::{
-        AffinityGroup, Allowance, Catalogue, ChangesOfOthers, ClusterRestore, DataDisk, DataDisks,
-        DiskOfferingChoice, EgressRule, FirewallRule, GivenAddress, HasName, LimitedResource,
+        AffinityGroup, Allowance, Catalogue, ChangesOfOthers, ClusterRestore, ClusterState, DataDisk,
+        DataDisks, DiskOfferingChoice, EgressRule, FirewallRule, GivenAddress, HasName, LimitedResource,
         LoadBalancerRule, MachineState, NameIndex, Network, NetworkState, Observed, Obstacle, OfferedSizes,
         OpenPortRange, PersistentVolume, PortForwardingRule, PublicAddress, Quota, RecordCopy, Removed,
         ResourceRef, RulesBeingRemoved, Size, Snapshot, SnapshotOrigin, Snapshots, Tier, UserResources,
@@ -87,7 +90,7 @@ pub use self::{
         obstacles_error,
         open_ports::missing as missing_ports,
     },
-    steps::{Action, Phase, RuleKind, Sign, Stage, typical_duration},
+    steps::{Action, Effect, Phase, RuleKind, Sign, Stage, typical_duration},
     validation::{Validation, validate},
     volumes::{FoundVolumes, VolumeSearch},
 };

@@ -25,9 +25,8 @@ pub struct LostDisk {
 impl LostDisk {
     pub(crate) fn of(wanted: &WantedMachine, observed: &Observed) -> Option<Self> {
         let (host_name, known) = (wanted.host_name.clone(), &observed.snapshots);
-        let snapshot = known
-            .newest(&host_name, Some(observed.lost_data_disk(&host_name)?))
-            .map(|one| known.time_and_age(one));
+        observed.lost_data_disk(&host_name)?;
+        let snapshot = observed.snapshot_to_restore(&host_name).map(|one| known.time_and_age(one));
         Some(Self {
             agent: wanted.node.clone(),
             needs_decision: known.may_exist_for(&host_name),

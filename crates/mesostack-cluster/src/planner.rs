@@ -16,10 +16,12 @@ mod affinity_group;
 mod agent_groups;
 mod agent_replacements;
 mod agents;
+mod backups;
 mod blocked_nodes;
 mod client_addresses;
 mod data_disks;
 mod delete_protection;
+mod destroy_protection;
 mod destruction;
 mod disk_restores;
 mod drift;
@@ -67,15 +69,17 @@ pub(super) use self::reasons::new_id_reason;
 pub use self::{
     adoption::{AdoptedNode, after_adoption, plan_adoption},
     agent_replacements::plan_agent_replacements,
+    backups::{BackupPlans, plan_backup_snapshots},
     destruction::plan_destruction,
     disk_restores::{DiskSource, plan_disk_restores},
     encryption::encryption_obstacle,
     marathon::{plan_keeping_marathon, plan_marathon},
     moves::{plan_spreading, spread_after_replacement},
     record_repair::plan_record_repair,
-    recovery::{after_masters_removal, has_lost_masters, plan_masters_removal, plan_recovery_end},
+    recovery::{
+        after_masters_removal, has_lost_masters, plan_masters_removal, plan_recovery_end, plan_restored_mark,
+    },
     replacement_advice::{replacement_obstacles, replacement_refusal},
-    snapshots::plan_backup_snapshots,
     stop::{plan_start, plan_stop, stop_obstacle},
     upgrade_tags::{plan_upgrade_tags, upgrade_target_remark},
 };
@@ -290,7 +294,7 @@ fn tag_and_key_steps(
     let recorded = observed.protection();
     let protection = desired.protection(observed).filter(|wanted| recorded != Some(*wanted));
     let rotation = observed.is_new_cluster().then_some(Entry::RotatesOutput);
-    let policies = (!desired.spec.snapshots.is_empty()).then_some(Entry::SnapshotPolicies);
+    let policies = snapshot_policies::entry(desired, observed, &machines.to_create);
     let restore = observed.restore.as_ref().map(|restore| Entry::Restoring(&restore.backup));
     let entries = [
         observed.name_entry(desired.cluster()),
@@ -303,6 +307,7 @@ fn tag_and_key_steps(
         .into_iter()
         .flatten()
         .chain(agent_groups::entries(&machines.to_create))
+        .chain(moves::extra_entries(desired, &machines.to_create))
         .map(Entry::tag)
         .chain([masters.clone()])
         .chain(register.then(|| record.key_pair_tag(key_pair)))
@@ -327,6 +332,7 @@ fn tag_and_key_steps(
                 .map(|name| TagKind::AdmittedOperators.key_for(name)),
         )
         .chain(agent_groups::obsolete_tags(&machines.to_create))
+        .chain(moves::obsolete_extra_tags(desired, observed))
         .filter(|key| record.has_key(key) && !set.contains_key(key))
         .collect::<BTreeSet<_>>();
     let (set, drop) = (Vec::from_iter(set), Vec::from_iter(drop));

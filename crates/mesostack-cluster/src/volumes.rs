@@ -157,8 +157,13 @@ impl<'a> VolumeSearch<'a> {
             "persistent volumes could not be checked on {}: no master lists them, their disks cannot be read, and {why}",
             join_first_few(&agents)
         ));
-        // Only a framework with a role can create volumes.
-        if !frameworks.unknown.is_empty() || node::marathon_role(&self.desired.spec) != node::DEFAULT_ROLE {
+        // Only a framework with a role can create volumes. An outdated file can lack the role, but data disks exist for volumes.
+        let has_stopped_disks = self.observed.stopped_since().is_some()
+            && agents.iter().any(|name| self.observed.mounted_data_disk(name).is_some());
+        if has_stopped_disks
+            || !frameworks.unknown.is_empty()
+            || node::marathon_role(&self.desired.spec) != node::DEFAULT_ROLE
+        {
             found.loss.unchecked_agents = agents;
         }
     }

@@ -44,6 +44,20 @@ pub struct AgentGroup {
 }
 
 impl AgentGroup {
+    /// Creates a group without agents, and without settings of its own.
+    pub fn with_defaults(name: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            agents: 0,
+            offering: None,
+            size: CustomSize::default(),
+            root_disk: None,
+            data_disk: None,
+            has_no_data_disk: false,
+            flags: FlagValues::default(),
+        }
+    }
+
     /// Returns the path of a key of this group, such as `cluster.group.gpu.agents`.
     pub fn path_of(name: &str, key: &str) -> String {
         format!("{GROUPS}.{name}.{key}")

@@ -252,7 +252,10 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
     let mut keys = root.section("image");
     let installs_updates = keys.boolean("updates", true);
     let image = Image::read(keys, base_path, &access.user);
-    let cluster = Cluster::read(root.section("cluster"), base_path);
+    let mut keys = root.section("cluster");
+    keys.set_default("prevent_destroy", false);
+    let prevents_destroy = keys.optional_boolean("prevent_destroy");
+    let cluster = Cluster::read(keys, base_path);
     let deadlines = Deadlines::read(root.section("deadlines"));
     let parallel = Parallel::read(root.section("parallel"));
     let logs = Logs::read(root.section("logs"));
@@ -280,6 +283,7 @@ fn read_sections(table: &DeTable<'_>, found: &mut Findings, base_path: &BasePath
         snapshots,
         proxy,
         installs_updates,
+        prevents_destroy,
     }
 }
 

@@ -140,6 +140,8 @@ pub struct Spec {
     pub proxy: Option<Proxy>,
     /// `image.updates`: true if a build installs the distribution's updates.
     pub installs_updates: bool,
+    /// `cluster.prevent_destroy`: true if `destroy` is refused. `None` if the file lacks the key.
+    pub prevents_destroy: Option<bool>,
 }
 
 /// Returns how many of `members` are a majority: half of them, rounded down, plus one.

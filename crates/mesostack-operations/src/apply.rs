@@ -10,7 +10,10 @@ use tokio::time::Instant;
 
 use super::{
     OBSERVE_TIMEOUT, Operation, Planned,
-    change::{Confirmed, Proposal},
+    change::{
+        Confirmed, Proposal,
+        permit::{self, Permit},
+    },
     check_obstacles, kept_secrets,
 };
 
@@ -45,6 +48,17 @@ pub struct ApplyOutcome {
 /// # Errors
 /// The cloud cannot be read, or the saved plan is not current.
 pub async fn preview(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Result<Planned> {
+    let mut planned = inspected_plan(operation, request).await?;
+    name_last_copies(&mut planned);
+    Ok(planned)
+}
+
+fn name_last_copies(Planned { plan, observed, .. }: &mut Planned) {
+    let texts = plan.last_copies(observed);
+    plan.remarks.extend(texts);
+}
+
+async fn inspected_plan(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Result<Planned> {
     let mut planned = if request.destroys {
         // Resources of a cluster can be left without its network.
         let mut observed = operation.observe_existing().await?;
@@ -64,7 +78,9 @@ pub async fn preview(operation: &Operation<'_>, request: ApplyRequest<'_>) -> Re
     } else {
         let mut planned = operation.plan(&operation.desired, None).await?;
         spread_after_replacement(&planned.desired, &planned.observed, &mut planned.plan);
-        planned.may_change_operators = planned.desired.changes.replace.is_empty();
+        if planned.desired.changes.replace.is_empty() {
+            planned.plan.apply_prevent_destroy(&planned.desired, &planned.observed);
+        }
         planned
     };
     if let Some(saved) = request.saved {
@@ -121,7 +137,7 @@ pub async fn apply_with_snapshots(
 ) -> Result<Option<ApplyOutcome>> {
     let question = if request.destroys { "Destroy all of this?" } else { "Apply this plan?" };
     let make_plan = async |operation: &Operation<'_>| {
-        let mut planned = preview(operation, request).await?;
+        let mut planned = inspected_plan(operation, request).await?;
         let Planned { desired, observed, plan, .. } = &mut planned;
         if deletes {
             operation.read(observed.read_snapshots(&operation.client)).await?;
@@ -133,9 +149,17 @@ pub async fn apply_with_snapshots(
         if request.destroys {
             plan.remarks.extend(ending_secrets(operation, observed).await);
         }
+        name_last_copies(&mut planned);
         Ok(planned)
     };
-    apply_plan(operation, question, make_plan).await
+    let permit = if request.destroys {
+        &permit::DESTROY
+    } else if operation.desired.changes.replace.is_empty() {
+        &permit::APPLY
+    } else {
+        &permit::NEW_MACHINES
+    };
+    run_plan(operation, permit, question, make_plan).await
 }
 
 /// Says how many secrets and logins end with the cluster, if it has ever had any.
@@ -153,6 +177,8 @@ async fn ending_secrets(operation: &Operation<'_>, observed: &Observed) -> Optio
 
 /// Works like [`apply`], with the plan that `make_plan` returns while the operation has the lease.
 ///
+/// The plan may have any step, so this function is only for other programs.
+///
 /// # Errors
 /// The plan was refused, or did not finish.
 pub async fn apply_plan(
@@ -160,9 +186,35 @@ pub async fn apply_plan(
     question: &str,
     make_plan: impl AsyncFnOnce(&Operation<'_>) -> Result<Planned>,
 ) -> Result<Option<ApplyOutcome>> {
-    let applying = operation.run(async |operation| {
+    run_plan(operation, &permit::OF_OTHER_PROGRAM, question, make_plan).await
+}
+
+/// Works like [`apply_plan`], for a plan that may only write tags.
+///
+/// # Errors
+/// The plan was refused, or did not finish.
+pub async fn apply_tags(
+    operation: &Operation<'_>,
+    question: &str,
+    make_plan: impl AsyncFnOnce(&Operation<'_>) -> Result<Planned>,
+) -> Result<Option<ApplyOutcome>> {
+    run_plan(operation, &permit::ONLY_TAGS, question, make_plan).await
+}
+
+/// Shows the plan that `make_plan` returns, asks the user, and carries the plan out.
+pub(crate) async fn run_plan(
+    operation: &Operation<'_>,
+    permit: &'static Permit,
+    question: &str,
+    make_plan: impl AsyncFnOnce(&Operation<'_>) -> Result<Planned>,
+) -> Result<Option<ApplyOutcome>> {
+    let applying = operation.run(permit, async |operation| {
         let mut planned = make_plan(operation).await?;
         if operation.command.is_dry_run() {
+            if planned.plan.obstacles.is_empty() {
+                let harms = operation.check_permit(permit, &planned).await?;
+                planned.plan.remarks.extend(harms.warning());
+            }
             let warning = lock_out_warning(operation, &planned).await?;
             planned.plan.remarks.extend(warning);
             return Ok(Proposal::Done(ApplyOutcome { planned, applied: None }));

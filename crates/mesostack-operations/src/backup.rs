@@ -2,21 +2,23 @@
 //!
 //! Only snapshots change the cloud, so a backup without snapshots takes no lease.
 
-use std::{path::Path, time::Duration};
+use std::{fmt, path::Path, time::Duration};
 
 use futures::{StreamExt, stream};
 use mesostack_apps::backup::{
     BackupSource, ClusterPart, Recipient, SavedAgent, SavedSecrets, SecretsPart, Taken,
 };
-use mesostack_cluster::{Action, Observed, Plan, plan_backup_snapshots};
-use mesostack_config::CertificateCopies;
+use mesostack_cluster::{Action, BackupPlans, Observed, OperatorList, Plan, plan_backup_snapshots};
 use mesostack_messages::{ErrorContext, UserError, events::Event};
 use mesostack_node::host_name;
 use miette::Result;
+use serde::Serialize;
 use tokio::time::Instant;
 
 use crate::{
-    HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, Planned, change::Proposal, check_obstacles, kept_secrets,
+    HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, Planned,
+    change::{Confirmed, Proposal, permit},
+    check_obstacles, kept_secrets,
 };
 
 /// Time limit for the file in a run without a deadline.
@@ -32,32 +34,74 @@ pub struct BackupRequest<'a> {
     pub encrypts_all: bool,
 }
 
+/// A written backup.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Written {
+    pub taken: Taken,
+    /// The parts that the backup should have, and lacks.
+    pub missing: Vec<MissingPart>,
+}
+
+/// A part that a backup lacks.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(tag = "part", rename_all = "snake_case")]
+pub enum MissingPart {
+    Applications,
+    Secrets {
+        why: &'static str,
+    },
+    Certificates,
+    /// With the host name of the agent.
+    Snapshot {
+        agent: String,
+    },
+}
+
+impl fmt::Display for MissingPart {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Applications => f.write_str("Marathon did not answer: the backup has its state, but no list of applications"),
+            Self::Secrets { why } => write!(f, "the backup lacks the secrets, the named logins and the authority: {why}"),
+            Self::Certificates => f.write_str("the backup lacks any certificates of your own, since the masters differ or do not answer; see `mesostack plan`"),
+            Self::Snapshot { agent } => write!(f, "the backup lacks the data disk of {agent}, which is lost or not ready; `mesostack status` says what to do"),
+        }
+    }
+}
+
+/// The parts of a backup that are collected before ZooKeeper's data.
+#[derive(Default)]
+struct Parts {
+    secrets: Option<SecretsPart>,
+    /// The plan that has taken the snapshots.
+    snapshots: Plan,
+    missing: Vec<MissingPart>,
+}
+
 /// Writes a backup without snapshots.
 ///
 /// # Errors
-/// ZooKeeper has no leader, or the file cannot be written.
+/// The cluster is not in service, ZooKeeper has no leader, or the file cannot be written.
 pub async fn backup(
     operation: &Operation<'_>,
     observed: &Observed,
     request: BackupRequest<'_>,
-) -> Result<Taken> {
-    let recipients = recipients(operation, observed, request)?;
+) -> Result<Written> {
+    permit::BACKUP.check_state(observed, &operation.source)?;
+    let operation = &with_existing_nodes(operation, observed);
+    let recipients = &recipients(operation, observed, request)?;
     // A backup without the secrets is still worth having.
-    let secrets = secrets_part(operation, observed, &recipients).await?.unwrap_or_else(|why| {
-        warn(operation, format!("the backup lacks the secrets, the named logins and the authority: {why}"));
-        None
-    });
-    write(
-        operation,
-        observed,
-        BackupRequest { recipients: &recipients, ..request },
-        (secrets, &Plan::default()),
-    )
-    .await
+    let parts = read_secrets(operation, observed, recipients).await?;
+    write(operation, observed, BackupRequest { recipients, ..request }, parts).await
 }
 
-/// Takes a snapshot of each data disk, and writes a backup that names these snapshots. Then deletes the snapshots of earlier backups
-/// beyond `keep`. Returns `None` in a dry run.
+/// Returns the operation for the nodes that the cluster has, whatever the file says.
+fn with_existing_nodes<'a>(operation: &Operation<'a>, observed: &Observed) -> Operation<'a> {
+    Operation { desired: operation.desired.existing(observed), ..operation.clone() }
+}
+
+/// Takes a snapshot of each data disk, and writes a backup that names these snapshots. With `keep`, each disk keeps only the snapshots
+/// of this many finished backups. Returns `None` in a dry run.
 ///
 /// # Errors
 /// The plan was refused, a snapshot has failed, or [`backup`] would fail.
@@ -65,52 +109,65 @@ pub async fn backup_with_snapshots(
     operation: &Operation<'_>,
     request: BackupRequest<'_>,
     keep: Option<usize>,
-) -> Result<Option<Taken>> {
+) -> Result<Option<Written>> {
     BackupSource::check_target(request.file)?;
-    let taking = operation.run(async |operation| {
-        let (desired, client) = (&operation.desired, &operation.client);
-        let mut observed = operation.observe(desired).await?;
+    let taking = operation.run(&permit::BACKUP, async |operation| {
+        let mut observed = operation.observe(&operation.desired).await?;
+        permit::BACKUP.check_state(&observed, &operation.source)?;
+        let operation = &with_existing_nodes(operation, &observed);
         let recipients = recipients(operation, &observed, request)?;
-        operation.read(observed.read_snapshot_limits(client)).await?;
-        let plan = plan_backup_snapshots(desired, &observed, client.now(), keep);
-        check_obstacles(&plan.obstacles, &operation.source)?;
-        // This backup can take the place of an earlier complete backup.
-        let secrets = secrets_part(operation, &observed, &recipients).await?.map_err(|why| {
-            UserError::new(
-                format!("no backup was taken, since it would lack the secrets: {why}"),
-                "without --snapshots, a backup can lack the secrets",
-            )
-        })?;
-        let planned = Planned::new(desired, observed, plan);
+        operation.read(observed.read_snapshot_limits(&operation.client)).await?;
+        let plans = plan_backup_snapshots(&operation.desired, &observed, operation.client.now(), keep);
+        check_obstacles(&plans.snapshots.obstacles, &operation.source)?;
+        let parts = read_secrets(operation, &observed, &recipients).await?;
+        if let [MissingPart::Secrets { why }] = parts.missing.as_slice() {
+            let message = format!("no backup was taken, since it would lack the secrets: {why}");
+            return Err(UserError::new(message, "without --snapshots, a backup can lack the secrets").into());
+        }
+        let planned = Planned::new(&operation.desired, observed, plans.whole());
         // The output of a real backup is its result alone, for cron.
         if operation.command.is_dry_run() {
             operation.show("plan", &planned, &planned.to_string())?;
         }
-        Ok(Proposal::ask("Take these snapshots?", planned, async move |confirmed, mut planned| {
-            let (operation, mut deletions) = (confirmed.operation, planned.clone());
-            (planned.plan.steps, deletions.plan.steps) = planned
-                .plan
-                .steps
-                .into_iter()
-                .partition(|step| matches!(step.action, Action::TakeSnapshot(_)));
-            flush_disks(operation, &planned.observed).await?;
-            confirmed.apply(planned.clone()).await?;
-            let mut observed = operation.observe_existing().await?;
-            operation.read(observed.read_snapshots(&operation.client)).await?;
-            let taken = write(
-                operation,
-                &observed,
-                BackupRequest { recipients: &recipients, ..request },
-                (secrets, &planned.plan),
-            )
-            .await?;
-            if !deletions.plan.is_empty() {
-                confirmed.apply(deletions).await?;
-            }
-            Ok(taken)
+        Ok(Proposal::ask("Take these snapshots?", planned, async move |confirmed, planned| {
+            let request = BackupRequest { recipients: &recipients, ..request };
+            Box::pin(carry_out(confirmed, &planned.observed, request, plans, parts)).await
         }))
     });
     taking.await
+}
+
+/// Makes room, takes the snapshots, writes the file, and deletes the snapshots that the new backup replaces.
+async fn carry_out(
+    confirmed: &Confirmed<'_>,
+    observed: &Observed,
+    request: BackupRequest<'_>,
+    plans: BackupPlans,
+    mut parts: Parts,
+) -> Result<Written> {
+    let operation = &with_existing_nodes(confirmed.operation, observed);
+    let apply = async |observed: &Observed, plan: Plan| match plan.is_empty() {
+        true => Ok(()),
+        false => confirmed.apply(Planned::new(&operation.desired, observed.clone(), plan)).await.map(drop),
+    };
+    // A snapshot that cannot be deleted does not prevent the backup.
+    let room = apply(observed, plans.room).await;
+    flush_disks(operation, observed).await?;
+    apply(observed, plans.snapshots.clone()).await?;
+    let mut observed = operation.observe_existing().await?;
+    operation.read(observed.read_snapshots(&operation.client)).await?;
+    parts.snapshots = plans.snapshots;
+    parts.missing.extend(plans.skipped_agents.into_iter().map(|agent| MissingPart::Snapshot { agent }));
+    let written = write(operation, &observed, request, parts).await?;
+    let end = if written.missing.is_empty() { plans.end_if_complete } else { plans.end_if_incomplete };
+    let ended = apply(&observed, end).await.and(room);
+    if ended.is_err() {
+        warn(
+            operation,
+            format!("{} is written, but the clean-up of snapshots has failed", written.taken.file.display()),
+        );
+    }
+    ended.map(|()| written)
 }
 
 /// Asks the agents to write what they still have in memory. An agent that does not answer gets its snapshot all the same.
@@ -120,7 +177,7 @@ async fn flush_disks(operation: &Operation<'_>, observed: &Observed) -> Result<(
     let agents =
         operation.desired.agents(observed).into_iter().filter(|agent| observed.runs(&host_name(spec, agent)));
     let agents =
-        agents.map(|agent| operation.inventory(observed).endpoint(agent)).collect::<Result<Vec<_>>>()?;
+        Vec::from_iter(agents.filter_map(|agent| operation.inventory(observed).endpoint(agent).ok()));
     let flushing = stream::iter(&agents)
         .map(|at| nodes.flush_disks(at, deadline))
         .buffer_unordered(spec.parallel.nodes.into());
@@ -161,6 +218,16 @@ fn recipients(
         };
         warn(operation, format!("the backup is not encrypted to a key of {name}: {why}"));
     }
+    for name in recorded.names_without(&OperatorList::of(operators)) {
+        // The loop above has named the operators whose key files cannot be read.
+        if !operators.iter().any(|one| one.name == name && one.key().is_none()) {
+            let why = "the cluster has that operator, and the file lacks the key; get the team's present mesostack.toml";
+            warn(
+                operation,
+                format!("the backup is not encrypted to a key of {}: {why}", name.escape_debug()),
+            );
+        }
+    }
     recipients.extend_from_slice(request.recipients);
     if recipients.is_empty() && request.encrypts_all {
         let message = "no backup was written, since no operator has a key that could decrypt it";
@@ -173,13 +240,13 @@ fn warn(operation: &Operation<'_>, message: String) {
     operation.listener.on_event(Event::Warning { message });
 }
 
-/// Writes the file, with the snapshots that `plan` has taken.
+/// Writes the file, and warns of each part that the file lacks.
 async fn write(
     operation: &Operation<'_>,
     observed: &Observed,
     request: BackupRequest<'_>,
-    (secrets, plan): (Option<SecretsPart>, &Plan),
-) -> Result<Taken> {
+    Parts { secrets, snapshots: plan, mut missing }: Parts,
+) -> Result<Written> {
     let (masters, nodes, cluster) =
         (operation.inventory(observed).masters()?, operation.nodes()?, operation.desired.cluster());
     let mut part = ClusterPart {
@@ -187,7 +254,7 @@ async fn write(
         agents: Vec::new(),
         secrets,
     };
-    for agent in operation.desired.existing(observed).agents(observed) {
+    for agent in operation.desired.agents(observed) {
         let name = host_name(&operation.desired.spec, &agent);
         let taken = plan.steps.iter().find_map(|step| match &step.action {
             Action::TakeSnapshot(step) if step.agent == name => Some(&step.snapshot),
@@ -213,29 +280,40 @@ async fn write(
     let source =
         BackupSource { cluster, nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
     let of_whole = if request.encrypts_all { request.recipients } else { &[] };
-    operation.cancellable(LONGEST, async { Ok(source.take_with(request.file, part, of_whole).await?) }).await
+    let taken = operation
+        .cancellable(LONGEST, async { Ok(source.take_with(request.file, part, of_whole).await?) })
+        .await?;
+    if taken.manifest.marathon.is_none() {
+        missing.push(MissingPart::Applications);
+    }
+    for part in &missing {
+        warn(operation, part.to_string());
+    }
+    Ok(Written { taken, missing })
 }
 
-/// Reads and encrypts the secrets, if the cluster has any. The inner error says why they cannot be saved.
-async fn secrets_part(
+/// Reads and encrypts the secrets, if the cluster has any.
+async fn read_secrets(
     operation: &Operation<'_>,
     observed: &Observed,
     recipients: &[Recipient],
-) -> Result<Result<Option<SecretsPart>, &'static str>> {
+) -> Result<Parts> {
+    let mut parts = Parts::default();
     let Some(recorded) = observed.protection().filter(|now| !now.accepted.is_empty()) else {
-        return Ok(Ok(None));
+        return Ok(parts);
     };
+    let lacking = |why| Ok(Parts { missing: vec![MissingPart::Secrets { why }], ..Parts::default() });
     if recipients.is_empty() {
-        return Ok(Err("no key could decrypt them; name a public key with --recipient"));
+        return lacking("no key could decrypt them; name a public key with --recipient");
     }
     let (Some(secrets), None) = kept_secrets::ask_masters(operation, observed, recorded, "").await? else {
-        return Ok(Err("no master with their last change has answered; `mesostack status` shows why"));
+        return lacking("no master with their last change has answered; `mesostack status` shows why");
     };
-    let certificates = operation.copies_of_certificates(observed).await?.unwrap_or_else(|| {
-        warn(operation, "the backup lacks any certificates of your own, since the masters differ or do not answer; see `mesostack plan`".to_owned());
-        CertificateCopies::default()
-    });
-    let part = SecretsPart::new(&SavedSecrets { secrets, certificates }, recipients)
-        .context("could not encrypt the secrets")?;
-    Ok(Ok(Some(part)))
+    let certificates = operation.copies_of_certificates(observed).await?;
+    if certificates.is_none() {
+        parts.missing.push(MissingPart::Certificates);
+    }
+    let saved = SavedSecrets { secrets, certificates: certificates.unwrap_or_default() };
+    parts.secrets = Some(SecretsPart::new(&saved, recipients).context("could not encrypt the secrets")?);
+    Ok(parts)
 }

@@ -112,6 +112,11 @@ impl<'a> Inventory<'a> {
         masters
     }
 
+    /// Returns true if an agent was set up and runs, and somebody has detached its data disk.
+    pub(super) fn runs_without_disk(self, host_name: &str) -> bool {
+        self.observed.has_detached_disk(host_name) && self.observed.is_in_service(host_name)
+    }
+
     /// Returns the nodes whose machines do not run.
     pub fn absent_nodes(self) -> BTreeMap<String, Absence> {
         let all = [self.desired.spec.masters(), self.desired.agents(self.observed)].concat();
@@ -198,6 +203,12 @@ impl<'a> Inventory<'a> {
             // The remedies of the agent's other problems would be refused.
             status.problems.retain(|other| !lost.needs_decision || other.node != Some(lost.agent.name()));
             status.problems.push(lost.problem());
+            status.healthy = false;
+        }
+        for agent in agents.iter().filter(|agent| self.runs_without_disk(&node::host_name(spec, agent))) {
+            // The agent's other problems end with this one.
+            status.problems.retain(|other| other.node != Some(agent.name()));
+            status.problems.push(Problem::of(&agent.name(), Cause::DataDiskDetached));
             status.healthy = false;
         }
         if has_lost_masters(self.desired, observed) {

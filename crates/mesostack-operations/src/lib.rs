@@ -21,11 +21,12 @@ mod missed_changes;
 mod node_images;
 mod node_requests;
 pub mod protect;
+mod public_groups;
 pub mod recover;
 pub mod renew;
 mod repairs;
 pub mod restore;
-mod side_effects;
+
 mod snapshot_health;
 pub mod stop;
 pub mod strict;

@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use super::{
     HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation, Planned, Repairs,
-    change::{Confirmed, Proposal},
+    change::{Confirmed, Proposal, permit},
     protect,
     protect::{APPLY_FIRST, Change, after_plan, change_state, protection_of},
 };
@@ -81,7 +81,7 @@ impl LoginChange {
 /// # Errors
 /// The change was refused, or did not finish. The same change continues it.
 pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> Result<Option<bool>> {
-    let changing = operation.run(async |operation| {
+    let changing = operation.run(&permit::SECRETS, async |operation| {
         let observed = operation.observe(&operation.desired).await?;
         let desired = match change {
             LoginChange::Add(..) | LoginChange::AddForGroup(..) => operation.desired.clone(),

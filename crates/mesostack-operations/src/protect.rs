@@ -13,8 +13,11 @@ use serde_json::json;
 
 use super::{
     DeadlinePassed, Interrupted, OBSERVE_TIMEOUT, Operation, Planned, Repairs,
-    change::{Confirmed, Proposal},
-    check_machines_are_real, check_obstacles, side_effects, tunnels,
+    change::{
+        Confirmed, Proposal,
+        permit::{self, Permit},
+    },
+    check_machines_are_real, check_obstacles, tunnels,
 };
 
 /// Time limit for a master to change the access rights of the data in ZooKeeper.
@@ -34,6 +37,13 @@ pub enum Change {
 }
 
 impl Change {
+    fn permit(self) -> &'static Permit {
+        match self {
+            Self::ToFile => &permit::SECURE,
+            Self::NewPasswords { .. } => &permit::SECRETS,
+        }
+    }
+
     /// Checks that the change can begin, and does not undo what an interrupted command has done.
     fn check(self, current: Protection, is_marathon_stopped: bool) -> Result<(), UserError> {
         let (message, help) = match self {
@@ -85,7 +95,7 @@ pub enum Protected {
 /// # Errors
 /// The change was refused, or did not finish. The same change continues it.
 pub async fn protect(operation: &Operation<'_>, change: Change) -> Result<Option<Protected>> {
-    let protecting = operation.run(async |operation| {
+    let protecting = operation.run(change.permit(), async |operation| {
         let mut planned = plan(operation, change).await?;
         if planned.desired.changes.only.is_some() {
             operation
@@ -170,9 +180,7 @@ pub(super) async fn checked(
         return Err(UserError::new(message, "`mesostack apply` creates a protected cluster").into());
     }
     change.check(protection_of(&planned), planned.observed.is_marathon_stopped())?;
-    if change != Change::ToFile {
-        side_effects::check(operation, &planned).await?;
-    }
+    operation.check_permit(change.permit(), &planned).await?;
     Ok(planned)
 }
 

@@ -16,8 +16,8 @@ use serde::Serialize;
 
 use super::{
     OBSERVE_TIMEOUT, Operation, Planned,
-    apply::{ApplyOutcome, apply_plan},
-    change::{Confirmed, Proposal, running_image},
+    apply::{ApplyOutcome, apply_tags},
+    change::{Confirmed, Proposal, permit, running_image},
     check_machines_are_real, check_obstacles, kept_secrets, restore,
     restore::{Prepared, Restored, end_recovery, read_backup},
 };
@@ -118,9 +118,11 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
     let changes = RequestedChanges { recovers: true, ..RequestedChanges::default() };
     let operation =
         Operation { desired: operation.desired.clone().with_changes(changes), ..operation.clone() };
-    let recovering = operation.run(async |operation| {
-        let (desired, observed) = (&operation.desired, operation.observe(&operation.desired).await?);
+    let recovering = operation.run(&permit::RECOVER, async |operation| {
+        let desired = &operation.desired;
+        let observed = operation.observe_for_repair().await?;
         check_obstacles(&observed.record_obstacles(), &operation.source)?;
+        permit::RECOVER.check_state(&observed, &operation.source)?;
         let is_lost = has_lost_masters(desired, &observed);
         let planned = check(operation, &observed, is_lost, request).await?;
         let remaining = masters_in(operation, &observed, MachineState::Running);
@@ -190,7 +192,7 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
 /// # Errors
 /// There is no cluster or no copy of its tags, or the tags could not be written.
 pub async fn recover_tags(operation: &Operation<'_>) -> Result<Option<ApplyOutcome>> {
-    apply_plan(operation, "Write these tags?", async |operation| {
+    apply_tags(operation, "Write these tags?", async |operation| {
         let desired = &operation.desired;
         let (plan, observed) = plan_record_repair(desired, operation.observe_existing().await?);
         if observed.network.is_none() && plan.obstacles.is_empty() {
@@ -252,15 +254,28 @@ async fn check(
             --without-data, no data is restored";
         return Err(UserError::new(message, help).into());
     }
+    // The plan below begins without masters, so it cannot show that the file has fewer.
+    let recorded = operation.desired.existing(observed).spec.cluster.masters;
+    if operation.desired.spec.cluster.masters < recorded {
+        let message = format!("the cluster had {recorded} masters, and mesostack.toml asks for fewer");
+        if !operation.command.waits_for_answers() {
+            let help = "if your file is outdated, get the team's present mesostack.toml. Otherwise run the command without --yes";
+            return Err(UserError::new(message, help).into());
+        }
+        operation.command.note(&format!("! {message}"));
+    }
     let after = if is_lost { after_masters_removal(&operation.desired, observed) } else { observed.clone() };
     // The new masters need the key too.
     operation.nodes()?;
     // The remaining masters' image has the Marathon that wrote their data. The agents' image counts once they are gone.
     let image = |role| running_image(&operation.desired, observed, role, None);
+    let desired = operation.with_public_groups(observed).await?.with_recorded_agents(observed);
     let mut planned =
-        Planned::with_image(&operation.desired, after, image(Role::Master).or_else(|| image(Role::Agent)));
-    let help = "nothing was changed. Give the agents their earlier number and flags in the file; `mesostack apply` changes them later";
+        Planned::with_image(&desired, after, image(Role::Master).or_else(|| image(Role::Agent)));
+    let help = "nothing was changed. Give the agents their earlier flags in the file; `mesostack apply` changes them later";
     operation.check(&mut planned, help).await?;
+    // The refusal comes before the masters' data is saved.
+    operation.check_permit(&permit::RECOVER, &planned).await?;
     Ok(planned)
 }
 

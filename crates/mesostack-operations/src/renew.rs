@@ -16,7 +16,7 @@ use serde_json::json;
 
 use super::{
     Operation, Planned,
-    change::Proposal,
+    change::{Proposal, permit},
     logins, protect,
     protect::{APPLY_FIRST, Change, after_plan, protection_of},
 };
@@ -115,10 +115,9 @@ impl Renewal {
 /// # Errors
 /// The renewal was refused, or did not finish. The same command does all of it again.
 pub async fn renew(operation: &Operation<'_>) -> Result<Option<Renewal>> {
-    let renewing = operation.run(async |operation| {
+    let renewing = operation.run(&permit::SECRETS, async |operation| {
         let mut planned = protect::plan(operation, ALL_PASSWORDS).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
-planned.check_operators()?;
         let renewal = Renewal::of(&planned.desired.spec, &logins::read_secrets(operation, &planned).await?);
         let effects = "All passwords, all named logins and the certificate authority change. Masters restart one at a time, and \
                        applications keep answering.";

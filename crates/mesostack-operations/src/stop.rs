@@ -1,12 +1,17 @@
 //! The commands that stop a whole cluster and start it again. Both work on the nodes that the cluster has, whatever the file says.
 
+use futures::future::select_ok;
 use jiff::Timestamp;
-use mesostack_cluster::{Desired, Observed, Plan, plan_start, plan_stop};
+use mesostack_cluster::{ClusterState, Desired, Observed, Plan, plan_start, plan_stop};
+use mesostack_messages::UserError;
+use mesostack_node::host_name;
 use miette::Result;
+use tokio::time::Instant;
 
 use crate::{
-    Operation, Planned,
-    apply::{ApplyOutcome, apply_plan},
+    HEALTH_TIMEOUT, Inventory, OBSERVE_TIMEOUT, Operation, Planned, allowed_networks_hint,
+    apply::{ApplyOutcome, run_plan},
+    change::permit,
 };
 
 /// Ends all tasks, and stops all machines. Returns `None` if the user does not want that.
@@ -15,8 +20,19 @@ use crate::{
 /// The plan was refused, or did not finish. Tasks that could not be ended are an error, unless the stop `is_forced`.
 pub async fn stop(operation: &Operation<'_>, is_forced: bool) -> Result<Option<ApplyOutcome>> {
     let question = "Stop the cluster? No application answers until `mesostack start`.";
-    run(operation, question, &|desired, observed| plan_stop(desired, observed, Timestamp::now(), is_forced))
-        .await
+    let make_plan = async |operation: &Operation<'_>| {
+        let planned =
+            plan(operation, |desired, observed| plan_stop(desired, observed, Timestamp::now(), is_forced))
+                .await?;
+        if !is_forced
+            && planned.plan.has_steps_on_nodes()
+            && planned.observed.state() == ClusterState::InService
+        {
+            check_login(operation, &planned).await?;
+        }
+        Ok(planned)
+    };
+    run_plan(operation, &permit::STOP, question, make_plan).await
 }
 
 /// Starts all machines, and waits until the nodes and the applications are healthy. Returns `None` if the user does not want that.
@@ -24,19 +40,37 @@ pub async fn stop(operation: &Operation<'_>, is_forced: bool) -> Result<Option<A
 /// # Errors
 /// The plan was refused, or did not finish.
 pub async fn start(operation: &Operation<'_>) -> Result<Option<ApplyOutcome>> {
-    run(operation, "Start the cluster?", &plan_start).await
+    run_plan(operation, &permit::START, "Start the cluster?", async |operation| {
+        plan(operation, plan_start).await
+    })
+    .await
 }
 
-async fn run(
-    operation: &Operation<'_>,
-    question: &str,
-    plan: &dyn Fn(&Desired, &Observed) -> Plan,
-) -> Result<Option<ApplyOutcome>> {
-    let make_plan = async |operation: &Operation<'_>| {
-        let observed = operation.observe(&operation.desired).await?;
-        let desired = operation.desired.existing(&observed);
-        let plan = plan(&desired, &observed);
-        Ok(Planned::new(&desired, observed, plan))
-    };
-    apply_plan(operation, question, make_plan).await
+async fn plan(operation: &Operation<'_>, make: impl FnOnce(&Desired, &Observed) -> Plan) -> Result<Planned> {
+    let observed = operation.observe(&operation.desired).await?;
+    let desired = operation.desired.existing(&observed);
+    let plan = make(&desired, &observed);
+    Ok(Planned::new(&desired, observed, plan))
+}
+
+/// Logs in to a master. A stop that could end no task would still write its tag, and `heal` would then repair nothing.
+async fn check_login(operation: &Operation<'_>, Planned { desired, observed, .. }: &Planned) -> Result<()> {
+    let hint =
+        allowed_networks_hint(&desired.spec.access).map(|hint| format!(". {hint}")).unwrap_or_default();
+    let refusal = UserError::new(
+        "the cluster was not stopped, since no master can be reached to end the tasks",
+        format!(
+            "nothing was changed. `mesostack stop --force` stops the machines without ending their tasks first{hint}"
+        ),
+    );
+    let mut masters = Inventory { desired, observed }.masters().unwrap_or_default();
+    masters.retain(|at| observed.runs(&host_name(&desired.spec, &at.node)));
+    if masters.is_empty() {
+        return Err(refusal.into());
+    }
+    let nodes = operation.nodes()?;
+    let deadline = Instant::now() + HEALTH_TIMEOUT;
+    let login = select_ok(masters.iter().map(|at| nodes.wait_until_reachable(at, deadline)));
+    let login = async { Ok(login.await.map(drop).map_err(|error| refusal.caused_by(error))?) };
+    operation.cancellable(OBSERVE_TIMEOUT, login).await
 }

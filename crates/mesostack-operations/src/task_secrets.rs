@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::{
     OBSERVE_TIMEOUT, Operation, Planned,
-    change::Proposal,
+    change::{Proposal, permit},
     logins::{carry_out, plan, read_secrets},
     protect::{APPLY_FIRST, after_plan, protection_of},
 };
@@ -42,7 +42,7 @@ pub async fn put_secret(
         }
         Ok(secrets)
     };
-    let changing = operation.run(async |operation| {
+    let changing = operation.run(&permit::SECRETS, async |operation| {
         let mut planned =
             plan(operation, &operation.desired, operation.observe(&operation.desired).await?).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;

@@ -1,38 +1,71 @@
 //! The cluster without what the file adds or removes: repairs change only nodes that existed.
 
+use mesostack_config::{AgentGroup, Spec};
+use mesostack_node::host_name_of;
+
 use super::Desired;
-use crate::{record::NodeState, state::Observed};
+use crate::{
+    record::{NodeState, RecordedNode},
+    state::Observed,
+};
 
 impl Desired {
-    /// Returns the cluster with the numbers of masters and agents that it had, whatever the file says now. A node
+    /// Returns the cluster with the masters, the agents and the snapshot policies that it had, whatever the file says now. A node
     /// has existed if the roster has it.
     #[must_use]
     pub fn existing(&self, observed: &Observed) -> Self {
-        let mut spec = self.spec.clone();
+        let mut spec = self.with_recorded_agents(observed).spec;
         // While the number of masters changes, there are several tags.
         let mut masters = observed.record().master_counts();
         if let (Some(only), None) = (masters.next(), masters.next()) {
             spec.cluster.masters = only;
         }
-        let agents = self.agent_choice(observed);
-        let kept = agents.kept();
+        let mut desired = self.with_spec(&spec).with_existing_agents(observed);
+        // `observed` can lack the rules. So the choice of `ingress.client_addresses` is left to the plan.
+        desired.spec.ingress = spec.ingress;
+        desired
+    }
+
+    /// Returns the cluster with the file's masters, and with the agents and the snapshot policies that the cloud has recorded.
+    ///
+    /// A group that the file lacks gets default settings. These are enough to reach its agents, but not to set them up.
+    #[must_use]
+    pub fn with_recorded_agents(&self, observed: &Observed) -> Self {
+        let mut spec = self.spec.clone();
+        let choice = self.agent_choice(observed);
+        let kept = choice.kept();
+        let has_served = |agent: &&RecordedNode<'_>| {
+            let is_extra = observed.record().is_extra_agent(&host_name_of(&self.spec, agent.name));
+            !is_extra && agent.has_served()
+        };
+        let lost = choice.missing().filter(has_served).map(|agent| agent.group);
+        let groups = Vec::from_iter(kept.values().copied().chain(lost));
+        for name in groups.iter().flatten() {
+            if spec.cluster.group(name).is_none() {
+                spec.cluster.groups.push(AgentGroup::with_defaults(name));
+            }
+        }
+        // An agent that a run has only begun to create counts if the file has a place for that agent.
         let count = |group: Option<&str>, wanted: u16| {
-            let there = kept.values().filter(|other| **other == group).count();
-            let known = agents
+            let served = groups.iter().filter(|other| **other == group).count();
+            let known = choice
                 .agents
                 .iter()
                 .filter(|agent| agent.group == group && agent.state != NodeState::Leaving)
                 .count();
-            u16::try_from(usize::from(wanted).min(known).max(there)).unwrap_or(u16::MAX)
+            u16::try_from(usize::from(wanted).min(known).max(served)).unwrap_or(u16::MAX)
         };
         spec.cluster.agents = count(None, spec.cluster.agents);
         for group in &mut spec.cluster.groups {
             group.agents = count(Some(group.name.as_str()), group.agents);
         }
-        let desired = Self::of(&spec, self.key.clone()).with_changes(self.changes.clone());
-        let mut desired = desired.with_moves(self.moves.clone()).with_existing_agents(observed);
-        // `observed` can lack the rules. So the choice of `ingress.client_addresses` is left to the plan.
-        desired.spec.ingress = spec.ingress;
-        desired
+        if let Some(policies) = observed.applied_policies() {
+            spec.snapshots = policies;
+        }
+        self.with_spec(&spec)
+    }
+
+    fn with_spec(&self, spec: &Spec) -> Self {
+        Self::of(spec, self.key.clone()).with_changes(self.changes.clone()).with_moves(self.moves.clone())
     }
 }

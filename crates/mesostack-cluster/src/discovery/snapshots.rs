@@ -18,7 +18,7 @@ use crate::{
 
 impl Snapshots {
     /// Adds what the zone's volumes say about snapshots and restores.
-    pub(super) fn add_volumes(&mut self, cluster: &str, volumes: &[Volume]) {
+    pub(crate) fn add_volumes(&mut self, cluster: &str, volumes: &[Volume]) {
         let is_own = |agent: &&str| identity::is_node_name(cluster, agent);
         for volume in volumes {
             if data_disks::tagged_agent(volume).is_some() {
@@ -30,29 +30,6 @@ impl Snapshots {
             }
         }
     }
-
-    /// Lists the finished snapshots by the host names of their agents. `agent_of` names the agents of disks that have other names.
-    /// Returns `None` if the account's role lacks the command.
-    pub(crate) async fn list(
-        client: &Client,
-        command: ListSnapshots,
-        mut agent_of: impl FnMut(&resource::Snapshot) -> Option<String>,
-    ) -> Result<Option<BTreeMap<String, Vec<Snapshot>>>, Error> {
-        let mut listed = match client.list(&command).await {
-            Err(error) if error.is_forbidden() => return Ok(None),
-            listed => listed?,
-        };
-        listed.sort_by_key(|snapshot| Reverse(snapshot.created));
-        let mut found = BTreeMap::<_, Vec<_>>::new();
-        for one in &listed {
-            let named = snapshots::agent_of(one).filter(|name| name.contains("-agent-"));
-            if let Some((agent, snapshot)) = agent_of(one).or(named.map(str::to_owned)).zip(Snapshot::of(one))
-            {
-                found.entry(agent).or_default().push(snapshot);
-            }
-        }
-        Ok(Some(found))
-    }
 }
 
 impl Observed {
@@ -63,23 +40,37 @@ impl Observed {
     pub async fn read_snapshots(&mut self, client: &Client) -> Result<(), Error> {
         let zone = self.network.as_ref().map(|network| &network.zone).or(self.catalogue.zone.as_ref());
         let Some(zone) = zone.filter(|_| self.snapshots.read_at.is_none()) else { return Ok(()) };
+        match client.list(&ListSnapshots::new().zone_id(&zone.id)).await {
+            Err(error) if error.is_forbidden() => self.snapshots.is_forbidden = true,
+            listed => self.add_snapshots(listed?.iter().collect()),
+        }
+        self.snapshots.read_at = Some(client.now());
+        Ok(())
+    }
+
+    /// Sorts the snapshots of the zone by their agents. The id of a disk counts before tags and names.
+    pub(crate) fn add_snapshots(&mut self, mut listed: Vec<&resource::Snapshot>) {
         let cluster = self.record().cluster().unwrap_or_default();
         let agents = self.roster(cluster, Role::Agent).into_iter();
         let mounted =
             agents.filter_map(|agent| Some((agent.data_disk?, format!("{cluster}-{}", agent.name))));
         let existing = self.all_data_disks().map(|(agent, disk)| (disk.reference.id.as_str(), agent.clone()));
-        let agents = mounted.chain(existing).collect::<BTreeMap<_, _>>();
-        let mut failed = BTreeMap::new();
-        let agent_of = |snapshot: &resource::Snapshot| {
-            super::snapshot_health::note_failure(&mut failed, snapshot);
-            agents.get(snapshot.volume_id.as_str()).cloned()
-        };
-        let listed = Snapshots::list(client, ListSnapshots::new().zone_id(&zone.id), agent_of).await?;
-        (self.snapshots.is_forbidden, self.snapshots.by_agent) =
-            (listed.is_none(), listed.unwrap_or_default());
-        self.snapshots.failed = failed;
-        self.snapshots.read_at = Some(client.now());
-        Ok(())
+        let agents =
+            mounted.chain(existing).map(|(disk, agent)| (disk.to_owned(), agent)).collect::<BTreeMap<_, _>>();
+        listed.sort_by_key(|snapshot| Reverse(snapshot.created));
+        let known = &mut self.snapshots;
+        known.by_agent.clear();
+        for one in listed {
+            super::snapshot_health::note_failure(&mut known.failed, one);
+            if snapshots::is_of_unfinished_backup(one) {
+                known.of_unfinished_backups.insert(one.id.clone());
+            }
+            let named = snapshots::agent_of(one).filter(|name| name.contains("-agent-"));
+            let agent = agents.get(one.volume_id.as_str()).map(String::as_str).or(named);
+            if let Some((agent, snapshot)) = agent.zip(Snapshot::of(one)) {
+                known.by_agent.entry(agent.to_owned()).or_default().push(snapshot);
+            }
+        }
     }
 
     /// Reads the policies in one call, if the file has or had some. A server before 4.22 needs a call for each disk.

@@ -137,6 +137,12 @@ pub enum StepError {
         /// The nodes and their state.
         why: String,
     },
+    /// `mesostack start` could start no master.
+    #[error(
+        "no master has started, so the cluster stays stopped. If the cloud can never start these machines, destroy them in \
+         CloudStack and run `mesostack start` again. `mesostack status` then says how to get new masters"
+    )]
+    NoMasterStarted,
     /// An application lacks instances although the agent that they ran on is back.
     #[error("an application has not recovered: {why}; see `mesostack status`")]
     NotRecovered {

@@ -247,7 +247,7 @@ pub(super) fn insert_steps(desired: &Desired, observed: &Observed, plan: &mut Pl
                 insertions.first(creation, steps.all.clone(), Vec::from_iter(write_tags));
             }
             insert_attachment(wanted, observed, steps, &mut insertions);
-        } else if is_detached(wanted, observed) {
+        } else if observed.has_detached_disk(&wanted.host_name) {
             insert_attachment(wanted, observed, steps, &mut insertions);
         }
     }
@@ -320,13 +320,15 @@ fn creation(desired: &Desired, wanted: &WantedMachine, observed: &Observed) -> O
     Some(CreateDataDisk { host_name, size_gib, offering, is_custom })
 }
 
-/// Returns true if the agent's machine mounts a disk that is attached to no machine.
-fn is_detached(wanted: &WantedMachine, observed: &Observed) -> bool {
-    let name = &wanted.host_name;
-    observed.machine(name).is_some_and(|machine| machine.state.is_usable())
-        && observed
-            .mounted_data_disk(name)
-            .is_some_and(|disk| disk.machine.is_none() || disk.is_machine_destroyed)
+/// Inserts only the steps that attach detached disks.
+pub(super) fn insert_attachments(desired: &Desired, observed: &Observed, plan: &mut Plan) {
+    let mut by_machine = steps_by_machine(plan);
+    let mut insertions = Insertions::default();
+    for wanted in desired.machines.iter().filter(|wanted| observed.has_detached_disk(&wanted.host_name)) {
+        let steps = by_machine.remove(wanted.host_name.as_str()).unwrap_or_default();
+        insert_attachment(wanted, observed, &steps, &mut insertions);
+    }
+    insertions.insert_into(plan);
 }
 
 /// Attaches the disk before the machine starts. A machine that one job creates and starts gets it afterwards: CloudStack destroys

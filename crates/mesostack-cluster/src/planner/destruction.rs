@@ -15,6 +15,7 @@ use crate::{
 /// new cluster instead of reporting lost masters.
 pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
     let mut plan = empty_plan(desired, observed);
+    plan.obstacles.extend(super::destroy_protection::obstacle(desired, observed));
     let (ours, unmanaged): (Vec<_>, Vec<_>) = observed
         .machines
         .iter()

@@ -14,7 +14,7 @@ use crate::{
     plan::Plan,
     record::data_disks::name_of_copy,
     state::{DataDisk, LimitedResource, Observed, Obstacle, ResourceRef, Snapshot},
-    steps::{Action, CopySnapshot, SwitchDataDisk},
+    steps::{Action, CopySnapshot, MarkRestore, SwitchDataDisk, smaller_disk_remark},
 };
 
 /// The origin of a restored data disk.
@@ -96,10 +96,27 @@ pub fn plan_disk_restores(
             attachment.disk.clone_from(&switch.to);
         }
     }
+    let wanted = desired.with_existing_agents(&real);
+    for CopySnapshot { agent, snapshot } in &copies {
+        let wanted_gib = wanted.machine(agent).and_then(|wanted| desired.data_disk_gib(&wanted.node));
+        if let Some(gib) = wanted_gib.filter(|gib| *gib > snapshot.size_gib) {
+            plan.remarks.push(format!("! {}", smaller_disk_remark(agent, snapshot.size_gib, gib)));
+        }
+    }
     let mut insertions = Insertions::default();
-    // No other step begins before the cloud has made all copies.
-    let first = (0..plan.steps.len()).filter(|at| plan.steps[*at].after.is_empty()).collect::<Vec<_>>();
-    copies.into_iter().for_each(|copy| insertions.first(copy, first.clone(), Vec::new()));
+    match &plan.steps[write_tags].action {
+        // The tag of the restore comes before the copies, so that no `apply` makes empty disks after an interruption.
+        Action::WriteTags(tags) if real.restore.is_some() && real.interrupted_restore().is_none() => {
+            insertions.before(write_tags, MarkRestore { set: tags.set.clone() });
+            insertions.all_before(write_tags, copies);
+        }
+        // No other step begins before the cloud has made all copies.
+        _ => {
+            let first =
+                (0..plan.steps.len()).filter(|at| plan.steps[*at].after.is_empty()).collect::<Vec<_>>();
+            copies.into_iter().for_each(|copy| insertions.first(copy, first.clone(), Vec::new()));
+        }
+    }
     switches.iter().for_each(|switch| insertions.before(write_tags, switch.clone()));
     insertions.insert_into(&mut plan);
     snapshot_policies::insert_deletions(&real, &mut plan, |_, disk, _| {

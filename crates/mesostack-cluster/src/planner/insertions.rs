@@ -12,8 +12,9 @@ use crate::{
 pub(super) struct Insertions {
     /// Steps that wait for nothing, each with the steps that need its success, and those that wait for its end.
     first: Vec<(Action, Vec<usize>, Vec<usize>)>,
-    before: BTreeMap<usize, Vec<Action>>,
-    after: BTreeMap<usize, Vec<Action>>,
+    /// Groups that follow one another. The steps of a group run at the same time.
+    before: BTreeMap<usize, Vec<Vec<Action>>>,
+    after: BTreeMap<usize, Vec<Vec<Action>>>,
 }
 
 impl Insertions {
@@ -24,12 +25,19 @@ impl Insertions {
 
     /// Adds a step between a step and those that it waits for.
     pub(super) fn before(&mut self, step: usize, action: impl Into<Action>) {
-        self.before.entry(step).or_default().push(action.into());
+        self.all_before(step, vec![action]);
+    }
+
+    /// Works like [`Self::before`], with steps that run at the same time.
+    pub(super) fn all_before(&mut self, step: usize, actions: Vec<impl Into<Action>>) {
+        if !actions.is_empty() {
+            self.before.entry(step).or_default().push(actions.into_iter().map(Into::into).collect());
+        }
     }
 
     /// Adds a step between a step and those that wait for it.
     pub(super) fn after(&mut self, step: usize, action: impl Into<Action>) {
-        self.after.entry(step).or_default().push(action.into());
+        self.after.entry(step).or_default().push(vec![action.into()]);
     }
 
     pub(super) fn insert_into(mut self, plan: &mut Plan) {
@@ -46,11 +54,20 @@ impl Insertions {
             after.extend(step.after.iter().map(|earlier| moved[*earlier]));
             once_over.extend(step.once_over.iter().map(|earlier| moved[*earlier]));
             let inserted =
-                |actions: Option<Vec<Action>>| actions.into_iter().flatten().map(|action| (action, None));
-            let sequence = inserted(self.before.remove(&index)).chain([(step.action, step.reason)]);
-            for (action, reason) in sequence.chain(inserted(self.after.remove(&index))) {
-                let after = std::mem::replace(&mut after, vec![plan.steps.len()]);
-                plan.steps.push(Step { action, after, once_over: std::mem::take(&mut once_over), reason });
+                |groups: Option<Vec<Vec<Action>>>| groups.into_iter().flatten().map(|group| (group, None));
+            let sequence = inserted(self.before.remove(&index)).chain([(vec![step.action], step.reason)]);
+            for (group, reason) in sequence.chain(inserted(self.after.remove(&index))) {
+                let first = plan.steps.len();
+                for action in group {
+                    plan.steps.push(Step {
+                        action,
+                        after: after.clone(),
+                        once_over: once_over.clone(),
+                        reason: reason.clone(),
+                    });
+                }
+                after = (first..plan.steps.len()).collect();
+                once_over.clear();
             }
             moved.push(plan.steps.len() - 1);
         }

@@ -1,9 +1,11 @@
 //! The end of moves: those that an interrupted run has begun, and those that spread applications.
 
+use mesostack_config::NodeName;
+
 use crate::{
-    desired::Desired,
+    desired::{Desired, WantedMachine},
     plan::Plan,
-    record::TagKind,
+    record::{Entry, TagKind},
     state::Observed,
     steps::{RestoreInstances, SpreadInstances},
 };
@@ -32,4 +34,26 @@ pub fn plan_spreading(desired: &Desired, observed: &Observed) -> Plan {
     let mut plan = super::empty_plan(desired, observed);
     plan.add(SpreadInstances {}, [], []);
     plan
+}
+
+fn is_extra(desired: &Desired, wanted: &WantedMachine) -> bool {
+    desired.moves.is_extra(NodeName { role: wanted.node.role, number: wanted.node.number })
+}
+
+/// Lists the records of the new extra agents. With them, a later run tells such an agent from an agent that its file lacks.
+pub(super) fn extra_entries<'a>(
+    desired: &Desired,
+    to_create: &[&'a WantedMachine],
+) -> impl Iterator<Item = Entry<'a>> {
+    to_create
+        .iter()
+        .filter(|wanted| is_extra(desired, wanted))
+        .map(|wanted| Entry::ExtraAgent(&wanted.host_name))
+}
+
+/// Lists the keys of the tags of former extra agents, for which the file now has a place.
+pub(super) fn obsolete_extra_tags(desired: &Desired, observed: &Observed) -> impl Iterator<Item = String> {
+    let tagged = desired.machines.iter().filter(|wanted| observed.record().is_extra_agent(&wanted.host_name));
+    let staying = tagged.filter(|wanted| !desired.is_repair() && !is_extra(desired, wanted));
+    staying.map(|wanted| TagKind::ExtraAgent.key_for(&wanted.host_name))
 }

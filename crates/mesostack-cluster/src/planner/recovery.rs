@@ -10,8 +10,8 @@ use crate::{
     desired::Desired,
     plan::Plan,
     record::{Entry, TagKind},
-    state::{MachineState, Observed, Obstacle, VirtualMachine},
-    steps::{Destroy, RemoveMasterTags, WriteTags},
+    state::{ClusterState, MachineState, Observed, Obstacle, VirtualMachine},
+    steps::{Destroy, PreventDestruction, RemoveMasterTags, WriteTags},
 };
 
 /// Returns true if most masters are lost with their data, so that `apply` refuses to go on.
@@ -21,19 +21,16 @@ pub fn has_lost_masters(desired: &Desired, observed: &Observed) -> bool {
 
 /// Refuses other changes while the data of the lost masters is not back.
 pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<Obstacle>) {
-    if let Some(backup) = observed.interrupted_restore()
-        && observed.restore.as_ref().is_none_or(|restore| restore.backup != backup)
-    {
-        let message = format!(
-            "`mesostack restore` was interrupted while it created the cluster from the backup of {backup}"
-        );
-        let help = "run `mesostack restore` again with that backup, or remove the unfinished cluster with `mesostack destroy`";
-        obstacles.push(Obstacle::new("cluster", message).with_help(help));
-    }
-    if let Some(file) = observed.interrupted_recovery().filter(|_| !desired.changes.recovers) {
-        let message = format!("`mesostack recover` was interrupted: the data in {file} is not back yet");
-        let help = "run `mesostack recover` again to continue the recovery; with --without-data, the saved data is not restored";
-        obstacles.push(Obstacle::new("cluster.masters", message).with_help(help));
+    let state = observed.state();
+    let is_waiting = match state {
+        ClusterState::Restoring { backup } => {
+            observed.restore.as_ref().is_none_or(|restore| restore.backup != backup)
+        }
+        ClusterState::Recovering { .. } => !desired.changes.recovers,
+        ClusterState::InService | ClusterState::Stopped { .. } => false,
+    };
+    if is_waiting {
+        obstacles.extend(state.obstacle());
     }
 }
 
@@ -79,10 +76,22 @@ pub fn after_masters_removal(desired: &Desired, observed: &Observed) -> Observed
 pub fn plan_recovery_end(desired: &Desired, observed: &Observed) -> Plan {
     let mut plan = empty_plan(desired, observed);
     let keys = Vec::from_iter(
-        [TagKind::Recovering, TagKind::Restoring].into_iter().flat_map(|kind| observed.record().keys(kind)),
+        [TagKind::Recovering, TagKind::Restoring, TagKind::DataRestored]
+            .into_iter()
+            .flat_map(|kind| observed.record().keys(kind)),
     );
     if !keys.is_empty() {
-        plan.add(WriteTags::removing(keys), [], []);
+        let is_protected =
+            desired.spec.prevents_destroy == Some(true) && observed.interrupted_restore().is_some();
+        let protection = is_protected.then(|| plan.add(PreventDestruction, [], []));
+        plan.add(WriteTags::removing(keys), protection, []);
     }
+    plan
+}
+
+/// Plans the record that the masters of a cluster that is being created have got the backup's data.
+pub fn plan_restored_mark(desired: &Desired, observed: &Observed) -> Plan {
+    let mut plan = empty_plan(desired, observed);
+    plan.add(WriteTags::setting(vec![Entry::DataRestored.tag()]), [], []);
     plan
 }

@@ -5,11 +5,27 @@ use std::collections::BTreeSet;
 
 use super::{data_disks::steps_by_machine, insertions::Insertions, snapshots};
 use crate::{
-    desired::Desired,
+    desired::{Desired, WantedMachine},
     plan::Plan,
+    record::{Entry, TagKind},
     state::{DataDisk, Observed, SnapshotPolicy},
     steps::{Action, DeleteSnapshotPolicy, SetSnapshotPolicy},
 };
+
+/// Returns the record of the file's policies, if the plan is to keep that record current. A repair changes no record.
+pub(super) fn entry<'a>(
+    desired: &'a Desired,
+    observed: &Observed,
+    to_create: &[&WantedMachine],
+) -> Option<Entry<'a>> {
+    let record = observed.record();
+    let is_written = match record.has(TagKind::SnapshotPolicies) {
+        false => !desired.spec.snapshots.is_empty(),
+        // The tag of 0.1.5 gets its numbers with the next machine, so that an unchanged cluster has an empty plan.
+        true => !desired.is_repair() && (record.policies().is_some() || !to_create.is_empty()),
+    };
+    is_written.then_some(Entry::SnapshotPolicies(&desired.spec.snapshots))
+}
 
 /// Adds the steps for policies to a plan that has the steps for disks, or the obstacles to these policies.
 pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan) {
@@ -61,7 +77,7 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
         plan.add_unmanaged(policy, "made by others; kept in place of the file's policy");
     }
     if added.iter().any(|(step, _)| step.kept < Some(step.keep)) {
-        let obstacles = snapshots::check((desired, observed), &agents, needed);
+        let obstacles = snapshots::check((desired, observed), &agents, needed, &[]);
         // A repair and a restore matter more than later snapshots.
         if desired.is_repair() || observed.restore.is_some() {
             plan.remarks.extend(

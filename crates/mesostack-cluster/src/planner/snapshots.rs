@@ -1,23 +1,26 @@
-//! Snapshots that a command takes or deletes, and what prevents snapshots.
+//! The deletion of snapshots by `apply` and `destroy`, and what prevents new snapshots.
 
-use jiff::Timestamp;
+use std::collections::BTreeSet;
+
 use mesostack_messages::counted;
 
-use super::{empty_plan, limits::shortage};
+use super::limits::shortage;
 use crate::{
     desired::{Desired, WantedMachine},
     plan::Plan,
+    retention::{self, CleanUp, JudgedSnapshot, Owner},
     state::{Observed, Obstacle, Snapshot, SnapshotOrigin, identity, join_first_few},
-    steps::{DeleteSnapshot, TakeSnapshot},
+    steps::{Action, DeleteSnapshot},
 };
 
 const PATH: &str = "snapshots";
 
-/// Reports why the cloud cannot take `count` further snapshots of the disks of these agents.
+/// Reports why the cloud cannot take `count` further snapshots of the disks of these agents, after the deletion of `deleted`.
 pub(super) fn check(
     (desired, observed): (&Desired, &Observed),
     agents: &[&WantedMachine],
     count: u64,
+    deleted: &[&JudgedSnapshot],
 ) -> Vec<Obstacle> {
     let (known, disks, mut obstacles) = (&observed.snapshots, &observed.data_disks, Vec::new());
     if known.needs_stopped_machines {
@@ -48,6 +51,9 @@ pub(super) fn check(
         let help = "do without snapshots, or name an offering without encryption in cluster.data_disk_offering for new disks";
         obstacles.push(Obstacle::new(PATH, message).with_help(help));
     }
+    let count = count.saturating_sub(deleted.len() as u64);
+    // A snapshot frees at most the size of its disk. If it frees too little, the cloud refuses the new snapshot.
+    let largest = largest.saturating_sub(deleted.iter().map(|one| one.snapshot.size_gib).sum());
     let (allowance, owners) = &known.limits;
     for (index, owner) in owners.iter().enumerate() {
         // CloudStack asks for room for the whole volume, and then counts only the bytes that it has stored.
@@ -56,44 +62,33 @@ pub(super) fn check(
             (("GiB of secondary storage", "secondary_storage"), owner.secondary_storage_gib(), largest),
         ];
         obstacles.extend(limits.into_iter().filter_map(|(names, limit, more)| {
-            let (limit, used) = limit?;
+            let (limit, used) = limit.filter(|_| more > 0)?;
             Some(Obstacle {
                 path: PATH.to_owned(),
                 ..shortage((allowance, index > 0), names, [limit, used, used + more])?
             })
         }));
     }
+    let is_obsolete = |one: &JudgedSnapshot| CleanUp::Apply.deletes(one.reason) && !deleted.contains(&one);
+    for obstacle in obstacles.iter_mut().filter(|obstacle| obstacle.is_limit) {
+        let obsolete = judge(desired, observed).into_iter().filter(is_obsolete).count();
+        if let Some(help) = obstacle.help.as_mut().filter(|_| obsolete > 0) {
+            *help += &format!(
+                ". `mesostack apply --delete-snapshots` would delete {}",
+                counted(obsolete, "snapshot")
+            );
+        }
+    }
     obstacles
 }
 
-/// Plans a snapshot of each mounted data disk. With `keep`, an agent keeps only this many snapshots of backups, with the new one.
-pub fn plan_backup_snapshots(
-    desired: &Desired,
-    observed: &Observed,
-    now: Timestamp,
-    keep: Option<usize>,
-) -> Plan {
-    let (desired, mut agents) = (&desired.existing(observed), Vec::new());
-    let mut plan = empty_plan(desired, observed);
-    for wanted in &desired.machines {
-        let agent = &wanted.host_name;
-        let Some(disk) = observed.mounted_data_disk(agent).filter(|disk| !disk.is_new) else { continue };
-        let snapshot = format!("{agent}-backup-{}", now.strftime("%Y%m%dT%H%M%SZ"));
-        plan.add(TakeSnapshot { agent: agent.clone(), disk: disk.reference.clone(), snapshot }, [], []);
-        let earlier = observed.snapshots.of(agent).iter().filter(|one| one.origin == SnapshotOrigin::Backup);
-        for snapshot in earlier.skip(keep.map_or(usize::MAX, |keep| keep.saturating_sub(1))) {
-            plan.add(DeleteSnapshot { agent: agent.clone(), snapshot: snapshot.clone() }, [], []);
-        }
-        agents.push(wanted);
-    }
-    plan.obstacles.extend(match agents.len() {
-        0 => vec![
-            Obstacle::new("cluster", "no agent has a data disk, so no snapshot can be taken")
-                .with_help("leave out --snapshots"),
-        ],
-        count => check((desired, observed), &agents, count as u64),
-    });
-    plan
+/// Judges the snapshots for a cluster that has the agents and the policies of `desired`.
+pub(super) fn judge(desired: &Desired, observed: &Observed) -> Vec<JudgedSnapshot> {
+    let agents = desired.machines.iter().map(|wanted| wanted.host_name.clone()).collect();
+    retention::judge(
+        &Owner { cluster: desired.cluster(), agents, policies: &desired.spec.snapshots },
+        observed,
+    )
 }
 
 /// Lists the snapshots that the policies and the backups of a cluster have taken.
@@ -106,18 +101,11 @@ fn own<'a>(cluster: &'a str, observed: &'a Observed) -> impl Iterator<Item = (&'
 
 impl Plan {
     /// Adds the deletion of the cluster's own snapshots: of all if the plan `destroys` the cluster, and otherwise of the snapshots of
-    /// earlier disks and policies. An agent of the file keeps its newest snapshot, and all snapshots while it has no disk.
+    /// earlier disks, earlier policies and unfinished backups that nothing needs.
     pub fn delete_snapshots(&mut self, desired: &Desired, observed: &Observed, destroys: bool) {
-        let desired = &desired.with_existing_agents(observed);
-        let is_obsolete = |(agent, snapshot): &(&String, &Snapshot)| {
-            let disk = observed.mounted_data_disk(agent).map(|disk| disk.reference.id.as_str());
-            let is_outdated = disk != Some(snapshot.volume.as_str())
-                || snapshot.origin == SnapshotOrigin::Policy && !desired.has_policy_of(snapshot);
-            let is_needed =
-                disk.is_none() || !is_outdated || observed.snapshots.newest(agent, disk) == Some(snapshot);
-            destroys || desired.machine(agent).is_none() || !is_needed
-        };
-        let obsolete = own(desired.cluster(), observed).filter(is_obsolete).collect::<Vec<_>>();
+        let clean_up = if destroys { CleanUp::Destroy } else { CleanUp::Apply };
+        let mut obsolete = judge(&desired.with_existing_agents(observed), observed);
+        obsolete.retain(|one| clean_up.deletes(one.reason));
         if obsolete.is_empty() || self.obstacles.iter().any(|one| !one.is_limit || one.path != PATH) {
             return;
         }
@@ -125,9 +113,65 @@ impl Plan {
             self.add_unresolved(obstacle.message, "this run only deletes snapshots; apply again afterwards");
         }
         let others = 0..self.steps.len();
-        for (agent, snapshot) in obsolete {
-            self.add(DeleteSnapshot { agent: agent.clone(), snapshot: snapshot.clone() }, others.clone(), []);
+        let of_backups = obsolete.iter().map(|one| &one.snapshot).filter(|one| {
+            one.origin == SnapshotOrigin::Backup
+                && !observed.snapshots.of_unfinished_backups.contains(&one.id)
+        });
+        let backups =
+            of_backups.map(|one| one.backup_name().escape_debug().to_string()).collect::<BTreeSet<_>>();
+        if !backups.is_empty() {
+            self.remarks.push(format!(
+                "! the backups of these times lose snapshots, and cannot be restored whole afterwards: {}",
+                join_first_few(backups)
+            ));
         }
+        for JudgedSnapshot { agent, snapshot, .. } in obsolete {
+            self.add(DeleteSnapshot { agent, snapshot }, others.clone(), []);
+        }
+    }
+
+    /// Describes each disk and each snapshot that the plan deletes, and that has data of which no other copy stays.
+    pub fn last_copies(&self, observed: &Observed) -> Vec<String> {
+        let mut deleted = BTreeSet::new();
+        for step in &self.steps {
+            match &step.action {
+                Action::DeleteDataDisk(step) => deleted.insert(&step.disk.id),
+                Action::DeleteSnapshot(step) => deleted.insert(&step.snapshot.id),
+                _ => continue,
+            };
+        }
+        let known = &observed.snapshots;
+        let mut texts = Vec::new();
+        let mut staying = Vec::new();
+        for (agent, disk) in
+            observed.all_data_disks().chain(known.unused_copies.iter().map(|(agent, disk)| (agent, disk)))
+        {
+            let id = &disk.reference.id;
+            if !deleted.contains(id) {
+                staying.push(disk);
+            } else if !disk.is_new {
+                let data = match known
+                    .of(agent)
+                    .iter()
+                    .find(|one| one.volume == *id && !deleted.contains(&one.id))
+                {
+                    Some(newest) => format!("the writes since {}", newest.time()),
+                    None => "all of its data that no snapshot has".to_owned(),
+                };
+                texts.push(format!("! the data disk {id} of {agent} is the last copy of {data}"));
+            }
+        }
+        let last = retention::last_copies(known.by_agent.values().flatten(), &staying);
+        for (agent, snapshot) in own(&self.cluster, observed) {
+            if deleted.contains(&snapshot.id) && last.contains(snapshot.id.as_str()) {
+                texts.push(format!(
+                    "! the snapshot {} is the last copy of the data that {agent} had at {}",
+                    snapshot.id,
+                    snapshot.time()
+                ));
+            }
+        }
+        texts
     }
 
     /// Says how many snapshots outlast the cluster.

@@ -11,15 +11,13 @@ use crate::{
     desired::Desired,
     plan::Plan,
     record::{Entry, TagKind},
-    state::{MachineState, Observed, Obstacle, VirtualMachine},
+    state::{ClusterState, MachineState, Observed, Obstacle, VirtualMachine},
     steps::{AwaitNetwork, AwaitService, EndTasks, ResumeTasks, Start, Stop, WriteTags},
 };
 
 /// Returns the obstacle to the changes of a stopped cluster. Any other command would start the machines with drained agents.
 pub fn stop_obstacle(observed: &Observed) -> Option<Obstacle> {
-    let message =
-        format!("the cluster was stopped on purpose at {}", observed.stopped_since()?.escape_debug());
-    Some(Obstacle::new("cluster", message).with_help("run `mesostack start` first"))
+    ClusterState::Stopped { since: observed.stopped_since()? }.obstacle()
 }
 
 /// Plans to end all tasks and to stop all machines. With `is_forced`, the machines stop also if tasks could not be ended.
@@ -78,6 +76,7 @@ pub fn plan_start(desired: &Desired, observed: &Observed) -> Plan {
     } else if observed.stopped_since().is_some() {
         plan.add(WriteTags::removing(vec![TagKind::Stopped.key()]), over, []);
     }
+    super::data_disks::insert_attachments(desired, observed, &mut plan);
     plan
 }
 

@@ -41,6 +41,11 @@ pub fn name_of_copy(host_name: &str, snapshot: &Id) -> String {
     format!("{host_name}{COPY_INFIX}{snapshot}")
 }
 
+/// Returns the id of the snapshot in the name of a data disk that was made from a snapshot.
+pub(crate) fn source_in_name(name: &str) -> Option<&str> {
+    Some(name.rsplit_once(COPY_INFIX)?.1)
+}
+
 /// Returns the host name in the name of a data disk.
 pub(super) fn agent_in_name(name: &str) -> Option<&str> {
     name.strip_suffix(NAME_SUFFIX).or_else(|| Some(name.rsplit_once(COPY_INFIX)?.0))

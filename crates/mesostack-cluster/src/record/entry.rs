@@ -5,7 +5,10 @@ use std::net::Ipv4Addr;
 use cloudstack::Id;
 use mesostack_node::protection::{LoginChanges, Protection};
 
-use super::{SetUpMark, TagKind};
+use super::{
+    SetUpMark, TagKind,
+    snapshots::{Policies, policies_value},
+};
 
 /// The key and the value of a tag.
 pub(crate) type Tag = (String, String);
@@ -79,12 +82,20 @@ pub(crate) enum Entry<'a> {
     OutdatedLogins(&'a str),
     /// The agents rotate the tasks' output unless the file says otherwise. It is written before a cluster's first machine is created.
     RotatesOutput,
-    /// The data disks can have policies of mesostack. It is written before the first policy. Other clusters need no list of policies.
-    SnapshotPolicies,
+    /// The applied `[snapshots]`, which repairs give to new disks. It is written before the first policy. Other clusters need no list of policies.
+    SnapshotPolicies(&'a Policies),
     /// The backup from which the cluster is being created. It is written before the first machine, and stays until the data is back.
     Restoring(&'a str),
     /// The time at which `mesostack stop` began. It is written before the first task ends, and `mesostack start` removes it.
     Stopped(jiff::Timestamp),
+    /// The masters of a cluster that is being created have the backup's data, so that a continued restore does not replace the data again.
+    DataRestored,
+    /// The snapshot from which an agent's data disk was made. It is written with the disk's tag, and outlasts the loss of the disk.
+    DiskSource(&'a str, &'a Id),
+    /// An agent exists only for the time of a run with `--surge`. It is written before the machine is created.
+    ExtraAgent(&'a str),
+    /// `cluster.prevent_destroy` is applied.
+    PreventsDestroy,
 }
 
 impl Entry<'_> {
@@ -112,7 +123,11 @@ impl Entry<'_> {
                 (TagKind::Removal.key_for(node), format!("{id} {REPLACEMENT} {}", end_of_host_key(key)))
             }
             Self::Initializer(node, id) => (TagKind::Initializer.key_for(node), id.to_string()),
-            Self::SnapshotPolicies => (TagKind::SnapshotPolicies.key(), flag()),
+            Self::SnapshotPolicies(policies) => (TagKind::SnapshotPolicies.key(), policies_value(policies)),
+            Self::DataRestored => (TagKind::DataRestored.key(), flag()),
+            Self::DiskSource(node, id) => (TagKind::DiskSource.key_for(node), id.to_string()),
+            Self::ExtraAgent(node) => (TagKind::ExtraAgent.key_for(node), flag()),
+            Self::PreventsDestroy => (TagKind::PreventsDestroy.key(), flag()),
             Self::Restoring(backup) => (TagKind::Restoring.key(), backup.to_owned()),
             Self::Stopped(time) => (TagKind::Stopped.key(), time.strftime("%F %R UTC").to_string()),
             Self::RotatesOutput => (TagKind::RotatesOutput.key(), flag()),

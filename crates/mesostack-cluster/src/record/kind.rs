@@ -42,11 +42,15 @@ pub(crate) enum TagKind {
     SnapshotPolicies,
     Restoring,
     Stopped,
+    DataRestored,
+    DiskSource,
+    ExtraAgent,
+    PreventsDestroy,
 }
 
 /// The key of each kind after [`PREFIX`], in the order of the variants. A key that ends with a dot continues with the tag's
 /// subject, such as a host name or a number.
-const KEYS: [(TagKind, &str); 32] = [
+const KEYS: [(TagKind, &str); 36] = [
     (TagKind::Cluster, "cluster"),
     (TagKind::AdoptedCluster, "adopted"),
     (TagKind::AdoptedAddress, "adopted.address"),
@@ -79,11 +83,15 @@ const KEYS: [(TagKind, &str); 32] = [
     (TagKind::SnapshotPolicies, "snapshots"),
     (TagKind::Restoring, "restoring"),
     (TagKind::Stopped, "stopped"),
+    (TagKind::DataRestored, "restored"),
+    (TagKind::DiskSource, "source."),
+    (TagKind::ExtraAgent, "extra."),
+    (TagKind::PreventsDestroy, "prevent-destroy"),
 ];
 
 impl TagKind {
     /// The kinds that are about one node, and that are removed with the node.
-    pub(super) const OF_NODES: [Self; 10] = [
+    pub(super) const OF_NODES: [Self; 12] = [
         Self::HostKey,
         Self::Group,
         Self::DataDisk,
@@ -94,6 +102,8 @@ impl TagKind {
         Self::EvenKey,
         Self::OddKey,
         Self::AdmittedOperators,
+        Self::DiskSource,
+        Self::ExtraAgent,
     ];
 
     /// The kinds that only a cluster with encryption has.

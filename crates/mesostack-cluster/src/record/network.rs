@@ -7,7 +7,7 @@ use mesostack_config::{NodeName, Role};
 use mesostack_node::protection::Protection;
 
 use super::{SetUpMark, Tag, TagKind, entry::read_protection, kind::PREFIX};
-use crate::state::{Network, Observed, PublicAddress, identity::node_of};
+use crate::state::{ClusterState, Network, Observed, PublicAddress, identity::node_of};
 
 /// The tags of a resource, by their keys.
 pub(crate) type Tags = BTreeMap<String, String>;
@@ -89,6 +89,16 @@ impl<'a> Record<'a> {
         self.value(TagKind::DataDisk, host_name)
     }
 
+    /// Returns true if a run has created the agent only for the time of that run.
+    pub fn is_extra_agent(self, host_name: &str) -> bool {
+        self.value(TagKind::ExtraAgent, host_name).is_some()
+    }
+
+    /// Returns true if an unfinished restore of the cluster has given the masters their data.
+    pub fn has_restored_data(self) -> bool {
+        self.has(TagKind::DataRestored)
+    }
+
     /// Returns the digest of the substitute agents in a node's `/etc/hosts`.
     pub(crate) fn hosts_digest(self, host_name: &str) -> Option<&'a str> {
         self.value(TagKind::Hosts, host_name)
@@ -146,7 +156,9 @@ impl<'a> Record<'a> {
         let is_master = |name: &str| node_of(cluster, name).is_some_and(|node| node.role == Role::Master);
         let is_of_ensemble = |key: &String| match TagKind::of(key) {
             Some((SetUp | OutdatedLogins, name)) => is_master(name),
-            Some((kind, _)) => [Masters, ReconfiguringMasters, MarathonStopped, Initializer].contains(&kind),
+            Some((kind, _)) => {
+                [Masters, ReconfiguringMasters, MarathonStopped, Initializer, DataRestored].contains(&kind)
+            }
             None => false,
         };
         self.own_keys().filter(is_of_ensemble).collect()
@@ -208,6 +220,19 @@ impl Observed {
     /// counts.
     pub fn protection(&self) -> Option<Protection> {
         self.record().protections().max_by_key(|protection| protection.revision)
+    }
+
+    /// Returns the state that decides which commands may change the cluster.
+    pub fn state(&self) -> ClusterState<'_> {
+        if let Some(backup) = self.interrupted_restore() {
+            ClusterState::Restoring { backup }
+        } else if let Some(file) = self.interrupted_recovery() {
+            ClusterState::Recovering { file }
+        } else if let Some(since) = self.stopped_since() {
+            ClusterState::Stopped { since }
+        } else {
+            ClusterState::InService
+        }
     }
 
     /// Returns the file with the masters' data, if a recovery was interrupted.

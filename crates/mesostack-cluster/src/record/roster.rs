@@ -53,6 +53,18 @@ impl RecordedNode<'_> {
         self.machine.is_some_and(|machine| machine.state != MachineState::BeingDestroyed)
     }
 
+    /// Returns true if a run has started to remove the node for good.
+    pub fn is_leaving(&self) -> bool {
+        self.state == NodeState::Leaving
+    }
+
+    /// Returns true if an agent without a machine has had a disk, or a machine that was set up.
+    pub fn has_served(&self) -> bool {
+        self.data_disk.is_some()
+            || self.name.role == Role::Agent
+                && matches!(self.state, NodeState::Lost | NodeState::BeingReplaced)
+    }
+
     /// Returns true if the node has no machine, although no run has started to remove or to replace the node.
     pub fn is_missing(&self) -> bool {
         !self.exists() && !matches!(self.state, NodeState::Leaving | NodeState::BeingReplaced)
@@ -171,6 +183,14 @@ impl Observed {
     /// Returns the id of the disk that the agent has mounted, if the cloud has neither that disk nor another disk for the agent.
     pub fn lost_data_disk(&self, host_name: &str) -> Option<&str> {
         self.record().data_disk(host_name).filter(|_| !self.data_disks.by_agent.contains_key(host_name))
+    }
+
+    /// Returns true if the agent's machine mounts a disk that is attached to no machine.
+    pub fn has_detached_disk(&self, host_name: &str) -> bool {
+        self.machine(host_name).is_some_and(|machine| machine.state.is_usable())
+            && self
+                .mounted_data_disk(host_name)
+                .is_some_and(|disk| disk.machine.is_none() || disk.is_machine_destroyed)
     }
 
     /// Returns the address of a node's machine, if that is a substitute.

@@ -2,12 +2,34 @@
 //!
 //! Each resource has a single tag, since `listSnapshots` of CloudStack 4.22 shows only one tag of a snapshot.
 
-use cloudstack::{TagList, resource};
+use std::collections::BTreeMap;
+
+use cloudstack::{
+    JobLength, TagList,
+    resource::{self, CreateTags, DeleteTags, ListTags},
+};
 use jiff::Timestamp;
 use mesostack_config::SnapshotInterval;
+use mesostack_messages::events::Work;
 
-use super::data_disks::{AGENT_TAG, agent_in_name, value_of};
-use crate::state::{Snapshot, SnapshotOrigin, SnapshotPolicy};
+use super::{
+    Record, Tag, TagKind,
+    data_disks::{AGENT_TAG, agent_in_name, source_in_name, value_of},
+};
+use crate::{
+    engine::{Engine, StepError},
+    state::{Observed, Snapshot, SnapshotOrigin, SnapshotPolicy},
+};
+
+/// The number of snapshots that the cloud keeps for each interval.
+pub(crate) type Policies = BTreeMap<SnapshotInterval, u32>;
+
+/// Tag with the agent's host name on a backup's snapshot, until the backup is complete. The agent's tag then takes its place.
+const UNFINISHED_TAG: &str = "mesostack.unfinished-backup";
+/// Text between the agent's host name and the time, in the name of a backup's snapshot.
+const BACKUP_INFIX: &str = "-backup-";
+/// CloudStack's name of the type of resource.
+const SNAPSHOT: &str = "Snapshot";
 
 /// Tag with the agent's host name and the time at which a policy was set. CloudStack does not list that time.
 const POLICY_TAG: &str = "mesostack.policy";
@@ -24,7 +46,103 @@ fn read_policy_tag(tags: &[resource::Tag]) -> Option<(&str, Timestamp)> {
 }
 
 pub(crate) fn tags_for_backup(host_name: &str) -> TagList {
-    TagList::from_iter([(AGENT_TAG, host_name)])
+    TagList::from_iter([(UNFINISHED_TAG, host_name)])
+}
+
+pub(crate) fn name_for_backup(host_name: &str, now: Timestamp) -> String {
+    format!("{host_name}{BACKUP_INFIX}{}", now.strftime("%Y%m%dT%H%M%SZ"))
+}
+
+pub(crate) fn is_of_unfinished_backup(listed: &resource::Snapshot) -> bool {
+    value_of(&listed.tags, UNFINISHED_TAG).is_some() && value_of(&listed.tags, AGENT_TAG).is_none()
+}
+
+/// Replaces the tag of an unfinished backup by the agent's tag. The snapshot has one of these tags at every moment.
+pub(crate) async fn mark_backup_finished(
+    engine: &Engine,
+    work: &Work,
+    host_name: &str,
+    snapshot: &Snapshot,
+) -> Result<(), StepError> {
+    let list = ListTags::new().resource_type(SNAPSHOT).resource_id(&snapshot.id);
+    let has = async |key| Ok::<_, StepError>(value_of(&engine.client.list(&list).await?, key).is_some());
+    let create =
+        CreateTags::new(vec![snapshot.id.clone()], SNAPSHOT, TagList::from_iter([(AGENT_TAG, host_name)]));
+    let is_created = async || Ok(has(AGENT_TAG).await?.then_some(()));
+    engine
+        .create_once(work, is_created, async || engine.run_job(&create, JobLength::Short).await.map(drop))
+        .await?;
+    // CloudStack writes no tag if the snapshot's job has timed out, although the copy goes on.
+    if snapshot.origin == SnapshotOrigin::Others {
+        return Ok(());
+    }
+    let delete = DeleteTags::new(vec![snapshot.id.clone()], SNAPSHOT).tags(tags_for_backup(host_name));
+    let is_deleted = async || Ok((!has(UNFINISHED_TAG).await?).then_some(()));
+    engine
+        .create_once(work, is_deleted, async || engine.run_job(&delete, JobLength::Short).await.map(drop))
+        .await
+}
+
+/// Spells policies as the value of the network's tag, such as `hourly=0 daily=3 weekly=1`.
+pub(super) fn policies_value(policies: &Policies) -> String {
+    SnapshotInterval::ALL
+        .map(|interval| format!("{}={}", interval.name(), policies.get(&interval).unwrap_or(&0)))
+        .join(" ")
+}
+
+fn read_policies(value: &str) -> Option<Policies> {
+    let mut policies = Policies::new();
+    for part in value.split(' ') {
+        let (name, count) = part.split_once('=')?;
+        let interval = SnapshotInterval::ALL.into_iter().find(|interval| interval.name() == name)?;
+        policies.insert(interval, count.parse().ok()?);
+    }
+    policies.retain(|_, count| *count > 0);
+    Some(policies)
+}
+
+impl Record<'_> {
+    /// Returns the `[snapshots]` that was last applied. The tag of 0.1.5 does not have the numbers.
+    pub(crate) fn policies(self) -> Option<Policies> {
+        read_policies(self.value(TagKind::SnapshotPolicies, "")?)
+    }
+
+    /// Returns true if this tag would record fewer snapshots than the network's tag does.
+    pub fn is_reduction_of_policies(self, (key, value): &Tag) -> bool {
+        let Some(next) = read_policies(value).filter(|_| *key == TagKind::SnapshotPolicies.key()) else {
+            return false;
+        };
+        self.policies().iter().flatten().any(|(interval, count)| next.get(interval) < Some(count))
+    }
+}
+
+impl Observed {
+    /// Returns the policies that the cluster's disks are to have, if the record or a mounted disk tells them.
+    pub(crate) fn applied_policies(&self) -> Option<Policies> {
+        self.record().policies().or_else(|| {
+            let disks = self.data_disks.by_agent.keys().filter_map(|agent| self.mounted_data_disk(agent));
+            let own = disks
+                .flat_map(|disk| self.snapshots.policies_of(disk))
+                .filter(|policy| policy.own_since.is_some());
+            Some(own.map(|policy| (policy.interval, policy.keep)).collect::<Policies>())
+                .filter(|all| !all.is_empty())
+        })
+    }
+
+    /// Returns the snapshot with the latest state of an agent's present or lost disk: the disk's newest snapshot, or else the snapshot
+    /// from which the disk was made, or else the newest snapshot of any disk that the agent has had.
+    pub fn snapshot_to_restore(&self, host_name: &str) -> Option<&Snapshot> {
+        let present = self.data_disks.by_agent.get(host_name).map(|disk| &disk.reference);
+        let recorded = self.record().data_disk(host_name);
+        let disk = present.map(|disk| disk.id.as_str()).or(recorded);
+        let recorded_source =
+            self.record().value(TagKind::DiskSource, host_name).filter(|_| disk == recorded);
+        let source = present.and_then(|disk| source_in_name(&disk.name)).or(recorded_source);
+        let all = self.snapshots.of(host_name);
+        all.iter()
+            .find(|one| Some(one.volume.as_str()) == disk || Some(one.id.as_str()) == source)
+            .or(all.first())
+    }
 }
 
 /// Returns the host name in a snapshot's tag, or else in the name of its volume.
@@ -32,15 +150,22 @@ pub(crate) fn agent_of(snapshot: &resource::Snapshot) -> Option<&str> {
     let of_policy = read_policy_tag(&snapshot.tags).map(|(agent, _)| agent);
     of_policy
         .or(value_of(&snapshot.tags, AGENT_TAG))
+        .or(value_of(&snapshot.tags, UNFINISHED_TAG))
         .or_else(|| agent_in_name(snapshot.volume_name.as_ref()?))
 }
 
 impl Snapshot {
+    /// Returns the text that all snapshots of one backup have in their names.
+    pub(crate) fn backup_name(&self) -> &str {
+        self.name.rsplit_once(BACKUP_INFIX).map_or(&self.name, |(_, time)| time)
+    }
+
     /// Converts a listed snapshot, if it is finished.
     pub(crate) fn of(listed: &resource::Snapshot) -> Option<Self> {
         let origin = match [AGENT_TAG, POLICY_TAG].map(|key| value_of(&listed.tags, key)) {
             [_, Some(_)] => SnapshotOrigin::Policy,
             [Some(_), None] => SnapshotOrigin::Backup,
+            [None, None] if is_of_unfinished_backup(listed) => SnapshotOrigin::Backup,
             [None, None] => SnapshotOrigin::Others,
         };
         Some(Self {

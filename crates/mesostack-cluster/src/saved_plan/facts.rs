@@ -149,6 +149,8 @@ fn digest(spec: &Spec) -> String {
         snapshots: _,
         proxy,
         installs_updates: _,
+        // A change of this setting is a step of its own.
+        prevents_destroy: _,
     } = spec;
     let bootstrap = match access.bootstrap {
         Bootstrap::Ssh => "Ssh",

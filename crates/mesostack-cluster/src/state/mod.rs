@@ -2,6 +2,7 @@
 
 mod allowance;
 mod changes_of_others;
+mod cluster_state;
 mod data_disks;
 mod first_few;
 mod given_address;
@@ -21,6 +22,7 @@ mod volumes;
 pub use self::{
     allowance::{Allowance, LimitedResource, Quota, Size},
     changes_of_others::ChangesOfOthers,
+    cluster_state::ClusterState,
     data_disks::{DataDisk, DataDisks, DiskOfferingChoice},
     given_address::GivenAddress,
     name_index::{HasName, NameIndex},

@@ -17,6 +17,8 @@ pub struct Snapshots {
     pub by_agent: BTreeMap<String, Vec<Snapshot>>,
     /// The time of each disk's newest failed snapshot, by the ids of the disks.
     pub(crate) failed: BTreeMap<Id, Timestamp>,
+    /// The ids of the snapshots whose backups have not marked them as finished.
+    pub(crate) of_unfinished_backups: BTreeSet<Id>,
     /// The time at which the snapshots were listed.
     pub read_at: Option<Timestamp>,
     /// True if the account's role may not list snapshots, so that a disk can have unknown snapshots.

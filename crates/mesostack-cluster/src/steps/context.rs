@@ -24,7 +24,7 @@ use crate::{
     engine::{Engine, StepError},
     networks::NetworkKind,
     record::{Recorder, SetUpMark, Tags},
-    state::{MachineState, NetworkState, Observed, VolumeLoss},
+    state::{MachineState, NetworkState, Observed, ResourceRef, VolumeLoss},
     volumes::VolumeSearch,
 };
 
@@ -206,8 +206,8 @@ pub(super) struct KnownResources {
     pub(super) machines: BTreeMap<String, KnownMachine>,
     /// Ids of the data disks by the host names of their agents.
     pub(super) data_disks: BTreeMap<String, Id>,
-    /// Ids of the volumes that were made from snapshots, by the host names of their agents.
-    pub(super) copies: BTreeMap<String, Id>,
+    /// The volumes that were made from snapshots, by the host names of their agents.
+    pub(super) copies: BTreeMap<String, ResourceRef>,
     /// Ids that agents with restored disks take in Mesos, by host name. An empty text asks for a new id.
     pub(super) agent_ids: BTreeMap<String, String>,
     /// Addresses of the machines that this run has created or reinstalled, by host name.

@@ -7,6 +7,8 @@
 //! place in the planner that adds it to a plan.
 
 mod context;
+mod destroy_protection;
+mod effect;
 mod network_tags;
 mod repair_record;
 #[cfg(test)]
@@ -25,7 +27,7 @@ mod agents {
     pub(super) mod spread;
     mod volumes;
 
-    use super::{Action, Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult, wait::Wait};
+    use super::{Action, Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult, wait::Wait};
 }
 
 /// Steps for the network, its public addresses, the key pair and the affinity group.
@@ -41,7 +43,7 @@ mod cloud {
     pub(super) mod public_address;
     pub(super) mod records_written;
 
-    use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult};
+    use super::{Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult};
 }
 
 /// Steps for virtual machines and their disks.
@@ -60,7 +62,7 @@ mod machines {
     mod user_data;
 
     use super::{
-        Action, Check, Deadline, Deploy, Phase, RunContext, SSH, Sign, StepKind, StepResult, context,
+        Action, Check, Deadline, Deploy, Effect, Phase, RunContext, SSH, Sign, StepKind, StepResult, context,
     };
 }
 
@@ -76,7 +78,7 @@ mod masters {
     pub(super) mod registry;
     pub(super) mod remove_master;
 
-    use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult};
+    use super::{Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult};
 }
 
 /// Steps for all nodes: their configuration and their health.
@@ -88,7 +90,7 @@ mod nodes {
     mod secrets;
     pub(super) mod set_up;
 
-    use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult, context};
+    use super::{Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult, context};
 }
 
 /// Steps for the rules of the firewall, of port forwarding and of the load balancer.
@@ -99,7 +101,7 @@ mod rules {
     pub(super) mod port_forwarding;
     pub(super) mod unmanaged_rule;
 
-    use super::{RunContext, Sign, StepKind, StepResult};
+    use super::{Effect, RunContext, Sign, StepKind, StepResult};
 }
 
 use std::time::Duration;
@@ -108,8 +110,10 @@ use mesostack_messages::events::Work;
 use serde::{Serialize, Serializer};
 
 use self::wait::{Check, Deadline};
-pub(super) use self::{context::RunContext, rules::firewall::rule_name};
-pub use self::{masters::configure_masters::Stage, rules::unmanaged_rule::RuleKind};
+pub(super) use self::{
+    context::RunContext, machines::restore_disk::smaller_disk_remark, rules::firewall::rule_name,
+};
+pub use self::{effect::Effect, masters::configure_masters::Stage, rules::unmanaged_rule::RuleKind};
 use super::engine::{ConcurrencyGroup, StepError};
 pub(super) use super::networks::SSH;
 #[cfg(test)]
@@ -122,6 +126,9 @@ type StepResult = Result<Option<String>, StepError>;
 pub(super) trait StepKind: Serialize {
     /// The name of the kind in plans, events and journals. It is stored there: it never changes.
     const KIND: &'static str;
+
+    /// The most serious effect of steps of this kind. The driver refuses a step whose effect the command does not allow.
+    const EFFECT: Effect;
     /// The duration, or that of one of its parts, in estimates for a cloud without journals. The default is an API call
     /// and a short job.
     const TYPICAL_DURATION: Duration = Duration::from_millis(300);
@@ -131,8 +138,6 @@ pub(super) trait StepKind: Serialize {
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Unlimited;
     /// True if the step needs the operator's private key.
     const NEEDS_KEY: bool = false;
-    /// True if the step creates a machine.
-    const CREATES_MACHINE: bool = false;
 
     /// The step's name in events, unique within a plan.
     fn name(&self) -> String;
@@ -146,6 +151,11 @@ pub(super) trait StepKind: Serialize {
     /// The reason for the step, where its line contains one.
     fn reason(&self) -> Option<&str> {
         None
+    }
+
+    /// The effect of the step. Only a kind whose steps differ in their effects implements this.
+    fn effect(&self) -> Effect {
+        Self::EFFECT
     }
 
     /// The phase that the step belongs to. Only a kind whose steps differ in their phase implements this.
@@ -225,7 +235,7 @@ macro_rules! steps {
 
             /// Returns whether the step creates a machine.
             pub fn creates_machine(&self) -> bool {
-                match self { $(Self::$step(_) => $step::CREATES_MACHINE,)* }
+                self.effect() == Effect::CreatesMachine
             }
         }
 
@@ -252,6 +262,9 @@ steps! {
     network_tags => WriteTags,
     network_tags => RemoveNodeTags,
     network_tags => RemoveMasterTags,
+    network_tags => MarkRestore,
+    destroy_protection => PreventDestruction,
+    destroy_protection => AllowDestruction,
     repair_record => RepairRecord,
     cloud::key_pair => RegisterKeyPair,
     cloud::key_pair => DeleteKeyPair,
@@ -288,6 +301,7 @@ steps! {
     machines::snapshot => SetSnapshotPolicy,
     machines::snapshot => DeleteSnapshotPolicy,
     machines::snapshot => TakeSnapshot,
+    machines::snapshot => MarkBackupFinished,
     machines::snapshot => DeleteSnapshot,
     agents::lost_agent => RemoveLostAgent,
     cloud::records_written => RecordsWritten,
@@ -335,6 +349,11 @@ impl Action {
     /// The reason for the step, where its line contains one.
     pub(super) fn reason(&self) -> Option<&str> {
         with_step!(self, step => step.reason())
+    }
+
+    /// The most serious change that the step makes.
+    pub fn effect(&self) -> Effect {
+        with_step!(self, step => step.effect())
     }
 
     /// The phase that the step belongs to.

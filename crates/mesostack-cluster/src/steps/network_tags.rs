@@ -8,7 +8,7 @@ use mesostack_node::Ensemble;
 use remote::HostKeyPair;
 use serde::Serialize;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::test_model::TestCloud;
 use crate::{
@@ -42,6 +42,7 @@ impl WriteTags {
 
 impl StepKind for WriteTags {
     const KIND: &'static str = "write_tags";
+    const EFFECT: Effect = Effect::WritesTags;
     const TYPICAL_DURATION: Duration = Duration::from_millis(500);
 
     fn name(&self) -> String {
@@ -66,6 +67,25 @@ impl StepKind for WriteTags {
     }
 }
 
+/// Writes the first tags of a cluster that is created from a backup, before any snapshot is copied.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct MarkRestore {
+    pub set: Vec<Tag>,
+}
+
+impl StepKind for MarkRestore {
+    const KIND: &'static str = "mark_restore";
+    const EFFECT: Effect = Effect::WritesTags;
+
+    fn name(&self) -> String {
+        "record the restore".to_owned()
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        run.write_tags(work, &self.set, &[], &[]).await.map(|()| None)
+    }
+}
+
 /// Removes the tags of nodes that no longer exist.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct RemoveNodeTags {
@@ -75,6 +95,7 @@ pub struct RemoveNodeTags {
 
 impl StepKind for RemoveNodeTags {
     const KIND: &'static str = "forget_nodes";
+    const EFFECT: Effect = Effect::RemovesNode;
 
     fn name(&self) -> String {
         "forget nodes".to_owned()
@@ -105,6 +126,7 @@ pub struct RemoveMasterTags {
 
 impl StepKind for RemoveMasterTags {
     const KIND: &'static str = "disband";
+    const EFFECT: Effect = Effect::DisbandsMasters;
     const PHASE: Phase = Phase::Destruction;
 
     fn name(&self) -> String {
@@ -144,14 +166,21 @@ impl RunContext<'_> {
         let disks = host_keys
             .iter()
             .filter_map(|name| Some(Entry::DataDisk(name, &self.next_data_disk(name)?).tag()));
-        let kinds = [TagKind::DataDisk, TagKind::AdmittedOperators];
+        let sources = host_keys
+            .iter()
+            .filter_map(|name| Some(Entry::DiskSource(name, &self.source_of_next_disk(name)?).tag()));
+        let kinds = [TagKind::DataDisk, TagKind::DiskSource, TagKind::AdmittedOperators];
         let of_old_machines = host_keys.iter().flat_map(|name| kinds.map(|kind| kind.key_for(name)));
         let drop = of_old_machines.chain(drop.iter().cloned()).collect::<Vec<_>>();
         let operators = OperatorList::of(self.desired.operators(self.observed));
         let admitted =
             host_keys.iter().filter(|_| !operators.is_empty()).map(|name| operators.node_tag(name));
-        self.update_tags(work, &set.chain(keys).chain(disks).chain(admitted).collect::<Vec<_>>(), &drop)
-            .await?;
+        self.update_tags(
+            work,
+            &set.chain(keys).chain(disks).chain(sources).chain(admitted).collect::<Vec<_>>(),
+            &drop,
+        )
+        .await?;
         self.known().host_keys.extend(pairs);
         Ok(())
     }

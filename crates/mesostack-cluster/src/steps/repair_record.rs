@@ -3,7 +3,7 @@
 use mesostack_messages::{counted, events::Work};
 use serde::Serialize;
 
-use super::{RunContext, Sign, StepKind, StepResult};
+use super::{Effect, RunContext, Sign, StepKind, StepResult};
 use crate::state::join_first_few;
 
 /// Writes the tags that others have deleted, and completes the copy of the network's tags.
@@ -17,6 +17,7 @@ pub struct RepairRecord {
 
 impl StepKind for RepairRecord {
     const KIND: &'static str = "repair_record";
+    const EFFECT: Effect = Effect::WritesTags;
 
     fn name(&self) -> String {
         "repair tags".to_owned()

@@ -216,6 +216,8 @@ fn of_data_disks() -> Vec<Action> {
         DeleteSnapshotPolicy { disk: disk(), interval, policy: "1".into() }.into(),
         TakeSnapshot { agent: agent(), disk: disk(), snapshot: "first".to_owned() }.into(),
         DeleteSnapshot { agent: agent(), snapshot: snapshot() }.into(),
+        MarkBackupFinished { agent: agent(), snapshot: "first".to_owned() }.into(),
+        MarkRestore { set: Vec::new() }.into(),
     ]
 }
 
@@ -227,13 +229,18 @@ fn plans_and_events_of_each_kind_of_step_are_pinned() {
         ResumeTasks { agents: Vec::new() }.into(),
         AwaitService { nodes: Vec::new() }.into(),
     ];
-    let lines = one_of_each().into_iter().chain(of_data_disks()).chain(of_stops).map(|action| {
-        let mut plan = Plan::default();
-        plan.add(action.clone(), [], []);
-        // What events and journals say, then what `plan --json` says: as text, since the order of the fields counts too.
-        let event = json!({ "graph": plan.graph(), "needs_key": plan.needs_key() });
-        let document = serde_json::to_string(&plan).expect("a document");
-        format!("{}\n  {event}\n  {document}\n", action.kind())
-    });
+    let lines = one_of_each()
+        .into_iter()
+        .chain(of_data_disks())
+        .chain(of_stops)
+        .chain([PreventDestruction.into(), AllowDestruction.into()])
+        .map(|action| {
+            let mut plan = Plan::default();
+            plan.add(action.clone(), [], []);
+            // What events and journals say, then what `plan --json` says: as text, since the order of the fields counts too.
+            let event = json!({ "graph": plan.graph(), "needs_key": plan.needs_key() });
+            let document = serde_json::to_string(&plan).expect("a document");
+            format!("{}\n  {event}\n  {document}\n", action.kind())
+        });
     insta::assert_snapshot!(lines.collect::<String>());
 }

@@ -108,6 +108,8 @@ pub enum Cause {
         loss: String,
         remedy: String,
     },
+    /// The agent's data disk exists, and is attached to no machine.
+    DataDiskDetached,
     /// With the time of the newest finished snapshot of the agent's data disk, if the disk has a snapshot.
     SnapshotOverdue(Option<String>),
     /// With the time of a failed snapshot of the agent's data disk. No later snapshot has finished.
@@ -216,7 +218,7 @@ impl Cause {
             OperatorsOutdated | OperatorsUnapplied(_) | KeyRefused | HostKeyChanged => "access",
             ChangeMissed(_) | ChangeInterrupted(_) => "access",
             ServiceStopped(_) => "service",
-            DiskNearlyFull { .. } | DataDiskLost { .. } => "disk",
+            DiskNearlyFull { .. } | DataDiskDetached | DataDiskLost { .. } => "disk",
             SnapshotOverdue(_) | SnapshotFailed(_) | SnapshotPolicyMissing => "snapshot",
             ClockDiffers { .. } => "clock",
             CertificateExpires { .. } | IngressCertificateExpires { .. } | OrderFails { .. } => "certificate",
@@ -373,6 +375,7 @@ impl Problem {
             ),
             Cause::ServiceStopped(unit) => format!("`mesostack ssh {node} -- sudo systemctl restart {unit}` starts it"),
             Cause::DataDiskLost { remedy, .. } => remedy.clone(),
+            Cause::DataDiskDetached => "`mesostack heal` attaches the disk again".to_owned(),
             Cause::SnapshotFailed(_) => {
                 "the events SNAPSHOT.CREATE in CloudStack have the reason. The next finished snapshot ends this finding".to_owned()
             }
@@ -541,6 +544,7 @@ impl fmt::Display for Problem {
             }
             Cause::ServiceStopped(unit) => write!(f, "{unit} does not run on {node}"),
             Cause::DataDiskLost { loss, .. } => f.write_str(loss),
+            Cause::DataDiskDetached => write!(f, "the data disk of {node} is detached"),
             Cause::SnapshotFailed(time) => {
                 write!(f, "the snapshot of the data disk of {node} from {time} has failed")
             }

@@ -10,7 +10,11 @@ use mesostack_node::{Nodes, RefusedLogin, SimulatedNodes};
 use miette::Result;
 use tokio::time::Instant;
 
-use super::Planned;
+use super::{
+    Planned,
+    harm::{Harm, Harms},
+    permit::Permit,
+};
 use crate::{Inventory, OBSERVE_TIMEOUT, Operation, check_machines_are_real};
 
 /// Time limit for the login that tries the key in use.
@@ -86,6 +90,24 @@ impl Operation<'_> {
             Some(Refusal::Volumes(at_risk)) => Err(UserError::new(at_risk.to_string(), volumes_help).into()),
             Some(Refusal::Obstacles(obstacles)) => check_obstacles(&obstacles, &self.source),
         }
+    }
+
+    /// Checks a command's first plan against its permit. Returns the harms that the user has to read before the question.
+    ///
+    /// The driver calls this for each command. A command calls it too where the refusal has to come earlier, or in a dry run.
+    pub(crate) async fn check_permit(&self, permit: &Permit, planned: &Planned) -> Result<Harms> {
+        permit.check_state(&planned.observed, &self.source)?;
+        permit.check_effects(&planned.plan)?;
+        let allowed = permit.harms.concat();
+        let mut harms = Harms::of(planned, &self.desired.spec).without(&allowed);
+        if !allowed.contains(&Harm::WiderAccess) {
+            harms.add_public_groups(self, planned).await?;
+        }
+        harms.check(permit.harms_if_read)?;
+        if !self.command.waits_for_answers() {
+            harms.check_unread()?;
+        }
+        Ok(harms)
     }
 
     /// Checks that a plan has no obstacles, and that its steps on nodes have real machines.

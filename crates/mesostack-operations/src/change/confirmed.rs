@@ -8,22 +8,44 @@ use mesostack_config::Access;
 use mesostack_messages::events::{Event, Listener, Outcome};
 use miette::Result;
 
-use super::{Consent, Planned};
+use super::{
+    Consent, Planned,
+    harm::{Harm, Harms},
+    permit::{self, Permit},
+};
 use crate::{Interrupted, Operation, timeline::Estimate};
 
 /// An operation that the user has confirmed. Nothing else applies plans.
 pub(crate) struct Confirmed<'a> {
     pub(crate) operation: &'a Operation<'a>,
+    pub(super) permit: &'static Permit,
+    /// The harms that the user has read and confirmed.
+    pub(super) harms: Vec<Harm>,
     pub(super) consent: Consent,
 }
 
-impl Confirmed<'_> {
+impl<'a> Confirmed<'a> {
+    /// Takes the word of another program that its user has confirmed the plan.
+    fn by_other_program(operation: &'a Operation<'a>, plan: &Plan) -> Self {
+        Self { operation, permit: &permit::OF_OTHER_PROGRAM, harms: Vec::new(), consent: Consent::to(plan) }
+    }
+
+    /// Checks a plan against the permit, and against what the user has confirmed.
+    fn check(&self, planned: &Planned) -> Result<()> {
+        self.operation.check_can_run(planned)?;
+        self.permit.check_state(&planned.observed, &self.operation.source)?;
+        self.permit.check_effects(&planned.plan)?;
+        self.consent.check(planned)?;
+        // The consent has named each node that may be removed.
+        let allowed = [self.permit.harms.concat(), self.harms.clone(), vec![Harm::FewerNodes]].concat();
+        Ok(Harms::of(planned, &self.operation.desired.spec).without(&allowed).check(&[])?)
+    }
+
     /// Carries out a plan, and writes the journal of the run. Refuses a plan that removes more than the user has confirmed.
     pub(crate) async fn apply(&self, planned: Planned) -> Result<Applied> {
         let operation = self.operation;
-        operation.check_can_run(&planned)?;
+        self.check(&planned)?;
         let Planned { desired, observed, mut plan, estimate, .. } = planned;
-        self.consent.check(&observed, &plan)?;
         plan.volume_loss = self.consent.volume_loss.clone();
         let nodes = match operation.any_nodes(&observed) {
             Err(no_key) if plan.needs_key() => return Err(no_key),
@@ -92,7 +114,7 @@ impl Operation<'_> {
         estimate: Option<Estimate>,
     ) -> Result<Applied> {
         let planned = Planned { estimate, ..Planned::new(&self.desired, observed, plan.clone()) };
-        Confirmed { operation: self, consent: Consent::to(plan) }.apply(planned).await
+        Confirmed::by_other_program(self, plan).apply(planned).await
     }
 
     /// Carries out a plan that the user has confirmed, with the extra agents that it names.
@@ -107,7 +129,7 @@ impl Operation<'_> {
         estimate: Option<Estimate>,
     ) -> Result<Applied> {
         let planned = Planned { estimate, ..Planned::new(&self.desired, observed, plan.clone()) };
-        Confirmed { operation: self, consent: Consent::to(plan) }.apply_with_extra_agents(planned).await
+        Confirmed::by_other_program(self, plan).apply_with_extra_agents(planned).await
     }
 }
 

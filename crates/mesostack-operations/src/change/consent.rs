@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use mesostack_cluster::{Action, Observed, Plan, Sign, VolumeLoss};
+use mesostack_cluster::{Action, Desired, Observed, Plan, Sign, VolumeLoss};
 use mesostack_config::NodeName;
 use mesostack_messages::UserError;
+
+use super::Planned;
 
 /// The removals that the user has confirmed.
 #[derive(Debug, Default)]
@@ -48,8 +50,8 @@ impl Consent {
     }
 
     /// Checks that a plan removes only what the user has confirmed.
-    pub(super) fn check(&self, observed: &Observed, plan: &Plan) -> Result<(), UserError> {
-        let refused = plan.steps.iter().filter(|step| !self.allows(observed, &step.action));
+    pub(super) fn check(&self, Planned { desired, observed, plan, .. }: &Planned) -> Result<(), UserError> {
+        let refused = plan.steps.iter().filter(|step| !self.allows(desired, observed, &step.action));
         let lines = refused.filter_map(|step| step.line()).map(|(_, line)| format!("\n  - {line}"));
         let lines = lines.collect::<String>();
         if lines.is_empty() {
@@ -61,7 +63,7 @@ impl Consent {
         ))
     }
 
-    fn allows(&self, observed: &Observed, action: &Action) -> bool {
+    fn allows(&self, desired: &Desired, observed: &Observed, action: &Action) -> bool {
         if removal(action).is_none_or(|removal| self.removals.contains(&removal)) {
             return true;
         }
@@ -71,9 +73,13 @@ impl Consent {
             }
             Action::ClosePorts(step) => {
                 let rule = observed.firewall_rules.iter().find(|rule| rule.id == step.rule);
-                rule.and_then(|rule| rule.open_ports.as_ref()).is_some_and(|open| {
-                    self.extra_ports.iter().any(|port| (open.first..=open.last).contains(port))
-                })
+                let Some(open) = rule.and_then(|rule| rule.open_ports.as_ref()) else { return false };
+                // The agents have one range of ports. So the command has also opened the unused ports below those of extra agents.
+                let last_used = desired.agents(observed).iter().filter_map(|agent| agent.ssh_port).max();
+                let is_above_agents = last_used.is_some_and(|last| last < open.first);
+                self.extra_ports
+                    .iter()
+                    .any(|port| open.first <= *port && (*port <= open.last || is_above_agents))
             }
             // These resources are the cluster's own, hold no data, and become obsolete when machines are replaced.
             Action::RemoveNodeTags(_)

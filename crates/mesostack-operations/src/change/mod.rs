@@ -5,13 +5,16 @@
 //!                   └─ the command's proposal ──┘                   └─ its `carry_out` ─┘
 //! ```
 //!
-//! A command gives [`Operation::run`] a function that makes its [`Proposal`]. Only a [`Confirmed`] applies plans, and only the driver
-//! makes one. A command may plan again as often as it needs: the driver refuses each removal that the user has not confirmed.
+//! A command gives [`Operation::run`] its [`Permit`], and a function that makes its [`Proposal`]. Only a [`Confirmed`] applies plans,
+//! and only the driver makes one. A command may plan again as often as it needs: the driver checks each plan against the permit,
+//! and refuses each removal that the user has not confirmed.
 
 mod check;
 mod confirmed;
 mod consent;
 mod extra_agents;
+mod harm;
+pub(super) mod permit;
 mod planned;
 
 use futures::FutureExt;
@@ -22,7 +25,6 @@ use mesostack_cluster::{
 use mesostack_config::NodeName;
 use miette::Result;
 
-use self::consent::Consent;
 pub use self::{
     check::{Refusal, check_obstacles},
     confirmed::allowed_networks_hint,
@@ -33,6 +35,7 @@ pub(super) use self::{
     extra_agents::with_extra_agents,
     planned::{running_image, use_image},
 };
+use self::{consent::Consent, permit::Permit};
 use super::{CONFIRMATION_TIMEOUT, Operation};
 
 /// The result of a command's first half, which changes nothing.
@@ -68,6 +71,7 @@ impl Operation<'_> {
     /// A dry run takes no lease, and returns `None` in place of the question.
     pub(super) async fn run<T, F: AsyncFnOnce(&Confirmed<'_>, Planned) -> Result<T>>(
         &self,
+        permit: &'static Permit,
         propose: impl AsyncFnOnce(&Operation<'_>) -> Result<Proposal<T, F>>,
     ) -> Result<Option<T>> {
         let work = async |operation: &Operation<'_>| {
@@ -78,15 +82,29 @@ impl Operation<'_> {
                 }
             };
             operation.check_can_run(&planned)?;
-            planned.check_operators()?;
+            let harms = operation.check_permit(permit, &planned).boxed_local().await?;
             planned.plan.volume_loss.check()?;
+            let question = match (question, harms.warning()) {
+                (Some(question), Some(warning)) if !operation.command.is_dry_run() => {
+                    Some(format!("{warning}\n{question}"))
+                }
+                (Some(question), Some(warning)) => {
+                    operation.command.note(&warning);
+                    Some(question)
+                }
+                (question, _) => {
+                    harms.check(&[])?;
+                    question
+                }
+            };
             let consent = match question {
                 Some(question) if operation.confirm(&question).await? => Consent::to(&planned.plan),
                 None if !operation.command.is_dry_run() => Consent::default(),
                 _ => return Ok(None),
             };
             let consent = consent.and_machines_of(operation.desired.cluster(), nodes);
-            carry_out(&Confirmed { operation, consent }, *planned).boxed_local().await.map(Some)
+            let confirmed = Confirmed { operation, permit, harms: harms.kinds().collect(), consent };
+            carry_out(&confirmed, *planned).boxed_local().await.map(Some)
         };
         if self.command.is_dry_run() {
             return work(self).boxed_local().await;

@@ -4,7 +4,6 @@ use std::{collections::BTreeMap, fmt};
 
 use mesostack_cluster::{Action, Desired, Observed, Plan, ResourceRef, plan_keeping_marathon};
 use mesostack_config::Role;
-use mesostack_messages::UserError;
 use miette::Result;
 use serde::Serialize;
 
@@ -22,9 +21,6 @@ pub struct Planned {
     pub plan: Plan,
     /// The expected duration, if the user is told one.
     pub estimate: Option<Estimate>,
-    /// True for the plan of `apply`. Other commands change no operators, since their file may be outdated.
-    #[serde(skip)]
-    pub(crate) may_change_operators: bool,
 }
 
 impl Planned {
@@ -34,7 +30,7 @@ impl Planned {
         let mut obstacles = observed.record_obstacles();
         obstacles.retain(|obstacle| !plan.obstacles.contains(obstacle));
         plan.obstacles.extend(obstacles);
-        Self { desired: desired.clone(), observed, plan, estimate: None, may_change_operators: false }
+        Self { desired: desired.clone(), observed, plan, estimate: None }
     }
 
     /// Plans the steps from `observed` to `desired`. New machines get `image`, or else the image that `desired` names.
@@ -44,24 +40,6 @@ impl Planned {
         use_image(&mut observed, image);
         let plan = plan_keeping_marathon(desired, &mut observed);
         Self::new(desired, observed, plan)
-    }
-
-    /// Checks that only `apply` adds or removes an operator.
-    pub(crate) fn check_operators(&self) -> Result<(), UserError> {
-        let change =
-            self.plan.steps.iter().filter(|_| !self.may_change_operators).find_map(|step| {
-                match &step.action {
-                    Action::AdmitOperators(change)
-                        if !change.added.is_empty() || !change.removed.is_empty() =>
-                    {
-                        step.line()
-                    }
-                    _ => None,
-                }
-            });
-        let Some((_, line)) = change else { return Ok(()) };
-        let help = "get the team's present mesostack.toml, or run `mesostack apply` first: no other command changes the operators";
-        Err(UserError::new(format!("the file differs from the cluster in its {line}"), help))
     }
 
     /// Returns true if the nodes refuse the key in use after this plan.
@@ -87,6 +65,13 @@ impl Operation<'_> {
             self.lease.inspect(|lease| lease.expect_leftover_groups());
         }
         Ok(observed)
+    }
+
+    /// Reads the state of the cloud, with all that a plan for the [recorded agents](Desired::with_recorded_agents) needs.
+    pub(crate) async fn observe_for_repair(&self) -> Result<Observed> {
+        let observed = self.observe(&self.desired).await?;
+        let recorded = self.desired.with_recorded_agents(&observed);
+        if recorded.spec == self.desired.spec { Ok(observed) } else { self.observe(&recorded).await }
     }
 
     /// Reads the state of the cloud, and plans the steps to `desired`. See [`Planned::with_image`].

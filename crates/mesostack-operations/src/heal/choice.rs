@@ -80,6 +80,10 @@ pub fn next(case: &Case<'_>, history: &History, now: Instant) -> Next {
     if !stopped.is_empty() {
         return Next::Repair(Repair::Start(stopped));
     }
+    let detached = nodes(faults, |name, fault| *fault == NodeFault::DiskDetached && has_attempts(name));
+    if !detached.is_empty() {
+        return Next::Repair(Repair::AttachDisks(detached));
+    }
     if is_cut_off(case) {
         return Next::Wait("no master can be reached from here".to_owned());
     }
@@ -205,6 +209,7 @@ fn may_replace(
             return Err("no master leads, so a new agent could not register".to_owned());
         }
         NodeFault::Missing | NodeFault::Stopped => return Err("its machine does not start".to_owned()),
+        NodeFault::DiskDetached => return Err("its data disk could not be attached".to_owned()),
         // Only a repair of this run may have created it. An interrupted `apply` continues with the same machine.
         NodeFault::NotSetUp if attempts.machines == 0 => {
             return Err("it was not set up completely: `mesostack apply` continues the set-up".to_owned());

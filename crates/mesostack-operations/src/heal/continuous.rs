@@ -48,20 +48,29 @@ impl Healer<'_> {
         Ok(())
     }
 
+    fn use_file(&mut self, Document { spec, source, .. }: Document) {
+        self.operation.desired = Desired::of(&spec, self.operation.desired.key.clone());
+        self.operation.source = source;
+    }
+
     /// Reads the health of the cluster, and makes the next repair. Shows a state only if it differs from the one before.
     async fn round(&mut self, shown: &mut String, read_file: &dyn Fn() -> Result<Document>) -> Result<()> {
         let (found, next) = self.examine().await?;
         let event = match &next {
             Next::Repair(repair) => {
                 shown.clear();
-                let Document { spec, source, .. } = read_file()?;
-                self.operation.desired = Desired::of(&spec, self.operation.desired.key.clone());
-                self.operation.source = source;
+                self.use_file(read_file()?);
                 self.operation.fetch_missing_certificates().await?;
                 return self.repair(repair).await.map_err(|failed| failed.error);
             }
             Next::Wait(reason) => HealEvent::Waiting { reason },
-            Next::GivenUp(nodes) => HealEvent::GivenUp { nodes },
+            Next::GivenUp(nodes) => {
+                // A newer file can have the group that a repair needs.
+                if let Ok(document) = read_file() {
+                    self.use_file(document);
+                }
+                HealEvent::GivenUp { nodes }
+            }
             Next::Nothing if found.status.is_stopped() => {
                 HealEvent::Waiting { reason: "the cluster was stopped on purpose" }
             }

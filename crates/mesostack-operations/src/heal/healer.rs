@@ -27,8 +27,8 @@ pub struct Healer<'a> {
 pub(super) struct Finding {
     pub(super) status: Status,
     pub(super) faults: BTreeMap<NodeName, NodeFault>,
-    /// Agents whose lost disks have snapshots, with the reasons. Only a person can decide to go back to a snapshot.
-    pub(super) awaiting_restore: BTreeMap<NodeName, String>,
+    /// Agents that only a person can bring back, with the reasons: a lost disk has snapshots, or the file lacks the group of a lost agent.
+    pub(super) awaiting_person: BTreeMap<NodeName, String>,
 }
 
 impl<'a> Healer<'a> {
@@ -47,11 +47,11 @@ impl<'a> Healer<'a> {
         let now = Instant::now();
         self.history.observe(&found.faults, now);
         let next = match next(&Case { ailing: &found.faults, status: &found.status }, &self.history, now) {
-            Next::Nothing if !found.awaiting_restore.is_empty() => {
-                Next::GivenUp(found.awaiting_restore.clone())
+            Next::Nothing if !found.awaiting_person.is_empty() => {
+                Next::GivenUp(found.awaiting_person.clone())
             }
             Next::GivenUp(others) => {
-                Next::GivenUp(others.into_iter().chain(found.awaiting_restore.clone()).collect())
+                Next::GivenUp(others.into_iter().chain(found.awaiting_person.clone()).collect())
             }
             other => other,
         };
@@ -71,7 +71,7 @@ impl<'a> Healer<'a> {
         self.cloud.note_problems(status.as_ref().ok().map(|status| status.problems.as_slice()));
         let mut status = status?;
         if status.is_stopped() {
-            return Ok(Finding { status, faults: BTreeMap::new(), awaiting_restore: BTreeMap::new() });
+            return Ok(Finding { status, faults: BTreeMap::new(), awaiting_person: BTreeMap::new() });
         }
         if status.leading_master.is_none() {
             let endpoints = inventory.condition_endpoints(&status, false);
@@ -84,16 +84,26 @@ impl<'a> Healer<'a> {
         let lost = lost.filter_map(|lost| {
             Some((lost.node.as_ref()?.parse().ok()?, format!("{lost}. Next: {}", lost.next_step())))
         });
-        let awaiting_restore: BTreeMap<_, _> = lost
+        let mut awaiting_person: BTreeMap<_, _> = lost
             .filter(|(name, _)| observed.snapshots.may_exist_for(&host_name_of(&existing.spec, *name)))
             .collect();
-        faults.retain(|name, _| !awaiting_restore.contains_key(name));
+        // Otherwise the refusal for such an agent would also hold back the other lost agents.
+        for (name, _) in faults.iter().filter(|(_, fault)| **fault == NodeFault::Missing) {
+            if let Some(group) = super::repair::unknown_group(&operation.desired.spec, &observed, *name) {
+                let reason = format!(
+                    "mesostack.toml lacks the group {} with its offering and its flags. Next: get the team's present mesostack.toml",
+                    group.escape_debug()
+                );
+                awaiting_person.entry(*name).or_insert(reason);
+            }
+        }
+        faults.retain(|name, _| !awaiting_person.contains_key(name));
         if faults.is_empty() {
             let endpoints = inventory.condition_endpoints(&status, false);
             let asked = stop.run_until_cancelled(stopped_services(&*self.nodes, &endpoints, deadline));
             status.problems.extend(asked.await.into_iter().flatten());
         }
         status.problems.extend(inventory.outdated_logins());
-        Ok(Finding { faults, status, awaiting_restore })
+        Ok(Finding { faults, status, awaiting_person })
     }
 }

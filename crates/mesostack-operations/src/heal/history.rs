@@ -70,7 +70,7 @@ impl History {
             let node = self.nodes.entry(name).or_default();
             node.last = Some(now);
             match repair {
-                Repair::Start(_) | Repair::Create(_) => node.machines += 1,
+                Repair::Start(_) | Repair::Create(_) | Repair::AttachDisks(_) => node.machines += 1,
                 Repair::Restart(daemons) if daemons[&name].is_empty() => node.started_services = true,
                 Repair::Restart(_) => node.restarts += 1,
                 Repair::Replace(_) => node.replacements += 1,

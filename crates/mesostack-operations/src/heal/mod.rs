@@ -53,13 +53,15 @@ pub enum Repair {
     Replace(NodeName),
     /// Gives a master the logins that it has missed.
     SetUp(NodeName),
+    /// Attaches the detached data disks of agents.
+    AttachDisks(BTreeSet<NodeName>),
 }
 
 impl Repair {
     /// Returns the nodes that the repair changes.
     pub fn nodes(&self) -> BTreeSet<NodeName> {
         match self {
-            Self::Start(nodes) | Self::Create(nodes) => nodes.clone(),
+            Self::Start(nodes) | Self::Create(nodes) | Self::AttachDisks(nodes) => nodes.clone(),
             Self::Restart(services) => services.keys().copied().collect(),
             Self::Replace(node) | Self::SetUp(node) => [*node].into(),
         }
@@ -72,6 +74,7 @@ impl Repair {
             Self::Restart(_) => "restart",
             Self::Replace(_) => "replace",
             Self::SetUp(_) => "set_up",
+            Self::AttachDisks(_) => "attach_disk",
         }
     }
 }
@@ -91,6 +94,7 @@ impl fmt::Display for Repair {
                 });
                 write!(f, "restart {}", services.collect::<Vec<_>>().join("; "))
             }
+            Self::AttachDisks(nodes) => write!(f, "attach the data disk of {}: detached", list(nodes)),
             Self::Replace(node) => write!(f, "replace {node}: it stays broken"),
             Self::SetUp(node) => write!(f, "set up {node}: it has missed the removal of a login"),
         }

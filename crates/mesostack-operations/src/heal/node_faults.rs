@@ -6,6 +6,8 @@ use mesostack_cluster::{Desired, MachineState, Observed};
 use mesostack_config::NodeName;
 use mesostack_node::{AgentState, Fault, Status, Unit};
 
+use crate::Inventory;
+
 /// Fault of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NodeFault {
@@ -23,6 +25,8 @@ pub enum NodeFault {
     Recovering(BTreeSet<Unit>),
     /// Mesos never accepts this agent again.
     Gone,
+    /// The agent's machine runs without its data disk.
+    DiskDetached,
 }
 
 /// Finds the nodes that do not work. `desired` is the existing cluster; see [`Desired::existing`].
@@ -43,6 +47,11 @@ pub fn node_faults(desired: &Desired, observed: &Observed, status: &Status) -> B
             }
             Some(MachineState::Running) if status.has_unfinished_set_up(&name.to_string()) => {
                 Some(NodeFault::NotSetUp)
+            }
+            Some(MachineState::Running)
+                if Inventory { desired, observed }.runs_without_disk(&wanted.host_name) =>
+            {
+                Some(NodeFault::DiskDetached)
             }
             Some(MachineState::Running) => of_daemons.remove(name.to_string().as_str()),
         };

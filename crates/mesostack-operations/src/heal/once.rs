@@ -71,7 +71,7 @@ impl Healer<'_> {
     pub async fn preview(&mut self) -> Result<HealPreview> {
         let (found, _) = self.examine().await?;
         let (repairs, mut given_up) = steps(&Case { ailing: &found.faults, status: &found.status });
-        given_up.extend(found.awaiting_restore);
+        given_up.extend(found.awaiting_person);
         let whole = self.operation.plan(&self.operation.desired, None).await?;
         let mut differences = Vec::new();
         for repair in &repairs {
@@ -159,8 +159,9 @@ impl Healer<'_> {
 
     /// Finds out whether `apply` would change more than machines that do not run.
     fn differs_from_file(whole: Planned, faults: &BTreeMap<NodeName, NodeFault>) -> bool {
-        let nodes =
-            faults.iter().filter(|(_, fault)| matches!(fault, NodeFault::Missing | NodeFault::Stopped));
+        let nodes = faults.iter().filter(|(_, fault)| {
+            matches!(fault, NodeFault::Missing | NodeFault::Stopped | NodeFault::DiskDetached)
+        });
         let nodes = nodes.map(|(name, _)| *name).collect();
         let limited = limited_to(&whole.desired, &whole.observed, nodes, None);
         let limited = Planned::with_image(&limited, whole.observed, None).plan;

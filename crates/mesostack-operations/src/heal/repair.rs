@@ -7,16 +7,16 @@ use std::{
 
 use futures::{FutureExt, future::join_all};
 use mesostack_cluster::{Desired, Observed, Plan, RequestedChanges, Unfinished};
-use mesostack_config::NodeName;
+use mesostack_config::{NodeName, Spec};
 use mesostack_messages::{ErrorContext, UserError, events::Steps};
-use mesostack_node::{Status, Unit};
+use mesostack_node::{Status, Unit, host_name_of};
 use miette::{Report, Result};
 use tokio::time::Instant;
 
 use super::{Healer, LOST_MASTERS, Repair, events::HealEvent, keep_running_image};
 use crate::{
-    Inventory, Operation, Planned, Refusal,
-    change::{Confirmed, Proposal},
+    Interrupted, Inventory, Operation, Planned, Refusal,
+    change::{Confirmed, Proposal, permit},
 };
 
 /// Time limit for restarting the services of a node.
@@ -45,11 +45,19 @@ impl Healer<'_> {
     pub(super) async fn repair(&mut self, repair: &Repair) -> Result<(), Failed> {
         let (operation, mut is_counted) = (self.operation.clone(), false);
         let (healer, counts) = (&mut *self, &mut is_counted);
-        let repairing = operation.run(async move |operation| {
+        let repairing = operation.run(&permit::HEAL, async move |operation| {
             let planned = match healer.plan(operation, repair).await? {
                 Ok(planned) => planned,
                 Err(ended) => return Ok(Proposal::Done(ended)),
             };
+            // A refused repair does not end the run, which goes on with the other nodes.
+            if let Err(error) = operation.check_permit(&permit::HEAL, &planned).await {
+                if error.is::<Interrupted>() {
+                    return Err(error);
+                }
+                let next = error.help().map(|help| format!(". Next: {help}")).unwrap_or_default();
+                return Ok(Proposal::Done(Ended::Refused(format!("{error}{next}"))));
+            }
             // The user has agreed to the repair of all broken nodes before the lease was taken.
             let nodes = Vec::from_iter(repair.nodes());
             Ok(Proposal::replacing(nodes, None, planned, async move |confirmed, planned| {
@@ -112,12 +120,9 @@ impl Healer<'_> {
             let observed = operation.observe_existing().await?;
             return Ok(Ok(Planned::new(&operation.desired.existing(&observed), observed, Plan::default())));
         }
-        let mut planned = plan_repair(
-            &operation.desired,
-            operation.observe(&operation.desired).await?,
-            repair,
-            &found.status,
-        );
+        let observed = operation.observe_for_repair().await?;
+        let mut planned =
+            plan_repair(&operation.with_public_groups(&observed).await?, observed, repair, &found.status);
         Ok(match operation.refusal(&mut planned).await? {
             None => {
                 let differences = &planned.plan.machine_differences();
@@ -193,9 +198,21 @@ pub(super) fn plan_repair(
     status: &Status,
 ) -> Planned {
     let replaced = if let Repair::Replace(node) = repair { Some(*node) } else { None };
+    let has_unknown_group =
+        repair.nodes().into_iter().any(|node| unknown_group(&desired.spec, &observed, node).is_some());
     let desired = limited_to(desired, &observed, repair.nodes(), replaced);
     keep_running_image(&mut observed, &desired, repair, status);
-    Planned::with_image(&desired, observed, None)
+    let mut planned = Planned::with_image(&desired, observed, None);
+    // A machine starts with the configuration that it has.
+    if has_unknown_group && matches!(repair, Repair::Start(_) | Repair::AttachDisks(_)) {
+        planned.plan = planned.plan.infrastructure_only();
+    }
+    planned
+}
+
+/// Returns the group of an agent, if the file lacks that group.
+pub(super) fn unknown_group<'a>(file: &Spec, observed: &'a Observed, node: NodeName) -> Option<&'a str> {
+    observed.record().group(&host_name_of(file, node)).filter(|group| file.cluster.group(group).is_none())
 }
 
 /// Limits the changes to these nodes, in the cluster with the nodes that it had. `replace` gets a new virtual machine.

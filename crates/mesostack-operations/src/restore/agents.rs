@@ -12,7 +12,7 @@ use mesostack_node::{AgentState, AgentStatus};
 use miette::Result;
 use tokio::time::Instant;
 
-use crate::{HEALTH_TIMEOUT, Operation, Services};
+use crate::{HEALTH_TIMEOUT, Inventory, Operation, Services};
 
 const STEP: &str = "check that the masters know the agents";
 /// Time limit for the agents. An agent pauses for up to a minute between two attempts to register.
@@ -27,7 +27,9 @@ pub(super) async fn await_registration(
     has_new_masters: bool,
     listener: Arc<dyn Listener>,
 ) -> Result<()> {
-    let (inventory, steps) = (operation.inventory(observed), Steps { phase: "restore", listener });
+    let desired = &operation.desired.with_recorded_agents(observed);
+    let inventory = Inventory { desired, observed };
+    let steps = Steps { phase: "restore", listener };
     let absent = inventory.absent_nodes();
     // New masters list the agents soon. Others can have no leader for good.
     let mut expects_list = has_new_masters;

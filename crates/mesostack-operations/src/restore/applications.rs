@@ -13,7 +13,10 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{LONGEST, MARATHON_TIMEOUT};
-use crate::{Operation, Planned, change::Proposal};
+use crate::{
+    Operation, Planned,
+    change::{Proposal, permit},
+};
 
 /// The ids of the definitions that Marathon gets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -46,8 +49,9 @@ pub async fn restore_applications(
     backup: &Backup,
     replace: bool,
 ) -> Result<Option<Sent>> {
-    let restoring = operation.run(async |operation| {
+    let restoring = operation.run(&permit::RESTORE_APPLICATIONS, async |operation| {
         let observed = operation.observe_existing().await?;
+        permit::RESTORE_APPLICATIONS.check_state(&observed, &operation.source)?;
         let masters = operation.inventory(&observed).masters()?;
         let nodes = operation.nodes()?;
         let asking = async {

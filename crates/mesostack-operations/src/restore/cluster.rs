@@ -1,11 +1,13 @@
 //! Creates a cluster from a backup: first the disks and the machines, then the secrets, and then ZooKeeper's data.
 //!
-//! A tag names the backup until the data is back. So the same command continues, and no other command changes the cluster meanwhile.
+//! A tag names the backup until the data and its applications are back. So the same command continues, and no other command changes the cluster meanwhile.
 
 use std::{collections::BTreeMap, fmt::Write};
 
 use mesostack_apps::backup::{Backup, Keys, RestoreTarget, Summary, compare};
-use mesostack_cluster::{ClusterRestore, Desired, DiskSource, Observed, plan_disk_restores};
+use mesostack_cluster::{
+    ClusterRestore, Desired, DiskSource, Observed, plan_disk_restores, plan_restored_mark,
+};
 use mesostack_messages::UserError;
 use mesostack_node::{
     marathon_role,
@@ -21,7 +23,7 @@ use super::{
 use crate::{
     Operation, Planned,
     apply::provide_key,
-    change::{Confirmed, Proposal},
+    change::{Confirmed, Proposal, permit},
     check_obstacles, kept_secrets,
 };
 
@@ -38,6 +40,9 @@ struct Overview<'a> {
     not_returned: Vec<String>,
     /// True if an earlier restore was interrupted.
     continues: bool,
+    /// True if the logins, the secrets and the authority return as the backup has them.
+    #[serde(skip)]
+    has_secrets: bool,
 }
 
 /// Returns true if a restore has to create the cluster, or to finish its creation.
@@ -61,10 +66,11 @@ pub async fn restore_cluster(
     for file in saved.iter().flat_map(|saved| operation.desired.spec.take_certificates(&saved.certificates)) {
         operation.command.note(&format!("{} is missing here, so the backup's copy is used", file.display()));
     }
-    role_change(request.backup, marathon_role(&operation.desired.spec))?;
+    let help = "set `tasks.role` in the file to that role, and run the restore again. Do not apply the file first, which makes empty disks";
+    role_change(request.backup, marathon_role(&operation.desired.spec), help)?;
     let protection = Protection::of_new_cluster(operation.desired.spec.security.measures);
     let secrets = protection.and(saved).map(|saved| saved.secrets);
-    let restoring = operation.run(async |operation| {
+    let restoring = operation.run(&permit::RESTORE_CLUSTER, async |operation| {
         let (planned, has_all_data) =
             Box::pin(propose(operation, &mut request, secrets.as_ref(), choice)).await?;
         Ok(Proposal::ask(
@@ -82,9 +88,12 @@ pub async fn restore_cluster(
                     .filter_map(|one| one["id"].as_str())
                     .filter(|_| has_all_data)
                     .map(str::to_owned);
-                volumes::await_applications(confirmed, &observed, &ids.collect(), None)
-                    .await
-                    .map(|()| restored)
+                let awaited = volumes::await_applications(confirmed, &observed, &ids.collect(), None).await;
+                // After an interruption the tag stays, so that the same command only waits again.
+                if !operation.stop.is_cancelled() {
+                    end_recovery(confirmed, observed).await?;
+                }
+                awaited.map(|()| restored)
             },
         ))
     });
@@ -125,6 +134,7 @@ async fn propose(
         disks: &disks,
         not_returned: not_returned(&desired, request.backup, secrets.is_some()),
         continues: observed.interrupted_restore().is_some(),
+        has_secrets: secrets.is_some(),
     };
     let text = overview.text(&observed, &manifest.cluster, desired.cluster());
     // Marathon destroys the volumes that the backup does not know. On a new copy of a snapshot, that loses nothing.
@@ -132,12 +142,11 @@ async fn propose(
     let is_unused = |agent: &String| {
         wanted.machine(agent).is_none() || matches!(disks.get(agent), Some(DiskSource::Snapshot(_)))
     };
-    let has_only_copies = !overview.continues && observed.data_disks.by_agent.keys().all(is_unused);
+    let has_only_copies = observed.is_new_cluster() && observed.data_disks.by_agent.keys().all(is_unused);
     request.destroy_volumes |= has_only_copies;
     let has_all_data = !disks.is_empty() && disks.values().all(|source| *source != DiskSource::Empty);
     let plan = plan_disk_restores(&desired, &mut observed, &disks, None);
-    let mut planned = Planned::new(&desired, observed, plan);
-    planned.may_change_operators = true;
+    let planned = Planned::new(&desired, observed, plan);
     check_obstacles(&planned.plan.obstacles, &operation.source)?;
     show_with_plan(operation, "restore_cluster", &planned, (&overview, &text))?;
     Ok((planned, has_all_data))
@@ -165,11 +174,16 @@ async fn create(
             })
             .await
     };
-    let has_data = secrets.is_some() && confirmed.with_journal(filling).await?;
+    let has_data = planned.observed.record().has_restored_data()
+        || secrets.is_some() && confirmed.with_journal(filling).await?;
     confirmed.apply(planned).await?;
     if !has_data {
         let (Planned { observed, .. }, prepared) = Box::pin(Prepared::new(operation, request, keys)).await?;
-        return Ok((Box::pin(prepared.restore(confirmed, observed.clone())).await?, observed));
+        let replacing = async |listener| prepared.replace_data(operation, &observed, listener).await;
+        let restored = Box::pin(confirmed.with_journal(replacing)).await?;
+        let mark = plan_restored_mark(&operation.desired, &observed);
+        confirmed.apply(Planned::new(&operation.desired, observed, mark)).await?;
+        return Ok((restored, operation.observe_existing().await?));
     }
     let observed = operation.observe_existing().await?;
     let masters = all_masters(operation, &observed)?;
@@ -178,15 +192,16 @@ async fn create(
     let present = present.ok_or_else(|| {
         UserError::new("the restored Marathon does not answer", "`mesostack status` shows why")
     })?;
-    end_recovery(confirmed, observed.clone()).await?;
-    match compare(&present, &request.backup.definitions).missing.as_slice() {
-        [] => Ok((Restored::of(operation, request, None), observed)),
-        missing => Err(UserError::new(
-            format!("the restored Marathon lacks {}", missing.join(", ")),
-            "--apps-only sends these applications",
-        )
-        .into()),
+    let missing = compare(&present, &request.backup.definitions).missing;
+    if missing.is_empty() {
+        return Ok((Restored::of(operation, request, None), observed));
     }
+    end_recovery(confirmed, observed).await?;
+    Err(UserError::new(
+        format!("the restored Marathon lacks {}", missing.join(", ")),
+        "--apps-only sends these applications",
+    )
+    .into())
 }
 
 fn not_returned(desired: &Desired, backup: &Backup, has_secrets: bool) -> Vec<String> {
@@ -231,6 +246,10 @@ impl Overview<'_> {
             }
         }
         text.extend(self.not_returned.iter().map(|what| format!("  does not return: {what}\n")));
+        if self.has_secrets {
+            text.push_str("! the named logins, the secrets and the authority return as the backup has them, even if they were removed or revoked \
+                 since. Whoever has known these values can use them again, until you remove them or run `mesostack rotate --revoke`\n");
+        }
         if original != cluster {
             let _ = writeln!(
                 text,

@@ -13,7 +13,7 @@ use serde::Serialize;
 use super::{DiskChoice, disk_choice::state_text, show_with_plan, volumes};
 use crate::{
     OBSERVE_TIMEOUT, Operation, Planned,
-    change::{Proposal, running_image, use_image},
+    change::{Proposal, permit, running_image, use_image},
     check_obstacles,
 };
 
@@ -40,7 +40,7 @@ pub async fn restore_disk(
     node: NodeName,
     choice: &DiskChoice,
 ) -> Result<Option<RestoredDisk>> {
-    let restoring = operation.run(async |operation| {
+    let restoring = operation.run(&permit::RESTORE_DISK, async |operation| {
         let (planned, restored) = Box::pin(propose(operation, node, choice)).await?;
         Ok(Proposal::ask("Restore this disk?", planned, async move |confirmed, planned| {
             let observed = planned.observed.clone();
@@ -68,7 +68,8 @@ async fn propose(
     choice: &DiskChoice,
 ) -> Result<(Planned, RestoredDisk)> {
     let agent = host_name_of(&operation.desired.spec, node);
-    let mut observed = operation.observe(&operation.desired).await?;
+    let mut observed = operation.observe_for_repair().await?;
+    permit::RESTORE_DISK.check_state(&observed, &operation.source)?;
     operation.read(observed.read_snapshot_limits(&operation.client)).await?;
     operation.read(observed.read_limits(&operation.client)).await?;
     let changes =

@@ -38,13 +38,15 @@ impl DiskChoice {
             return refused("a disk has only one source".to_owned(), "Give either one --snapshot or --empty");
         }
         if self.empty {
-            return match observed.lost_data_disk(agent).is_some() || unfinished.is_some() {
-                true => Ok(DiskSource::Empty),
-                false => refused(
-                    format!("the data disk of {agent} is not lost"),
-                    "--empty is only for a lost disk",
-                ),
+            // Only a disk that no machine has used is known to be the empty disk of an interrupted restore.
+            if observed.lost_data_disk(agent).is_some() || unfinished.is_some_and(|disk| disk.is_new) {
+                return Ok(DiskSource::Empty);
+            }
+            let help = match unfinished {
+                Some(_) => "`mesostack apply` finishes the agent's set-up with its present disk",
+                None => "--empty is only for a lost disk",
             };
+            return refused(format!("the data disk of {agent} is not lost"), help);
         }
         if let Some(id) = &self.kept_disk {
             let former = observed
@@ -67,13 +69,9 @@ impl DiskChoice {
         let (named, all) = (self.snapshots.first(), observed.snapshots.of(agent));
         let is_copy_of =
             |one: &Snapshot| present.is_some_and(|disk| disk.reference.name == name_of_copy(agent, &one.id));
-        let disk = present.map(|disk| disk.reference.id.as_str()).or(observed.lost_data_disk(agent));
         let chosen = match named {
             Some(text) => all.iter().find(|one| is_named(one, text)),
-            // The newest state of a copy without snapshots of its own is its source.
-            None => {
-                all.iter().find(|one| Some(one.volume.as_str()) == disk || is_copy_of(one)).or(all.first())
-            }
+            None => observed.snapshot_to_restore(agent),
         };
         let Some(snapshot) = chosen else {
             return refused(
@@ -135,6 +133,18 @@ impl DiskChoice {
                 .get(&agent)
                 .filter(|disk| disk.is_tagged)
                 .map(|disk| &disk.reference);
+            if let Some((named, disk)) = named.zip(present)
+                && observed.machine(&agent).is_some()
+                && disk.name != name_of_copy(&agent, &named.id)
+            {
+                let message = format!(
+                    "the snapshot {} cannot be used, since the interrupted restore has given {agent} the disk {}",
+                    named.id, disk.name
+                );
+                let help = "Finish the restore without that option, and then use `mesostack restore --disk`. Or remove the unfinished cluster \
+                            with `mesostack destroy`, which keeps disks and snapshots, and begin again";
+                return refused(message, help);
+            }
             let snapshot = named.or(of_backup);
             let is_chosen = |disk: &&ResourceRef| {
                 let is_of_backup = saved.data_disk.as_deref() == Some(disk.id.as_str())

@@ -10,6 +10,7 @@ mod secrets;
 mod volumes;
 
 use std::{
+    collections::BTreeSet,
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
@@ -44,13 +45,17 @@ pub use self::{
 };
 use super::{
     Operation, Planned, Services,
-    change::{Confirmed, Proposal},
+    change::{Confirmed, Proposal, permit},
 };
 
 /// Time limit for each part of the work in a run without a deadline. Large data takes most of it.
 pub const LONGEST: Duration = Duration::from_secs(2 * 60 * 60);
 /// Time limit for Marathon's first answer.
 const MARATHON_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The advice for a running cluster whose Marathon has another role than the backup needs.
+const ROLE_HELP: &str =
+    "give Marathon that role in the file and apply it first, or use --apps-only, which changes the roles";
 
 /// The request for a restore.
 #[derive(Clone, Copy, Debug)]
@@ -130,7 +135,7 @@ pub async fn restore_with(
     request: RestoreRequest<'_>,
     keys: Keys,
 ) -> Result<Option<Restored>> {
-    let restoring = operation.run(async |operation| {
+    let restoring = operation.run(&permit::RESTORE_DATA, async |operation| {
         let (planned, prepared) = Prepared::new(operation, request, keys).await?;
         Ok(Proposal::ask("Replace ZooKeeper's data?", planned, async move |confirmed, planned| {
             prepared.restore(confirmed, planned.observed).await
@@ -160,6 +165,7 @@ impl<'a> Prepared<'a> {
         let (desired, backup) = (&operation.desired, request.backup);
         let mut planned = recovery_end(operation, operation.observe_existing().await?);
         operation.check(&mut planned, "nothing was changed").await?;
+        operation.inventory(&planned.observed).check_not_stopped()?;
         let masters = all_masters(operation, &planned.observed)?;
         let nodes = operation.nodes()?;
         let asking = async {
@@ -169,10 +175,15 @@ impl<'a> Prepared<'a> {
             let present = present_definitions(&*nodes, &masters).await;
             let role = nodes.stored_roles(&masters).await.ok().and_then(|stored| stored.role);
             let role = role.unwrap_or_else(|| marathon_role(&desired.spec).to_owned());
-            let role_change = role_change(backup, &role)?;
-            let found = VolumeSearch::new(desired, &planned.observed, Some(&*nodes)).on_all_agents().await;
-            let volumes =
-                found.loss.volumes.into_iter().filter(|volume| is_unknown_to(backup, volume)).collect();
+            let role_change = role_change(backup, &role, ROLE_HELP)?;
+            let search = VolumeSearch::new(desired, &planned.observed, Some(&*nodes));
+            let found = search.on_all_agents().await;
+            // An agent without a machine has its volumes on its data disk.
+            let has_disk =
+                |volume: &PersistentVolume| planned.observed.data_disks.by_agent.contains_key(&volume.agent);
+            let on_disks = search.of_marathon().await.into_iter().flatten().filter(has_disk);
+            let volumes = found.loss.volumes.into_iter().chain(on_disks).collect::<BTreeSet<_>>();
+            let volumes = volumes.into_iter().filter(|volume| is_unknown_to(backup, volume)).collect();
             let is_allowed = request.destroy_volumes;
             let overview = RestoreOverview {
                 volume_loss: VolumeLoss { volumes, unchecked_agents: Vec::new(), is_allowed },
@@ -292,13 +303,13 @@ fn recovery_end(operation: &Operation<'_>, observed: Observed) -> Planned {
 }
 
 /// Returns the move of the backup's applications to Marathon's role. Fails if some cannot move.
-fn role_change(backup: &Backup, role: &str) -> Result<Option<RoleChange>> {
+fn role_change(backup: &Backup, role: &str, help: &str) -> Result<Option<RoleChange>> {
     let Definitions { apps, pods, .. } = backup.definitions.clone();
     let change = RoleChange::of(&StoredRoles { role: Some(role.to_owned()), apps, pods }, role);
-    change.as_ref().map_or(Ok(()), RoleChange::check).map_err(|conflict| {
-            let help = "give Marathon that role in the file and apply it first, or use --apps-only, which changes the roles";
-            UserError::new(format!("the backup cannot be restored: {conflict}"), help)
-        })?;
+    change
+        .as_ref()
+        .map_or(Ok(()), RoleChange::check)
+        .map_err(|conflict| UserError::new(format!("the backup cannot be restored: {conflict}"), help))?;
     Ok(change)
 }
 

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::{
     Operation,
-    change::Proposal,
+    change::{Proposal, permit},
     logins::{carry_out, plan, read_secrets},
     protect::{APPLY_FIRST, after_plan, protection_of},
 };
@@ -21,7 +21,7 @@ pub async fn restore_secrets(
     saved: &Secrets,
     replaces: bool,
 ) -> Result<Option<Vec<String>>> {
-    let restoring = operation.run(async |operation| {
+    let restoring = operation.run(&permit::SECRETS, async |operation| {
         let mut planned = plan(operation, &operation.desired, operation.observe(&operation.desired).await?).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
         let (mut secrets, recorded) = (read_secrets(operation, &planned).await?, protection_of(&planned));

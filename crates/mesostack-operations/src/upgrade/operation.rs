@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use super::{Command, Options, Rounds, Upgrade, UpgradeOverview, Upgraded};
 use crate::{
     OBSERVE_TIMEOUT, Operation, Planned, cancellable,
-    change::{Confirmed, Proposal},
+    change::{Confirmed, Proposal, permit},
     check_machines_are_real, check_obstacles,
 };
 
@@ -31,7 +31,7 @@ pub struct UpgradeRequest {
 /// # Errors
 /// The upgrade was refused, a node could not be replaced, or the cluster did not stay healthy. Another upgrade continues.
 pub async fn upgrade(operation: &Operation<'_>, request: UpgradeRequest) -> Result<Option<Upgraded>> {
-    let upgrading = operation.run(async |operation| {
+    let upgrading = operation.run(&permit::NEW_MACHINES, async |operation| {
         operation.lease.inspect(|lease| lease.expect_leftover_groups());
         let (reading, mut labels) = (Upgrading { operation, confirmed: None, request }, None);
         let (observed, plan, upgrade) =
@@ -60,9 +60,12 @@ pub async fn upgrade(operation: &Operation<'_>, request: UpgradeRequest) -> Resu
 /// The state could not be read, or the upgrade would be refused.
 pub async fn preview(operation: &Operation<'_>, request: UpgradeRequest) -> Result<(Plan, Upgrade)> {
     let reading = Upgrading { operation, confirmed: None, request };
-    let (_, plan, upgrade) =
+    let (observed, plan, upgrade) =
         reading.rounds().observe(reading.deadline(OBSERVE_TIMEOUT)).boxed_local().await?;
-    Ok((plan, upgrade))
+    let mut planned = Planned::new(&operation.desired, observed, plan);
+    let harms = operation.check_permit(&permit::NEW_MACHINES, &planned).await?;
+    planned.plan.remarks.extend(harms.warning());
+    Ok((planned.plan, upgrade))
 }
 
 /// The driver, as the [`Command`] that [`Rounds`] need.

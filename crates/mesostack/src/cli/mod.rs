@@ -90,7 +90,12 @@ fn start(cli: Cli) -> miette::Result<Exit> {
     let ended = runtime.block_on(async {
         let stop = CancellationToken::new();
         let quiet = cli.global.quiet || cli.global.json && !cli.command.makes_changes();
-        let look = OutputMode::choose(cli.global.json && cli.command.makes_changes(), quiet, logging);
+        let look = match OutputMode::choose(cli.global.json && cli.command.makes_changes(), quiet, logging) {
+            OutputMode::Quiet if !cli.global.json && matches!(cli.command, Command::Backup(_)) => {
+                OutputMode::Warnings
+            }
+            look => look,
+        };
         let progress = Progress::start(look);
         interrupt::watch(stop.clone(), progress.clone(), SignalTexts::of(&cli.command)).into_diagnostic()?;
         let is_everyday = matches!(

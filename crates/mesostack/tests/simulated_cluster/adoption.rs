@@ -8,7 +8,7 @@ use cloudstack::{
 };
 use mesostack_cluster::{self as cluster, NetworkChoice, Observed, host_key_tag, plan_adoption};
 use mesostack_import::adopt::{Proposal, TerraformState, propose};
-use mesostack_operations::{Operation, Planned, apply::apply_plan};
+use mesostack_operations::{Operation, Planned, apply::apply_tags};
 use remote::HostKeyPair;
 use serde_json::Value;
 use tokio::time::sleep;
@@ -61,7 +61,7 @@ async fn adopt(cluster: &TestCluster, client: Client, file: &str) -> Result<(), 
         Ok(Planned::new(desired, observed, plan))
     };
     let command = TestCommand::of(cluster);
-    let ended = Box::pin(apply_plan(&command.operation(cluster, client, file), "Adopt?", plan)).await;
+    let ended = Box::pin(apply_tags(&command.operation(cluster, client, file), "Adopt?", plan)).await;
     ended.map(drop).map_err(|error| format!("{error:?}"))
 }
 

@@ -2,9 +2,11 @@
 
 use std::{
     cell::RefCell,
+    future::poll_fn,
     net::Ipv4Addr,
     path::Path,
     sync::{Arc, Mutex},
+    task::Poll,
     time::Duration,
 };
 
@@ -31,6 +33,8 @@ pub(crate) struct TestCommand {
     pub(crate) lease_request: LeaseRequest,
     journals: Arc<Journals>,
     pub(crate) is_dry_run: bool,
+    /// True for a command with `--yes`, whose plan nobody reads.
+    pub(crate) has_yes: bool,
     /// The address from which the masters see this command connect.
     pub(crate) caller_address: Option<Ipv4Addr>,
     /// The time for which each question stays open.
@@ -81,6 +85,7 @@ impl TestCommand {
             lease_request: cluster.lease_request(),
             journals: Arc::default(),
             is_dry_run: false,
+            has_yes: false,
             caller_address: None,
             answers_after: Duration::ZERO,
             events: RefCell::default(),
@@ -110,6 +115,25 @@ impl TestCommand {
             sleep(Duration::from_secs(1)).await;
         }
         panic!("the user was not asked");
+    }
+
+    /// Waits until a step has finished whose name begins with this text. Has to be polled in the task of the operation.
+    pub(crate) async fn step_is_done(&self, start: &str) {
+        let is_awaited =
+            |event: &Event| matches!(event, Event::Done { work, .. } if work.0.starts_with(start));
+        poll_fn(|_| {
+            if self.journals.events.lock().expect("no panic").iter().any(is_awaited) {
+                Poll::Ready(())
+            } else {
+                Poll::Pending
+            }
+        })
+        .await;
+    }
+
+    /// Returns a listener whose events count like those of the journals.
+    pub(crate) fn listener(&self) -> Arc<dyn Listener> {
+        self.journals.clone()
     }
 
     /// Returns an operation on the cluster of a file.
@@ -184,6 +208,10 @@ impl Command for TestCommand {
 
     fn is_dry_run(&self) -> bool {
         self.is_dry_run
+    }
+
+    fn waits_for_answers(&self) -> bool {
+        !self.has_yes
     }
 
     async fn caller_address(&self, _: &Observed, _: Instant) -> Option<Ipv4Addr> {

@@ -50,7 +50,7 @@ async fn a_rotation_closes_no_port_that_was_opened_after_its_question() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_recovery_shows_the_agents_that_it_removes() {
+async fn a_recovery_removes_no_agent_that_its_file_lacks() {
     let cluster = TestCluster::running(&file(3, 2)).await;
     cluster.lose_masters().await;
     let command = TestCommand::of(&cluster);
@@ -58,6 +58,6 @@ async fn a_recovery_shows_the_agents_that_it_removes() {
     let operation = command.operation(&cluster, cluster.client(), &file(3, 1));
     Box::pin(recover(&operation, request)).await.expect("a recovery").expect("a confirmation");
     let shown = command.shown.take();
-    assert!(shown.contains("removed: virtual machine mesos-agent-2"), "{shown}");
-    cluster.assert_complete(file(3, 1)).await;
+    assert!(!shown.contains("removed:"), "{shown}");
+    cluster.assert_complete(file(3, 2)).await;
 }

@@ -1,6 +1,6 @@
 //! Backups with secrets and snapshots, and clusters that are created from them.
 
-use std::{fs, path::PathBuf};
+use std::{fs, path::PathBuf, time::Duration};
 
 use cloudstack::{Client, JobLength, resource::DeleteSnapshot};
 use devcloud::Limits;
@@ -12,6 +12,8 @@ use mesostack_operations::{
     restore::{DiskChoice, RestoreRequest, needs_creation, restore_cluster, restore_secrets, restore_with},
 };
 use remote::Identity;
+use serde_json::json;
+use tokio::time::timeout;
 
 use crate::{
     command::TestCommand,
@@ -262,4 +264,57 @@ async fn a_backup_keeps_the_earlier_snapshots_until_its_file_is_written() {
                 .contains("is damaged")
         );
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restore_that_is_killed_in_its_last_wait_does_not_replace_the_data_again() {
+    let file = &file_with_snapshots(1);
+    let cluster = with_login_and_secret(file).await;
+    cluster.nodes.applications.lock().expect("no panic").all = vec![json!({ "id": "/db" })];
+    let saved = Saved::take(&cluster, cluster.client()).await.expect("a backup");
+    lose(&cluster, file).await;
+    cluster.scheduler(|scheduler| scheduler.is_silent = true);
+    let choice = &DiskChoice::default();
+    timeout(Duration::from_secs(240), saved.restore(&cluster, cluster.client(), file, choice))
+        .await
+        .expect_err("a kill");
+    cluster.assert_restored("before the last wait");
+    assert!(needs_creation(&cluster.plan(&cluster.client(), file).await.2));
+    let before = cluster.nodes.master_disks()[0].listing();
+    cluster.scheduler(|scheduler| scheduler.is_silent = false);
+    saved.restore(&cluster, cluster.client(), file, choice).await.expect("a restore");
+    assert!(cluster.nodes.master_disks()[0].listing() == before, "the data was replaced again");
+    cluster.assert_complete(file).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lost_cluster_whose_file_lacks_the_role_is_not_sent_to_apply() {
+    let file = &file_with_snapshots(1);
+    let (cluster, mut saved) = saved_cluster().await;
+    lose(&cluster, file).await;
+    let container = json!({ "volumes": [{ "persistent": { "size": 1 } }] });
+    saved.backup.definitions.apps = vec![json!({ "id": "/db", "role": "marathon", "container": container })];
+    let said =
+        saved.restore(&cluster, cluster.client(), file, &DiskChoice::default()).await.expect_err("no role");
+    assert!(said.contains("set `tasks.role` in the file to that role, and run the restore again"), "{said}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_protected_cluster_without_masters_is_destroyed_without_new_machines_and_returns_protected() {
+    let with_key = |value| {
+        file_with_snapshots(1).replace("[snapshots]", &format!("prevent_destroy = {value}\n[snapshots]"))
+    };
+    let (cluster, saved) = saved_cluster().await;
+    cluster.run_with_snapshots(with_key(true), false, false).await;
+    cluster.destroy_machine("mesos-master-1").await;
+    let plan = cluster.run_with_snapshots(with_key(false), false, false).await;
+    assert!(plan.contains("0 to add, 0 to change, 1 to remove"), "{plan}");
+    cluster.run_with_snapshots(with_key(false), true, false).await;
+    saved
+        .restore(&cluster, cluster.client(), &with_key(true), &DiskChoice::default())
+        .await
+        .expect("a restore");
+    let refused =
+        cluster.try_run(cluster.client(), None, &with_key(false).into()).await.expect_err("protection");
+    assert!(refused.contains("prevent_destroy"), "{refused}");
 }

@@ -1,12 +1,15 @@
 //! Data disks that are lost or damaged, and that return from snapshots.
 
+use std::{sync::Arc, time::Duration};
+
 use cloudstack::{
-    Client, Id, JobLength,
+    Client, Effect, Id, JobLength,
     resource::{CreateSnapshotPolicy, DeleteVolume, DetachVolume},
 };
-use devcloud::ZoneConfig;
-use mesostack_cluster::{SnapshotOrigin, name_of_copy};
+use devcloud::{InProcess, ZoneConfig};
+use mesostack_cluster::{SnapshotOrigin, inventory, name_of_copy};
 use mesostack_operations::restore::{DiskChoice, RestoredDisk, restore_disk};
+use tokio::time::sleep;
 
 use crate::{
     command::TestCommand,
@@ -14,6 +17,7 @@ use crate::{
     data_disks::soon,
     limits::{changes, scenario::all_text},
     plan_calls,
+    rewritten_replies::RewrittenReplies,
     snapshots::file_with_snapshots,
     test_cluster::{Request, TestCluster, file, stock_settings},
     volumes::DATABASE,
@@ -274,4 +278,44 @@ async fn the_restore_of_a_disk_killed_at_polls() {
         };
         kill_operation("a restored disk", &prepared, 3, &run, finish).await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restore_says_that_its_disk_is_smaller_than_the_file_asks_for() {
+    for has_grown in [false, true] {
+        let cluster = running(true).await;
+        cluster.snapshot_by_hand(AGENT).await;
+        if has_grown {
+            let disk = cluster.disk_of(AGENT).await.id;
+            cluster
+                .client()
+                .raw("resizeVolume", Effect::Write, &[("id", disk.as_str()), ("size", "20")])
+                .await
+                .expect("a job");
+            sleep(Duration::from_secs(60)).await;
+        }
+        let command = TestCommand::of(&cluster);
+        let operation =
+            command.operation(&cluster, cluster.client(), &file_with_snapshots(2).replace("10GB", "20GB"));
+        Box::pin(restore_disk(&operation, "agent-2".parse().expect("a node"), &DiskChoice::default()))
+            .await
+            .expect("a restore");
+        let said = command.shown.take() + &command.warnings();
+        assert!(said.contains("has 10GB, as at the time of the snapshot, and not 20GB"), "{said}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn list_has_the_snapshot_of_a_renamed_disk_that_a_restore_uses() {
+    let cluster = running(true).await;
+    let words = ("mesos-agent-2-data", "database");
+    let client = cluster.client_over(Arc::new(RewrittenReplies {
+        zone: InProcess::new(cluster.zone.clone()),
+        command: "listSnapshots",
+        words,
+    }));
+    let snapshot = cluster.snapshot_by_hand(AGENT).await;
+    assert_eq!(inventory::snapshots(&client).await.expect("a list")[AGENT][0].id, snapshot);
+    restore(&cluster, client, &DiskChoice::default()).await;
+    assert_returned(&cluster, &snapshot).await;
 }

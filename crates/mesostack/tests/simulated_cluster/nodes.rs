@@ -12,7 +12,7 @@ use std::{
 
 use async_trait::async_trait;
 use mesos::{AgentResources, AgentVolumes, FrameworkInfo};
-use mesostack_config::{Node, Role};
+use mesostack_config::{CertificateCopies, Node, Role};
 use mesostack_node::{
     self as node, Cause, ChangeOutcome, Configuration, DrainOutcome, DrainedAgent, FrameworkVolumes, Health,
     LostAgent, NodeEndpoint, Nodes, PeerList, Problem, ReportWait, SetUp, Status, StoredRoles, Unit,
@@ -322,6 +322,14 @@ impl Nodes for FakeNodes {
     ) -> Result<Option<SecretString>, node::Error> {
         self.wait_until_reachable(at, deadline).await?;
         Ok(self.passwords.lock().expect("no panic").of_node(at))
+    }
+
+    async fn given_certificates(
+        &self,
+        at: &NodeEndpoint,
+        deadline: Instant,
+    ) -> Result<CertificateCopies, node::Error> {
+        self.wait_until_reachable(at, deadline).await.map(|()| CertificateCopies::default())
     }
 
     async fn protect_election(&self, _: &NodeEndpoint, _: Instant) -> Result<(), node::Error> {

@@ -3,6 +3,7 @@
 use futures::FutureExt;
 use mesostack_node::protection::{LoginKind, TaskSecret};
 use mesostack_operations::{
+    apply::{ApplyRequest, apply_tags, preview},
     logins::{LoginChange, change_logins},
     protect::{Change, protect},
     renew::renew,
@@ -74,4 +75,30 @@ async fn stopped_and_lost_agents_still_come_back() {
     cluster.destroy_machine("mesos-agent-2").await;
     run(&cluster, "secrets", &file(1, 2)).await.unwrap();
     cluster.assert_complete(file(1, 2)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_driver_refuses_a_step_that_the_command_does_not_allow() {
+    let cluster = TestCluster::running(&file(1, 1)).await;
+    let user = TestCommand::of(&cluster);
+    let operation = user.operation(&cluster, cluster.client(), &file(1, 2));
+    let writing = apply_tags(&operation, "Write tags?", async |operation| {
+        preview(operation, ApplyRequest::default()).await
+    });
+    let refused = writing.boxed_local().await.expect_err("a new agent is more than tags").to_string();
+    assert!(refused.contains("this command may not take the step"), "{refused}");
+    cluster.assert_complete(file(1, 1)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn repairs_with_an_outdated_file_publish_no_further_group() {
+    let present = file(3, 1) + "[ingress]\nallow = ['198.18.0.1']\n";
+    let outdated = present.clone() + "groups = ['external', 'staff']\n";
+    let cluster = TestCluster::running(&present).await;
+    cluster.destroy_machine("mesos-master-2").await;
+    assert!(cluster.heal(&outdated).await.healthy);
+    cluster.assert_complete(&present).await;
+    cluster.lose_masters().await;
+    cluster.recover(cluster.client(), &outdated).await.expect("a recovery");
+    cluster.assert_complete(&present).await;
 }

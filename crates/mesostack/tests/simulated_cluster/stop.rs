@@ -13,6 +13,7 @@ use mesostack_operations::{
 use tokio::time::sleep;
 
 use crate::{
+    absent_masters::cut_off,
     command::{TestCommand, document},
     crashes::kill_operation,
     scheduler::Application,
@@ -142,8 +143,17 @@ async fn a_cluster_stays_stopped_while_the_cloud_starts_no_master() {
         When::Always,
         JobFault::fail(431, "maintenance"),
     ));
-    assert!(cluster.switch(Switch::Start).await.expect_err("no machine starts").contains("maintenance"));
+    let error = cluster.switch(Switch::Start).await.expect_err("no machine starts");
+    assert!(error.contains("maintenance") && error.contains("destroy them in CloudStack"), "{error}");
     assert!(cluster.plan(&cluster.client(), file(3, 2)).await.2.stopped_since().is_some());
+
+    // The way out that the error names.
+    cluster.zone.set_faults(&Faults::seeded(1));
+    cluster.destroy_machine("mesos-master-1").await;
+    cluster.lose_masters().await;
+    cluster.switch(Switch::Start).await.expect_err("the masters are lost");
+    cluster.recover(cluster.client(), &file(3, 2)).await.expect("a recovery");
+    cluster.assert_complete(file(3, 2)).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -168,4 +178,13 @@ async fn a_killed_stop_or_start_is_finished_or_undone() {
         }
         run(&prepared, prepared.client()).await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stop_that_reaches_no_master_changes_nothing() {
+    let cluster = TestCluster::to_stop().await;
+    cut_off(&cluster, &["master-1", "master-2", "master-3"]);
+    let error = cluster.switch(Switch::Stop).await.expect_err("no master answers");
+    assert!(error.contains("the cluster was not stopped"), "{error}");
+    cluster.assert_complete(file(3, 2)).await;
 }

@@ -8,9 +8,12 @@ use mesostack_cluster::{
     Desired, Observed, Plan, SavedPlan, StepError, Unfinished, apply, inspect, lease::Lease, plan_destruction,
 };
 use mesostack_node::FrameworkVolumes;
+use mesostack_operations::stop::stop;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
+    command::TestCommand,
+    data_disks::file_with_disks,
     scheduler::Application,
     test_cluster::{Request, TestCluster, file},
     upgrade::OPTIONS,
@@ -297,4 +300,32 @@ async fn an_upgrade_is_refused_before_its_first_agent_leaves() {
     assert_eq!(cluster.drained_agents(), [] as [String; 0]);
     cluster.volumes().upgrade_may_destroy = true;
     assert_eq!(cluster.try_upgrade(cluster.client(), &file, &options).await.expect("allowed").len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stop_keeps_the_guard_of_destroy() {
+    let file = &file_with_disks(2);
+    let cluster = TestCluster::running(file).await;
+    cluster.create_volume(DATABASE);
+    let command = TestCommand::of(&cluster);
+    Box::pin(stop(&command.operation(&cluster, cluster.client(), file), false)).await.expect("a stop");
+    cluster.volumes().marathon_is_silent = true;
+    let request = Request::deleting_disks(file.clone());
+    let refused = cluster.try_run(cluster.client(), None, &request).await.expect_err("volumes");
+    assert!(refused.contains("any persistent volumes on mesos-agent-2"), "{refused}");
+    cluster.try_run(cluster.client(), None, &file.into()).await.expect("the disks are kept");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restore_names_the_newer_volume_of_an_agent_without_a_machine() {
+    let file = &file_with_disks(2);
+    let cluster = TestCluster::running(file).await;
+    cluster.create_volume(DATABASE);
+    cluster.destroy_machine("mesos-agent-2").await;
+    let refused =
+        cluster.restore(&TestCommand::of(&cluster), cluster.client(), file).await.expect_err("a volume");
+    assert_eq!(
+        refused.to_string(),
+        "this would destroy the persistent volume data of /shop/db on mesos-agent-2"
+    );
 }

@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use regex_lite::Regex;
 
 /// The modules of `mesostack-cluster`. Each may import only earlier ones.
-const ORDER: &str = "state error engine record convert desired networks operator_key volumes lost_disks moves discovery steps plan planner instances \
+const ORDER: &str = "state error engine record convert desired networks operator_key volumes lost_disks retention moves discovery steps plan planner instances \
                      inspection validation graph apply document saved_plan output lease export inventory";
 
 /// Lists the product's source files below `folder`: each with its path, and its text without comments and tests.

@@ -13,7 +13,7 @@ use mesostack_node::{ChangeOutcome, DrainOutcome, JOB_LABEL, WorkloadChange};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult};
 use crate::{
     engine::StepError,
     record::TagKind,
@@ -35,6 +35,7 @@ pub struct EndTasks {
 
 impl StepKind for EndTasks {
     const KIND: &'static str = "end_tasks";
+    const EFFECT: Effect = Effect::StopsNodes;
     const TYPICAL_DURATION: Duration = Duration::from_secs(15);
     const PHASE: Phase = Phase::Nodes;
     const NEEDS_KEY: bool = true;
@@ -92,6 +93,7 @@ pub struct ResumeTasks {
 
 impl StepKind for ResumeTasks {
     const KIND: &'static str = "resume_tasks";
+    const EFFECT: Effect = Effect::StartsNodes;
     const TYPICAL_DURATION: Duration = Duration::from_secs(30);
     const PHASE: Phase = Phase::Nodes;
     const NEEDS_KEY: bool = true;
@@ -109,9 +111,7 @@ impl StepKind for ResumeTasks {
         if !masters.is_empty()
             && masters.iter().all(|at| run.known().failed.contains(&run.host_name(&at.node)))
         {
-            return Err(StepError::NothingToDo {
-                why: "no master has started, so the cluster stays stopped",
-            });
+            return Err(StepError::NoMasterStarted);
         }
         let resumed = self.resume(run, work).await;
         run.wait(work, None).check_not_stopped()?;
@@ -166,6 +166,7 @@ pub struct AwaitService {
 
 impl StepKind for AwaitService {
     const KIND: &'static str = "await_service";
+    const EFFECT: Effect = Effect::Waits;
     const TYPICAL_DURATION: Duration = Duration::from_secs(30);
     const PHASE: Phase = Phase::Nodes;
     const NEEDS_KEY: bool = true;

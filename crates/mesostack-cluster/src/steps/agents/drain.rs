@@ -7,7 +7,7 @@ use mesostack_messages::events::Work;
 use mesostack_node::{DrainOutcome, DrainedAgent};
 use serde::Serialize;
 
-use super::{RunContext, Sign, StepKind, StepResult};
+use super::{Effect, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::test_model::TestCloud;
 use crate::{
@@ -25,6 +25,7 @@ pub struct MarkPendingRemoval {
 
 impl StepKind for MarkPendingRemoval {
     const KIND: &'static str = "mark_leaving";
+    const EFFECT: Effect = Effect::MovesTasks;
 
     fn name(&self) -> String {
         "mark leaving agents".to_owned()
@@ -50,6 +51,7 @@ pub struct Drain {
 
 impl StepKind for Drain {
     const KIND: &'static str = "drain";
+    const EFFECT: Effect = Effect::MovesTasks;
     const TYPICAL_DURATION: Duration = Duration::from_secs(15);
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Drains;
     const NEEDS_KEY: bool = true;

@@ -8,7 +8,7 @@ use mesostack_messages::events::Work;
 use mesostack_node::LostAgent;
 use serde::Serialize;
 
-use super::{RunContext, StepKind, StepResult};
+use super::{Effect, RunContext, StepKind, StepResult};
 
 /// Removes an agent whose machine no longer runs from the leading master, so that its tasks start elsewhere at once.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -20,6 +20,7 @@ pub struct RemoveLostAgent {
 
 impl StepKind for RemoveLostAgent {
     const KIND: &'static str = "remove_lost_agent";
+    const EFFECT: Effect = Effect::MovesTasks;
 
     fn name(&self) -> String {
         format!("remove {} from Mesos", self.host_name)

@@ -13,7 +13,7 @@ use mesostack_node::{NodeEndpoint, Nodes, Workloads};
 use serde::Serialize;
 use tokio::{sync::Mutex as AsyncMutex, time::Instant};
 
-use super::{Action, Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult, Wait};
+use super::{Action, Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult, Wait};
 #[cfg(test)]
 use crate::test_model::TestCloud;
 use crate::{
@@ -33,6 +33,7 @@ pub struct RestoreInstances {}
 
 impl StepKind for RestoreInstances {
     const KIND: &'static str = "restore_instances";
+    const EFFECT: Effect = Effect::MovesTasks;
     const TYPICAL_DURATION: Duration = Duration::from_secs(5);
     const PHASE: Phase = Phase::Nodes;
     const NEEDS_KEY: bool = true;

@@ -8,7 +8,7 @@ use mesostack_messages::events::{Event, Work};
 use mesostack_node::Ensemble;
 use serde::Serialize;
 
-use super::{Phase, RunContext, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
 use crate::test_model::TestCloud;
 use crate::{engine::ConcurrencyGroup, moves::Way, record::TagKind};
@@ -25,6 +25,7 @@ pub struct Leave {
 
 impl StepKind for Leave {
     const KIND: &'static str = "leave";
+    const EFFECT: Effect = Effect::MovesTasks;
     const TYPICAL_DURATION: Duration = Duration::from_secs(1);
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Departures;
     const NEEDS_KEY: bool = true;
@@ -67,6 +68,7 @@ impl RenewHostKey {
 
 impl StepKind for RenewHostKey {
     const KIND: &'static str = "renew_host_key";
+    const EFFECT: Effect = Effect::WritesTags;
 
     fn name(&self) -> String {
         format!("renew the host key of {}", self.host_name)
@@ -101,6 +103,7 @@ pub struct Return {
 
 impl StepKind for Return {
     const KIND: &'static str = "return";
+    const EFFECT: Effect = Effect::MovesTasks;
     const TYPICAL_DURATION: Duration = Duration::from_secs(5);
     const PHASE: Phase = Phase::Nodes;
     const NEEDS_KEY: bool = true;

@@ -6,7 +6,7 @@ use mesostack_messages::events::{Event, Work};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 use crate::{
     engine::StepError,
     moves::{Crowded, MoveFailure, Mover, crowded},
@@ -22,6 +22,7 @@ pub struct SpreadInstances {}
 
 impl StepKind for SpreadInstances {
     const KIND: &'static str = "spread_instances";
+    const EFFECT: Effect = Effect::MovesTasks;
     const TYPICAL_DURATION: Duration = Duration::from_secs(5);
     const PHASE: Phase = Phase::Nodes;
     const NEEDS_KEY: bool = true;

@@ -4,7 +4,7 @@ use cloudstack::{Id, resource::*};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::test_model::TestCloud;
 use crate::{
@@ -22,6 +22,7 @@ pub struct ProvideAclList {
 
 impl StepKind for ProvideAclList {
     const KIND: &'static str = "provide_acl_list";
+    const EFFECT: Effect = Effect::OpensAccess;
 
     fn name(&self) -> String {
         "provide ACL list".to_owned()
@@ -76,6 +77,7 @@ pub struct DeleteAclList {
 
 impl StepKind for DeleteAclList {
     const KIND: &'static str = "delete_acl_list";
+    const EFFECT: Effect = Effect::ChangesResources;
     const PHASE: Phase = Phase::Destruction;
 
     fn name(&self) -> String {

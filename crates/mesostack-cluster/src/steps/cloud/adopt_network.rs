@@ -3,7 +3,7 @@
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{RunContext, Sign, StepKind, StepResult};
+use super::{Effect, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::test_model::TestCloud;
 
@@ -23,6 +23,7 @@ pub struct AdoptNetwork {
 
 impl StepKind for AdoptNetwork {
     const KIND: &'static str = "adopt_network";
+    const EFFECT: Effect = Effect::WritesTags;
 
     fn name(&self) -> String {
         "adopt network".to_owned()

@@ -7,7 +7,7 @@ use cloudstack::{
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::state::AffinityGroup;
 #[cfg(test)]
@@ -30,6 +30,7 @@ pub struct CreateAffinityGroup {
 
 impl StepKind for CreateAffinityGroup {
     const KIND: &'static str = "create_affinity_group";
+    const EFFECT: Effect = Effect::ChangesResources;
 
     fn name(&self) -> String {
         format!("create affinity group {}", self.name)
@@ -83,6 +84,7 @@ pub struct DeleteAffinityGroup {
 
 impl StepKind for DeleteAffinityGroup {
     const KIND: &'static str = "delete_affinity_group";
+    const EFFECT: Effect = Effect::ChangesResources;
 
     fn name(&self) -> String {
         format!("delete affinity group {}", self.name)

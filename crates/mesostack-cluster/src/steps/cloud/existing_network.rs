@@ -4,7 +4,7 @@ use cloudstack::resource::ListNetworks;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::test_model::TestCloud;
 use crate::{
@@ -21,6 +21,7 @@ pub struct JoinNetwork {
 
 impl StepKind for JoinNetwork {
     const KIND: &'static str = "join_network";
+    const EFFECT: Effect = Effect::WritesTags;
 
     fn name(&self) -> String {
         format!("join network {}", self.network.name)
@@ -58,6 +59,7 @@ pub struct LeaveNetwork {
 
 impl StepKind for LeaveNetwork {
     const KIND: &'static str = "leave_network";
+    const EFFECT: Effect = Effect::ChangesResources;
     const PHASE: Phase = Phase::Destruction;
 
     fn name(&self) -> String {

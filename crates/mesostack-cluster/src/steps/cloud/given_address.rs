@@ -9,7 +9,7 @@ use cloudstack::{
 use mesostack_messages::events::{Event, Work};
 use serde::Serialize;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::state::PublicAddress;
 #[cfg(test)]
@@ -27,6 +27,7 @@ pub struct AcquireGivenAddress {
 
 impl StepKind for AcquireGivenAddress {
     const KIND: &'static str = "acquire_given_address";
+    const EFFECT: Effect = Effect::ChangesResources;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
@@ -65,6 +66,7 @@ pub struct ReserveAddress {
 
 impl StepKind for ReserveAddress {
     const KIND: &'static str = "reserve_address";
+    const EFFECT: Effect = Effect::ChangesResources;
     const PHASE: Phase = Phase::Destruction;
 
     fn name(&self) -> String {

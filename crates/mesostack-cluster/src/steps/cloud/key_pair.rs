@@ -4,7 +4,7 @@ use cloudstack::resource::*;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 use crate::engine::{StepError, absent_as_found, accept_not_found};
 #[cfg(test)]
 use crate::test_model::TestCloud;
@@ -17,6 +17,7 @@ pub struct RegisterKeyPair {
 
 impl StepKind for RegisterKeyPair {
     const KIND: &'static str = "register_key_pair";
+    const EFFECT: Effect = Effect::ChangesResources;
     const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
@@ -63,6 +64,7 @@ pub struct DeleteKeyPair {
 
 impl StepKind for DeleteKeyPair {
     const KIND: &'static str = "delete_key_pair";
+    const EFFECT: Effect = Effect::ChangesResources;
 
     fn name(&self) -> String {
         format!("delete key pair {}", self.name)

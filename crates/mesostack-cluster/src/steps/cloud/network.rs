@@ -11,7 +11,7 @@ use mesostack_messages::events::{Event, Work};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::state::Network;
 #[cfg(test)]
@@ -34,6 +34,7 @@ pub struct AwaitNetwork;
 
 impl StepKind for AwaitNetwork {
     const KIND: &'static str = "await_network";
+    const EFFECT: Effect = Effect::Waits;
     const TYPICAL_DURATION: Duration = Duration::from_secs(30);
 
     fn name(&self) -> String {
@@ -64,6 +65,7 @@ pub struct CreateNetwork {
 
 impl StepKind for CreateNetwork {
     const KIND: &'static str = "create_network";
+    const EFFECT: Effect = Effect::ChangesResources;
     const TYPICAL_DURATION: Duration = Duration::from_millis(500);
 
     fn name(&self) -> String {
@@ -129,6 +131,7 @@ pub struct DeleteNetwork {
 
 impl StepKind for DeleteNetwork {
     const KIND: &'static str = "delete_network";
+    const EFFECT: Effect = Effect::ChangesResources;
     const TYPICAL_DURATION: Duration = Duration::from_secs(15);
     const PHASE: Phase = Phase::Destruction;
 

@@ -12,7 +12,7 @@ use cloudstack::{
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::state::PublicAddress;
 #[cfg(test)]
@@ -34,6 +34,7 @@ pub struct AcquireOwnAddress {
 
 impl StepKind for AcquireOwnAddress {
     const KIND: &'static str = "acquire_own_address";
+    const EFFECT: Effect = Effect::ChangesResources;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
@@ -83,6 +84,7 @@ pub struct ReleaseOwnAddress {
 
 impl StepKind for ReleaseOwnAddress {
     const KIND: &'static str = "release_own_address";
+    const EFFECT: Effect = Effect::ChangesResources;
     const PHASE: Phase = Phase::Destruction;
 
     fn name(&self) -> String {

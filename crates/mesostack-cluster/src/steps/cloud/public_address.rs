@@ -13,7 +13,7 @@ use cloudstack::{Id, resource::*};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{RunContext, Sign, StepKind, StepResult};
+use super::{Effect, RunContext, Sign, StepKind, StepResult};
 use crate::engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy};
 #[cfg(test)]
 use crate::state::PublicAddress;
@@ -26,6 +26,7 @@ pub struct AcquireAddress;
 
 impl StepKind for AcquireAddress {
     const KIND: &'static str = "acquire_address";
+    const EFFECT: Effect = Effect::ChangesResources;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
@@ -76,6 +77,7 @@ pub struct ReleaseAddress {
 
 impl StepKind for ReleaseAddress {
     const KIND: &'static str = "release_address";
+    const EFFECT: Effect = Effect::ChangesResources;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {

@@ -5,7 +5,7 @@ use std::{sync::atomic::Ordering, time::Duration};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{RunContext, StepKind, StepResult};
+use super::{Effect, RunContext, StepKind, StepResult};
 
 /// Makes no call: it ends when every step before it has ended, well or not. Until then the network is only
 /// `Allocated`, and creating a rule is quick. The first machine that starts also starts the router, which accepts no rules
@@ -15,6 +15,7 @@ pub struct RecordsWritten;
 
 impl StepKind for RecordsWritten {
     const KIND: &'static str = "written_down";
+    const EFFECT: Effect = Effect::Waits;
     const TYPICAL_DURATION: Duration = Duration::ZERO;
 
     fn name(&self) -> String {

@@ -8,7 +8,7 @@ use mesostack_messages::events::Work;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{RunContext, Sign, StepKind, StepResult, context::KnownMachine};
+use super::{Effect, RunContext, Sign, StepKind, StepResult, context::KnownMachine};
 #[cfg(test)]
 use crate::state::NetworkState;
 #[cfg(test)]
@@ -43,9 +43,9 @@ pub struct Deploy {
 
 impl StepKind for Deploy {
     const KIND: &'static str = "deploy";
+    const EFFECT: Effect = Effect::CreatesMachine;
     const TYPICAL_DURATION: Duration = Duration::from_secs(1);
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
-    const CREATES_MACHINE: bool = true;
 
     fn name(&self) -> String {
         format!("deploy {}", self.host_name)
@@ -93,9 +93,9 @@ pub struct Launch {
 
 impl StepKind for Launch {
     const KIND: &'static str = "launch";
+    const EFFECT: Effect = Effect::CreatesMachine;
     const TYPICAL_DURATION: Duration = Duration::from_secs(30);
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
-    const CREATES_MACHINE: bool = true;
 
     fn name(&self) -> String {
         format!("launch {}", self.host_name)

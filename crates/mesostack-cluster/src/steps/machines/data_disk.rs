@@ -6,7 +6,7 @@ use cloudstack::{Id, JobLength, resource::*};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 use crate::{
     engine::{ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found, retry_policy},
     record::data_disks,
@@ -27,6 +27,7 @@ pub struct CreateDataDisk {
 
 impl StepKind for CreateDataDisk {
     const KIND: &'static str = "create_data_disk";
+    const EFFECT: Effect = Effect::ChangesResources;
     const TYPICAL_DURATION: Duration = Duration::from_secs(1);
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 
@@ -80,6 +81,7 @@ pub struct AttachDataDisk {
 
 impl StepKind for AttachDataDisk {
     const KIND: &'static str = "attach_data_disk";
+    const EFFECT: Effect = Effect::StartsNodes;
     const TYPICAL_DURATION: Duration = Duration::from_secs(2);
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 
@@ -114,6 +116,7 @@ pub struct DeleteDataDisk {
 
 impl StepKind for DeleteDataDisk {
     const KIND: &'static str = "delete_data_disk";
+    const EFFECT: Effect = Effect::DeletesDisk;
     const TYPICAL_DURATION: Duration = Duration::from_secs(1);
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 
@@ -124,6 +127,10 @@ impl StepKind for DeleteDataDisk {
     fn line(&self) -> Option<(Sign, String)> {
         let what = if self.agent.is_some() { "with its data" } else { "created twice and empty" };
         Some((Sign::Remove, format!("data disk {}, {what}", self.disk.name)))
+    }
+
+    fn effect(&self) -> Effect {
+        if self.agent.is_some() { Self::EFFECT } else { Effect::ChangesResources }
     }
 
     fn phase(&self) -> Phase {

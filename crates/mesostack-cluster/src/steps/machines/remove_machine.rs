@@ -6,7 +6,7 @@ use cloudstack::{Id, JobLength, resource::*};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::test_model::TestCloud;
 use crate::{
@@ -26,6 +26,7 @@ pub struct Discard {
 
 impl StepKind for Discard {
     const KIND: &'static str = "discard";
+    const EFFECT: Effect = Effect::RemovesNode;
     const TYPICAL_DURATION: Duration = Duration::from_secs(10);
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 
@@ -76,6 +77,7 @@ impl Destroy {
 
 impl StepKind for Destroy {
     const KIND: &'static str = "destroy";
+    const EFFECT: Effect = Effect::RemovesNode;
     const TYPICAL_DURATION: Duration = Duration::from_secs(10);
     const PHASE: Phase = Phase::Destruction;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;

@@ -6,15 +6,15 @@ use cloudstack::{
     AsyncCommand, Id, JobLength,
     resource::{CreateVolume, ListVolumes, Volume},
 };
-use mesostack_messages::events::Work;
+use mesostack_messages::events::{Event, Work};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Check, RunContext, Sign, StepKind, StepResult};
+use super::{Check, Effect, RunContext, Sign, StepKind, StepResult};
 use crate::{
     engine::{COPY_TIMEOUT, ConcurrencyGroup, OnDuplicate, StepError},
     record::data_disks,
-    state::{ResourceRef, Snapshot},
+    state::{DataDisk, ResourceRef, Snapshot},
 };
 
 /// Makes a volume from a snapshot, unless an interrupted run has. The volume is no agent's yet.
@@ -26,6 +26,7 @@ pub struct CopySnapshot {
 
 impl StepKind for CopySnapshot {
     const KIND: &'static str = "copy_snapshot";
+    const EFFECT: Effect = Effect::RestoresDisk;
     const TYPICAL_DURATION: Duration = Duration::from_secs(60);
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 
@@ -60,24 +61,39 @@ impl StepKind for CopySnapshot {
             if let Some(busy) = copies.iter().find(is_busy) {
                 return Ok(Check::in_state(&format!("volume {name}"), &busy.state, began, COPY_TIMEOUT));
             }
-            let ready = copies.iter().find(|copy| copy.state == "Ready").map(|copy| copy.id.clone());
-            for other in copies.iter().filter(|copy| Some(&copy.id) != ready.as_ref()) {
+            let ready = copies.iter().find(|copy| copy.state == "Ready").cloned();
+            for other in copies.iter().filter(|copy| ready.as_ref().is_none_or(|ready| ready.id != copy.id)) {
                 run.delete_volume(work, &other.id).await?;
             }
             Ok(Check::Done(ready))
         };
         let find = async || run.wait(work, None).until(&check).await;
         let command = CreateVolume::new(&name).zone_id(&zone.id).snapshot_id(&self.snapshot.id);
-        let create = async || Ok(engine.run_copy_job(&command).await?.id);
+        let create = async || engine.run_copy_job(&command).await;
         let copy = match find().await? {
             Some(copy) => copy,
             None => {
                 engine.create_once_if(work, async || Ok(()), (OnDuplicate::Created, find), create).await?
             }
         };
-        run.known().copies.insert(self.agent.clone(), copy);
+        let copy = DataDisk::of(&copy);
+        // CloudStack lists a snapshot with the latest size of its volume, so the plan can have named a larger size.
+        if copy.size_gib < self.snapshot.size_gib {
+            engine.emit(Event::Warning {
+                message: smaller_disk_remark(&self.agent, copy.size_gib, self.snapshot.size_gib),
+            });
+        }
+        run.known().copies.insert(self.agent.clone(), copy.reference);
         Ok(None)
     }
+}
+
+/// Says that a restored disk has the size that it had at the time of its snapshot.
+pub(crate) fn smaller_disk_remark(agent: &str, gib: u64, wanted_gib: u64) -> String {
+    format!(
+        "the restored disk of {agent} has {gib}GB, as at the time of the snapshot, and not {wanted_gib}GB. Enlarge the volume in \
+         CloudStack; its file system grows at the next boot"
+    )
 }
 
 /// Makes another volume the data disk of an agent that has no running machine.
@@ -96,6 +112,7 @@ pub struct SwitchDataDisk {
 
 impl StepKind for SwitchDataDisk {
     const KIND: &'static str = "switch_data_disk";
+    const EFFECT: Effect = Effect::RestoresDisk;
 
     fn name(&self) -> String {
         format!("give {} the restored data disk", self.agent)
@@ -109,9 +126,8 @@ impl StepKind for SwitchDataDisk {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let to =
-            self.to.as_ref().map(|disk| disk.id.clone()).or(run.known().copies.get(&self.agent).cloned());
-        let to = to.ok_or_else(|| StepError::unknown("the copy of the snapshot"))?;
+        let to = self.to.clone().or(run.known().copies.get(&self.agent).cloned());
+        let to = to.ok_or_else(|| StepError::unknown("the copy of the snapshot"))?.id;
         if let Some(from) = &self.from {
             run.detach_from_earlier_machine(work, &self.agent, &from.id).await?;
             self.untag(run, work, &from.id).await?;
@@ -133,6 +149,16 @@ impl SwitchDataDisk {
 }
 
 impl RunContext<'_> {
+    /// Returns the id of the snapshot from which the disk of the agent's next machine was made.
+    pub(in crate::steps) fn source_of_next_disk(&self, host_name: &str) -> Option<Id> {
+        let next = self.next_data_disk(host_name)?;
+        let copy = self.known().copies.get(host_name).cloned();
+        let existing = self.observed.all_data_disks().map(|(_, disk)| &disk.reference);
+        let present = self.observed.data_disks.by_agent.get(host_name).map(|disk| &disk.reference);
+        let disk = copy.iter().chain(present).chain(existing).find(|disk| disk.id == next)?;
+        data_disks::source_in_name(&disk.name).map(Id::from)
+    }
+
     /// Runs a short job, unless the volume shows that the job `is_done`.
     async fn change_volume<C: AsyncCommand>(
         &self,

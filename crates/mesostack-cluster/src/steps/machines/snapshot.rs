@@ -14,7 +14,7 @@ use mesostack_messages::events::Work;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Check, RunContext, Sign, StepKind, StepResult};
+use super::{Check, Effect, RunContext, Sign, StepKind, StepResult};
 use crate::{
     engine::{COPY_TIMEOUT, ConcurrencyGroup, OnDuplicate, StepError, absent_as_found, accept_not_found},
     record::snapshots,
@@ -34,6 +34,11 @@ pub struct SetSnapshotPolicy {
 
 impl StepKind for SetSnapshotPolicy {
     const KIND: &'static str = "set_snapshot_policy";
+    const EFFECT: Effect = Effect::ReducesPolicy;
+
+    fn effect(&self) -> Effect {
+        if self.kept > Some(self.keep) { Self::EFFECT } else { Effect::ChangesResources }
+    }
 
     fn name(&self) -> String {
         format!("set the {} snapshot policy of {}", self.interval.name(), self.agent)
@@ -76,6 +81,7 @@ pub struct DeleteSnapshotPolicy {
 
 impl StepKind for DeleteSnapshotPolicy {
     const KIND: &'static str = "delete_snapshot_policy";
+    const EFFECT: Effect = Effect::ReducesPolicy;
 
     fn name(&self) -> String {
         format!("delete the snapshot policy {}", self.policy)
@@ -110,6 +116,7 @@ pub struct TakeSnapshot {
 
 impl StepKind for TakeSnapshot {
     const KIND: &'static str = "take_snapshot";
+    const EFFECT: Effect = Effect::TakesSnapshot;
     const TYPICAL_DURATION: Duration = Duration::from_secs(60);
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 
@@ -149,6 +156,29 @@ impl StepKind for TakeSnapshot {
     }
 }
 
+/// Records in a snapshot's tag that the file of its backup is written, and lacks no part.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct MarkBackupFinished {
+    pub agent: String,
+    /// The name of the snapshot.
+    pub snapshot: String,
+}
+
+impl StepKind for MarkBackupFinished {
+    const KIND: &'static str = "mark_backup_finished";
+    const EFFECT: Effect = Effect::WritesTags;
+
+    fn name(&self) -> String {
+        format!("mark the backup of {} as finished", self.agent)
+    }
+
+    async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
+        let taken = run.observed.snapshots.of(&self.agent).iter().find(|one| one.name == self.snapshot);
+        let taken = taken.ok_or_else(|| StepError::unknown("the snapshot"))?;
+        snapshots::mark_backup_finished(&run.engine, work, &self.agent, taken).await.map(|()| None)
+    }
+}
+
 /// Deletes a snapshot that a policy or a backup of mesostack has taken.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct DeleteSnapshot {
@@ -158,6 +188,7 @@ pub struct DeleteSnapshot {
 
 impl StepKind for DeleteSnapshot {
     const KIND: &'static str = "delete_snapshot";
+    const EFFECT: Effect = Effect::DeletesSnapshot;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 
     fn name(&self) -> String {

@@ -8,7 +8,7 @@ use mesostack_messages::{counted, events::Work};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Check, Deploy, RunContext, SSH, Sign, StepKind, StepResult};
+use super::{Check, Deploy, Effect, RunContext, SSH, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::state::NetworkState;
 #[cfg(test)]
@@ -32,6 +32,7 @@ pub struct Start {
 
 impl StepKind for Start {
     const KIND: &'static str = "start";
+    const EFFECT: Effect = Effect::StartsNodes;
     const TYPICAL_DURATION: Duration = Duration::from_secs(30);
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{RunContext, Sign, StepKind, StepResult};
+use super::{Effect, RunContext, Sign, StepKind, StepResult};
 use crate::{engine::ConcurrencyGroup, state::MachineState};
 
 /// Shuts a machine down.
@@ -16,6 +16,7 @@ pub struct Stop {
 
 impl StepKind for Stop {
     const KIND: &'static str = "stop";
+    const EFFECT: Effect = Effect::StopsNodes;
     const TYPICAL_DURATION: Duration = Duration::from_secs(15);
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Machines;
 

@@ -8,7 +8,7 @@ use mesostack_node::Status;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{RunContext, Sign, StepKind, StepResult};
+use super::{Effect, RunContext, Sign, StepKind, StepResult};
 use crate::engine::StepError;
 #[cfg(test)]
 use crate::test_model::TestCloud;
@@ -25,6 +25,7 @@ pub struct CheckQuorum {
 
 impl StepKind for CheckQuorum {
     const KIND: &'static str = "check_quorum";
+    const EFFECT: Effect = Effect::Waits;
     const TYPICAL_DURATION: Duration = Duration::from_secs(2);
     const NEEDS_KEY: bool = true;
 

@@ -11,7 +11,7 @@ use mesostack_node::{self as node, Ensemble, RestartedServices, Status};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Check, Deadline, Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult};
 use crate::engine::StepError;
 #[cfg(test)]
 use crate::state::MachineState;
@@ -44,6 +44,7 @@ pub struct Stage {
 
 impl StepKind for RollOut {
     const KIND: &'static str = "roll_out";
+    const EFFECT: Effect = Effect::ConfiguresNodes;
     const TYPICAL_DURATION: Duration = Duration::from_secs(12);
     const PHASE: Phase = Phase::Nodes;
     const NEEDS_KEY: bool = true;

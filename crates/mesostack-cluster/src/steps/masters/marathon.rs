@@ -8,7 +8,7 @@ use mesostack_node as node;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult, configure_masters::STATUS_INTERVAL};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult, configure_masters::STATUS_INTERVAL};
 use crate::state::join_first_few;
 #[cfg(test)]
 use crate::test_model::TestCloud;
@@ -24,6 +24,7 @@ pub struct SwitchMarathon {
 
 impl StepKind for SwitchMarathon {
     const KIND: &'static str = "switch_marathon";
+    const EFFECT: Effect = Effect::ConfiguresNodes;
     const TYPICAL_DURATION: Duration = Duration::from_secs(2);
     const PHASE: Phase = Phase::Nodes;
     const NEEDS_KEY: bool = true;

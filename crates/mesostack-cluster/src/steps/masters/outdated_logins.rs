@@ -3,7 +3,7 @@
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{RunContext, Sign, StepKind, StepResult};
+use super::{Effect, RunContext, Sign, StepKind, StepResult};
 use crate::{
     desired::WantedMachine,
     engine::{ConcurrencyGroup, StepError},
@@ -21,6 +21,7 @@ pub struct ExcludeMaster {
 
 impl StepKind for ExcludeMaster {
     const KIND: &'static str = "exclude_master";
+    const EFFECT: Effect = Effect::ChangesResources;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {

@@ -12,7 +12,7 @@ use mesostack_messages::{counted, events::Work};
 use serde::Serialize;
 use tokio::time::{Instant, timeout_at};
 
-use super::{Phase, RunContext, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
 use crate::state::MachineState;
 #[cfg(test)]
@@ -37,6 +37,7 @@ pub struct InitializeRegistry {
 
 impl StepKind for InitializeRegistry {
     const KIND: &'static str = "begin_registry";
+    const EFFECT: Effect = Effect::ConfiguresNodes;
     const PHASE: Phase = Phase::Nodes;
     const NEEDS_KEY: bool = true;
 

@@ -10,7 +10,7 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{
-    Check, RunContext, Sign, StepKind, StepResult,
+    Check, Effect, RunContext, Sign, StepKind, StepResult,
     configure_masters::{MARATHON_TIMEOUT, STATUS_INTERVAL, quorum_at_risk},
 };
 #[cfg(test)]
@@ -34,6 +34,7 @@ pub struct RemoveMaster {
 
 impl StepKind for RemoveMaster {
     const KIND: &'static str = "remove_master";
+    const EFFECT: Effect = Effect::RemovesNode;
     const TYPICAL_DURATION: Duration = Duration::from_secs(12);
     const NEEDS_KEY: bool = true;
 

@@ -8,7 +8,7 @@ use mesostack_node::{Ensemble, Health, NodeEndpoint};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Phase, RunContext, StepKind, StepResult, context::KnownResources};
+use super::{Effect, Phase, RunContext, StepKind, StepResult, context::KnownResources};
 #[cfg(test)]
 use crate::test_model::TestCloud;
 use crate::{
@@ -30,6 +30,7 @@ pub struct AwaitHealth {
 
 impl StepKind for AwaitHealth {
     const KIND: &'static str = "await_health";
+    const EFFECT: Effect = Effect::Waits;
     const TYPICAL_DURATION: Duration = Duration::from_secs(15);
     const PHASE: Phase = Phase::Nodes;
     const NEEDS_KEY: bool = true;
@@ -85,6 +86,7 @@ pub struct MarkSetUp {
 
 impl StepKind for MarkSetUp {
     const KIND: &'static str = "mark_set_up";
+    const EFFECT: Effect = Effect::WritesTags;
     const PHASE: Phase = Phase::Nodes;
 
     fn name(&self) -> String {

@@ -7,7 +7,7 @@ use mesostack_messages::events::Work;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 use crate::{
     desired::{WantedMachine, adopted, hosts_mark},
     engine::StepError,
@@ -25,6 +25,7 @@ pub struct WriteHosts {}
 
 impl StepKind for WriteHosts {
     const KIND: &'static str = "write_hosts";
+    const EFFECT: Effect = Effect::ConfiguresNodes;
     const PHASE: Phase = Phase::Nodes;
     const NEEDS_KEY: bool = true;
 

@@ -9,7 +9,7 @@ use mesostack_node::NodeEndpoint;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 use crate::{
     desired::WantedMachine,
     engine::StepError,
@@ -31,11 +31,16 @@ pub struct AdmitOperators {
 
 impl StepKind for AdmitOperators {
     const KIND: &'static str = "admit_operators";
+    const EFFECT: Effect = Effect::ChangesOperators;
     const PHASE: Phase = Phase::Nodes;
     const NEEDS_KEY: bool = true;
 
     fn name(&self) -> String {
         "admit the operators".to_owned()
+    }
+
+    fn effect(&self) -> Effect {
+        if self.added.is_empty() && self.removed.is_empty() { Effect::ConfiguresNodes } else { Self::EFFECT }
     }
 
     fn line(&self) -> Option<(Sign, String)> {

@@ -9,7 +9,7 @@ use mesostack_node::{NodeEndpoint, PeerList};
 use serde::Serialize;
 use tokio::time::{Instant, timeout};
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 use crate::{
     desired::WantedMachine,
     engine::StepError,
@@ -28,6 +28,7 @@ pub struct PublishPeers {
 
 impl StepKind for PublishPeers {
     const KIND: &'static str = "publish_peers";
+    const EFFECT: Effect = Effect::ConfiguresNodes;
     const PHASE: Phase = Phase::Nodes;
     const NEEDS_KEY: bool = true;
 

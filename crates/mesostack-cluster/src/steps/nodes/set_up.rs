@@ -8,7 +8,7 @@ use mesostack_node::{self as node, Ensemble};
 use serde::Serialize;
 use tokio::time::{Instant, timeout};
 
-use super::{Phase, RunContext, Sign, StepKind, StepResult};
+use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 use crate::engine::{ConcurrencyGroup, StepError};
 #[cfg(test)]
 use crate::state::MachineState;
@@ -32,6 +32,7 @@ pub struct SetUp {
 
 impl StepKind for SetUp {
     const KIND: &'static str = "set_up";
+    const EFFECT: Effect = Effect::ConfiguresNodes;
     const TYPICAL_DURATION: Duration = Duration::from_secs(20);
     const PHASE: Phase = Phase::Nodes;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::Nodes;

@@ -5,7 +5,7 @@ use ipnet::Ipv4Net;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{RunContext, Sign, StepKind, StepResult};
+use super::{Effect, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::state;
 #[cfg(test)]
@@ -34,6 +34,7 @@ pub struct OpenPorts {
 
 impl StepKind for OpenPorts {
     const KIND: &'static str = "open_ports";
+    const EFFECT: Effect = Effect::OpensAccess;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
@@ -89,6 +90,7 @@ pub struct ClosePorts {
 
 impl StepKind for ClosePorts {
     const KIND: &'static str = "close_ports";
+    const EFFECT: Effect = Effect::ChangesResources;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
@@ -121,6 +123,7 @@ pub struct OpenEgress {
 
 impl StepKind for OpenEgress {
     const KIND: &'static str = "open_egress";
+    const EFFECT: Effect = Effect::ChangesResources;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {

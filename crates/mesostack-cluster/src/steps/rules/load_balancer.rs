@@ -12,7 +12,7 @@ use mesostack_config::{Ingress, MESOS_PORT};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{RunContext, Sign, StepKind, StepResult};
+use super::{Effect, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::state::LoadBalancerRule;
 #[cfg(test)]
@@ -42,6 +42,7 @@ pub struct CreateLoadBalancerRule {
 
 impl StepKind for CreateLoadBalancerRule {
     const KIND: &'static str = "create_balancer";
+    const EFFECT: Effect = Effect::OpensAccess;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
@@ -134,6 +135,7 @@ pub struct AssignLoadBalancerRule {
 
 impl StepKind for AssignLoadBalancerRule {
     const KIND: &'static str = "assign_balancer";
+    const EFFECT: Effect = Effect::ChangesResources;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
@@ -192,6 +194,7 @@ pub struct RemoveMember {
 
 impl StepKind for RemoveMember {
     const KIND: &'static str = "remove_member";
+    const EFFECT: Effect = Effect::ChangesResources;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{RunContext, Sign, StepKind, StepResult};
+use super::{Effect, RunContext, Sign, StepKind, StepResult};
 use crate::record::TagKind;
 #[cfg(test)]
 use crate::test_model::TestCloud;
@@ -22,6 +22,7 @@ pub struct OwnRules {
 
 impl StepKind for OwnRules {
     const KIND: &'static str = "own_rules";
+    const EFFECT: Effect = Effect::WritesTags;
 
     fn name(&self) -> String {
         "own the rules".to_owned()

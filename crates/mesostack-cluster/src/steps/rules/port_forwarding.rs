@@ -7,7 +7,7 @@ use cloudstack::{
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{RunContext, Sign, StepKind, StepResult};
+use super::{Effect, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::test_model::TestCloud;
 use crate::{
@@ -34,6 +34,7 @@ fn is_ssh(port: &u16) -> bool {
 
 impl StepKind for CreatePortForwardingRule {
     const KIND: &'static str = "forward";
+    const EFFECT: Effect = Effect::OpensAccess;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {
@@ -91,6 +92,7 @@ pub struct DeletePortForwardingRule {
 
 impl StepKind for DeletePortForwardingRule {
     const KIND: &'static str = "remove_forward";
+    const EFFECT: Effect = Effect::ChangesResources;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {

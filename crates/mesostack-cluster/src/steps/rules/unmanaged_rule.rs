@@ -4,7 +4,7 @@ use cloudstack::{Id, resource::*};
 use mesostack_messages::events::Work;
 use serde::Serialize;
 
-use super::{RunContext, Sign, StepKind, StepResult};
+use super::{Effect, RunContext, Sign, StepKind, StepResult};
 use crate::engine::ConcurrencyGroup;
 #[cfg(test)]
 use crate::test_model::TestCloud;
@@ -35,6 +35,7 @@ pub enum RuleKind {
 
 impl StepKind for RemoveRule {
     const KIND: &'static str = "remove_rule";
+    const EFFECT: Effect = Effect::ChangesResources;
     const CONCURRENCY_GROUP: ConcurrencyGroup = ConcurrencyGroup::NetworkQueue;
 
     fn name(&self) -> String {

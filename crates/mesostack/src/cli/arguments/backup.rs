@@ -21,7 +21,7 @@ pub(crate) struct Backup {
     /// Take a snapshot of each data disk, and name these snapshots in the backup
     #[arg(long, conflicts_with = "check")]
     pub(crate) snapshots: bool,
-    /// With --snapshots: afterwards delete the snapshots of earlier backups, so that each agent keeps N
+    /// With --snapshots: let each present disk keep the snapshots of only N finished backups, including this backup
     #[arg(long, value_name = "N", requires = "snapshots", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) keep: Option<u16>,
     /// With --snapshots: only show which snapshots would be taken and deleted

@@ -93,7 +93,7 @@ pub(crate) struct Apply {
     /// and Marathon then need HTTPS and a password, which `mesostack credentials` prints.
     #[arg(long, conflicts_with_all = ["plan", "only", "remove", "prune", "destroy_volumes", "delete_data_disks", "surge", "allow_outage"])]
     pub(crate) secure: bool,
-    /// Delete mesostack's snapshots of earlier disks and policies, also those that backups name; each agent keeps its newest snapshot
+    /// Delete mesostack's snapshots of earlier disks, earlier policies and unfinished backups; `mesostack list` says which stay
     #[arg(long, conflicts_with_all = ["plan", "secure", "surge"])]
     pub(crate) delete_snapshots: bool,
     #[command(flatten)]

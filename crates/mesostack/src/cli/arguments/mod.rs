@@ -114,16 +114,22 @@ pub(crate) enum Command {
     ///
     /// The node keeps its name, address and ports. An agent is drained first. A master is destroyed only if the quorum survives
     /// without it; this is checked immediately before. If a replacement is interrupted, the next apply completes it.
+    ///
+    /// Other differences from the file are applied first. With --yes, the command is refused if they would remove a node, widen
+    /// access or reduce snapshots.
     Replace(Replace),
     /// Replace all nodes that were created from an older image
     ///
     /// One agent is replaced first, to test the image. The masters follow one at a time, with the leaders last. Then the
     /// other agents are replaced, a few at a time. Before an agent is replaced, its tasks move to other agents. If an
     /// upgrade is interrupted or fails, run it again to continue.
+    ///
+    /// Other differences from the file are applied first. With --yes, the command is refused if they would remove a node, widen
+    /// access or reduce snapshots.
     Upgrade(Upgrade),
     /// Repair the nodes that do not work, one step at a time
     ///
-    /// Starts stopped machines, creates missing ones, restarts services that failed, and replaces a node that stays broken.
+    /// Starts stopped machines, creates missing ones, attaches detached data disks, restarts services that failed, and replaces a node that stays broken.
     /// Changes of the file need `mesostack apply` instead. If most masters are lost, use `mesostack recover`.
     Heal(Heal),
     /// End all tasks cleanly, and stop all machines
@@ -179,7 +185,7 @@ pub(crate) enum Command {
     /// Copy ZooKeeper's data, the applications and the encrypted secrets to one file
     ///
     /// The cluster keeps running. The file gets its name only when the backup is complete and has been checked. Exits with
-    /// 3 if Marathon does not answer. The backup then has Marathon's state from ZooKeeper, but no list of applications.
+    /// 3 if the backup lacks a part: the list of applications, the secrets, your certificates, or the snapshot of a disk.
     Backup(Backup),
     /// Bring back a cluster from a backup, or a data disk from a snapshot
     ///

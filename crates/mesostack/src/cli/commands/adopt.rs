@@ -10,7 +10,7 @@ use mesostack_import::adopt::{
     GivenHostKey, KnownHosts, Proposal, ProposedNode, TerraformState, fits_into_tag, propose,
 };
 use mesostack_node::NodeEndpoint;
-use mesostack_operations::{OBSERVE_TIMEOUT, Operation, Planned, apply::apply_plan, check_obstacles};
+use mesostack_operations::{OBSERVE_TIMEOUT, Operation, Planned, apply::apply_tags, check_obstacles};
 use remote::{HostKey, Session, shown_host_key, shown_host_key_through};
 use tokio::time::Instant;
 
@@ -41,7 +41,7 @@ pub(super) async fn adopt(run: &Run, arguments: Adopt) -> miette::Result<Exit> {
     if run.is_dry_run {
         return propose_nodes(run, &operation, &arguments, state.as_ref()).await.map(|_| Exit::Done);
     }
-    let adopting = apply_plan(&operation, "Take over this cluster?", async |operation| {
+    let adopting = apply_tags(&operation, "Take over this cluster?", async |operation| {
         // The loss of the lease ends the questions about host keys too.
         let run = &Run { stop: operation.stop.clone(), ..run.clone() };
         let (observed, address, proposal) = propose_nodes(run, operation, &arguments, state.as_ref()).await?;

@@ -7,16 +7,13 @@ use std::{
 };
 
 use jiff::Timestamp;
-use mesostack_apps::{
-    backup,
-    backup::{Summary, Taken},
-};
-use mesostack_operations::backup::{BackupRequest, backup_with_snapshots};
+use mesostack_apps::{backup, backup::Summary};
+use mesostack_operations::backup::{BackupRequest, MissingPart, Written, backup_with_snapshots};
 use serde::Serialize;
 
 use crate::cli::{
     arguments::{Backup, Confirmation, OperationOptions},
-    cluster::{backup_keys, backup_path, backup_recipients, note_deleted_tags},
+    cluster::{backup_keys, backup_path, backup_recipients},
     run::Run,
     terminal::{Terminal, progress::size, report::ErrorContext},
     usage::exit::Exit,
@@ -27,6 +24,7 @@ use crate::cli::{
 struct Answer<'a> {
     file: &'a Path,
     bytes: u64,
+    missing: &'a [MissingPart],
     #[serde(flatten)]
     summary: Summary<'a>,
 }
@@ -55,9 +53,11 @@ pub(super) async fn backup(run: &Run, arguments: Backup) -> miette::Result<Exit>
     let terminal =
         Terminal::open(run, OperationOptions { lease_options: arguments.lease_options, confirmation })
             .await?;
-    let (operation, observed) =
-        (terminal.operation("backup"), terminal.read(terminal.cluster.observe_existing()).await?);
-    note_deleted_tags(run, &observed);
+    let operation = terminal.operation("backup");
+    let observed = terminal.read(terminal.cluster.observe_existing()).await?;
+    if let Some(deleted) = observed.deleted_tags() {
+        run.warn(deleted.with_its_help());
+    }
     let name = backup::default_name(operation.desired.cluster(), Timestamp::now())
         + if arguments.encrypt { ".age" } else { "" };
     let request = BackupRequest {
@@ -86,16 +86,12 @@ fn target(file: Option<PathBuf>, name: &str) -> miette::Result<PathBuf> {
     })
 }
 
-fn print_taken(run: &Run, taken: &Taken) -> miette::Result<Exit> {
+fn print_taken(run: &Run, Written { taken, missing, .. }: &Written) -> miette::Result<Exit> {
     let summary = Summary::of(&taken.manifest);
-    let has_marathon = taken.manifest.marathon.is_some();
-    if !has_marathon {
-        let message = "Marathon did not answer: the backup has its state, but no list of applications";
-        run.warn(message);
-    }
+
     let text = format!("{}file       {} ({})", summary.text(), taken.file.display(), size(taken.bytes));
-    run.print_result(&Answer { file: &taken.file, bytes: taken.bytes, summary }, || text)?;
-    Ok(if has_marathon { Exit::Done } else { Exit::Unhealthy })
+    run.print_result(&Answer { file: &taken.file, bytes: taken.bytes, missing, summary }, || text)?;
+    Ok(if missing.is_empty() { Exit::Done } else { Exit::Unhealthy })
 }
 
 async fn check(run: &Run, file: &Path, identity: Option<&Path>) -> miette::Result<Exit> {

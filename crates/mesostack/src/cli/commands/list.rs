@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, path::Path, time::Duration};
 
 use cloudstack::{Client, resource::ListZones};
 use mesostack_cluster::{
-    Snapshot, SnapshotOrigin, inventory,
+    JudgedSnapshot, SnapshotOrigin, inventory,
     inventory::{ClusterSummary, KeptDisk, LeftNetwork},
 };
 use mesostack_config::Document;
@@ -42,8 +42,9 @@ pub(super) async fn list(run: &Run) -> miette::Result<Exit> {
 }
 
 pub(super) async fn snapshots(run: &Run) -> miette::Result<Exit> {
-    let read =
-        async { inventory::snapshots(&open(run).await?.0).await.context("could not list the snapshots") };
+    let read = async {
+        inventory::judged_snapshots(&open(run).await?.0).await.context("could not list the snapshots")
+    };
     let snapshots = run.within(TIMEOUT, read).await?;
     run.print_answer(&snapshots, || snapshot_table(&snapshots))?;
     Ok(Exit::Done)
@@ -72,7 +73,7 @@ async fn other_tables(client: &Client, zone: Option<String>) -> miette::Result<V
     let disks = inventory::kept_disks(client).await.context("could not list the data disks")?;
     let mut tables = Vec::from_iter((!left.is_empty()).then(|| left_table(&left)));
     tables.extend((!disks.is_empty()).then(|| format!("kept data disks:\n{}", disk_table(&disks))));
-    let snapshots = inventory::snapshots(client).await.context("could not list the snapshots")?;
+    let snapshots = inventory::judged_snapshots(client).await.context("could not list the snapshots")?;
     tables.extend(
         (!snapshots.is_empty()).then(|| format!("snapshots of data disks:\n{}", snapshot_table(&snapshots))),
     );
@@ -109,8 +110,8 @@ fn left_table(networks: &[LeftNetwork]) -> String {
     )
 }
 
-fn snapshot_table(by_agent: &BTreeMap<String, Vec<Snapshot>>) -> String {
-    let row = |agent: &str, snapshot: &Snapshot| {
+fn snapshot_table(by_agent: &BTreeMap<String, Vec<JudgedSnapshot>>) -> String {
+    let row = |agent: &str, JudgedSnapshot { snapshot, reason, .. }: &JudgedSnapshot| {
         let origin = match snapshot.origin {
             SnapshotOrigin::Policy => "[snapshots]",
             SnapshotOrigin::Backup => "backup",
@@ -122,10 +123,11 @@ fn snapshot_table(by_agent: &BTreeMap<String, Vec<Snapshot>>) -> String {
             origin.to_owned(),
             format!("{}GB", snapshot.size_gib),
             snapshot.id.to_string(),
+            reason.to_string(),
         ]
     };
     let rows = by_agent.iter().flat_map(|(agent, all)| all.iter().map(move |snapshot| row(agent, snapshot)));
-    table(["AGENT", "TIME", "TAKEN BY", "SIZE", "ID"], &rows.collect::<Vec<_>>())
+    table(["AGENT", "TIME", "TAKEN BY", "SIZE", "ID", "WHY IT STAYS"], &rows.collect::<Vec<_>>())
 }
 
 fn disk_table(disks: &[KeptDisk]) -> String {

@@ -11,7 +11,7 @@ pub(crate) enum Exit {
     Failed,
     /// `plan` and a dry run: there are changes.
     Changes,
-    /// `status`: the cluster is not healthy. `verify`: a check failed. `backup`: Marathon did not answer.
+    /// `status`: the cluster is not healthy. `verify`: a check failed. `backup`: the backup lacks a part.
     Unhealthy,
     /// Another run has the lease of the cluster.
     Held,
@@ -55,7 +55,7 @@ pub(crate) const MEANINGS: &[(u8, &str)] = &[
     (0, "success; plan: no changes; status: healthy"),
     (1, "failed, completely or in part; the message gives the reason and the next step"),
     (2, "plan, --dry-run (except with adopt): there are changes"),
-    (3, "status, heal, verify, apps: not healthy; audit: not protected; backup: Marathon is away"),
+    (3, "status, heal, verify, apps: not healthy; audit: not protected; backup: lacks a part"),
     (4, "another run has the lease of the cluster; nothing was changed"),
     (64, "wrong command line"),
     (130, "interrupted"),

@@ -14,10 +14,13 @@ mod title;
 mod tree;
 mod width;
 
-use std::{io::IsTerminal, sync::Arc};
+use std::{
+    io::{IsTerminal, Write},
+    sync::Arc,
+};
 
 pub(crate) use duration::readable;
-use mesostack_messages::events::{Listener, NullListener};
+use mesostack_messages::events::{Event, Listener, NullListener};
 use mesostack_operations::timeline::StepDurations;
 pub(crate) use size::size;
 
@@ -26,6 +29,8 @@ pub(crate) use size::size;
 pub(crate) enum OutputMode {
     /// No progress: `--quiet`.
     Quiet,
+    /// No progress, but warnings: `backup --quiet`. They say what the file lacks or who cannot decrypt it, so cron has to mail them.
+    Warnings,
     /// A tree on the terminal, drawn again at each change.
     Live,
     /// A line for each event, for logs and pipes.
@@ -51,6 +56,17 @@ impl OutputMode {
     }
 }
 
+#[derive(Debug)]
+struct WarningPrinter;
+
+impl Listener for WarningPrinter {
+    fn on_event(&self, event: Event) {
+        if let Event::Warning { message } = event {
+            let _ = writeln!(std::io::stderr(), "warning: {message}");
+        }
+    }
+}
+
 /// The progress output of a run. Call [`finish`](Self::finish) before printing a result.
 #[derive(Clone, Debug)]
 pub(crate) struct Progress {
@@ -64,6 +80,7 @@ impl Progress {
     pub(crate) fn start(look: OutputMode) -> Self {
         match look {
             OutputMode::Quiet => Self { listener: Arc::new(NullListener), live: None, lines: None },
+            OutputMode::Warnings => Self { listener: Arc::new(WarningPrinter), live: None, lines: None },
             OutputMode::Live => {
                 let live = Arc::new(live::Live::new());
                 live.stop_drawing_on_panic();

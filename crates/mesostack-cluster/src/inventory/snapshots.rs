@@ -1,0 +1,89 @@
+//! The snapshots of all clusters of an account, each with the reason why it stays.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cloudstack::{
+    Client, Error, Id,
+    resource::{self, ListLoadBalancerRules, ListNetworks, ListSnapshots, ListVolumes, Volume},
+};
+use mesostack_config::Role;
+
+use super::cluster_of;
+use crate::{
+    DataDisks, Observed, Snapshot, add_deleted_tags, convert,
+    data_disks::{former_agent, tagged_agent},
+    record::snapshots::agent_of,
+    retention::{JudgedSnapshot, Owner, judge},
+};
+
+/// Lists the finished snapshots of data disks in all zones by the host names of their agents, the newest first.
+///
+/// # Errors
+/// The call that failed.
+pub async fn snapshots(client: &Client) -> Result<BTreeMap<String, Vec<Snapshot>>, Error> {
+    let judged = judged_snapshots(client).await?.into_iter();
+    Ok(judged.map(|(agent, all)| (agent, all.into_iter().map(|one| one.snapshot).collect())).collect())
+}
+
+/// Works like [`snapshots`], and gives the reason why each snapshot stays. One call if there are no snapshots, and otherwise four.
+///
+/// # Errors
+/// The first call that failed.
+pub async fn judged_snapshots(client: &Client) -> Result<BTreeMap<String, Vec<JudgedSnapshot>>, Error> {
+    let mut by_agent = BTreeMap::<_, Vec<_>>::new();
+    let listed = unless_forbidden(client.list(&ListSnapshots::new()).await)?;
+    if listed.is_empty() {
+        return Ok(by_agent);
+    }
+    let volumes = unless_forbidden(client.list(&ListVolumes::new().type_("DATADISK")).await)?;
+    let mut networks = client.list(&ListNetworks::new()).await?;
+    add_deleted_tags(&mut networks, &client.list(&ListLoadBalancerRules::new()).await?);
+    for (zone, cluster) in clusters_with_data(&listed, &volumes) {
+        let network =
+            networks.iter().find(|one| one.zone_id == *zone && cluster_of(one).as_deref() == Some(cluster));
+        let mut observed = Observed { network: network.map(convert::network), ..Observed::default() };
+        let mut volumes = Vec::from_iter(volumes.iter().filter(|one| one.zone_id == *zone).cloned());
+        observed.record().add_deleted_disk_tags(&mut volumes);
+        observed.data_disks = DataDisks::among(cluster, &volumes);
+        observed.snapshots.add_volumes(cluster, &volumes);
+        observed.add_snapshots(listed.iter().filter(|one| one.zone_id == *zone).collect());
+        if observed.has_had_snapshot_policies() && observed.record().policies().is_none() {
+            unless_forbidden(observed.read_all_policies(client).await)?;
+        }
+        let agents = match network {
+            Some(_) => observed
+                .roster(cluster, Role::Agent)
+                .iter()
+                .map(|agent| format!("{cluster}-{}", agent.name))
+                .collect(),
+            // All agents of a lost cluster wait for their disks.
+            None => observed.snapshots.by_agent.keys().cloned().collect(),
+        };
+        let policies = &observed.applied_policies().unwrap_or_default();
+        for judged in judge(&Owner { cluster, agents, policies }, &observed) {
+            by_agent.entry(judged.agent.clone()).or_default().push(judged);
+        }
+    }
+    Ok(by_agent)
+}
+
+/// Lists the zones and the names of the clusters that have snapshots or data disks.
+fn clusters_with_data<'a>(
+    snapshots: &'a [resource::Snapshot],
+    volumes: &'a [Volume],
+) -> BTreeSet<(&'a Id, &'a str)> {
+    let of_snapshots = snapshots.iter().map(|one| (&one.zone_id, agent_of(one)));
+    let of_volumes = volumes.iter().map(|one| (&one.zone_id, tagged_agent(one).or(former_agent(one))));
+    of_snapshots
+        .chain(of_volumes)
+        .filter_map(|(zone, agent)| Some((zone, agent?.rsplit_once("-agent-")?.0)))
+        .collect()
+}
+
+/// Returns an empty result if the account's role lacks the command.
+fn unless_forbidden<T: Default>(result: Result<T, Error>) -> Result<T, Error> {
+    match result {
+        Err(error) if error.is_forbidden() => Ok(T::default()),
+        other => other,
+    }
+}

@@ -1,0 +1,55 @@
+//! `cluster.prevent_destroy`. The cloud records the key, so that the key also holds against a file that lacks it.
+
+use crate::{
+    desired::Desired,
+    plan::Plan,
+    record::TagKind,
+    state::{ClusterState, Observed, Obstacle},
+    steps::{Action, AllowDestruction, PreventDestruction},
+};
+
+impl Plan {
+    /// Adds the step that turns `cluster.prevent_destroy` on or off as the file says. Only the plan of `apply` gets this step.
+    pub fn apply_prevent_destroy(&mut self, desired: &Desired, observed: &Observed) {
+        let is_wanted = desired.spec.prevents_destroy == Some(true);
+        if is_wanted == observed.record().has(TagKind::PreventsDestroy) {
+            return;
+        }
+        // The way back for a lost cluster begins with `destroy`. New masters with an empty Marathon must not come first.
+        let has_no_master = desired.masters().all(|master| observed.machine(&master.host_name).is_none());
+        let can_write = observed.state() == ClusterState::InService && observed.record_obstacles().is_empty();
+        if desired.spec.prevents_destroy == Some(false)
+            && can_write
+            && (has_no_master || !self.obstacles.is_empty())
+        {
+            *self = super::empty_plan(desired, observed);
+            self.add_unresolved(
+                "the rest of the cluster",
+                "this run only turns prevent_destroy off; `mesostack plan` then shows what is wrong",
+            );
+        }
+        if !self.obstacles.is_empty() {
+            return;
+        }
+        let first_tags = self.steps.iter().position(|step| matches!(step.action, Action::WriteTags(_)));
+        match is_wanted {
+            true => self.add(PreventDestruction, first_tags, []),
+            false => self.add(AllowDestruction, first_tags, []),
+        };
+    }
+}
+
+/// Returns the obstacle to the destruction of a protected cluster. An unfinished restore can be removed, since `apply` is refused then.
+pub(super) fn obstacle(desired: &Desired, observed: &Observed) -> Option<Obstacle> {
+    let help = if matches!(observed.state(), ClusterState::Restoring { .. }) {
+        return None;
+    } else if observed.record().has(TagKind::PreventsDestroy) {
+        "to destroy the cluster, write `prevent_destroy = false` in [cluster], and run `mesostack apply` first"
+    } else if desired.spec.prevents_destroy == Some(true) {
+        "to destroy the cluster, write `prevent_destroy = false` in [cluster]"
+    } else {
+        return None;
+    };
+    let message = format!("cluster {} is protected by cluster.prevent_destroy", desired.cluster());
+    Some(Obstacle::new("cluster.prevent_destroy", message).with_help(help))
+}

@@ -1,0 +1,172 @@
+//! What each command may do. The driver refuses everything that the command's permit does not name.
+
+use mesostack_cluster::{ClusterState, Effect, Observed, Plan};
+use mesostack_config::Source;
+use mesostack_messages::UserError;
+use miette::Result;
+
+use super::{check_obstacles, harm::Harm};
+
+/// The states in which a command may run, and the changes that its plans may make.
+#[derive(Debug)]
+pub(crate) struct Permit {
+    /// Returns true for the states in which the command may run besides [`ClusterState::InService`].
+    also_runs_in: fn(ClusterState<'_>) -> bool,
+    effects: &'static [&'static [Effect]],
+    /// The harms that the command may do, also with `--yes`.
+    pub(super) harms: &'static [&'static [Harm]],
+    /// The further harms that a person may confirm who has read them in the question.
+    pub(super) harms_if_read: &'static [Harm],
+}
+
+const TAGS: &[Effect] = &[Effect::Waits, Effect::WritesTags];
+/// The effects of a plan that makes nodes match the file. Some of these steps can be a [`Harm`].
+const NODES: &[Effect] = &[
+    Effect::Waits,
+    Effect::WritesTags,
+    Effect::ChangesResources,
+    Effect::OpensAccess,
+    Effect::ChangesOperators,
+    Effect::CreatesMachine,
+    Effect::StartsNodes,
+    Effect::ConfiguresNodes,
+    Effect::MovesTasks,
+    Effect::RemovesNode,
+    Effect::ReducesPolicy,
+];
+const DELETIONS: &[Effect] = &[Effect::DeletesDisk, Effect::DeletesSnapshot];
+/// The harms that an outdated file does, apart from its operators.
+const DIFFERENCES: &[Harm] =
+    &[Harm::FewerNodes, Harm::WiderAccess, Harm::FewerSnapshots, Harm::KeptDiskReused];
+
+pub(crate) const APPLY: Permit = Permit {
+    also_runs_in: |_| false,
+    effects: &[NODES, DELETIONS, &[Effect::AllowsDestruction]],
+    harms: &[DIFFERENCES, &[Harm::OtherOperators, Harm::LastCopy]],
+    harms_if_read: &[],
+};
+
+/// `apply --secure`.
+pub(crate) const SECURE: Permit =
+    Permit { also_runs_in: |_| false, effects: &[NODES], harms: &[DIFFERENCES], harms_if_read: &[] };
+
+/// `replace` and `upgrade`.
+pub(crate) const NEW_MACHINES: Permit =
+    Permit { also_runs_in: |_| false, effects: &[NODES], harms: &[], harms_if_read: DIFFERENCES };
+
+/// `secrets`, `credentials`, `rotate` and `restore --secrets-only`.
+pub(crate) const SECRETS: Permit =
+    Permit { also_runs_in: |_| false, effects: &[NODES], harms: &[], harms_if_read: &[] };
+
+pub(crate) const HEAL: Permit =
+    Permit { also_runs_in: |_| false, effects: &[NODES], harms: &[], harms_if_read: &[] };
+
+pub(crate) const DESTROY: Permit = Permit {
+    also_runs_in: |_| true,
+    effects: &[
+        TAGS,
+        DELETIONS,
+        &[Effect::ChangesResources, Effect::RemovesNode, Effect::DisbandsMasters, Effect::ReducesPolicy],
+    ],
+    harms: &[&[Harm::FewerNodes, Harm::FewerSnapshots, Harm::LastCopy]],
+    harms_if_read: &[],
+};
+
+pub(crate) const STOP: Permit = Permit {
+    also_runs_in: |state| matches!(state, ClusterState::Stopped { .. }),
+    effects: &[TAGS, &[Effect::StopsNodes]],
+    harms: &[],
+    harms_if_read: &[],
+};
+
+pub(crate) const START: Permit = Permit {
+    also_runs_in: |state| matches!(state, ClusterState::Stopped { .. }),
+    effects: &[TAGS, &[Effect::StartsNodes]],
+    harms: &[],
+    harms_if_read: &[],
+};
+
+pub(crate) const BACKUP: Permit = Permit {
+    also_runs_in: |_| false,
+    effects: &[TAGS, &[Effect::TakesSnapshot, Effect::DeletesSnapshot]],
+    harms: &[],
+    harms_if_read: &[],
+};
+
+/// The restore of ZooKeeper's data, which also ends a recovery.
+pub(crate) const RESTORE_DATA: Permit = Permit {
+    also_runs_in: |state| matches!(state, ClusterState::Recovering { .. }),
+    effects: &[TAGS],
+    harms: &[],
+    harms_if_read: &[],
+};
+
+pub(crate) const RESTORE_APPLICATIONS: Permit =
+    Permit { also_runs_in: |_| false, effects: &[], harms: &[], harms_if_read: &[] };
+
+pub(crate) const RESTORE_DISK: Permit = Permit {
+    also_runs_in: |_| false,
+    effects: &[NODES, &[Effect::RestoresDisk]],
+    harms: &[],
+    harms_if_read: DIFFERENCES,
+};
+
+/// The restore of a lost cluster. Like the first `apply`, it has only the file to go by.
+pub(crate) const RESTORE_CLUSTER: Permit = Permit {
+    also_runs_in: |state| matches!(state, ClusterState::Restoring { .. }),
+    effects: &[NODES, &[Effect::RestoresDisk]],
+    harms: &[DIFFERENCES, &[Harm::OtherOperators]],
+    harms_if_read: &[],
+};
+
+pub(crate) const RECOVER: Permit = Permit {
+    also_runs_in: |state| matches!(state, ClusterState::Recovering { .. }),
+    effects: &[NODES, &[Effect::DisbandsMasters]],
+    harms: &[],
+    harms_if_read: DIFFERENCES,
+};
+
+/// `adopt` and `repair-tags`.
+pub(crate) const ONLY_TAGS: Permit =
+    Permit { also_runs_in: |_| true, effects: &[TAGS], harms: &[], harms_if_read: &[] };
+
+/// A plan that another program has made with the released Rust items. No command of mesostack has this permit.
+pub(crate) const OF_OTHER_PROGRAM: Permit = Permit {
+    also_runs_in: |_| true,
+    effects: &[
+        NODES,
+        DELETIONS,
+        &[
+            Effect::AllowsDestruction,
+            Effect::DisbandsMasters,
+            Effect::StopsNodes,
+            Effect::RestoresDisk,
+            Effect::TakesSnapshot,
+        ],
+    ],
+    harms: APPLY.harms,
+    harms_if_read: &[],
+};
+
+impl Permit {
+    /// Checks the state of the cluster. A command calls this itself if it asks the nodes before it has a plan.
+    pub(crate) fn check_state(&self, observed: &Observed, source: &Source) -> Result<()> {
+        let state = observed.state();
+        check_obstacles(state.obstacle().filter(|_| !(self.also_runs_in)(state)).as_slice(), source)
+    }
+
+    pub(super) fn check_effects(&self, plan: &Plan) -> Result<(), UserError> {
+        let allowed = self.effects.concat();
+        let Some(step) = plan.steps.iter().find(|step| !allowed.contains(&step.action.effect())) else {
+            return Ok(());
+        };
+        let message = format!(
+            "the plan was refused, since this command may not take the step \"{}\"",
+            step.action.name()
+        );
+        Err(UserError::new(
+            message,
+            "run `mesostack apply` first, which shows all differences. If the error stays, report it as a bug",
+        ))
+    }
+}

@@ -1,0 +1,34 @@
+//! The applied `ingress.groups`. The cloud does not know them, so the masters are asked.
+
+use futures::future::select_ok;
+use mesostack_cluster::{Desired, Observed};
+use miette::Result;
+
+use crate::{HEALTH_TIMEOUT, OBSERVE_TIMEOUT, Operation};
+
+impl Operation<'_> {
+    /// Returns the groups that the first master to answer publishes. Returns `None` without an answer, or without `[ingress]`.
+    pub(crate) async fn public_groups(&self, observed: &Observed) -> Result<Option<Vec<String>>> {
+        let masters = self.inventory(observed).masters_in_service();
+        if self.desired.spec.ingress.is_none() || masters.is_empty() {
+            return Ok(None);
+        }
+        let nodes = self.nodes()?;
+        let deadline = self.time_budget.step_deadline(HEALTH_TIMEOUT);
+        let asking = select_ok(
+            masters.iter().map(|at| Box::pin(async { nodes.public_groups(at, deadline).await.ok_or(()) })),
+        );
+        self.cancellable(OBSERVE_TIMEOUT, async { Ok(asking.await.ok().map(|first| first.0)) }).await
+    }
+
+    /// Returns the file's cluster with the applied groups, so that a repaired master publishes what the other masters publish.
+    pub(crate) async fn with_public_groups(&self, observed: &Observed) -> Result<Desired> {
+        let mut desired = self.desired.clone();
+        if let Some((ingress, groups)) =
+            desired.spec.ingress.as_mut().zip(self.public_groups(observed).await?)
+        {
+            ingress.groups = groups;
+        }
+        Ok(desired)
+    }
+}
