@@ -97,4 +97,5 @@ mod upgrades_at_random;
 mod versions;
 mod volumes;
 mod voters;
+mod year;
 mod zone_contents;

@@ -40,6 +40,29 @@ impl MasterDisks {
         self.folder.get_or_init(|| tempfile::tempdir().expect("a folder")).path()
     }
 
+    /// Copies the user's files, and the disks with these host keys.
+    pub(crate) fn copy_from(&self, other: &Self, host_keys: &[String]) {
+        for file in other.folder().read_dir().expect("a folder").map(|entry| entry.expect("an entry")) {
+            if file.path().is_file() {
+                fs::hard_link(file.path(), self.folder().join(file.file_name())).expect("a link");
+            }
+        }
+        for key in host_keys {
+            let disk = self.of(key);
+            fs::remove_dir_all(&disk.0).expect("a folder");
+            assert!(
+                Command::new("cp")
+                    .arg("-a")
+                    .arg(other.of(key).0)
+                    .arg(&disk.0)
+                    .status()
+                    .expect("cp")
+                    .success()
+            );
+            disk.write_settings();
+        }
+    }
+
     /// Returns the disk of a machine. A new one has an empty ZooKeeper.
     pub(crate) fn of(&self, host_key: &str) -> Disk {
         let mut disks = self.disks.lock().expect("no panic");
@@ -50,14 +73,18 @@ impl MasterDisks {
 
 impl Disk {
     fn create(root: PathBuf) -> Self {
-        let (disk, settings) = (Self(root), "etc/mesostack/zookeeper");
-        fs::create_dir_all(disk.0.join(settings)).expect("a folder");
-        fs::write(disk.0.join(settings).join("zoo.cfg"), format!("dataDir={}\n", disk.0.display()))
-            .expect("a file");
+        let disk = Self(root);
+        disk.write_settings();
         fs::create_dir(disk.live()).expect("a folder");
         fs::write(disk.live().join(FIRST), "").expect("a file");
         disk.unpack("snapshot.0");
         disk
+    }
+
+    fn write_settings(&self) {
+        let folder = self.0.join("etc/mesostack/zookeeper");
+        fs::create_dir_all(&folder).expect("a folder");
+        fs::write(folder.join("zoo.cfg"), format!("dataDir={}\n", self.0.display())).expect("a file");
     }
 
     /// Returns the place of a path in ZooKeeper's folder.
@@ -122,12 +149,20 @@ impl Disk {
 
     /// Runs a script with this folder in place of `/etc`, and returns its output.
     pub(crate) fn run(&self, script: &str) -> Vec<u8> {
+        self.try_run(script).unwrap_or_else(|error| panic!("{script}\n{error}"))
+    }
+
+    /// Works like [`Self::run`], but returns the error of a script that fails.
+    pub(crate) fn try_run(&self, script: &str) -> Result<Vec<u8>, String> {
         let script =
             format!("{PROGRAMS}{}", script.replace("=/etc/", "=$root/etc/").replace(ZOOKEEPER_DATA, "$root"));
         let mut bash = Command::new("bash");
         let output =
             bash.args(["--noprofile", "--norc", "-c", &script]).env("root", &self.0).output().expect("bash");
-        assert!(output.status.success(), "{script}\n{}", String::from_utf8_lossy(&output.stderr));
-        output.stdout
+        if output.status.success() {
+            Ok(output.stdout)
+        } else {
+            Err(String::from_utf8_lossy(&output.stderr).into_owned())
+        }
     }
 }

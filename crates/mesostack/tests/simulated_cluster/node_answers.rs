@@ -36,6 +36,8 @@ pub(crate) struct Machines {
     host_keys: BTreeMap<String, String>,
     /// Host keys of the machines whose agent does not register, also after a restart.
     broken: BTreeSet<String>,
+    /// Set if masters are replaced after restores. A fake ZooKeeper does not copy the data of the others.
+    pub(crate) may_have_different_data: bool,
     /// Set if no ZooKeeper server says that it leads.
     pub(crate) has_no_leader: bool,
     /// The access rights that the data in ZooKeeper got last.
@@ -54,6 +56,12 @@ impl Machines {
         if at.node.name().starts_with("master-") && !self.registration_delay.is_zero() {
             self.agents_listed_at = Some(Instant::now() + self.registration_delay);
         }
+    }
+
+    /// Lists the host keys of the masters that were set up last.
+    pub(crate) fn keys_of_masters(&self) -> Vec<String> {
+        let masters = self.host_keys.iter().filter(|(name, _)| name.starts_with("master-"));
+        masters.map(|(_, key)| key.clone()).collect()
     }
 
     fn lists_agents(&self) -> bool {
@@ -112,8 +120,7 @@ impl FakeNodes {
     /// Returns the disks of the masters that were set up last.
     pub(crate) fn master_disks(&self) -> Vec<Disk> {
         let machines = self.machines.lock().expect("no panic");
-        let masters = machines.host_keys.iter().filter(|(name, _)| name.starts_with("master-"));
-        masters.map(|(_, key)| self.disks.of(key)).collect()
+        machines.keys_of_masters().iter().map(|key| self.disks.of(key)).collect()
     }
 }
 
@@ -179,7 +186,8 @@ impl Masters for FakeNodes {
         // The masters run a script one after another, so that a run can be killed in between.
         sleep(ROUND_TRIP * at.node.number.into()).await;
         if !self.passwords.lock().expect("no panic").is_set_up(at) {
-            let output = self.disk(at).run(&script.replace("/zoo.cfg", "/missing"));
+            let output =
+                self.disk(at).try_run(&script.replace("/zoo.cfg", "/missing")).map_err(Error::Incomplete)?;
             return Ok(String::from_utf8(output).expect("text"));
         }
         let output = self.disk(at).run(script);
@@ -189,7 +197,8 @@ impl Masters for FakeNodes {
         }
         let running = self.master_disks().into_iter().filter(|disk| disk.runs("zookeeper"));
         let kinds = running.map(|disk| disk.is_restored()).collect::<BTreeSet<_>>();
-        assert!(kinds.len() < 2, "ZooKeeper's servers run with different data after\n{script}");
+        let may_differ = self.machines.lock().expect("no panic").may_have_different_data;
+        assert!(may_differ || kinds.len() < 2, "ZooKeeper's servers run with different data after\n{script}");
         Ok(String::from_utf8(output).expect("text"))
     }
 

@@ -171,7 +171,7 @@ impl TestCluster {
     }
 
     /// Registers a template that counts as an image of mesostack's. The simulator fetches nothing.
-    async fn register_image(&self) {
+    pub(crate) async fn register_image(&self) {
         let client = self.client();
         let found = client.raw("listTemplates", Effect::Read, &[("templatefilter", "executable")]).await;
         let found = found.expect("a list");

@@ -1,0 +1,164 @@
+//! An operator who has the team's file, and runs only the commands that the messages name.
+
+use futures::FutureExt;
+use mesostack_cluster::Observed;
+use mesostack_operations::{Inventory, heal::explain_refused_advice};
+
+use super::{
+    Checked, Rule,
+    calendar::{WORK, cron_line},
+    event::Run,
+    faults::{Limit, SNAPSHOT_LIMIT},
+    program::{Exit, read_backup},
+    world::World,
+};
+use crate::{data_disks::soon, limits::scenario::all_text};
+
+const MAX_COMMANDS: usize = 16;
+
+/// The state that the operator wants to reach.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Goal {
+    /// The cluster is healthy, and matches the file.
+    Health,
+    /// The nightly backup succeeds too.
+    Backup,
+}
+
+impl World {
+    /// Returns what `status` says about a cluster that is not healthy, or else what `plan` says about differences.
+    pub(super) async fn complaint(&self) -> Option<String> {
+        let client = self.cluster.client();
+        let (plan, desired, observed) =
+            &self.cluster.plan(&client, self.team_file.text(&self.cluster.key)).await;
+        let mut lines = Vec::new();
+        if observed.network.is_some() {
+            let inventory = Inventory { desired, observed };
+            lines.extend(inventory.notes_on_restores().filter(|_| self.cloud.awaits_data()));
+            match inventory.status(&*self.cluster.nodes, soon()).await {
+                Ok(status) => {
+                    let mut problems = status.problems.clone();
+                    inventory.explain_refused_remedies(&mut problems);
+                    explain_refused_advice(&client, desired, &status, &mut problems).await.expect("lists");
+                    lines
+                        .extend(problems.iter().map(|problem| format!("{problem}: {}", problem.next_step())));
+                }
+                Err(error) => lines.push(all_text(error.as_ref())),
+            }
+        }
+        if self.has_stopped_zookeeper(observed) {
+            lines.push("a restore has not finished: run the same `mesostack restore` again".to_owned());
+        }
+        lines.extend(plan.obstacles.iter().map(|obstacle| obstacle.with_its_help()));
+        lines.extend(plan.unresolved_drift().map(ToString::to_string));
+        if !plan.is_empty() {
+            lines.push("`mesostack apply` makes the cluster match the file".to_owned());
+        }
+        (!lines.is_empty()).then(|| lines.join("\n"))
+    }
+
+    /// Returns true if `status` would find an interrupted restore on a master. The fake nodes report no conditions.
+    fn has_stopped_zookeeper(&self, observed: &Observed) -> bool {
+        let masters = self.master_disks();
+        observed.stopped_since().is_none()
+            && masters.iter().any(|disk| disk.has_unfinished_restore() || !disk.runs("marathon"))
+    }
+
+    pub(super) async fn follow_advice(&mut self, goal: Goal) -> Checked {
+        let mut tried = Vec::new();
+        let mut last_error = String::new();
+        for _ in 0..MAX_COMMANDS {
+            let complaint = match self.complaint().boxed_local().await {
+                Some(complaint) => complaint,
+                None if goal == Goal::Health => return Ok(()),
+                None => {
+                    let output = self.run(&Run::by_operator(&cron_line("backup"))).await?;
+                    if output.exit == Exit::Done {
+                        return Ok(());
+                    }
+                    output.text
+                }
+            };
+            let messages = format!("{last_error}\n{complaint}");
+            let state = self.cloud.state();
+            let mut advised = self.advised_lines(&messages).into_iter();
+            if let Some(line) = advised.find(|line| !tried.contains(&format!("{line} {state}"))) {
+                tried.push(format!("{line} {state}"));
+                let mut output = self.run(&Run::by_operator(&line)).await?;
+                if output.text.contains("run this command without --yes") {
+                    output = self.run(&Run::by_operator(&line.replace(" --yes", ""))).await?;
+                }
+                last_error = if output.exit == Exit::Done { String::new() } else { output.text };
+            } else if self.follow_other_advice(&messages).await {
+                tried.clear();
+                last_error.clear();
+            } else {
+                return Rule::AdviceLeadsToHealth.broken(format!("no advice is left in:{messages}"));
+            }
+        }
+        Rule::AdviceLeadsToHealth.broken(format!("the advice does not end: {last_error}"))
+    }
+
+    /// Lists the commands in messages that change a cluster. `destroy` is the last choice.
+    fn advised_lines(&self, messages: &str) -> Vec<String> {
+        let named = messages.split("`mesostack ").skip(1).filter_map(|rest| Some(rest.split_once('`')?.0));
+        let changes_cluster =
+            |line: &&str| WORK.concat().iter().any(|work| work.split(' ').next() == line.split(' ').next());
+        let lines = named.filter(changes_cluster).filter_map(|line| match line {
+            "restore" => self.last_restore.clone(),
+            "restore FILE" => Some("restore BACKUP --yes".to_owned()),
+            "backup" | "credentials" | "credentials add" | "restore --disk" => None,
+            _ if line.contains("NODE") => None,
+            _ => Some(format!("{line} --yes")),
+        });
+        let mut lines = Vec::from_iter(lines);
+        lines.sort_by_key(|line| line.starts_with("destroy"));
+        lines
+    }
+
+    /// Follows the advice that is no command. Returns false if the messages have none.
+    async fn follow_other_advice(&mut self, messages: &str) -> bool {
+        // Each disk needs room for its policy, for two backups, and for one new snapshot of each kind.
+        let file = self.team_file;
+        let of_policy = if file.daily == 0 { 0 } else { file.daily + 1 };
+        let needed =
+            u64::from(file.agents + file.db_agents) * (of_policy + 3) + self.snapshots_of_earlier_disks();
+        let needed = i64::try_from(needed).expect("a small number");
+        if messages.contains("limit volume") {
+            self.log += "# the administrator raises the limit of volumes\n";
+            self.set_limit(Limit::Volumes, -1).await;
+        } else if messages.contains("limit snapshot") && self.snapshot_limit < needed {
+            self.log += "# the administrator raises the limit of snapshots\n";
+            self.snapshot_limit = needed.max(SNAPSHOT_LIMIT);
+            self.set_limit(Limit::Snapshots, self.snapshot_limit).await;
+        } else if messages.contains("start the machine in CloudStack")
+            || messages.contains("start this machine in the cloud")
+        {
+            self.log += "# the operator starts the stopped masters in CloudStack\n";
+            self.start_masters().await;
+        } else if messages.contains("expunge") {
+            self.log += "# the cloud expunges the destroyed machines\n";
+            self.cluster.expunge_destroyed_machines().await;
+        } else {
+            return false;
+        }
+        true
+    }
+
+    fn snapshots_of_earlier_disks(&self) -> u64 {
+        let present = self.cloud.serving_disks();
+        let earlier =
+            self.cloud.snapshots.iter().filter(|one| present.values().all(|disk| one["volumeid"] != *disk));
+        earlier.count() as u64
+    }
+
+    /// Gives the team's file the agents that a backup has, as the guide asks before the restore of a lost cluster.
+    pub(super) fn make_room_for(&mut self, backup: &str) {
+        let Ok(backup) = read_backup(&self.cluster.nodes.disks.folder().join(backup)) else { return };
+        let agents = &backup.manifest.of_cluster.agents;
+        let count =
+            |group: Option<&str>| agents.iter().filter(|one| one.group.as_deref() == group).map(|_| 1).sum();
+        self.team_file.agents = self.team_file.agents.max(count(None));
+        self.team_file.db_agents = self.team_file.db_agents.max(count(Some("db")));
+    }
+}

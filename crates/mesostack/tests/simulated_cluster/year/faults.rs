@@ -1,0 +1,141 @@
+//! The changes that the cloud and other people make. A fault of something that does not exist has no effect.
+
+use cloudstack::{
+    Effect, Id, JobLength,
+    resource::{
+        DeleteTags, DeleteVolume, DestroyVirtualMachine, DetachVolume, StartVirtualMachine,
+        StopVirtualMachine,
+    },
+};
+
+use super::{
+    cloud::{field, list},
+    world::World,
+};
+use crate::data_disks::soon;
+
+/// CloudStack's default.
+pub(super) const SNAPSHOT_LIMIT: i64 = 20;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Fault {
+    MachineLost(&'static str),
+    MachineStopped(&'static str),
+    DiskLost(&'static str),
+    AgentAndDiskLost(&'static str),
+    DiskDetached(&'static str),
+    MostMastersLost,
+    SnapshotLimitReached,
+    VolumeLimitReached,
+    TagsDeleted,
+    /// The monthly `image build` has made a template.
+    NewImage,
+}
+
+/// A limit of the account, with CloudStack's number.
+#[derive(Clone, Copy)]
+pub(super) enum Limit {
+    Volumes = 2,
+    Snapshots = 3,
+}
+
+impl World {
+    pub(super) async fn suffer(&mut self, fault: Fault) {
+        let client = self.cluster.client();
+        match fault {
+            Fault::MachineLost(node) => self.lose_machine(node).await,
+            Fault::MachineStopped(node) => {
+                if let Some(machine) = self.cloud.serving_machine(node) {
+                    client
+                        .run(&StopVirtualMachine::new(Id::from(machine)), JobLength::Long, soon())
+                        .await
+                        .expect("stopped");
+                }
+            }
+            Fault::DiskLost(agent) => self.lose_disk(agent).await,
+            Fault::AgentAndDiskLost(agent) => {
+                self.lose_disk(agent).await;
+                self.lose_machine(agent).await;
+            }
+            Fault::DiskDetached(agent) => drop(self.detach_disk(agent).await),
+            Fault::MostMastersLost => {
+                self.lose_machine("master-2").await;
+                self.lose_machine("master-3").await;
+            }
+            Fault::SnapshotLimitReached => {
+                let used = i64::try_from(self.cloud.snapshots.len()).expect("a small number");
+                // CloudStack refuses a policy that alone exceeds the limit.
+                self.snapshot_limit = used.max(2);
+                self.set_limit(Limit::Snapshots, self.snapshot_limit).await;
+            }
+            Fault::VolumeLimitReached => {
+                let used = list(&self.cluster, "listVolumes", &[]).await.len();
+                self.set_limit(Limit::Volumes, used.try_into().expect("a small number")).await;
+            }
+            Fault::TagsDeleted => {
+                // Only a cluster that a run has finished has a complete copy of its tags.
+                if let Some(network) =
+                    self.cloud.network.as_deref().filter(|_| self.healthy_state == self.cloud.state())
+                {
+                    let command = DeleteTags::new(vec![Id::from(network)], "Network");
+                    client.run(&command, JobLength::Short, soon()).await.expect("deleted");
+                }
+            }
+            Fault::NewImage => self.cluster.register_image().await,
+        }
+    }
+
+    pub(super) async fn set_limit(&self, limit: Limit, most: i64) {
+        let account = list(&self.cluster, "listAccounts", &[]).await.remove(0);
+        let kind = (limit as u8).to_string();
+        let most = most.to_string();
+        let parameters = [
+            ("account", "mesostack"),
+            ("domainid", field(&account, "domainid")),
+            ("resourcetype", &kind),
+            ("max", &most),
+        ];
+        let admin = self.cluster.client_for_account("admin");
+        admin.raw("updateResourceLimit", Effect::Write, &parameters).await.expect("a limit");
+    }
+
+    pub(super) async fn start_masters(&self) {
+        for master in self
+            .cloud
+            .machines
+            .iter()
+            .filter(|one| one["state"] == "Stopped" && field(one, "name").contains("-master-"))
+        {
+            let command = StartVirtualMachine::new(Id::from(field(master, "id")));
+            self.cluster.client().run(&command, JobLength::Long, soon()).await.expect("started");
+        }
+    }
+
+    async fn lose_machine(&self, node: &str) {
+        let Some(machine) = self.cloud.serving_machine(node) else { return };
+        let command = DestroyVirtualMachine::new(Id::from(machine)).expunge(true);
+        self.cluster
+            .client_for_account("admin")
+            .run(&command, JobLength::Long, soon())
+            .await
+            .expect("destroyed");
+    }
+
+    async fn lose_disk(&self, agent: &str) {
+        if let Some(disk) = self.detach_disk(agent).await {
+            self.cluster.client().call(&DeleteVolume::new(&disk)).await.expect("deleted");
+        }
+    }
+
+    async fn detach_disk(&self, agent: &str) -> Option<Id> {
+        let disk = self.cloud.disk(self.cloud.tag_of("disk", agent)?)?;
+        self.cloud.machines.iter().find(|machine| machine["id"] == disk["virtualmachineid"])?;
+        let disk = Id::from(field(disk, "id"));
+        self.cluster
+            .client()
+            .run(&DetachVolume::new(&disk), JobLength::Long, soon())
+            .await
+            .expect("detached");
+        Some(disk)
+    }
+}

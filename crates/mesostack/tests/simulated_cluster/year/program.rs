@@ -1,0 +1,205 @@
+//! Runs a command line with the operations that the program calls for it.
+
+use std::{
+    path::{Path, PathBuf},
+    sync::LazyLock,
+    time::Duration,
+};
+
+use futures::FutureExt;
+use mesostack_apps::backup::{Backup, Keys, Recipient};
+use mesostack_cluster::{MoveOptions, NetworkChoice, Observed};
+use mesostack_messages::UserError;
+use mesostack_node::protection::{LoginKind, TaskSecret};
+use mesostack_operations::{
+    Operation, TimeBudget,
+    apply::{ApplyRequest, apply_with_snapshots},
+    backup::{BackupRequest, backup, backup_with_snapshots},
+    heal::Healer,
+    logins::{LoginChange, change_logins},
+    observe_existing,
+    protect::{Change, protect},
+    recover::{RecoverRequest, recover, recover_tags},
+    renew::renew,
+    restore::{self, DiskChoice, RestoreRequest},
+    stop::{start, stop},
+    task_secrets::put_secret,
+    upgrade::{UpgradeRequest, upgrade},
+};
+use miette::Result;
+use remote::Identity;
+
+use super::event::Run;
+use crate::{command::document, upgrade::OPTIONS};
+
+/// The key that decrypts all backups.
+static BACKUP_KEY: LazyLock<Identity> = LazyLock::new(Identity::generate);
+/// The time for which a run of `heal --watch` lasts.
+const WATCHING: Duration = Duration::from_secs(150);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Exit {
+    Done,
+    Failed,
+    Unhealthy,
+    Killed,
+}
+
+fn keys() -> Keys {
+    Keys::parse(&BACKUP_KEY.private_openssh().expect("a key"))
+}
+
+pub(super) fn read_backup(file: &Path) -> Result<Backup> {
+    Ok(Backup::read_with(file, &keys())?)
+}
+
+pub(super) struct Program<'a> {
+    pub(super) run: &'a Run,
+    pub(super) operation: Operation<'a>,
+    /// The text of mesostack.toml.
+    pub(super) file: &'a str,
+    /// The file that `backup` writes. Its folder has the other backups.
+    pub(super) new_backup: PathBuf,
+}
+
+impl Program<'_> {
+    pub(super) async fn perform(mut self) -> Result<Exit> {
+        let run = self.run;
+        let desired = &mut self.operation.desired;
+        desired.moves = MoveOptions::new(run.has("--surge"), run.has("--allow-outage"));
+        desired.changes.prune = run.has("--prune");
+        desired.changes.delete_data_disks = run.has("--delete-data-disks");
+        if run.word(0) == "replace" {
+            desired.changes.replace = [run.word(1).parse().expect("a node")].into();
+        }
+        let operation = &self.operation;
+        match run.word(0) {
+            "adopt" => self.adopt().boxed_local().await?,
+            "apply" if run.has("--secure") => drop(protect(operation, Change::ToFile).boxed_local().await?),
+            "apply" | "replace" | "destroy" => return self.apply().boxed_local().await,
+            "backup" => return self.backup().boxed_local().await,
+            "credentials" => {
+                let name = run.word(2).parse().expect("a name");
+                let change = match run.word(1) {
+                    "add" => LoginChange::Add(name, LoginKind::Full),
+                    _ => LoginChange::Remove(name),
+                };
+                change_logins(operation, &change).boxed_local().await?;
+            }
+            "heal" => return self.heal().boxed_local().await,
+            "recover" => {
+                let request =
+                    RecoverRequest { folder: self.folder(), without_data: run.has("--without-data") };
+                recover(operation, request).boxed_local().await?;
+            }
+            "repair-tags" => drop(recover_tags(operation).boxed_local().await?),
+            "restore" => self.restore().boxed_local().await?,
+            "rotate" if run.has("--revoke") => drop(renew(operation).boxed_local().await?),
+            "rotate" => {
+                protect(operation, Change::NewPasswords { all: run.has("--all") }).boxed_local().await?;
+            }
+            "secrets" => {
+                let secret =
+                    run.value("--user").map(|user| TaskSecret::new([user.to_owned()].into(), b"value"));
+                put_secret(operation, &run.word(2).parse().expect("a name"), &secret.unwrap_or_default())
+                    .boxed_local()
+                    .await?;
+            }
+            "start" => drop(start(operation).boxed_local().await?),
+            "stop" => drop(stop(operation, run.has("--force")).boxed_local().await?),
+            "upgrade" => {
+                let request =
+                    UpgradeRequest { options: OPTIONS, destroy_volumes: run.has("--destroy-volumes") };
+                upgrade(operation, request).boxed_local().await?;
+            }
+            other => panic!("the year cannot run `{other}`"),
+        }
+        Ok(Exit::Done)
+    }
+
+    fn folder(&self) -> &Path {
+        self.new_backup.parent().expect("a folder")
+    }
+
+    async fn observe(&self) -> Result<Observed> {
+        observe_existing(&self.operation.client, &self.operation.desired, &self.operation.source).await
+    }
+
+    /// Looks for a cluster to adopt. The year has no machines of others, so no plan follows.
+    async fn adopt(&self) -> Result<()> {
+        let Operation { client, desired, .. } = &self.operation;
+        let found = Observed::read_for_adoption(client, desired, NetworkChoice::OfFile).await?;
+        Ok(found
+            .map(drop)
+            .map_err(|refused| UserError::new(refused.message, refused.help.unwrap_or_default()))?)
+    }
+
+    async fn apply(&self) -> Result<Exit> {
+        let request = ApplyRequest {
+            destroys: self.run.word(0) == "destroy",
+            destroy_volumes: self.run.has("--destroy-volumes"),
+            ..ApplyRequest::default()
+        };
+        let outcome =
+            apply_with_snapshots(&self.operation, request, self.run.has("--delete-snapshots")).await?;
+        let differs = outcome.is_some_and(|outcome| outcome.planned.plan.unresolved_drift().next().is_some());
+        Ok(if differs && self.run.word(0) == "apply" { Exit::Failed } else { Exit::Done })
+    }
+
+    async fn backup(&self) -> Result<Exit> {
+        let recipients = &[Recipient::new("safe", &BACKUP_KEY.public_openssh()).expect("a key")];
+        let request =
+            BackupRequest { file: &self.new_backup, recipients, encrypts_all: self.run.has("--encrypt") };
+        let keep = self.run.value("--keep").map(|count| count.parse().expect("a number"));
+        let written = match self.run.has("--snapshots") {
+            true => backup_with_snapshots(&self.operation, request, keep).await?.expect("no dry run"),
+            false => backup(&self.operation, &self.observe().await?, request).await?,
+        };
+        Ok(if written.missing.is_empty() { Exit::Done } else { Exit::Unhealthy })
+    }
+
+    async fn heal(&self) -> Result<Exit> {
+        if self.run.has("--watch") {
+            let operation =
+                Operation { time_budget: TimeBudget::start(Some(WATCHING)), ..self.operation.clone() };
+            Healer::new(operation)?.watch(&|| Ok(document(self.file))).await?;
+            return Ok(Exit::Done);
+        }
+        let healed = Healer::new(self.operation.clone())?.repair_all().await?;
+        Ok(if healed.healthy { Exit::Done } else { Exit::Unhealthy })
+    }
+
+    async fn restore(&self) -> Result<()> {
+        let Self { run, operation, .. } = self;
+        let choice = DiskChoice {
+            snapshots: run.value("--snapshot").map(str::to_owned).into_iter().collect(),
+            kept_disk: run.value("--kept-disk").map(str::to_owned),
+            empty: run.has("--empty"),
+        };
+        if let Some(agent) = run.value("--disk") {
+            return restore::restore_disk(operation, agent.parse().expect("a node"), &choice)
+                .boxed_local()
+                .await
+                .map(drop);
+        }
+        let file = &self.folder().join(run.word(1));
+        let backup = &read_backup(file)?;
+        let request = RestoreRequest {
+            file,
+            backup,
+            folder: self.folder(),
+            destroy_volumes: run.has("--destroy-volumes"),
+        };
+        if run.has("--apps-only") {
+            restore::restore_applications(operation, backup, run.has("--replace")).boxed_local().await?;
+        } else if run.has("--secrets-only") {
+            let saved = backup.manifest.of_cluster.secrets.as_ref().expect("secrets").open(&keys(), file)?;
+            restore::restore_secrets(operation, &saved.secrets, run.has("--replace")).boxed_local().await?;
+        } else if restore::needs_creation(&self.observe().await?) {
+            restore::restore_cluster(operation, request, keys(), &choice).boxed_local().await?;
+        } else {
+            restore::restore_with(operation, request, keys()).boxed_local().await?;
+        }
+        Ok(())
+    }
+}
