@@ -37,8 +37,9 @@ pub(crate) fn run_all_commands(rehearsal: &Rehearsal, examples: &Examples) {
         fs::copy(files.join(name), rehearsal.folder().join(name)).unwrap();
     }
     let open = MEASURES.map(|measure| format!(" --set security.{measure}=false")).concat();
-    let settings =
-        format!("--set image.packages=standin --set cluster.agents=2 --set 'image.files={IMAGE_FILES}'");
+    let settings = format!(
+        "--set image.packages=standin --set cluster.agents=2 --set cluster.agent_data_disk=2GB --set 'image.files={IMAGE_FILES}'"
+    );
     let commands = [blocks(PAGE, "sh"), blocks(PAGE, "sh machines")].concat().concat();
     assert_eq!(commands.lines().count(), 3, "{commands}");
     let commands = examples

@@ -13,10 +13,11 @@ use serde_json::Value;
 use crate::{
     cloud::{Cloud, MACHINE},
     first_cluster, from_2015, http, outsiders,
-    rehearsal::Rehearsal,
+    rehearsal::{Rehearsal, program},
     web_server,
 };
 
+const CRON_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/cron/run-entry.sh");
 /// An application that the backup does not have.
 const LATER: &str = r#"{"cmd": "exec sleep infinity", "cpus": 0.1, "mem": 32}"#;
 /// The time limit for the public address to lead to Marathon.
@@ -45,6 +46,7 @@ fn applications_outlast_protection_restore_upgrade_and_recovery() {
     cluster.restore_everything();
     cluster.restore_applications();
     cluster.upgrade();
+    cluster.back_up_and_check();
     cluster.recover();
     first_cluster::run(&cluster.rehearsal, from_2015::OWN_CERTIFICATE);
     // A zone with a frozen machine leaves nothing on the host either.
@@ -107,12 +109,35 @@ impl Cluster {
             .as_table_mut()
             .unwrap()
             .insert("base".into(), before.first().unwrap().as_str().into());
-        fs::write(self.rehearsal.folder().join("second.toml"), second.to_string()).unwrap();
-        self.rehearsal.run(&["image", "build", "--file", "second.toml"]);
-        self.rehearsal.run(&["upgrade", "--yes"]);
+        self.rehearsal.write_file(&second.to_string());
+        self.run_cron_entry("upgrade");
+        self.rehearsal.write_file(&file);
         let after = self.templates();
         assert!(after.len() == 1 && after.is_disjoint(&before), "{before:?}, then {after:?}");
         self.assert_whole();
+    }
+
+    fn back_up_and_check(&mut self) {
+        assert_eq!(self.run_cron_entry("backup"), "");
+        assert_eq!(self.rehearsal.folder().join("backups").read_dir().unwrap().count(), 1);
+        assert_eq!(
+            self.rehearsal.ask(&["list", "--snapshots"])["vm-agent-2"][0]["reason"],
+            "finished_backup"
+        );
+        // On an overloaded host, a node can answer too late for one check.
+        assert!((0..5).any(|_| self.run_cron_entry("status").is_empty()), "each check has sent a mail");
+    }
+
+    /// Runs an entry of the guide in cron's environment, while another run has the lease. Returns the text that cron would mail.
+    fn run_cron_entry(&self, command: &str) -> String {
+        let script = format!(
+            "'{CRON_SCRIPT}' '{}' {command} >mail.txt 2>&1 || {{ cat mail.txt; false; }}",
+            program().display()
+        );
+        first_cluster::run(&self.rehearsal, &script);
+        let mail = fs::read_to_string(self.rehearsal.folder().join("mail.txt")).unwrap();
+        println!("{mail}");
+        mail
     }
 
     fn recover(&mut self) {
