@@ -203,6 +203,29 @@ def a_lost_disk(cluster: Cluster) -> None:
     cluster.expect_restored(SECOND, newest)
 
 
+def a_lost_disk_after_a_rollback(cluster: Cluster) -> None:
+    good = cluster.take_snapshot(SECOND)
+    cluster.take_snapshot(SECOND)
+    cluster.run(f"restore --disk {SECOND} --snapshot {good} --yes")
+    disk = cluster.disk_of(SECOND)
+    run_job(cluster.keys, "detachVolume", id=disk)
+    call(cluster.keys, "deleteVolume", id=disk)
+    # The file is from before [snapshots].
+    cluster.write_file()
+    cluster.run(f"restore --disk {SECOND} --yes")
+    cluster.write_file(daily=3)
+    cluster.expect_restored(SECOND, good)
+
+
+def a_protected_cluster(cluster: Cluster) -> None:
+    with (cluster.folder / "mesostack.toml").open("a") as file:
+        file.write("cluster.prevent_destroy = true\n")
+    cluster.apply()
+    cluster.write_file(daily=3)
+    cluster.run("destroy --yes", "prevent_destroy", code=FAILED)
+    cluster.apply()
+
+
 def a_stop_and_a_start(cluster: Cluster) -> None:
     def states() -> set[str]:
         return {one["state"] for one in cluster.listed("listVirtualMachines", "virtualmachine")}
@@ -210,7 +233,10 @@ def a_stop_and_a_start(cluster: Cluster) -> None:
     cluster.run("stop --yes")
     expect("the machines after stop", states(), {"Stopped"})
     cluster.plan("stopped on purpose", code=FAILED)
+    disk = cluster.disk_of(FIRST)
+    run_job(cluster.keys, "detachVolume", id=disk)
     cluster.run("start --yes")
+    expect("the disk after start", cluster.disk_of(FIRST), disk)
     expect("the machines after start", states(), {"Running"})
     cluster.plan()
 
@@ -221,11 +247,13 @@ def snapshots_after_destroy(cluster: Cluster) -> None:
     # A backup needs real nodes, and a policy needs up to an hour. So these snapshots get the tags of both by hand.
     of_policy = {tag["key"]: tag["value"] for tag in cluster.policies(cluster.disk_of(SECOND))["daily"]["tags"]}
     own = {cluster.take_snapshot(FIRST, {"mesostack.agent": f"{NAME}-{FIRST}"}), cluster.take_snapshot(SECOND, of_policy)}
+    own.add(cluster.take_snapshot(FIRST, {"mesostack.unfinished-backup": f"{NAME}-{FIRST}"}))
+    cluster.run("list --snapshots", "the last backup is unfinished", "the newest finished backup needs it")
     cluster.run("destroy --delete-data-disks --destroy-volumes --yes", "--delete-snapshots deletes them")
     expect("the disks after destroy", cluster.disks(), {})
     expect("the snapshots after destroy", cluster.snapshots(), own | of_others)
     cluster.run("list", "backup", "[snapshots]", "others", *own, *of_others)
-    cluster.run("destroy --delete-snapshots --yes")
+    cluster.run("destroy --delete-snapshots --yes", "is the last copy")
     expect("the snapshots after --delete-snapshots", cluster.snapshots(), of_others)
 
 
@@ -238,6 +266,8 @@ STAGES = [
     a_policy_of_others,
     a_restore_and_its_undo,
     a_lost_disk,
+    a_lost_disk_after_a_rollback,
+    a_protected_cluster,
     a_stop_and_a_start,
     snapshots_after_destroy,
 ]
