@@ -91,7 +91,7 @@ pub fn plan_backup_snapshots(
         snapshots::check((desired, observed), &agents, agents.len() as u64, deleted)
     };
     let mut first = Vec::new();
-    let judged = snapshots::judge(desired, observed);
+    let judged = snapshots::judge(desired, observed, &[]);
     if let Some(keep) = keep {
         let deleted_by = |clean_up: CleanUp| judged.iter().filter(move |one| clean_up.deletes(one.reason));
         let has_room = obstacles_after(&Vec::from_iter(deleted_by(CleanUp::BeforeBackup))).is_empty();

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use mesostack_config::Role;
 use mesostack_messages::counted;
+use mesostack_node::host_name_of;
 
 use super::limits::shortage;
 use crate::{
     desired::{Desired, WantedMachine},
-    plan::Plan,
+    plan::{Plan, Step},
     retention::{self, CleanUp, JudgedSnapshot, Owner},
     state::{Observed, Obstacle, Snapshot, SnapshotOrigin, identity, join_first_few},
     steps::{Action, DeleteSnapshot},
@@ -71,7 +73,7 @@ pub(super) fn check(
     }
     let is_obsolete = |one: &JudgedSnapshot| CleanUp::Apply.deletes(one.reason) && !deleted.contains(&one);
     for obstacle in obstacles.iter_mut().filter(|obstacle| obstacle.is_limit) {
-        let obsolete = judge(desired, observed).into_iter().filter(is_obsolete).count();
+        let obsolete = judge(desired, observed, &[]).into_iter().filter(is_obsolete).count();
         if let Some(help) = obstacle.help.as_mut().filter(|_| obsolete > 0) {
             *help += &format!(
                 ". `mesostack apply --delete-snapshots` would delete {}",
@@ -82,9 +84,19 @@ pub(super) fn check(
     obstacles
 }
 
-/// Judges the snapshots for a cluster that has the agents and the policies of `desired`.
-pub(super) fn judge(desired: &Desired, observed: &Observed) -> Vec<JudgedSnapshot> {
-    let agents = desired.machines.iter().map(|wanted| wanted.host_name.clone()).collect();
+/// Judges the snapshots for the cluster after these steps. An agent that the file lacks stays unless a step removes that agent.
+pub(super) fn judge(desired: &Desired, observed: &Observed, steps: &[Step]) -> Vec<JudgedSnapshot> {
+    let recorded =
+        observed.roster(desired.cluster(), Role::Agent).into_iter().filter(|agent| !agent.is_leaving());
+    let mut agents = recorded.map(|agent| host_name_of(&desired.spec, agent.name)).collect::<BTreeSet<_>>();
+    for step in steps {
+        if let Action::RemoveNodeTags(removal) = &step.action {
+            for name in &removal.host_names {
+                agents.remove(name);
+            }
+        }
+    }
+    agents.extend(desired.machines.iter().map(|wanted| wanted.host_name.clone()));
     retention::judge(
         &Owner { cluster: desired.cluster(), agents, policies: &desired.spec.snapshots },
         observed,
@@ -104,7 +116,7 @@ impl Plan {
     /// earlier disks, earlier policies and unfinished backups that nothing needs.
     pub fn delete_snapshots(&mut self, desired: &Desired, observed: &Observed, destroys: bool) {
         let clean_up = if destroys { CleanUp::Destroy } else { CleanUp::Apply };
-        let mut obsolete = judge(&desired.with_existing_agents(observed), observed);
+        let mut obsolete = judge(&desired.with_existing_agents(observed), observed, &self.steps);
         obsolete.retain(|one| clean_up.deletes(one.reason));
         if obsolete.is_empty() || self.obstacles.iter().any(|one| !one.is_limit || one.path != PATH) {
             return;

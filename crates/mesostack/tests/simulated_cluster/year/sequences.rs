@@ -267,3 +267,22 @@ async fn an_unattended_upgrade_brings_no_removed_agent_back_with_its_disk() {
     .await;
     world.expect(Run::by_cron(&cron_line("upgrade")), Exit::Failed, "brings no removed agent back").await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_agent_keeps_its_snapshots_until_a_plan_removes_the_agent() {
+    let mut events =
+        vec![Event::Edit(Edit::Agents(2)), Event::Edit(Edit::Daily(1)), operator(APPLY), Event::Nights(1)];
+    events.extend([
+        Event::Fault(Fault::SnapshotLimitReached),
+        Event::Edit(Edit::Agents(1)),
+        Event::Edit(Edit::Daily(2)),
+    ]);
+    let mut world = after(&events).await;
+    world
+        .expect(Run::by_operator("apply --yes --delete-snapshots"), Exit::Failed, "not enough snapshots")
+        .await;
+    world.team_file.edit(Edit::Daily(1));
+    world
+        .expect(Run::by_operator("apply --yes --delete-snapshots"), Exit::Done, "- snapshot of mesos-agent-2")
+        .await;
+}
