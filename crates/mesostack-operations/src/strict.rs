@@ -31,7 +31,7 @@ pub enum Unchecked {
     Cloud,
 }
 
-/// What `status` has read.
+/// The findings that `status` has read.
 #[derive(Clone, Copy, Debug)]
 pub struct Readings<'a> {
     pub status: &'a Status,

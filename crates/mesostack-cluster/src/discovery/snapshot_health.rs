@@ -1,4 +1,4 @@
-//! What the cloud says about the snapshots that a data disk should get, and about those that have failed.
+//! The snapshots that a data disk should get, and the snapshots that have failed.
 
 use std::collections::BTreeMap;
 

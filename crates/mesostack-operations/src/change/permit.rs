@@ -1,4 +1,4 @@
-//! What each command may do. The driver refuses everything that the command's permit does not name.
+//! The permits of the commands. The driver refuses everything that the command's permit does not name.
 
 use mesostack_cluster::{ClusterState, Effect, Observed, Plan};
 use mesostack_config::Source;

@@ -1,4 +1,4 @@
-//! What `status --strict` learns from the cloud, on a host whose file has fewer agents and no `[snapshots]`.
+//! The findings of `status --strict` in the cloud, on a host whose file has fewer agents and no `[snapshots]`.
 
 use std::sync::Arc;
 

@@ -50,7 +50,7 @@ pub(super) struct World {
     pub(super) log: String,
 }
 
-/// What a user sees of a run.
+/// The result of a run, as a user sees it.
 pub(super) struct Output {
     pub(super) exit: Exit,
     /// The error, followed by all other texts.
