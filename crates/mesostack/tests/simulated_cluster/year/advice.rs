@@ -112,6 +112,9 @@ impl World {
             _ => Some(format!("{line} --yes")),
         });
         let mut lines = Vec::from_iter(lines);
+        if messages.contains("give the data up with --without-data") {
+            lines.push("recover --yes --without-data".to_owned());
+        }
         lines.sort_by_key(|line| line.starts_with("destroy"));
         lines
     }
