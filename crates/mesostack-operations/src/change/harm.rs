@@ -194,7 +194,7 @@ impl Harms {
                 format!(
                     "an agent cannot be set up, since mesostack.toml lacks the group {first} with its offering and its flags"
                 ),
-                "get the team's present mesostack.toml, and run the command again",
+                "get the team's present mesostack.toml, and run the command again. If the group is to be removed, put the group back into the file until this command has finished",
             ),
             Harm::LastCopy => UserError::new(
                 format!("the plan was refused, since this command deletes no last copy of data:\n  {first}"),

@@ -89,6 +89,9 @@ impl World {
                     output = self.run(&Run::by_operator(&line.replace(" --yes", ""))).await?;
                 }
                 last_error = if output.exit == Exit::Done { String::new() } else { output.text };
+                if self.put_group_back(&last_error) {
+                    tried.clear();
+                }
             } else if self.follow_other_advice(&messages).await {
                 tried.clear();
                 last_error.clear();
@@ -117,6 +120,16 @@ impl World {
         }
         lines.sort_by_key(|line| line.starts_with("destroy"));
         lines
+    }
+
+    /// Puts the group back into the team's file if an error asks for that. Returns true if the file has changed.
+    fn put_group_back(&mut self, error: &str) -> bool {
+        let is_asked = error.contains("put the group back") && self.team_file.db_agents == 0;
+        if is_asked {
+            self.log += "# the operator puts the group back into the file\n";
+            self.team_file.db_agents = 1;
+        }
+        is_asked
     }
 
     /// Follows the advice that is no command. Returns false if the messages have none.

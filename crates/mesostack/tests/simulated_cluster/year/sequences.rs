@@ -286,3 +286,15 @@ async fn an_agent_keeps_its_snapshots_until_a_plan_removes_the_agent() {
         .expect(Run::by_operator("apply --yes --delete-snapshots"), Exit::Done, "- snapshot of mesos-agent-2")
         .await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_advice_recovers_masters_that_are_lost_before_the_removal_of_a_group_is_applied() {
+    after(&[
+        Event::Edit(Edit::DbAgents(1)),
+        operator(APPLY),
+        Event::Edit(Edit::DbAgents(0)),
+        Event::Fault(Fault::MostMastersLost),
+        Event::FollowAdvice,
+    ])
+    .await;
+}
