@@ -41,13 +41,13 @@ pub(crate) struct AcceptedJob {
     pub(crate) on_fault: OnFault,
 }
 
-/// What a job does when a fault rule makes it fail without its work.
+/// The behaviour of a job that a fault rule fails without its work.
 pub(crate) enum OnFault {
     /// Nothing, since the call has changed nothing.
     Nothing,
     /// The work runs and fails at its first step outside the records. It then undoes the changes of the call.
     FailInWork,
-    /// This function undoes the changes of the call, in place of the work.
+    /// A function that undoes the changes of the call, in place of the work.
     Undo(Box<dyn FnOnce(JobContext) -> BoxFuture<'static, Result<(), ApiError>> + Send>),
 }
 
