@@ -18,79 +18,21 @@ mod apply;
 mod convert;
 mod desired;
 mod discovery;
-mod document;
 mod engine;
-mod error;
 pub mod export;
-mod graph;
 mod inspection;
-mod instances;
 pub mod inventory;
 pub mod lease;
-mod lost_disks;
 mod moves;
 pub mod networks;
-mod operator_key;
 mod output;
 mod plan;
 mod planner;
 mod record;
-mod retention;
 mod saved_plan;
 mod state;
 mod steps;
-#[cfg(test)]
-mod test_model;
-mod validation;
-mod volumes;
+mod storage;
 
 pub(crate) use self::record::{add_deleted_tags, data_disks, host_name_of, left_by};
-pub use self::{
-    apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
-    desired::{Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine},
-    discovery::{
-        BuildDisk, NetworkChoice, find_offering, find_zone, fitting_offerings, in_project, offering_size,
-        read_allowance, zone_in_templates,
-    },
-    document::VERSION as PLAN_VERSION,
-    engine::{DetachedJob, Limits, StepError, accept_not_found, refusal_advice},
-    error::Error,
-    inspection::{inspect, inspect_limits},
-    lost_disks::LostDisk,
-    moves::{Capacity, InstanceLoss, LossCause, MayLeave, Way, crowded, resources_of_other_frameworks},
-    networks::suitable::{cluster_services, network_offering_problem, network_problem, zone_problem},
-    operator_key::{find_key, find_or_make_key},
-    output::{Endpoint, Output, interface_url, output},
-    plan::{Drift, Plan, Resources, ServiceEffects, Step, Totals},
-    planner::{
-        AdoptedNode, BackupPlans, DiskSource, after_adoption, after_masters_removal, encryption_obstacle,
-        has_lost_masters,
-        limits::{Needs, check as check_limits, shortage},
-        plan, plan_adoption, plan_agent_replacements, plan_backup_snapshots, plan_destruction,
-        plan_disk_restores, plan_keeping_marathon, plan_marathon, plan_masters_removal, plan_record_repair,
-        plan_recovery_end, plan_restored_mark, plan_spreading, plan_start, plan_stop, plan_upgrade_tags,
-        replacement_obstacles, replacement_refusal, spread_after_replacement, stop_obstacle,
-        upgrade_target_remark,
-    },
-    record::{
-        OperatorList, Record, Soak, builds, data_disks::name_of_copy, host_key_tag, is_network_of, tags_of,
-        templates,
-    },
-    retention::{JudgedSnapshot, Reason as SnapshotReason},
-    saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
-    state::{
-        AffinityGroup, Allowance, Catalogue, ChangesOfOthers, ClusterRestore, ClusterState, DataDisk,
-        DataDisks, DiskOfferingChoice, EgressRule, FirewallRule, GivenAddress, HasName, LimitedResource,
-        LoadBalancerRule, MachineState, NameIndex, Network, NetworkState, Observed, Obstacle, OfferedSizes,
-        OpenPortRange, PersistentVolume, PortForwardingRule, PublicAddress, Quota, RecordCopy, Removed,
-        ResourceRef, RulesBeingRemoved, Size, Snapshot, SnapshotOrigin, Snapshots, Tier, UserResources,
-        VirtualMachine, VolumeLoss, VolumesAtRisk,
-        identity::node_of,
-        names::{find_base, find_suitable, resource_ref},
-        obstacles_error,
-        open_ports::missing as missing_ports,
-    },
-    steps::{Action, Effect, Phase, RuleKind, Sign, Stage, typical_duration},
-    validation::{Validation, validate},
-    volumes::{FoundVolumes, VolumeSearch},
-};
+pub use self::{apply::{Applied, Context, Failure, MissingNode, Unfinished, apply}, desired::{Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine, operator_key::{find_key, find_or_make_key}}, discovery::{BuildDisk, NetworkChoice, find_offering, find_zone, fitting_offerings, in_project, offering_size, read_allowance, zone_in_templates, Error}, plan::{document::VERSION as PLAN_VERSION, Drift, Plan, Resources, ServiceEffects, Step, Totals}, engine::{DetachedJob, Limits, StepError, accept_not_found, refusal_advice}, inspection::{inspect, inspect_limits, validation::{Validation, validate}}, storage::{lost_disks::LostDisk, retention::{JudgedSnapshot, Reason as SnapshotReason}, volumes::{FoundVolumes, VolumeSearch}}, moves::{Capacity, InstanceLoss, LossCause, MayLeave, Way, crowded, resources_of_other_frameworks}, networks::suitable::{cluster_services, network_offering_problem, network_problem, zone_problem}, output::{Endpoint, Output, interface_url, output}, planner::{AdoptedNode, BackupPlans, DiskSource, after_adoption, after_masters_removal, encryption_obstacle, has_lost_masters, limits::{Needs, check as check_limits, shortage}, plan, plan_adoption, plan_agent_replacements, plan_backup_snapshots, plan_destruction, plan_disk_restores, plan_keeping_marathon, plan_marathon, plan_masters_removal, plan_record_repair, plan_recovery_end, plan_restored_mark, plan_spreading, plan_start, plan_stop, plan_upgrade_tags, replacement_obstacles, replacement_refusal, spread_after_replacement, stop_obstacle, upgrade_target_remark}, record::{OperatorList, Record, Soak, builds, data_disks::name_of_copy, host_key_tag, is_network_of, tags_of, templates}, saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError}, state::{AffinityGroup, Allowance, Catalogue, ChangesOfOthers, ClusterRestore, ClusterState, DataDisk, DataDisks, DiskOfferingChoice, EgressRule, FirewallRule, GivenAddress, HasName, LimitedResource, LoadBalancerRule, MachineState, NameIndex, Network, NetworkState, Observed, Obstacle, OfferedSizes, OpenPortRange, PersistentVolume, PortForwardingRule, PublicAddress, Quota, RecordCopy, Removed, ResourceRef, RulesBeingRemoved, Size, Snapshot, SnapshotOrigin, Snapshots, Tier, UserResources, VirtualMachine, VolumeLoss, VolumesAtRisk, identity::node_of, names::{find_base, find_suitable, resource_ref}, obstacles_error, open_ports::missing as missing_ports}, steps::{Action, Effect, Phase, RuleKind, Sign, Stage, typical_duration}};

@@ -1,5 +1,6 @@
 //! Resources that the cluster needs, with names by which later runs find them.
 
+pub(crate) mod operator_key;
 pub(super) mod adopted;
 mod agents;
 mod client_addresses;

@@ -21,26 +21,18 @@ pub(super) mod running_work;
 pub(super) mod scheduler;
 mod vm_status_batch;
 
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
-    time::Duration,
-};
+use std::{sync::{Arc, atomic::{AtomicBool, Ordering}}, time::Duration};
 
 use cloudstack::{AsyncCommand, Client, Command, Id, JobLength, resource::*};
 use mesostack_config::Node;
 use mesostack_messages::events::{Event, Listener, Work};
-use tokio::{
-    sync::{Mutex, Notify, watch},
-    time::Instant,
-};
+use tokio::{sync::{Mutex, Notify, watch}, time::Instant};
 use tokio_util::sync::CancellationToken;
 
-use self::{
-    adaptive_concurrency::AdaptiveConcurrency, kept_slots::KeptSlots, vm_status_batch::VmStatusBatch,
-};
+use self::{adaptive_concurrency::AdaptiveConcurrency, kept_slots::KeptSlots, vm_status_batch::VmStatusBatch};
+use crate::state::MachineState;
+
+
 pub use self::{
     create_once::accept_not_found,
     error::{DetachedJob, StepError},
@@ -51,7 +43,6 @@ pub(super) use self::{
     create_once::{OnDuplicate, absent_as_found},
     limits::ConcurrencyGroup,
 };
-use super::state::MachineState;
 
 /// The timeout of a job while the network's queue is stalled.
 const STALLED_QUEUE_TIMEOUT: Duration = Duration::from_secs(20);

@@ -3,14 +3,8 @@
 use jiff::Timestamp;
 
 use super::{empty_plan, snapshots};
-use crate::{
-    desired::{Desired, WantedMachine},
-    plan::{Plan, Step},
-    record::snapshots::name_for_backup,
-    retention::{CleanUp, JudgedSnapshot},
-    state::{Observed, Obstacle},
-    steps::{DeleteSnapshot, MarkBackupFinished, TakeSnapshot},
-};
+use crate::{desired::{Desired, WantedMachine}, plan::{Plan, Step}, record::snapshots::name_for_backup, storage::retention::{CleanUp, JudgedSnapshot}, state::{Observed, Obstacle}, steps::{DeleteSnapshot, MarkBackupFinished, TakeSnapshot}};
+
 
 /// The plans of a backup, in their order. The file is written after `snapshots`.
 #[derive(Clone, Debug)]

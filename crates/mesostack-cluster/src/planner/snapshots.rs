@@ -7,13 +7,9 @@ use mesostack_messages::counted;
 use mesostack_node::host_name_of;
 
 use super::limits::shortage;
-use crate::{
-    desired::{Desired, WantedMachine},
-    plan::{Plan, Step},
-    retention::{self, CleanUp, JudgedSnapshot, Owner},
-    state::{Observed, Obstacle, Snapshot, SnapshotOrigin, identity, join_first_few},
-    steps::{Action, DeleteSnapshot},
-};
+use crate::{desired::{Desired, WantedMachine}, plan::{Plan, Step}, storage::retention::{self, CleanUp, JudgedSnapshot, Owner}, state::{Observed, Obstacle, Snapshot, SnapshotOrigin, identity, join_first_few}, steps::{Action, DeleteSnapshot}};
+
+
 
 const PATH: &str = "snapshots";
 

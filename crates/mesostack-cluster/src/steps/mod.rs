@@ -110,14 +110,16 @@ use mesostack_messages::events::Work;
 use serde::{Serialize, Serializer};
 
 use self::wait::{Check, Deadline};
+use crate::engine::{ConcurrencyGroup, StepError};
+
+
 pub(super) use self::{
     context::RunContext, machines::restore_disk::smaller_disk_remark, rules::firewall::rule_name,
 };
 pub use self::{effect::Effect, masters::configure_masters::Stage, rules::unmanaged_rule::RuleKind};
-use super::engine::{ConcurrencyGroup, StepError};
-pub(super) use super::networks::SSH;
+pub(super) use crate::networks::SSH;
 #[cfg(test)]
-use super::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 
 /// The detail that events show for a finished step, if there is one.
 type StepResult = Result<Option<String>, StepError>;

@@ -5,8 +5,8 @@ use std::{fs, path::Path};
 use regex_lite::Regex;
 
 /// The modules of `mesostack-cluster`. Each may import only earlier ones.
-const ORDER: &str = "state error engine record convert desired networks operator_key volumes lost_disks retention moves discovery steps plan planner instances \
-                     inspection validation graph apply document saved_plan output lease export inventory";
+const ORDER: &str = "state engine record convert desired networks storage moves discovery steps plan planner inspection apply \
+                     saved_plan output lease inventory";
 
 /// Lists the product's source files below `folder`: each with its path, and its text without comments and tests.
 fn sources(folder: &Path) -> Vec<(String, String)> {

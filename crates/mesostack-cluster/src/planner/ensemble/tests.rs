@@ -3,13 +3,8 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::{
-    plan,
-    record::Entry,
-    state::MachineState,
-    steps::{Action, Discard, RollOut, WriteTags},
-    test_model::{complete_cluster, desired, empty_zone, simulate_step},
-};
+use crate::{plan, record::Entry, state::MachineState, steps::{Action, Discard, RollOut, WriteTags}, planner::test_model::{complete_cluster, desired, empty_zone, simulate_step}};
+
 
 fn steps(plan: &crate::Plan) -> Vec<&Action> {
     plan.steps.iter().map(|step| &step.action).collect()

@@ -15,7 +15,7 @@ use tokio::{sync::Mutex as AsyncMutex, time::Instant};
 
 use super::{Action, Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult, Wait};
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 use crate::{
     desired::Desired,
     engine::{Limits, StepError},

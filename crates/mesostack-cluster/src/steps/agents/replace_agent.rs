@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::{Effect, Phase, RunContext, StepKind, StepResult};
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 use crate::{engine::ConcurrencyGroup, moves::Way, record::TagKind};
 
 /// Moves an agent's tasks when the cluster can do without it, and writes the tag that it leaves. A drained agent cannot return to

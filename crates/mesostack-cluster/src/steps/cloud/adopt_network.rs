@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::{Effect, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 
 /// Writes the tags by which later runs know the cluster. Nothing else is changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -13,7 +13,7 @@ use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::state::PublicAddress;
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 use crate::{
     engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy},
     state::GivenAddress,

@@ -19,9 +19,9 @@ use crate::state::Observed;
 #[cfg(test)]
 use crate::state::Tier;
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 #[cfg(test)]
-use crate::test_model::named;
+use crate::planner::test_model::named;
 use crate::{
     engine::{OnDuplicate, StepError, accept_not_found, retry_policy, retry_policy::Verdict},
     record,

@@ -16,7 +16,7 @@ use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::state::PublicAddress;
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 use crate::{
     engine::{ConcurrencyGroup, StepError},
     record::{Entry, TagKind},

@@ -18,7 +18,7 @@ use crate::engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy};
 #[cfg(test)]
 use crate::state::PublicAddress;
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 
 /// Acquires the network's public address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -12,7 +12,7 @@ use super::{Check, Deploy, Effect, RunContext, SSH, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::state::NetworkState;
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 use crate::{
     engine::{ConcurrencyGroup, StepError, retry_policy, retry_policy::Verdict},
     record::{Entry, SetUpMark, TagKind},

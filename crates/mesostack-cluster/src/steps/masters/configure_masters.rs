@@ -16,7 +16,7 @@ use crate::engine::StepError;
 #[cfg(test)]
 use crate::state::MachineState;
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 
 /// The pause between two requests for the masters' status.
 pub(super) const STATUS_INTERVAL: Duration = Duration::from_secs(1);

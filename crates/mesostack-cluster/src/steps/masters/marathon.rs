@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult, configure_masters::STATUS_INTERVAL};
 use crate::state::join_first_few;
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 
 /// Starts Marathon on a master and waits until it answers, or stops it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -18,7 +18,7 @@ use crate::state::MachineState;
 #[cfg(test)]
 use crate::state::ResourceRef;
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 use crate::{
     desired::WantedMachine,
     engine::StepError,

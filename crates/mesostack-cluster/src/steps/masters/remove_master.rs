@@ -18,7 +18,7 @@ use crate::record::TagKind;
 #[cfg(test)]
 use crate::state::MachineState;
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 use crate::{engine::StepError, record::Entry};
 
 /// The time in which the leaving master's ZooKeeper server votes again after a restart, unless it is broken.

@@ -13,7 +13,7 @@ use crate::engine::{ConcurrencyGroup, StepError};
 #[cfg(test)]
 use crate::state::MachineState;
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 
 /// The time after which a set-up is slow: usually it takes less, counted from the machine's start.
 const SLOW_SET_UP: Duration = Duration::from_secs(60);

@@ -11,7 +11,7 @@ use crate::state;
 #[cfg(test)]
 use crate::state::EgressRule;
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 use crate::{
     convert,
     engine::{ConcurrencyGroup, StepError, accept_not_found},

@@ -16,9 +16,9 @@ use super::{Effect, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
 use crate::state::LoadBalancerRule;
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 #[cfg(test)]
-use crate::test_model::named;
+use crate::planner::test_model::named;
 use crate::{
     engine::{ConcurrencyGroup, StepError, absent_as_found, accept_not_found},
     networks::cidr_list,

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::{Effect, RunContext, Sign, StepKind, StepResult};
 use crate::record::TagKind;
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 
 /// Removes the tag that keeps others' rules and names their public address. The cluster's address is the source NAT
 /// address then, and its firewall rules follow `access.allow`.

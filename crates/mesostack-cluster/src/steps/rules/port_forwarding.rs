@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::{Effect, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::test_model::TestCloud;
+use crate::planner::test_model::TestCloud;
 use crate::{
     convert,
     engine::{ConcurrencyGroup, StepError},

@@ -6,7 +6,9 @@ use mesostack_config::{MARATHON_PORT, MESOS_PORT, Role};
 use mesostack_node::{self as node, protection::Protection};
 use serde::Serialize;
 
-use super::{desired::Desired, state::Observed};
+use crate::{desired::Desired, state::Observed};
+
+
 
 /// A cluster's address, ports and user interfaces.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -1,27 +1,17 @@
 //! The part of a plan that only the running cluster knows: its effects on persistent volumes and applications. These
 //! effects decide how many machines the command needs, so the last check of the account's limits is here too.
 
-use cloudstack::{
-    Client,
-    resource::{ListCapabilities, ListProjects, ListZones},
-};
+mod instances;
+pub(crate) mod validation;
+
+use cloudstack::{Client, resource::{ListCapabilities, ListProjects, ListZones}};
 use futures::try_join;
 use mesos::FrameworkInfo;
 use mesostack_config::{Role, Spec};
 use mesostack_node::{DEFAULT_ROLE, Nodes, RoleChange, RoleConflict, marathon_role, marathon_user};
 
-use super::{
-    desired::{Desired, WantedMachine},
-    discovery::MachineRows,
-    error::Error,
-    instances::inspect_service,
-    lost_disks::LostDisk,
-    plan::Plan,
-    planner::{limits, machine_differences, new_id_reason},
-    state::{Observed, Obstacle},
-    steps::Action,
-    volumes::VolumeSearch,
-};
+use crate::{desired::{Desired, WantedMachine}, discovery::{MachineRows, Error}, inspection::instances::inspect_service, storage::{lost_disks::LostDisk, volumes::VolumeSearch}, plan::Plan, planner::{limits, machine_differences, new_id_reason}, state::{Observed, Obstacle}, steps::Action};
+
 
 /// Asks the nodes about the effects of a plan, and adds them to it. Nothing can be checked without `nodes`.
 ///

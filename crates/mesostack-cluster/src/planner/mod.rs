@@ -7,6 +7,8 @@
 //! `steps/machines/first_start.rs` has the order of these starts. A running router accepts rules at any time but while
 //! it restarts; there each new machine starts as soon as it is ready.
 
+#[cfg(test)]
+pub(crate) mod test_model;
 mod absent_masters;
 mod acl_denials;
 mod adopted_nodes;
@@ -65,6 +67,10 @@ use cloudstack::Id;
 use mesostack_config::{AntiAffinity, Measures};
 use mesostack_node::{self as node, protection::Protection};
 
+use self::{delete_protection::protection_obstacle, ensemble::EnsembleState};
+use crate::{desired::Desired, plan::Plan, record::{Entry, SetUpMark, Tag, TagKind}, state::{Observed, Obstacle}, steps::{DeleteNetwork, RecordsWritten, RegisterKeyPair, WriteTags}};
+
+
 pub(super) use self::reasons::new_id_reason;
 pub use self::{
     adoption::{AdoptedNode, after_adoption, plan_adoption},
@@ -82,14 +88,6 @@ pub use self::{
     replacement_advice::{replacement_obstacles, replacement_refusal},
     stop::{plan_start, plan_stop, stop_obstacle},
     upgrade_tags::{plan_upgrade_tags, upgrade_target_remark},
-};
-use self::{delete_protection::protection_obstacle, ensemble::EnsembleState};
-use super::{
-    desired::Desired,
-    plan::Plan,
-    record::{Entry, SetUpMark, Tag, TagKind},
-    state::{Observed, Obstacle},
-    steps::{DeleteNetwork, RecordsWritten, RegisterKeyPair, WriteTags},
 };
 
 /// Plans the steps that make the cluster as the file says, or reports what prevents that.

@@ -9,7 +9,7 @@ use cloudstack::{
 use ipnet::Ipv4Net;
 use mesostack_config::Ingress;
 
-pub(super) use super::state::removed::is_being_removed;
+pub(super) use crate::state::removed::is_being_removed;
 use crate::{
     record,
     state::{

@@ -4,20 +4,15 @@ use cloudstack::Id;
 use mesostack_config::{Document, Node, Role};
 use mesostack_node as node;
 
-use super::{
-    desired::{Desired, OperatorKey},
-    plan::{Plan, Step},
-    record::{Entry, SetUpMark, Tag, TagKind},
-    state::*,
-    steps::Action,
-};
+use crate::{desired::{Desired, OperatorKey}, plan::{Plan, Step}, record::{Entry, SetUpMark, Tag, TagKind}, state::*, steps::Action};
 
-pub(super) fn named(text: &str) -> ResourceRef {
+
+pub(crate) fn named(text: &str) -> ResourceRef {
     ResourceRef { id: Id::from(format!("id-{text}")), name: text.to_owned() }
 }
 
 /// Returns the wanted cluster of a file with these lines in `[cluster]`, such as `masters = 3`.
-pub(super) fn desired_from_toml(lines: &str, allow: &str) -> Desired {
+pub(crate) fn desired_from_toml(lines: &str, allow: &str) -> Desired {
     let text = format!("[cloud]\nzone = \"lab\"\n[access]\nallow = [{allow}]\n[cluster]\n{lines}\n");
     let document =
         Document::parse(&text, "mesostack.toml", std::path::Path::new("/")).expect("a specification");
@@ -28,12 +23,12 @@ pub(super) fn desired_from_toml(lines: &str, allow: &str) -> Desired {
 }
 
 /// Returns a wanted cluster with a number of masters and agents.
-pub(super) fn desired(masters: u16, agents: u16) -> Desired {
+pub(crate) fn desired(masters: u16, agents: u16) -> Desired {
     desired_from_toml(&format!("masters = {masters}\nagents = {agents}"), "\"10.0.0.0/8\"")
 }
 
 /// Returns a zone that offers everything `desired` needs, without a cluster.
-pub(super) fn empty_zone(desired: &Desired) -> Observed {
+pub(crate) fn empty_zone(desired: &Desired) -> Observed {
     let cluster = &desired.spec.cluster;
     let offerings = cluster.groups.iter().filter_map(|group| group.offering.as_ref());
     let offerings = offerings.chain([&cluster.master_offering]);
@@ -51,7 +46,7 @@ pub(super) fn empty_zone(desired: &Desired) -> Observed {
 }
 
 /// Returns a complete cluster.
-pub(super) fn complete_cluster(desired: &Desired) -> Observed {
+pub(crate) fn complete_cluster(desired: &Desired) -> Observed {
     let mut observed = empty_zone(desired);
     let plan = super::plan(desired, &observed);
     assert!(plan.obstacles.is_empty(), "{plan}");
@@ -60,49 +55,49 @@ pub(super) fn complete_cluster(desired: &Desired) -> Observed {
 }
 
 /// Changes `observed` as the plan would change the cloud.
-pub(super) fn simulate_plan(desired: &Desired, observed: &mut Observed, plan: &Plan) {
+pub(crate) fn simulate_plan(desired: &Desired, observed: &mut Observed, plan: &Plan) {
     let desired = &desired.with_existing_agents(observed);
     plan.steps.iter().for_each(|step: &Step| simulate_planned_step(desired, observed, &step.action));
 }
 
 /// Changes `observed` as the step would change the cloud.
-pub(super) fn simulate_step(desired: &Desired, observed: &mut Observed, action: &Action) {
+pub(crate) fn simulate_step(desired: &Desired, observed: &mut Observed, action: &Action) {
     simulate_planned_step(&desired.with_existing_agents(observed), observed, action);
 }
 
 /// Changes `observed` as a step of a run would change the cloud. `desired` has the agents that were chosen for the plan.
-pub(super) fn simulate_planned_step(desired: &Desired, observed: &mut Observed, action: &Action) {
+pub(crate) fn simulate_planned_step(desired: &Desired, observed: &mut Observed, action: &Action) {
     action.simulate(&mut TestCloud { desired, observed });
 }
 
 /// A cloud of plain data, which each kind of step changes in its `simulate` method.
 #[derive(Debug)]
-pub(super) struct TestCloud<'a> {
-    pub(super) desired: &'a Desired,
-    pub(super) observed: &'a mut Observed,
+pub(crate) struct TestCloud<'a> {
+    pub(crate) desired: &'a Desired,
+    pub(crate) observed: &'a mut Observed,
 }
 
 impl TestCloud<'_> {
-    pub(super) fn network(&mut self) -> &mut Network {
+    pub(crate) fn network(&mut self) -> &mut Network {
         self.observed.network.as_mut().expect("a network")
     }
 
     /// Writes tags of the network, and removes those with the keys in `drop`.
-    pub(super) fn update_tags(&mut self, set: &[Tag], drop: &[String]) {
+    pub(crate) fn update_tags(&mut self, set: &[Tag], drop: &[String]) {
         self.network().change_record(set, drop);
     }
 
     /// Removes all tags of a kind.
-    pub(super) fn remove_tags(&mut self, kind: TagKind) {
+    pub(crate) fn remove_tags(&mut self, kind: TagKind) {
         let keys = self.observed.record().keys(kind).collect::<Vec<_>>();
         self.update_tags(&[], &keys);
     }
 
-    pub(super) fn machine(&self, host_name: &str) -> &VirtualMachine {
+    pub(crate) fn machine(&self, host_name: &str) -> &VirtualMachine {
         self.observed.machine(host_name).expect("a machine")
     }
 
-    pub(super) fn add_machine(
+    pub(crate) fn add_machine(
         &mut self,
         host_name: &str,
         node: &Node,
@@ -130,7 +125,7 @@ impl TestCloud<'_> {
     }
 
     /// Removes a machine with its port forwarding rules and memberships, as CloudStack does.
-    pub(super) fn remove_machine(&mut self, id: &Id) {
+    pub(crate) fn remove_machine(&mut self, id: &Id) {
         let observed = &mut *self.observed;
         observed.machines.retain(|machine| machine.reference.id != *id);
         observed.port_forwarding_rules.retain(|rule| rule.machine != *id);
@@ -139,13 +134,13 @@ impl TestCloud<'_> {
     }
 
     /// Records that a node's machine is set up with the wanted configuration, and is not being removed.
-    pub(super) fn mark_set_up(&mut self, host_name: &str) {
+    pub(crate) fn mark_set_up(&mut self, host_name: &str) {
         let tag = Entry::SetUp(host_name, &self.set_up_mark(host_name)).tag();
         self.update_tags(&[tag], &[TagKind::Removal.key_for(host_name)]);
     }
 
     /// Returns the mark that says that a node's machine is set up with the wanted configuration.
-    pub(super) fn set_up_mark(&self, host_name: &str) -> SetUpMark {
+    pub(crate) fn set_up_mark(&self, host_name: &str) -> SetUpMark {
         let (desired, machine) = (self.desired, self.machine(host_name));
         let wanted = desired.machine(host_name).expect("a wanted machine");
         let facts = node::Facts {
@@ -159,7 +154,7 @@ impl TestCloud<'_> {
 }
 
 /// Returns an egress rule that the file does not ask for.
-pub(super) fn unmanaged_egress_rule() -> EgressRule {
+pub(crate) fn unmanaged_egress_rule() -> EgressRule {
     EgressRule {
         id: Id::from("theirs"),
         allows_all: false,
@@ -169,7 +164,7 @@ pub(super) fn unmanaged_egress_rule() -> EgressRule {
 }
 
 /// Counts the existing machines of a role.
-pub(super) fn machine_count(observed: &Observed, desired: &Desired, role: Role) -> usize {
+pub(crate) fn machine_count(observed: &Observed, desired: &Desired, role: Role) -> usize {
     let wanted = desired.machines.iter().filter(|machine| machine.node.role == role);
     wanted.filter(|machine| observed.machine(&machine.host_name).is_some()).count()
 }

@@ -18,6 +18,7 @@
 //!
 //! A cluster that does not exist takes 8 calls, with the limits. No resource is requested on its own.
 
+mod error;
 mod account;
 mod adoption;
 mod build_disk;
@@ -36,14 +37,13 @@ mod snapshot_health;
 mod snapshots;
 mod user_resources;
 
-use cloudstack::{
-    Client, Id, ListCommand,
-    resource::{self, *},
-};
+use cloudstack::{Client, Id, ListCommand, resource::{self, *}};
 use futures::{future, try_join};
 use mesostack_config::{AntiAffinity, MESOS_PORT};
 
-pub use self::{
+use crate::{convert, desired::Desired, record::{self, templates::is_simulator}, state::{AffinityGroup, Catalogue, LoadBalancerRule, Observed, OpenPortRange, RulesBeingRemoved, identity, names::{find_base, find_newest, find_only, resource_ref, unsuitable}}};
+
+pub use self::{error::Error,
     account::read_allowance,
     adoption::NetworkChoice,
     build_disk::BuildDisk,
@@ -52,16 +52,6 @@ pub use self::{
     project::in_project,
 };
 pub(super) use self::{catalogue::read_for_validation, replaced_machines::MachineRows};
-use super::{
-    convert,
-    desired::Desired,
-    error::Error,
-    record::{self, templates::is_simulator},
-    state::{
-        AffinityGroup, Catalogue, LoadBalancerRule, Observed, OpenPortRange, RulesBeingRemoved, identity,
-        names::{find_base, find_newest, find_only, resource_ref, unsuitable},
-    },
-};
 
 impl Observed {
     /// Reads the cluster's resources, and the offerings and templates for new ones.

@@ -2,13 +2,8 @@
 
 use cloudstack::Client;
 
-use super::{
-    desired::Desired,
-    discovery::read_for_validation,
-    error::Error,
-    planner::{self, limits},
-    state::{Observed, Obstacle},
-};
+use crate::{desired::Desired, discovery::{read_for_validation, Error}, planner::{self, limits}, state::{Observed, Obstacle}};
+
 
 /// Result of checking a file against the cloud.
 #[derive(Clone, Debug, Default)]

@@ -5,15 +5,7 @@
 
 mod failure;
 
-use std::{
-    collections::BTreeMap,
-    convert::Infallible,
-    net::Ipv4Addr,
-    sync::{
-        Arc, Mutex, PoisonError,
-        atomic::{AtomicBool, Ordering},
-    },
-};
+use std::{collections::BTreeMap, convert::Infallible, net::Ipv4Addr, sync::{Arc, Mutex, PoisonError, atomic::{AtomicBool, Ordering}}};
 
 use cloudstack::Client;
 use mesostack_messages::events::{Event, GraphStep, Listener, StopReason, Work, report_jobs};
@@ -22,19 +14,10 @@ use serde::Serialize;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
+use crate::{desired::Desired, engine::{ConcurrencyGroup, Engine, Limits, StepError, retry_policy::{self, Verdict}, running_work::{JobRecorder, RunningWork}, scheduler::{self, Ending}}, plan::Plan, state::Observed, steps::{Action, Phase, RunContext}};
+
+
 pub use self::failure::{Failure, MissingNode, Unfinished};
-use super::{
-    desired::Desired,
-    engine::{
-        ConcurrencyGroup, Engine, Limits, StepError,
-        retry_policy::{self, Verdict},
-        running_work::{JobRecorder, RunningWork},
-        scheduler::{self, Ending},
-    },
-    plan::Plan,
-    state::Observed,
-    steps::{Action, Phase, RunContext},
-};
 
 /// Inputs of a run besides its plan.
 #[derive(Clone, Debug)]

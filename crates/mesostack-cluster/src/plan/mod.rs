@@ -1,5 +1,8 @@
 //! A plan: steps, their order, and the obstacles. Plans are shown before anything is changed.
 
+pub(crate) mod document;
+mod graph;
+
 use std::{collections::BTreeMap, fmt, net::Ipv4Addr};
 
 use mesostack_config::Node;
@@ -7,11 +10,9 @@ use mesostack_messages::counted;
 use mesostack_node::RoleChange;
 use serde::Serialize;
 
-use super::{
-    moves::{InstanceLoss, LossCause},
-    state::{Obstacle, VolumeLoss},
-    steps::{Action, DeleteNetwork, Phase, Sign},
-};
+use crate::{moves::{InstanceLoss, LossCause}, state::{Obstacle, VolumeLoss}, steps::{Action, DeleteNetwork, Phase, Sign}};
+
+
 
 /// The start of each remark that says how a new machine differs from a present machine.
 pub(super) const NEW_MACHINE: &str = "! new machine for";

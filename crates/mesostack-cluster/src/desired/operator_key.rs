@@ -6,7 +6,9 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use md5::{Digest, Md5};
 use remote::{Identity, KeyError};
 
-use super::desired::OperatorKey;
+use crate::desired::OperatorKey;
+
+
 
 impl OperatorKey {
     /// Computes the public key and its fingerprint.
