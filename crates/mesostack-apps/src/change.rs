@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use mesos::{DefinitionKind, RunSpec, StoredDefinitions};
 use mesostack_messages::{ErrorContext, UserError};
-use mesostack_node::one_line;
+use mesostack_node::{marathon_definition::cleaned, one_line};
 use miette::Result;
 use remote::Command;
 use serde::Serialize;
@@ -17,7 +17,6 @@ use super::{
     difference::differences,
     requests::MarathonCall,
 };
-use crate::marathon_definition::cleaned;
 
 /// Label that restarts a pod when it changes. Marathon has a request for a restart only for applications.
 const RESTART_LABEL: &str = "MESOSTACK_RESTARTED_AT";

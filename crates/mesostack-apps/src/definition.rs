@@ -5,11 +5,12 @@ use std::{collections::BTreeSet, path::PathBuf};
 use mesos::{Constraint, DefinitionKind, IgnoredField};
 use mesostack_config::{most_similar, read_text};
 use mesostack_messages::UserError;
-use mesostack_node::one_line;
+use mesostack_node::{
+    marathon_definition::{cleaned, is_id},
+    one_line,
+};
 use serde::Deserialize;
 use serde_json::Value;
-
-use crate::marathon_definition::{cleaned, is_id};
 
 /// Largest definition in bytes. Marathon exits if ZooKeeper refuses a definition for its size.
 const MAX_SIZE: usize = 1_000_000;

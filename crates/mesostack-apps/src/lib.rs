@@ -1,12 +1,11 @@
 //! Everyday work with Marathon's applications and pods: definitions, deployments, logs and commands in tasks.
 //!
-//! The module [`verify`] checks a cluster with small applications, and [`backup`] has the format of backups.
+//! The module [`verify`] checks a cluster with small applications.
 //! This crate needs only connections to nodes. It knows neither CloudStack's API nor plans.
 //!
 //! `definition`, `difference`, `planned` and `deployment` decide without a request. Requests to Marathon go through a master's gateway.
 
 mod agent_needs;
-pub mod backup;
 mod change;
 mod client;
 mod definition;
@@ -16,7 +15,6 @@ mod exec;
 mod gateway_login;
 mod job;
 mod logs;
-mod marathon_definition;
 mod planned;
 mod requests;
 mod rotated_output;
@@ -28,6 +26,10 @@ mod tasks;
 mod undo;
 mod usage;
 pub mod verify;
+
+// The tests of 0.1.5 use the backups under this path.
+#[doc(hidden)]
+pub use mesostack_backup as backup;
 
 pub use self::{
     change::Version,

@@ -2,12 +2,11 @@
 
 use mesos::{ChangeReply, DefinitionKind, StoredDefinitions};
 use mesostack_messages::{ErrorContext, UserError};
-use mesostack_node::one_line;
+use mesostack_node::{marathon_definition::cleaned, one_line};
 use miette::Result;
 use serde_json::Value;
 
 use super::{Action, Change, Client, Definition, PlannedCalls, client::soon};
-use crate::marathon_definition::cleaned;
 
 #[derive(Debug)]
 pub(super) enum MarathonCall {

@@ -2,6 +2,7 @@
 
 use mesos::{DefinitionKind, RunSpec, StoredDefinitions};
 use mesostack_messages::ErrorContext;
+use mesostack_node::marathon_definition::cleaned;
 use miette::Result;
 use serde_json::Value;
 
@@ -12,7 +13,6 @@ use super::{
     difference::differences,
     requests::MarathonCall,
 };
-use crate::marathon_definition::cleaned;
 
 impl Client {
     /// Reads the last working definition of each application and pod that a plan changes or removes. Call this before [`Client::send`].

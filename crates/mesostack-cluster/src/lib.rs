@@ -1,6 +1,6 @@
 //! The cluster in the cloud: what is wanted, what is there, the plan between them, and its execution.
 //!
-//! The module [`inventory`] lists an account's clusters, and [`export`] describes a cluster for other tools.
+//! The module [`inventory`] lists an account's clusters, and [`export`] collects what the crate `mesostack-export` needs.
 //! This crate asks the user nothing. It does not know how commands combine plans, or how an image is built.
 //!
 //! ```text
@@ -19,7 +19,6 @@ mod convert;
 mod desired;
 mod discovery;
 mod engine;
-pub mod export;
 mod inspection;
 pub mod inventory;
 pub mod lease;
@@ -35,4 +34,56 @@ mod steps;
 mod storage;
 
 pub(crate) use self::record::{add_deleted_tags, data_disks, host_name_of, left_by};
-pub use self::{apply::{Applied, Context, Failure, MissingNode, Unfinished, apply}, desired::{Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine, operator_key::{find_key, find_or_make_key}}, discovery::{BuildDisk, NetworkChoice, find_offering, find_zone, fitting_offerings, in_project, offering_size, read_allowance, zone_in_templates, Error}, plan::{document::VERSION as PLAN_VERSION, Drift, Plan, Resources, ServiceEffects, Step, Totals}, engine::{DetachedJob, Limits, StepError, accept_not_found, refusal_advice}, inspection::{inspect, inspect_limits, validation::{Validation, validate}}, storage::{lost_disks::LostDisk, retention::{JudgedSnapshot, Reason as SnapshotReason}, volumes::{FoundVolumes, VolumeSearch}}, moves::{Capacity, InstanceLoss, LossCause, MayLeave, Way, crowded, resources_of_other_frameworks}, networks::suitable::{cluster_services, network_offering_problem, network_problem, zone_problem}, output::{Endpoint, Output, interface_url, output}, planner::{AdoptedNode, BackupPlans, DiskSource, after_adoption, after_masters_removal, encryption_obstacle, has_lost_masters, limits::{Needs, check as check_limits, shortage}, plan, plan_adoption, plan_agent_replacements, plan_backup_snapshots, plan_destruction, plan_disk_restores, plan_keeping_marathon, plan_marathon, plan_masters_removal, plan_record_repair, plan_recovery_end, plan_restored_mark, plan_spreading, plan_start, plan_stop, plan_upgrade_tags, replacement_obstacles, replacement_refusal, spread_after_replacement, stop_obstacle, upgrade_target_remark}, record::{OperatorList, Record, Soak, builds, data_disks::name_of_copy, host_key_tag, is_network_of, tags_of, templates}, saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError}, state::{AffinityGroup, Allowance, Catalogue, ChangesOfOthers, ClusterRestore, ClusterState, DataDisk, DataDisks, DiskOfferingChoice, EgressRule, FirewallRule, GivenAddress, HasName, LimitedResource, LoadBalancerRule, MachineState, NameIndex, Network, NetworkState, Observed, Obstacle, OfferedSizes, OpenPortRange, PersistentVolume, PortForwardingRule, PublicAddress, Quota, RecordCopy, Removed, ResourceRef, RulesBeingRemoved, Size, Snapshot, SnapshotOrigin, Snapshots, Tier, UserResources, VirtualMachine, VolumeLoss, VolumesAtRisk, identity::node_of, names::{find_base, find_suitable, resource_ref}, obstacles_error, open_ports::missing as missing_ports}, steps::{Action, Effect, Phase, RuleKind, Sign, Stage, typical_duration}};
+pub use self::{
+    apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
+    desired::{
+        Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine,
+        operator_key::{find_key, find_or_make_key},
+    },
+    discovery::{
+        BuildDisk, Error, NetworkChoice, find_offering, find_zone, fitting_offerings, in_project,
+        offering_size, read_allowance, zone_in_templates,
+    },
+    engine::{DetachedJob, Limits, StepError, accept_not_found, refusal_advice},
+    inspection::{
+        inspect, inspect_limits,
+        validation::{Validation, validate},
+    },
+    moves::{Capacity, InstanceLoss, LossCause, MayLeave, Way, crowded, resources_of_other_frameworks},
+    networks::suitable::{cluster_services, network_offering_problem, network_problem, zone_problem},
+    output::{Endpoint, Output, export, interface_url, output},
+    plan::{Drift, Plan, Resources, ServiceEffects, Step, Totals, document::VERSION as PLAN_VERSION},
+    planner::{
+        AdoptedNode, BackupPlans, DiskSource, after_adoption, after_masters_removal, encryption_obstacle,
+        has_lost_masters,
+        limits::{Needs, check as check_limits, shortage},
+        plan, plan_adoption, plan_agent_replacements, plan_backup_snapshots, plan_destruction,
+        plan_disk_restores, plan_keeping_marathon, plan_marathon, plan_masters_removal, plan_record_repair,
+        plan_recovery_end, plan_restored_mark, plan_spreading, plan_start, plan_stop, plan_upgrade_tags,
+        replacement_obstacles, replacement_refusal, spread_after_replacement, stop_obstacle,
+        upgrade_target_remark,
+    },
+    record::{
+        OperatorList, Record, Soak, builds, data_disks::name_of_copy, host_key_tag, is_network_of, tags_of,
+        templates,
+    },
+    saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
+    state::{
+        AffinityGroup, Allowance, Catalogue, ChangesOfOthers, ClusterRestore, ClusterState, DataDisk,
+        DataDisks, DiskOfferingChoice, EgressRule, FirewallRule, GivenAddress, HasName, LimitedResource,
+        LoadBalancerRule, MachineState, NameIndex, Network, NetworkState, Observed, Obstacle, OfferedSizes,
+        OpenPortRange, PersistentVolume, PortForwardingRule, PublicAddress, Quota, RecordCopy, Removed,
+        ResourceRef, RulesBeingRemoved, Size, Snapshot, SnapshotOrigin, Snapshots, Tier, UserResources,
+        VirtualMachine, VolumeLoss, VolumesAtRisk,
+        identity::node_of,
+        names::{find_base, find_suitable, resource_ref},
+        obstacles_error,
+        open_ports::missing as missing_ports,
+    },
+    steps::{Action, Effect, Phase, RuleKind, Sign, Stage, typical_duration},
+    storage::{
+        lost_disks::LostDisk,
+        retention::{JudgedSnapshot, Reason as SnapshotReason},
+        volumes::{FoundVolumes, VolumeSearch},
+    },
+};

@@ -35,6 +35,7 @@ mod jobs;
 mod journal;
 mod lost_agent;
 mod marathon;
+pub mod marathon_definition;
 mod new_id;
 mod nodes;
 mod nodes_over_ssh;

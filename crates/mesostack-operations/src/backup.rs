@@ -5,9 +5,7 @@
 use std::{fmt, path::Path, time::Duration};
 
 use futures::{StreamExt, stream};
-use mesostack_apps::backup::{
-    BackupSource, ClusterPart, Recipient, SavedAgent, SavedSecrets, SecretsPart, Taken,
-};
+use mesostack_backup::{BackupSource, ClusterPart, Recipient, SavedAgent, SavedSecrets, SecretsPart, Taken};
 use mesostack_cluster::{Action, BackupPlans, Observed, OperatorList, Plan, plan_backup_snapshots};
 use mesostack_messages::{ErrorContext, UserError, events::Event};
 use mesostack_node::host_name;

@@ -1,6 +1,5 @@
 //! The commands that change a cluster. All of them run through one driver, in the module `change`.
 //!
-//! The module [`timeline`] has the journals of runs, and the estimates that are made from them.
 //! This crate knows neither the command line nor the terminal, and prints nothing.
 //!
 //! An [`Operation`] has what all of them share: the client, the wanted cluster, the lease and the time limits.
@@ -26,13 +25,11 @@ pub mod recover;
 pub mod renew;
 mod repairs;
 pub mod restore;
-
 mod snapshot_health;
 pub mod stop;
 pub mod strict;
 pub mod task_secrets;
 mod time;
-pub mod timeline;
 mod tunnels;
 pub mod upgrade;
 
@@ -43,6 +40,10 @@ use cloudstack::Client;
 use mesostack_cluster::{Desired, Observed, OperatorKey, Plan, lease::Lease};
 use mesostack_config::{Source, Spec};
 use mesostack_messages::{UserError, events::Listener};
+// The tests of 0.1.5 use the timelines under this path.
+#[doc(hidden)]
+pub use mesostack_timeline as timeline;
+use mesostack_timeline::Estimate;
 use miette::{IntoDiagnostic, Result};
 use serde::Serialize;
 use serde_json::Value;
@@ -50,7 +51,6 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::repairs::Repairs;
-use self::timeline::Estimate;
 pub use self::{
     change::{Planned, Refusal, allowed_networks_hint, check_obstacles, release_lease},
     error::{DeadlinePassed, Interrupted, SimulatedMachines, check_machines_are_real},

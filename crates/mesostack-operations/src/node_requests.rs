@@ -1,7 +1,7 @@
 //! The requests of operations to nodes, beyond the steps of plans.
 
 use async_trait::async_trait;
-use mesostack_apps::backup::{Error, Masters};
+use mesostack_backup::{Error, Masters};
 use mesostack_node::{self as node, Condition, NodeEndpoint, SshNodes, protection::DataAccess};
 use tokio::time::Instant;
 

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
-use mesostack_apps::{backup, backup::BackupSource};
+use mesostack_backup::{self as backup, BackupSource};
 use mesostack_cluster::{
     MachineState, Observed, RequestedChanges, Sign, after_masters_removal, has_lost_masters, node_of,
     plan_masters_removal, plan_record_repair,
@@ -18,8 +18,8 @@ use super::{
     OBSERVE_TIMEOUT, Operation, Planned,
     apply::{ApplyOutcome, apply_tags},
     change::{Confirmed, Proposal, permit, running_image},
-    check_machines_are_real, check_obstacles, kept_secrets, restore,
-    restore::{Prepared, Restored, end_recovery, read_backup},
+    check_machines_are_real, check_obstacles, kept_secrets,
+    restore::{self, Prepared, Restored, end_recovery, read_backup},
 };
 
 /// The request for a recovery.

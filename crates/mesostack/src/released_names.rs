@@ -25,7 +25,7 @@ pub mod apps {
 }
 
 pub mod backup {
-    pub use mesostack_apps::backup::{
+    pub use mesostack_backup::{
         Backup, BackupSource, Change, Comparison, Contents, Definitions, Error, Manifest, MarathonPart,
         Masters, Merge, Readiness, Restore, RestoreTarget, Restored, Summary, Taken, Taking, ZooKeeperPart,
         check_masters, compare, default_name, merge, send,
@@ -82,7 +82,8 @@ pub mod events {
 }
 
 pub mod export {
-    pub use mesostack_cluster::export::{Export, Format, alerts, dashboard};
+    pub use mesostack_cluster::export::Export;
+    pub use mesostack_export::{Format, alerts, dashboard};
     pub use mesostack_node::quote as shell_quote;
 }
 
@@ -248,13 +249,13 @@ pub mod protection {
 }
 
 pub mod timeline {
-    pub use mesostack_operations::timeline::{
+    pub use mesostack_timeline::{
         Ended, Estimate, Job, JournalWriter, Journals, Kind, PathReason, PathStep, RUNS_KEPT, RecordedRun,
         RoughDuration, Step, StepDurations, StepEnd, StepRemaining, Summary, Wait, critical_path, html,
         path_duration, remaining_time, svg,
     };
     #[doc(hidden)]
-    pub use mesostack_operations::timeline::{JournalWriter as Recorder, RecordedRun as Record};
+    pub use mesostack_timeline::{JournalWriter as Recorder, RecordedRun as Record};
 }
 
 pub mod transfer {

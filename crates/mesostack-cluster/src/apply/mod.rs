@@ -5,7 +5,15 @@
 
 mod failure;
 
-use std::{collections::BTreeMap, convert::Infallible, net::Ipv4Addr, sync::{Arc, Mutex, PoisonError, atomic::{AtomicBool, Ordering}}};
+use std::{
+    collections::BTreeMap,
+    convert::Infallible,
+    net::Ipv4Addr,
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
+};
 
 use cloudstack::Client;
 use mesostack_messages::events::{Event, GraphStep, Listener, StopReason, Work, report_jobs};
@@ -14,8 +22,18 @@ use serde::Serialize;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use crate::{desired::Desired, engine::{ConcurrencyGroup, Engine, Limits, StepError, retry_policy::{self, Verdict}, running_work::{JobRecorder, RunningWork}, scheduler::{self, Ending}}, plan::Plan, state::Observed, steps::{Action, Phase, RunContext}};
-
+use crate::{
+    desired::Desired,
+    engine::{
+        ConcurrencyGroup, Engine, Limits, StepError,
+        retry_policy::{self, Verdict},
+        running_work::{JobRecorder, RunningWork},
+        scheduler::{self, Ending},
+    },
+    plan::Plan,
+    state::Observed,
+    steps::{Action, Phase, RunContext},
+};
 
 pub use self::failure::{Failure, MissingNode, Unfinished};
 

@@ -1,6 +1,5 @@
 //! Resources that the cluster needs, with names by which later runs find them.
 
-pub(crate) mod operator_key;
 pub(super) mod adopted;
 mod agents;
 mod client_addresses;
@@ -11,6 +10,7 @@ mod hosts;
 mod moves;
 mod needs;
 mod numbers;
+pub(crate) mod operator_key;
 mod operators;
 mod reinstall;
 mod rotation;

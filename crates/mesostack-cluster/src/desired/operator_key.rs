@@ -8,8 +8,6 @@ use remote::{Identity, KeyError};
 
 use crate::desired::OperatorKey;
 
-
-
 impl OperatorKey {
     /// Computes the public key and its fingerprint.
     pub fn of(identity: &Identity) -> Self {

@@ -6,9 +6,13 @@ use cloudstack::{Client, Id, resource::*};
 use futures::try_join;
 
 use super::{ClusterResources, TemplatesAndOfferings, list_all};
-use crate::{convert, desired::Desired, discovery::Error, record::{Entry, add_deleted_tags}, state::{DataDisk, Network, Observed, Obstacle}};
-
-
+use crate::{
+    convert,
+    desired::Desired,
+    discovery::Error,
+    record::{Entry, add_deleted_tags},
+    state::{DataDisk, Network, Observed, Obstacle},
+};
 
 /// SSH port of every node.
 const SSH: u16 = 22;
@@ -154,8 +158,10 @@ fn choose_network(
 #[cfg(test)]
 mod tests {
     use super::*;
-use crate::{state::{NetworkState, ResourceRef}, planner::test_model::{desired, named}};
-    
+    use crate::{
+        planner::test_model::{desired, named},
+        state::{NetworkState, ResourceRef},
+    };
 
     fn network(id: &str, zone: &str, tags: &[(&str, &str)]) -> Network {
         Network {

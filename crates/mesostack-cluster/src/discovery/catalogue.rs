@@ -5,8 +5,18 @@ use futures::try_join;
 use mesostack_config::{self as config, BuildAccess};
 
 use super::build_disk::{can_grow, only_size};
-use crate::{desired::Desired, discovery::{BuildDisk, ClusterResources, TemplatesAndOfferings, find_base, find_newest, find_offering, find_only, list_all, resource_ref, unsuitable, Error}, networks::suitable::{self, cluster_services, network_offering_problem, zone_problem}, record::templates::{is_simulator, is_unmanaged, lacks_wireguard, marathon_version, simulated_zone_help, task_features}, state::{Catalogue, Observed, Obstacle, OfferedSizes, ResourceRef, Size}};
-
+use crate::{
+    desired::Desired,
+    discovery::{
+        BuildDisk, ClusterResources, Error, TemplatesAndOfferings, find_base, find_newest, find_offering,
+        find_only, list_all, resource_ref, unsuitable,
+    },
+    networks::suitable::{self, cluster_services, network_offering_problem, zone_problem},
+    record::templates::{
+        is_simulator, is_unmanaged, lacks_wireguard, marathon_version, simulated_zone_help, task_features,
+    },
+    state::{Catalogue, Observed, Obstacle, OfferedSizes, ResourceRef, Size},
+};
 
 /// Reads the cluster, and looks up all names in the file, also those that only an image build needs. The texts are remarks.
 pub(crate) async fn read_for_validation(

@@ -18,12 +18,12 @@
 //!
 //! A cluster that does not exist takes 8 calls, with the limits. No resource is requested on its own.
 
-mod error;
 mod account;
 mod adoption;
 mod build_disk;
 mod catalogue;
 mod data_disks;
+mod error;
 mod given_address;
 mod key_pairs;
 mod network;
@@ -37,17 +37,29 @@ mod snapshot_health;
 mod snapshots;
 mod user_resources;
 
-use cloudstack::{Client, Id, ListCommand, resource::{self, *}};
+use cloudstack::{
+    Client, Id, ListCommand,
+    resource::{self, *},
+};
 use futures::{future, try_join};
 use mesostack_config::{AntiAffinity, MESOS_PORT};
 
-use crate::{convert, desired::Desired, record::{self, templates::is_simulator}, state::{AffinityGroup, Catalogue, LoadBalancerRule, Observed, OpenPortRange, RulesBeingRemoved, identity, names::{find_base, find_newest, find_only, resource_ref, unsuitable}}};
+use crate::{
+    convert,
+    desired::Desired,
+    record::{self, templates::is_simulator},
+    state::{
+        AffinityGroup, Catalogue, LoadBalancerRule, Observed, OpenPortRange, RulesBeingRemoved, identity,
+        names::{find_base, find_newest, find_only, resource_ref, unsuitable},
+    },
+};
 
-pub use self::{error::Error,
+pub use self::{
     account::read_allowance,
     adoption::NetworkChoice,
     build_disk::BuildDisk,
     catalogue::{find_zone, zone_in_templates},
+    error::Error,
     offerings::{find_offering, fitting_offerings, offering_size},
     project::in_project,
 };

@@ -4,9 +4,13 @@ use std::collections::BTreeMap;
 
 use cloudstack::{Id, is_same_name, resource};
 
-use crate::{convert, desired::Desired, discovery::Error, record::is_left_network, state::{Observed, RecordCopy, identity}};
-
-
+use crate::{
+    convert,
+    desired::Desired,
+    discovery::Error,
+    record::is_left_network,
+    state::{Observed, RecordCopy, identity},
+};
 
 /// Finds the cluster's network among those of the account. The result also has the zone, if a network names it.
 ///

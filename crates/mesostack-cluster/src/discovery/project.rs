@@ -5,7 +5,6 @@ use cloudstack::{Client, resource::ListProjects};
 use super::{find_only, list_all, resource_ref};
 use crate::{discovery::Error, state::Obstacle};
 
-
 /// Returns a client for the project with that name or id, or explains why there is none. One call.
 ///
 /// # Errors

@@ -21,17 +21,27 @@ pub(super) mod running_work;
 pub(super) mod scheduler;
 mod vm_status_batch;
 
-use std::{sync::{Arc, atomic::{AtomicBool, Ordering}}, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use cloudstack::{AsyncCommand, Client, Command, Id, JobLength, resource::*};
 use mesostack_config::Node;
 use mesostack_messages::events::{Event, Listener, Work};
-use tokio::{sync::{Mutex, Notify, watch}, time::Instant};
+use tokio::{
+    sync::{Mutex, Notify, watch},
+    time::Instant,
+};
 use tokio_util::sync::CancellationToken;
 
-use self::{adaptive_concurrency::AdaptiveConcurrency, kept_slots::KeptSlots, vm_status_batch::VmStatusBatch};
+use self::{
+    adaptive_concurrency::AdaptiveConcurrency, kept_slots::KeptSlots, vm_status_batch::VmStatusBatch,
+};
 use crate::state::MachineState;
-
 
 pub use self::{
     create_once::accept_not_found,

@@ -5,9 +5,14 @@ use std::collections::BTreeSet;
 use mesostack_config::{Node, Role};
 use mesostack_node::{Nodes, Workloads};
 
-use crate::{desired::Desired, moves::{LossCause, address_of, empty_copy, forecast, full_groups, take_back}, plan::Plan, planner::new_id_reason, state::{Observed, Obstacle, join_first_few}, steps::Action};
-
-
+use crate::{
+    desired::Desired,
+    moves::{LossCause, address_of, empty_copy, forecast, full_groups, take_back},
+    plan::Plan,
+    planner::new_id_reason,
+    state::{Observed, Obstacle, join_first_few},
+    steps::Action,
+};
 
 const SURGE_HELP: &str = "add --surge for a temporary extra agent, ";
 

@@ -4,14 +4,25 @@
 mod instances;
 pub(crate) mod validation;
 
-use cloudstack::{Client, resource::{ListCapabilities, ListProjects, ListZones}};
+use cloudstack::{
+    Client,
+    resource::{ListCapabilities, ListProjects, ListZones},
+};
 use futures::try_join;
 use mesos::FrameworkInfo;
 use mesostack_config::{Role, Spec};
 use mesostack_node::{DEFAULT_ROLE, Nodes, RoleChange, RoleConflict, marathon_role, marathon_user};
 
-use crate::{desired::{Desired, WantedMachine}, discovery::{MachineRows, Error}, inspection::instances::inspect_service, storage::{lost_disks::LostDisk, volumes::VolumeSearch}, plan::Plan, planner::{limits, machine_differences, new_id_reason}, state::{Observed, Obstacle}, steps::Action};
-
+use crate::{
+    desired::{Desired, WantedMachine},
+    discovery::{Error, MachineRows},
+    inspection::instances::inspect_service,
+    plan::Plan,
+    planner::{limits, machine_differences, new_id_reason},
+    state::{Observed, Obstacle},
+    steps::Action,
+    storage::{lost_disks::LostDisk, volumes::VolumeSearch},
+};
 
 /// Asks the nodes about the effects of a plan, and adds them to it. Nothing can be checked without `nodes`.
 ///

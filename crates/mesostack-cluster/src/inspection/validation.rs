@@ -2,8 +2,12 @@
 
 use cloudstack::Client;
 
-use crate::{desired::Desired, discovery::{read_for_validation, Error}, planner::{self, limits}, state::{Observed, Obstacle}};
-
+use crate::{
+    desired::Desired,
+    discovery::{Error, read_for_validation},
+    planner::{self, limits},
+    state::{Observed, Obstacle},
+};
 
 /// Result of checking a file against the cloud.
 #[derive(Clone, Debug, Default)]

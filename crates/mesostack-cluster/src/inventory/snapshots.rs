@@ -2,13 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cloudstack::{Client, Error, Id, resource::{self, ListLoadBalancerRules, ListNetworks, ListSnapshots, ListVolumes, Volume}};
+use cloudstack::{
+    Client, Error, Id,
+    resource::{self, ListLoadBalancerRules, ListNetworks, ListSnapshots, ListVolumes, Volume},
+};
 use mesostack_config::Role;
 
 use super::cluster_of;
-use crate::{DataDisks, Observed, Snapshot, add_deleted_tags, convert, data_disks::{former_agent, tagged_agent}, record::snapshots::agent_of, storage::retention::{JudgedSnapshot, Owner, judge}};
-
-
+use crate::{
+    DataDisks, Observed, Snapshot, add_deleted_tags, convert,
+    data_disks::{former_agent, tagged_agent},
+    record::snapshots::agent_of,
+    storage::retention::{JudgedSnapshot, Owner, judge},
+};
 
 /// Lists the finished snapshots of data disks in all zones by the host names of their agents, the newest first.
 ///

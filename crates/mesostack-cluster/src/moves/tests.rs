@@ -2,13 +2,16 @@
 
 use std::net::Ipv4Addr;
 
-use mesos::{Address, AgentCapacity, Amounts, Constraint, DefinitionKind, Instance, Needs, RegisteredAgent, RunSpec};
+use mesos::{
+    Address, AgentCapacity, Amounts, Constraint, DefinitionKind, Instance, Needs, RegisteredAgent, RunSpec,
+};
 use mesostack_config::Node;
 
 use super::{forecast, full_groups};
-use crate::{record::{MoveRecord, Record}, planner::test_model::desired};
-
-
+use crate::{
+    planner::test_model::desired,
+    record::{MoveRecord, Record},
+};
 
 fn node(number: u16) -> Node {
     desired(1, 4).spec.agents().remove(usize::from(number) - 1)

@@ -16,13 +16,22 @@ pub(crate) mod suitable;
 pub mod tier;
 
 use async_trait::async_trait;
-use cloudstack::{Client, Error, Id, resource::{AssociateIpAddress, ListPublicIpAddresses}};
+use cloudstack::{
+    Client, Error, Id,
+    resource::{AssociateIpAddress, ListPublicIpAddresses},
+};
 use ipnet::Ipv4Net;
 use mesostack_config::Spec;
 
 use self::{isolated::Isolated, tier::VpcTier};
-use crate::{convert::EVERYWHERE, desired::Desired, engine::Engine, state::{AclRule, EgressRule, FirewallRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources}};
-
+use crate::{
+    convert::EVERYWHERE,
+    desired::Desired,
+    engine::Engine,
+    state::{
+        AclRule, EgressRule, FirewallRule, Observed, Obstacle, OpenPortRange, ResourceRef, UserResources,
+    },
+};
 
 /// The port of SSH on every node.
 pub(crate) const SSH: u16 = 22;

@@ -345,11 +345,8 @@ pub(crate) fn obstacles_to_new(spec: &Spec, vpc: &Vpc, networks: &[Network]) -> 
 mod tests {
     use serde_json::json;
 
-use super::*;
-use crate::planner::test_model::desired_from_toml;
-
-    
-    
+    use super::*;
+    use crate::planner::test_model::desired_from_toml;
 
     fn rule(action: &str, protocol: &str, ports: Option<(u16, u16)>, sources: &str) -> NetworkAcl {
         let (first, last) = ports.unzip();

@@ -1,14 +1,15 @@
 //! Addresses, ports and user interfaces of a cluster, for `mesostack output`.
 
+pub mod export;
+
 use std::net::Ipv4Addr;
 
 use mesostack_config::{MARATHON_PORT, MESOS_PORT, Role};
+pub use mesostack_export::Endpoint;
 use mesostack_node::{self as node, protection::Protection};
 use serde::Serialize;
 
 use crate::{desired::Desired, state::Observed};
-
-
 
 /// A cluster's address, ports and user interfaces.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -32,23 +33,6 @@ impl Output {
             self.masters.iter().map(|master| format!("{}:{}", master.address, node::ZOOKEEPER_PORT));
         format!("zk://{}/mesos", servers.collect::<Vec<_>>().join(","))
     }
-}
-
-/// SSH access to a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Endpoint {
-    /// Name of the node, such as `master-1`.
-    pub name: String,
-    /// Name of the virtual machine.
-    pub host_name: String,
-    pub user: String,
-    /// Port on the public address; none if the node is reached through a master.
-    pub ssh_port: Option<u16>,
-    /// Address in the cluster's network.
-    pub address: Ipv4Addr,
-    /// Group of an agent that is in one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub group: Option<String>,
 }
 
 /// Returns the address of a user interface.

@@ -8,9 +8,11 @@ use std::net::Ipv4Addr;
 use mesostack_node::RoleChange;
 use serde::{Serialize, Serializer};
 
-use crate::{plan::{Drift, Plan, Resources, ServiceEffects, Totals}, state::{Obstacle, VolumeLoss}, steps::{Action, Sign}};
-
-
+use crate::{
+    plan::{Drift, Plan, Resources, ServiceEffects, Totals},
+    state::{Obstacle, VolumeLoss},
+    steps::{Action, Sign},
+};
 
 /// The version of the document.
 pub const VERSION: u32 = 1;
@@ -83,9 +85,7 @@ impl Serialize for Plan {
 mod tests {
     use insta::assert_json_snapshot;
 
-use crate::{plan, planner::test_model::*};
-
-    
+    use crate::{plan, planner::test_model::*};
 
     #[test]
     fn the_document_of_a_first_plan() {

@@ -10,9 +10,11 @@ use mesostack_messages::counted;
 use mesostack_node::RoleChange;
 use serde::Serialize;
 
-use crate::{moves::{InstanceLoss, LossCause}, state::{Obstacle, VolumeLoss}, steps::{Action, DeleteNetwork, Phase, Sign}};
-
-
+use crate::{
+    moves::{InstanceLoss, LossCause},
+    state::{Obstacle, VolumeLoss},
+    steps::{Action, DeleteNetwork, Phase, Sign},
+};
 
 /// The start of each remark that says how a new machine differs from a present machine.
 pub(super) const NEW_MACHINE: &str = "! new machine for";

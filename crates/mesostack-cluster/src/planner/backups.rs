@@ -3,8 +3,14 @@
 use jiff::Timestamp;
 
 use super::{empty_plan, snapshots};
-use crate::{desired::{Desired, WantedMachine}, plan::{Plan, Step}, record::snapshots::name_for_backup, storage::retention::{CleanUp, JudgedSnapshot}, state::{Observed, Obstacle}, steps::{DeleteSnapshot, MarkBackupFinished, TakeSnapshot}};
-
+use crate::{
+    desired::{Desired, WantedMachine},
+    plan::{Plan, Step},
+    record::snapshots::name_for_backup,
+    state::{Observed, Obstacle},
+    steps::{DeleteSnapshot, MarkBackupFinished, TakeSnapshot},
+    storage::retention::{CleanUp, JudgedSnapshot},
+};
 
 /// The plans of a backup, in their order. The file is written after `snapshots`.
 #[derive(Clone, Debug)]

@@ -8,9 +8,13 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 use mesostack_config::{NodeName, majority};
 
 use super::replacement_advice::checked;
-use crate::{desired::{Desired, WantedMachine}, storage::lost_disks::LostDisk, plan::Plan, record::host_key_tag, state::{Observed, Obstacle, VirtualMachine, identity, removed::KEPT_UNTIL}};
-
-
+use crate::{
+    desired::{Desired, WantedMachine},
+    plan::Plan,
+    record::host_key_tag,
+    state::{Observed, Obstacle, VirtualMachine, identity, removed::KEPT_UNTIL},
+    storage::lost_disks::LostDisk,
+};
 
 /// Blocked nodes by machine name, with the reasons.
 #[derive(Debug, Default)]

@@ -5,9 +5,14 @@ use std::collections::BTreeMap;
 use mesostack_config::{Node, Role};
 
 use super::{insertions::Insertions, machines::MachineChanges, replacement_advice};
-use crate::{desired::{Desired, WantedMachine}, storage::lost_disks::LostDisk, plan::{NEW_MACHINE, Plan}, record::Entry, state::{DataDisk, MachineState, Observed, Obstacle, identity, join_first_few}, steps::{Action, AttachDataDisk, CreateDataDisk, DeleteDataDisk, RemoveLostAgent}};
-
-
+use crate::{
+    desired::{Desired, WantedMachine},
+    plan::{NEW_MACHINE, Plan},
+    record::Entry,
+    state::{DataDisk, MachineState, Observed, Obstacle, identity, join_first_few},
+    steps::{Action, AttachDataDisk, CreateDataDisk, DeleteDataDisk, RemoveLostAgent},
+    storage::lost_disks::LostDisk,
+};
 
 /// Reports disks that new machines cannot get.
 pub(super) fn check(

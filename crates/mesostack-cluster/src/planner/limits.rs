@@ -97,11 +97,8 @@ pub fn shortage(
 mod tests {
     use proptest::prelude::*;
 
-use super::*;
-use crate::{LimitedResource, RequestedChanges, Size, discovery::adds_resources, planner::test_model::*};
-
-    
-    
+    use super::*;
+    use crate::{LimitedResource, RequestedChanges, Size, discovery::adds_resources, planner::test_model::*};
 
     fn quota(resource: LimitedResource, limit: u64, used: u64) -> Quota {
         Quota { resource, limit, used }

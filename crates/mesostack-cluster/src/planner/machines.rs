@@ -5,10 +5,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use mesostack_config::{Bootstrap, Role};
 use mesostack_node::{self as node, Ensemble, protection::Protection};
 
-use super::{Prerequisites, blocked_nodes, ensemble::{self, EnsembleState}, reasons};
-use crate::{desired::{Desired, WantedMachine, adopted}, storage::lost_disks::LostDisk, plan::Plan, record::{Entry, SetUpMark, Tag}, state::{MachineState, Observed, Obstacle, VirtualMachine, identity}, steps::{Action, AwaitHealth, Deploy, InitializeRegistry, Launch, MarkSetUp, RollOut, SetUp, Stage, Start}};
-
-
+use super::{
+    Prerequisites, blocked_nodes,
+    ensemble::{self, EnsembleState},
+    reasons,
+};
+use crate::{
+    desired::{Desired, WantedMachine, adopted},
+    plan::Plan,
+    record::{Entry, SetUpMark, Tag},
+    state::{MachineState, Observed, Obstacle, VirtualMachine, identity},
+    steps::{
+        Action, AwaitHealth, Deploy, InitializeRegistry, Launch, MarkSetUp, RollOut, SetUp, Stage, Start,
+    },
+    storage::lost_disks::LostDisk,
+};
 
 /// Wanted and existing machines by what has to happen to them.
 #[derive(Debug, Default)]

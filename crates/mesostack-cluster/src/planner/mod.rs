@@ -7,8 +7,6 @@
 //! `steps/machines/first_start.rs` has the order of these starts. A running router accepts rules at any time but while
 //! it restarts; there each new machine starts as soon as it is ready.
 
-#[cfg(test)]
-pub(crate) mod test_model;
 mod absent_masters;
 mod acl_denials;
 mod adopted_nodes;
@@ -57,6 +55,8 @@ mod snapshots;
 mod stop;
 mod task_features;
 #[cfg(test)]
+pub(crate) mod test_model;
+#[cfg(test)]
 mod tests;
 mod unmanaged;
 mod upgrade_tags;
@@ -68,8 +68,13 @@ use mesostack_config::{AntiAffinity, Measures};
 use mesostack_node::{self as node, protection::Protection};
 
 use self::{delete_protection::protection_obstacle, ensemble::EnsembleState};
-use crate::{desired::Desired, plan::Plan, record::{Entry, SetUpMark, Tag, TagKind}, state::{Observed, Obstacle}, steps::{DeleteNetwork, RecordsWritten, RegisterKeyPair, WriteTags}};
-
+use crate::{
+    desired::Desired,
+    plan::Plan,
+    record::{Entry, SetUpMark, Tag, TagKind},
+    state::{Observed, Obstacle},
+    steps::{DeleteNetwork, RecordsWritten, RegisterKeyPair, WriteTags},
+};
 
 pub(super) use self::reasons::new_id_reason;
 pub use self::{

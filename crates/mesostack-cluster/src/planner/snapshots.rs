@@ -7,9 +7,13 @@ use mesostack_messages::counted;
 use mesostack_node::host_name_of;
 
 use super::limits::shortage;
-use crate::{desired::{Desired, WantedMachine}, plan::{Plan, Step}, storage::retention::{self, CleanUp, JudgedSnapshot, Owner}, state::{Observed, Obstacle, Snapshot, SnapshotOrigin, identity, join_first_few}, steps::{Action, DeleteSnapshot}};
-
-
+use crate::{
+    desired::{Desired, WantedMachine},
+    plan::{Plan, Step},
+    state::{Observed, Obstacle, Snapshot, SnapshotOrigin, identity, join_first_few},
+    steps::{Action, DeleteSnapshot},
+    storage::retention::{self, CleanUp, JudgedSnapshot, Owner},
+};
 
 const PATH: &str = "snapshots";
 

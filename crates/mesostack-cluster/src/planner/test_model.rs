@@ -4,8 +4,13 @@ use cloudstack::Id;
 use mesostack_config::{Document, Node, Role};
 use mesostack_node as node;
 
-use crate::{desired::{Desired, OperatorKey}, plan::{Plan, Step}, record::{Entry, SetUpMark, Tag, TagKind}, state::*, steps::Action};
-
+use crate::{
+    desired::{Desired, OperatorKey},
+    plan::{Plan, Step},
+    record::{Entry, SetUpMark, Tag, TagKind},
+    state::*,
+    steps::Action,
+};
 
 pub(crate) fn named(text: &str) -> ResourceRef {
     ResourceRef { id: Id::from(format!("id-{text}")), name: text.to_owned() }

@@ -5,8 +5,11 @@ use mesostack_config::Document;
 use proptest::prelude::*;
 
 use super::*;
-use crate::{plan, state::MachineState, planner::test_model::{complete_cluster, desired, desired_from_toml, empty_zone, named, simulate_step}};
-
+use crate::{
+    plan,
+    planner::test_model::{complete_cluster, desired, desired_from_toml, empty_zone, named, simulate_step},
+    state::MachineState,
+};
 
 const CLOUD: &str = "https://cloud.example.org/client/api";
 

@@ -1,17 +1,32 @@
 //! The context that the steps of a run share.
 
-use std::{collections::{BTreeMap, BTreeSet}, net::Ipv4Addr, sync::{Arc, Mutex, MutexGuard, PoisonError}};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
 
 use cloudstack::Id;
 use mesostack_config::{Node, Role};
-use mesostack_node::{self as node, Ensemble, NodeEndpoint, Nodes, PeerList, protection::{Protection, Secrets}};
+use mesostack_node::{
+    self as node, Ensemble, NodeEndpoint, Nodes, PeerList,
+    protection::{Protection, Secrets},
+};
 use remote::HostKeyPair;
 use tokio::sync::{OnceCell, Semaphore};
 
-use super::{Action, agents::{departure::AgentsAway, move_tasks::Moves}};
-use crate::{desired::Desired, engine::{Engine, StepError}, networks::NetworkKind, record::{Recorder, SetUpMark, Tags}, state::{MachineState, NetworkState, Observed, ResourceRef, VolumeLoss}, storage::volumes::VolumeSearch};
-
-
+use super::{
+    Action,
+    agents::{departure::AgentsAway, move_tasks::Moves},
+};
+use crate::{
+    desired::Desired,
+    engine::{Engine, StepError},
+    networks::NetworkKind,
+    record::{Recorder, SetUpMark, Tags},
+    state::{MachineState, NetworkState, Observed, ResourceRef, VolumeLoss},
+    storage::volumes::VolumeSearch,
+};
 
 /// The context of running steps: the engine, the wanted and the observed cluster, and what earlier steps have created.
 pub(crate) struct RunContext<'a> {

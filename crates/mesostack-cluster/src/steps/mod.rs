@@ -112,7 +112,6 @@ use serde::{Serialize, Serializer};
 use self::wait::{Check, Deadline};
 use crate::engine::{ConcurrencyGroup, StepError};
 
-
 pub(super) use self::{
     context::RunContext, machines::restore_disk::smaller_disk_remark, rules::firewall::rule_name,
 };

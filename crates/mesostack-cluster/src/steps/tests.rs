@@ -9,9 +9,11 @@ use mesostack_node::Ensemble;
 use serde_json::json;
 
 use super::*;
-use crate::{plan::Plan, state::{Snapshot, SnapshotOrigin}, planner::test_model::{desired, named}};
-
-
+use crate::{
+    plan::Plan,
+    planner::test_model::{desired, named},
+    state::{Snapshot, SnapshotOrigin},
+};
 
 /// Returns a step of each kind, and more where the plan line depends on the data.
 fn one_of_each() -> Vec<Action> {

@@ -3,8 +3,11 @@
 use mesostack_config::Node;
 use mesostack_node::{Cause, Nodes, Problem};
 
-use crate::{desired::{Desired, WantedMachine}, state::{Observed, PersistentVolume, join_first_few}, storage::volumes::VolumeSearch};
-
+use crate::{
+    desired::{Desired, WantedMachine},
+    state::{Observed, PersistentVolume, join_first_few},
+    storage::volumes::VolumeSearch,
+};
 
 /// An agent's data disk that the cloud no longer has.
 #[derive(Clone, Debug)]

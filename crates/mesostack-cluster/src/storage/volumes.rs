@@ -11,9 +11,10 @@ use mesostack_config::Role;
 use mesostack_node::{self as node, FrameworkVolumes, NodeEndpoint, Nodes};
 use tokio::{sync::Mutex, time::Instant};
 
-use crate::{desired::Desired, state::{Observed, PersistentVolume, VirtualMachine, VolumeLoss, join_first_few}};
-
-
+use crate::{
+    desired::Desired,
+    state::{Observed, PersistentVolume, VirtualMachine, VolumeLoss, join_first_few},
+};
 
 /// The time for which the leading master's list counts. Steps that run at the same time share it.
 const MAX_AGE: Duration = Duration::from_secs(1);

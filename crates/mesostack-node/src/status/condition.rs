@@ -256,7 +256,7 @@ mod tests {
 
     #[test]
     fn a_restore_that_is_not_finished_has_left_its_file() {
-        let file = include_str!("../../../mesostack-apps/src/backup/scripts/prelude.sh")
+        let file = include_str!("../../../mesostack-backup/src/scripts/prelude.sh")
             .lines()
             .find_map(|line| line.strip_prefix("drop_in="));
         let file = file.unwrap();

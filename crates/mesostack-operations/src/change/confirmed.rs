@@ -6,6 +6,7 @@ use futures::FutureExt;
 use mesostack_cluster::{self as cluster, Applied, Context, Failure, Limits, Observed, Plan};
 use mesostack_config::Access;
 use mesostack_messages::events::{Event, Listener, Outcome};
+use mesostack_timeline::Estimate;
 use miette::Result;
 
 use super::{
@@ -13,7 +14,7 @@ use super::{
     harm::{Harm, Harms},
     permit::{self, Permit},
 };
-use crate::{Interrupted, Operation, timeline::Estimate};
+use crate::{Interrupted, Operation};
 
 /// An operation that the user has confirmed. Nothing else applies plans.
 pub(crate) struct Confirmed<'a> {

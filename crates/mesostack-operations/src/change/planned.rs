@@ -4,10 +4,11 @@ use std::{collections::BTreeMap, fmt};
 
 use mesostack_cluster::{Action, Desired, Observed, Plan, ResourceRef, plan_keeping_marathon};
 use mesostack_config::Role;
+use mesostack_timeline::Estimate;
 use miette::Result;
 use serde::Serialize;
 
-use crate::{OBSERVE_TIMEOUT, Operation, timeline::Estimate};
+use crate::{OBSERVE_TIMEOUT, Operation};
 
 /// A plan with the states that it was made from. Its text and its JSON are those of `mesostack plan`.
 #[derive(Clone, Debug, Serialize)]

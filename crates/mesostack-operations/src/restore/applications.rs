@@ -2,10 +2,7 @@
 
 use futures::FutureExt;
 use mesos::Marathon;
-use mesostack_apps::{
-    backup,
-    backup::{Backup, Change, Definitions, Merge, compare, merge},
-};
+use mesostack_backup::{self as backup, Backup, Change, Definitions, Merge, compare, merge};
 use mesostack_cluster::Plan;
 use mesostack_messages::{ErrorContext, UserError, events::Steps};
 use miette::Result;

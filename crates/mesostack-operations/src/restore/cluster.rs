@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, fmt::Write};
 
-use mesostack_apps::backup::{Backup, Keys, RestoreTarget, Summary, compare};
+use mesostack_backup::{Backup, Keys, RestoreTarget, Summary, compare};
 use mesostack_cluster::{
     ClusterRestore, Desired, DiskSource, Observed, plan_disk_restores, plan_restored_mark,
 };

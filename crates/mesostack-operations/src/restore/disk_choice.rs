@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mesostack_apps::backup::Manifest;
+use mesostack_backup::Manifest;
 use mesostack_cluster::{Desired, DiskSource, Observed, ResourceRef, Snapshot, name_of_copy};
 use mesostack_messages::UserError;
 

@@ -18,12 +18,9 @@ use std::{
 
 use futures::FutureExt;
 use jiff::Timestamp;
-use mesostack_apps::{
-    backup,
-    backup::{
-        Backup, BackupSource, Definitions, Keys, Readiness, RestoreTarget, Summary, Taken, check_masters,
-        compare,
-    },
+use mesostack_backup::{
+    self as backup, Backup, BackupSource, Definitions, Keys, Readiness, RestoreTarget, Summary, Taken,
+    check_masters, compare,
 };
 use mesostack_cluster::{
     MachineState, Observed, PersistentVolume, VolumeLoss, VolumeSearch, plan_recovery_end,
@@ -36,16 +33,17 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use self::overview::RestoreOverview;
+use super::{
+    Operation, Planned, Services,
+    change::{Confirmed, Proposal, permit},
+};
+
 pub use self::{
     applications::{Sent, restore_applications},
     cluster::{needs_creation, restore_cluster},
     disk::{RestoredDisk, restore_disk},
     disk_choice::DiskChoice,
     secrets::restore_secrets,
-};
-use super::{
-    Operation, Planned, Services,
-    change::{Confirmed, Proposal, permit},
 };
 
 /// Time limit for each part of the work in a run without a deadline. Large data takes most of it.

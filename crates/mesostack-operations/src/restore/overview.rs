@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use mesostack_apps::backup::{Comparison, Summary};
+use mesostack_backup::{Comparison, Summary};
 use mesostack_cluster::VolumeLoss;
 use mesostack_node::RoleChange;
 use serde::Serialize;

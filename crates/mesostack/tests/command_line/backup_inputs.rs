@@ -7,7 +7,7 @@ use devcloud::Limits;
 
 use super::{run, test_zone::TestZone};
 
-const BACKUP: &[u8] = include_bytes!("../../../mesostack-apps/src/backup/archive/version-1.tar.gz");
+const BACKUP: &[u8] = include_bytes!("../../../mesostack-backup/src/archive/version-1.tar.gz");
 const INTACT: &str = "the file is intact";
 /// The error of a `backup` that has accepted its arguments, in a folder without mesostack.toml.
 const ACCEPTED: &str = "mesostack.toml";

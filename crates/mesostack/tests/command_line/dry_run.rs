@@ -12,8 +12,7 @@ use tokio::time::Instant;
 
 use super::{json, mesostack, run, test_zone::TestZone};
 
-const BACKUP: &str =
-    concat!(env!("CARGO_MANIFEST_DIR"), "/../mesostack-apps/src/backup/archive/version-1.tar.gz");
+const BACKUP: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../mesostack-backup/src/archive/version-1.tar.gz");
 const DEFINITION: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/real/shared/applications/web.json");
 const COMMANDS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/commands.md");

@@ -66,8 +66,7 @@ fn the_page_has_the_fields_of_cluster_commands() {
     ask("keypair list", &["keypair", "list"]);
     ask("keypair create", &["keypair", "create", "other", "--out", "other"]);
     ask("keypair delete", &["keypair", "delete", "other", "--yes"]);
-    let backup =
-        concat!(env!("CARGO_MANIFEST_DIR"), "/../mesostack-apps/src/backup/archive/version-1.tar.gz");
+    let backup = concat!(env!("CARGO_MANIFEST_DIR"), "/../mesostack-backup/src/archive/version-1.tar.gz");
     ask("backup --check", &["backup", "--check", backup]);
     ask("completions", &["completions", "zsh"]);
     ask("version", &["version"]);

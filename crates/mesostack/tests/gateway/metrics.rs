@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeSet, net::Ipv4Addr};
 
-use mesostack_cluster::export::{alerts, dashboard};
+use mesostack_export::{alerts, dashboard};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpListener,

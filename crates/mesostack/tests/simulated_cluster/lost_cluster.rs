@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf, time::Duration};
 
 use cloudstack::{Client, JobLength, resource::DeleteSnapshot};
 use devcloud::Limits;
-use mesostack_apps::backup::{Backup, Keys, Recipient};
+use mesostack_backup::{Backup, Keys, Recipient};
 use mesostack_cluster::{SnapshotOrigin, name_of_copy};
 use mesostack_operations::{
     backup::{BackupRequest, backup_with_snapshots},

@@ -13,8 +13,7 @@ use mesostack_node::ZOOKEEPER_DATA;
 use tempfile::TempDir;
 
 /// A backup of a real ZooKeeper, with three applications.
-pub(crate) const BACKUP: &[u8] =
-    include_bytes!("../../../mesostack-apps/src/backup/archive/version-1.tar.gz");
+pub(crate) const BACKUP: &[u8] = include_bytes!("../../../mesostack-backup/src/archive/version-1.tar.gz");
 /// The log that has all its data. Its snapshot is that of an empty server.
 const LOG: &str = "log.100000001";
 /// A file among the data that a master had first.

@@ -15,7 +15,7 @@ use mesos::{
     Address, Marathon,
     zookeeper::{Mode, NodeCounts, SrvrReply},
 };
-use mesostack_apps::backup::{Error, Masters};
+use mesostack_backup::{Error, Masters};
 use mesostack_node::{
     Absence, AgentState, AgentStatus, Cause, Condition, Members, NodeEndpoint, Nodes, Problem, Status,
     protection::DataAccess,

@@ -8,18 +8,16 @@ use std::{
 use devcloud::{MemoryRecords, PublicRange, Zone, ZoneConfig, simulator::Simulator};
 use flate2::read::GzDecoder;
 use jiff::Timestamp;
-use mesostack_apps::{
-    GatewayLogin,
-    backup::{Backup, Keys},
-};
+use mesostack_apps::GatewayLogin;
+use mesostack_backup::{Backup, Keys};
 use mesostack_cluster::{OperatorKey, SavedPlan, SnapshotOrigin, name_of_copy};
 use mesostack_messages::events::Outcome;
 use mesostack_operations::{
     Inventory,
     apply::{ApplyRequest, apply},
     restore::{DiskChoice, RestoreRequest, restore_applications, restore_cluster},
-    timeline::RecordedRun,
 };
+use mesostack_timeline::RecordedRun;
 use secrecy::ExposeSecret;
 use serde_json::Value;
 use tempfile::TempDir;

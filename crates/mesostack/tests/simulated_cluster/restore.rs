@@ -3,7 +3,7 @@
 use std::{fs, path::PathBuf, sync::Arc};
 
 use cloudstack::Client;
-use mesostack_apps::backup::{Backup, BackupSource};
+use mesostack_backup::{Backup, BackupSource};
 use mesostack_messages::events::NullListener;
 use mesostack_operations::{
     Inventory,

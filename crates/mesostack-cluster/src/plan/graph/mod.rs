@@ -11,9 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_messages::counted;
 
-use crate::{plan::{Plan, Step}, steps::{Phase, Sign}};
-
-
+use crate::{
+    plan::{Plan, Step},
+    steps::{Phase, Sign},
+};
 
 /// Plans with more steps are drawn as large ones.
 const LARGE_PLAN: usize = 60;
@@ -233,11 +234,12 @@ fn without_implied_links(boxes: usize, links: Vec<Link>) -> Vec<Link> {
 mod tests {
     use proptest::prelude::*;
 
-use super::*;
-use crate::{plan, steps::{Action, DeleteKeyPair}, planner::test_model::{complete_cluster, desired, empty_zone}};
-
-    
-    
+    use super::*;
+    use crate::{
+        plan,
+        planner::test_model::{complete_cluster, desired, empty_zone},
+        steps::{Action, DeleteKeyPair},
+    };
 
     fn first_plan(masters: u16, agents: u16) -> Plan {
         let desired = desired(masters, agents);

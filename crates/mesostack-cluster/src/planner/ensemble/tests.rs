@@ -3,8 +3,13 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::{plan, record::Entry, state::MachineState, steps::{Action, Discard, RollOut, WriteTags}, planner::test_model::{complete_cluster, desired, empty_zone, simulate_step}};
-
+use crate::{
+    plan,
+    planner::test_model::{complete_cluster, desired, empty_zone, simulate_step},
+    record::Entry,
+    state::MachineState,
+    steps::{Action, Discard, RollOut, WriteTags},
+};
 
 fn steps(plan: &crate::Plan) -> Vec<&Action> {
     plan.steps.iter().map(|step| &step.action).collect()

@@ -18,12 +18,22 @@ mod tasks;
 mod unreadable_tags;
 
 use cloudstack::Id;
-use mesostack_config::{AgentAccess::{self, Bastion}, NodeName, Role};
+use mesostack_config::{
+    AgentAccess::{self, Bastion},
+    NodeName, Role,
+};
 use proptest::prelude::*;
 
 use super::{plan, plan_agent_replacements};
-use crate::{OperatorKey, RequestedChanges, engine::ConcurrencyGroup, plan::Plan, record::TagKind, state::*, steps::{Action, MarkSetUp, Phase, RecordsWritten, Sign}, planner::test_model::*};
-
+use crate::{
+    OperatorKey, RequestedChanges,
+    engine::ConcurrencyGroup,
+    plan::Plan,
+    planner::test_model::*,
+    record::TagKind,
+    state::*,
+    steps::{Action, MarkSetUp, Phase, RecordsWritten, Sign},
+};
 
 fn has(plan: &Plan, what: impl Fn(&Action) -> bool) -> bool {
     plan.steps.iter().any(|step| what(&step.action))

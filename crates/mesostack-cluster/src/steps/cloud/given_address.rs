@@ -11,9 +11,9 @@ use serde::Serialize;
 
 use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::state::PublicAddress;
-#[cfg(test)]
 use crate::planner::test_model::TestCloud;
+#[cfg(test)]
+use crate::state::PublicAddress;
 use crate::{
     engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy},
     state::GivenAddress,

@@ -13,15 +13,15 @@ use tokio::time::Instant;
 
 use super::{Check, Deadline, Effect, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
+use crate::planner::test_model::TestCloud;
+#[cfg(test)]
+use crate::planner::test_model::named;
+#[cfg(test)]
 use crate::state::Network;
 #[cfg(test)]
 use crate::state::Observed;
 #[cfg(test)]
 use crate::state::Tier;
-#[cfg(test)]
-use crate::planner::test_model::TestCloud;
-#[cfg(test)]
-use crate::planner::test_model::named;
 use crate::{
     engine::{OnDuplicate, StepError, accept_not_found, retry_policy, retry_policy::Verdict},
     record,

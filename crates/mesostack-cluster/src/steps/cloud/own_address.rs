@@ -14,9 +14,9 @@ use serde::Serialize;
 
 use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::state::PublicAddress;
-#[cfg(test)]
 use crate::planner::test_model::TestCloud;
+#[cfg(test)]
+use crate::state::PublicAddress;
 use crate::{
     engine::{ConcurrencyGroup, StepError},
     record::{Entry, TagKind},

@@ -16,9 +16,9 @@ use serde::Serialize;
 use super::{Effect, RunContext, Sign, StepKind, StepResult};
 use crate::engine::{ConcurrencyGroup, OnDuplicate, StepError, retry_policy};
 #[cfg(test)]
-use crate::state::PublicAddress;
-#[cfg(test)]
 use crate::planner::test_model::TestCloud;
+#[cfg(test)]
+use crate::state::PublicAddress;
 
 /// Acquires the network's public address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -10,9 +10,9 @@ use tokio::time::Instant;
 
 use super::{Check, Deploy, Effect, RunContext, SSH, Sign, StepKind, StepResult};
 #[cfg(test)]
-use crate::state::NetworkState;
-#[cfg(test)]
 use crate::planner::test_model::TestCloud;
+#[cfg(test)]
+use crate::state::NetworkState;
 use crate::{
     engine::{ConcurrencyGroup, StepError, retry_policy, retry_policy::Verdict},
     record::{Entry, SetUpMark, TagKind},

@@ -9,9 +9,9 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use super::{Effect, Phase, RunContext, Sign, StepKind, StepResult, configure_masters::STATUS_INTERVAL};
-use crate::state::join_first_few;
 #[cfg(test)]
 use crate::planner::test_model::TestCloud;
+use crate::state::join_first_few;
 
 /// Starts Marathon on a master and waits until it answers, or stops it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -7,11 +7,11 @@ use serde::Serialize;
 
 use super::{Effect, RunContext, Sign, StepKind, StepResult};
 #[cfg(test)]
+use crate::planner::test_model::TestCloud;
+#[cfg(test)]
 use crate::state;
 #[cfg(test)]
 use crate::state::EgressRule;
-#[cfg(test)]
-use crate::planner::test_model::TestCloud;
 use crate::{
     convert,
     engine::{ConcurrencyGroup, StepError, accept_not_found},

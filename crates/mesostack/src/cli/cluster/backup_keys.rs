@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use mesostack_apps::backup::{Backup, BackupFile, Keys, Recipient};
+use mesostack_backup::{Backup, BackupFile, Keys, Recipient};
 use mesostack_config::{decode_text, expand_path, read_bytes};
 use mesostack_operations::restore::LONGEST;
 use remote::Identity;

@@ -5,7 +5,7 @@ use std::{
     path::Path,
 };
 
-use mesostack_apps::backup::BackupFile;
+use mesostack_backup::BackupFile;
 use mesostack_operations::restore::LONGEST;
 
 use crate::cli::{

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use mesostack_apps::backup::Recipient;
+use mesostack_backup::Recipient;
 use mesostack_config::{
     HIDDEN_SECRET, expand_path, parse_public_keys, public_key_format_problem, read_text, without_age_keys,
 };

@@ -5,8 +5,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use mesostack_cluster::export::shell_quote;
 use mesostack_config::Document;
+use mesostack_node::quote as shell_quote;
 use miette::MietteDiagnostic;
 
 use super::private_key;

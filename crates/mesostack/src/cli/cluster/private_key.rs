@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use mesostack_cluster::{export::shell_quote, find_key};
+use mesostack_cluster::find_key;
 use mesostack_config::{Access, expand_path};
+use mesostack_node::quote as shell_quote;
 use remote::{Identity, KeyError, OpenSshObstacle, ask_passphrase};
 
 use crate::cli::{run::Run, terminal::report::ErrorContext, usage::environment};

@@ -7,7 +7,7 @@ use std::{
 };
 
 use jiff::Timestamp;
-use mesostack_apps::{backup, backup::Summary};
+use mesostack_backup::{self as backup, Summary};
 use mesostack_operations::backup::{BackupRequest, MissingPart, Written, backup_with_snapshots};
 use serde::Serialize;
 

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use mesostack_cluster::export::{Export, Format};
+use mesostack_cluster::export::Export;
+use mesostack_export::Format;
 use serde_json::json;
 
 use crate::cli::{arguments::ExportFormat, cluster::Cluster, run::Run, usage::exit::Exit};

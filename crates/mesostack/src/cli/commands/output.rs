@@ -3,6 +3,7 @@
 use std::{fmt::Write, time::Duration};
 
 use mesostack_cluster::{self as cluster, Output};
+use mesostack_node::quote as shell_quote;
 
 use crate::cli::{cluster::Cluster, run::Run, usage::exit::Exit};
 
@@ -29,7 +30,7 @@ pub(super) async fn read_output(run: &Run) -> miette::Result<(Output, Cluster)> 
 /// The addresses, and a command for each node. ssh offers a key of another name than its own only with `-i`, and `-J` would
 /// not take it along.
 fn text(output: &Output, key: &str) -> String {
-    let key = format!("-i {}", mesostack_cluster::export::shell_quote(key));
+    let key = format!("-i {}", shell_quote(key));
     let mut text = format!(
         "public_ip  {}\nMesos      {}\nMarathon   {}\nframeworks {}\n",
         output.public_ip,
@@ -46,11 +47,7 @@ fn text(output: &Output, key: &str) -> String {
             (Some(port), _) => format!("ssh {key} -p {port} {user}@{public}"),
             (None, Some(jump)) => {
                 let proxy = format!("ProxyCommand=ssh {key} -p {jump} -W %h:%p {user}@{public}");
-                format!(
-                    "ssh {key} -o {} {user}@{}",
-                    mesostack_cluster::export::shell_quote(&proxy),
-                    node.address
-                )
+                format!("ssh {key} -o {} {user}@{}", shell_quote(&proxy), node.address)
             }
             (None, None) => "no master to reach it through".to_owned(),
         };

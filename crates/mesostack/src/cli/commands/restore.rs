@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use mesostack_apps::backup::{Backup, Keys};
+use mesostack_backup::{Backup, Keys};
 use mesostack_cluster::MoveOptions;
 use mesostack_messages::counted;
 use mesostack_operations::restore::{self, DiskChoice, RestoreRequest, Restored};

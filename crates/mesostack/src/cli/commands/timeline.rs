@@ -5,7 +5,7 @@ use std::{fmt::Write, path::Path, time::Duration};
 use console::Term;
 use mesostack_config::{Cloud, Credentials};
 use mesostack_messages::{counted, drawing::shortened, events::Outcome};
-use mesostack_operations::timeline::{Journals, PathReason, RecordedRun, Summary, html, svg};
+use mesostack_timeline::{Journals, PathReason, RecordedRun, Summary, html, svg};
 use serde_json::json;
 use url::Url;
 

@@ -5,10 +5,8 @@ use std::sync::Arc;
 use cloudstack::Client;
 use mesostack_config::Spec;
 use mesostack_messages::events::{Listener, TeeListener};
-use mesostack_operations::{
-    Journal,
-    timeline::{Journals, StepDurations},
-};
+use mesostack_operations::Journal;
+use mesostack_timeline::{Journals, StepDurations};
 
 use super::Run;
 

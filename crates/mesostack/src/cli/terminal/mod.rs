@@ -12,7 +12,8 @@ use std::{net::Ipv4Addr, sync::Arc};
 use async_trait::async_trait;
 use mesostack_cluster::{Limits, Observed, OperatorKey, Plan, find_or_make_key, lease::Lease};
 use mesostack_config::Spec;
-use mesostack_operations::{Command, Journal, OBSERVE_TIMEOUT, Operation, Services, timeline::Estimate};
+use mesostack_operations::{Command, Journal, OBSERVE_TIMEOUT, Operation, Services};
+use mesostack_timeline::Estimate;
 use serde_json::Value;
 use tokio::time::Instant;
 

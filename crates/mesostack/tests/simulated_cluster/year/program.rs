@@ -7,7 +7,7 @@ use std::{
 };
 
 use futures::FutureExt;
-use mesostack_apps::backup::{Backup, Keys, Recipient};
+use mesostack_backup::{Backup, Keys, Recipient};
 use mesostack_cluster::{MoveOptions, NetworkChoice, Observed};
 use mesostack_messages::UserError;
 use mesostack_node::protection::{LoginKind, TaskSecret};

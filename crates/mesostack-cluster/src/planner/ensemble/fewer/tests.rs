@@ -5,9 +5,12 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 
 use super::*;
-use crate::{plan, record::Entry, steps::{Action, WriteTags}, planner::test_model::{complete_cluster, desired, simulate_plan, simulate_step}};
-
-
+use crate::{
+    plan,
+    planner::test_model::{complete_cluster, desired, simulate_plan, simulate_step},
+    record::Entry,
+    steps::{Action, WriteTags},
+};
 
 fn names(plan: &Plan) -> Vec<String> {
     plan.steps.iter().map(|step| step.action.name()).collect()

@@ -12,16 +12,18 @@ use std::path::Path;
 
 use mesostack_config::{Document, Spec, parent_folder, write_beside};
 use mesostack_import::{Proposal, Sources, import, import_cmk, to_toml};
+use mesostack_node::quote as shell_quote;
 use serde::Serialize;
 
 use self::interview::Interview;
-pub(super) use self::own_address::is_private;
 use crate::cli::{
     arguments::Init,
     run::Run,
     terminal::report::{ErrorContext, UserError},
     usage::exit::Exit,
 };
+
+pub(super) use self::own_address::is_private;
 
 /// The result for the output.
 #[derive(Debug, Serialize)]
@@ -147,7 +149,7 @@ fn describe(written: &Written, spec: &Spec, is_simulated: bool, is_from_terrafor
     let file = if Path::new(&written.file) == Path::new("mesostack.toml") {
         String::new()
     } else {
-        format!(" --file {}", mesostack_cluster::export::shell_quote(&written.file))
+        format!(" --file {}", shell_quote(&written.file))
     };
     let (heading, commands): (_, &[_]) = match is_simulated {
         true => (

@@ -13,7 +13,7 @@ use std::{
 
 use console::Term;
 use mesostack_messages::events::{Event, Listener};
-use mesostack_operations::timeline::StepDurations;
+use mesostack_timeline::StepDurations;
 
 use super::{run_state::RunState, screen::Screen};
 

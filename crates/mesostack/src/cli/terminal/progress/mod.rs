@@ -19,9 +19,10 @@ use std::{
     sync::Arc,
 };
 
-pub(crate) use duration::readable;
 use mesostack_messages::events::{Event, Listener, NullListener};
-use mesostack_operations::timeline::StepDurations;
+use mesostack_timeline::StepDurations;
+
+pub(crate) use duration::readable;
 pub(crate) use size::size;
 
 /// The form of the progress output.

@@ -11,7 +11,7 @@ use mesostack_messages::{
     counted,
     events::{Event, Listener, StopReason, Work},
 };
-use mesostack_operations::timeline::StepDurations;
+use mesostack_timeline::StepDurations;
 
 use super::{readable, run_state::RunState, title::title};
 

@@ -9,7 +9,7 @@ use std::{
 };
 
 use mesostack_messages::events::{Event, GraphStep, Work};
-use mesostack_operations::timeline::{StepDurations, StepRemaining, remaining_time};
+use mesostack_timeline::{StepDurations, StepRemaining, remaining_time};
 
 use super::{readable, size, title::title, width::printable};
 

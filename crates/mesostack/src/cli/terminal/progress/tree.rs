@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use mesostack_messages::counted;
-use mesostack_operations::timeline::RoughDuration;
+use mesostack_timeline::RoughDuration;
 
 use super::{
     readable,

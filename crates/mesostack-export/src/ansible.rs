@@ -1,10 +1,11 @@
 //! An Ansible inventory. It is written as JSON, which is YAML too, so that no value has to be quoted by hand.
 
+use mesostack_node::quote as shell_quote;
 use serde_json::{Map, Value, json};
 
-use super::{Export, ExportedNode, shell_quote, ssh::host_key_options};
+use super::{ExportedCluster, ExportedNode, ssh::host_key_options};
 
-pub(super) fn inventory(export: &Export) -> String {
+pub(super) fn inventory(export: &ExportedCluster) -> String {
     let group = |masters: bool| {
         let nodes = export.nodes.iter().filter(|node| node.is_master == masters);
         let hosts = nodes.map(|node| (node.endpoint.host_name.clone(), variables(export, node)));
@@ -26,12 +27,12 @@ fn group_name(group: &str) -> String {
     format!("agents_{}", group.replace('-', "_"))
 }
 
-fn variables(export: &Export, node: &ExportedNode) -> Value {
+fn variables(export: &ExportedCluster, node: &ExportedNode) -> Value {
     let endpoint = &node.endpoint;
     let mut variables = json!({
-        "ansible_host": export.public_address(),
+        "ansible_host": export.public_address,
         "ansible_user": endpoint.user,
-        "ansible_ssh_private_key_file": export.private_key().display().to_string(),
+        "ansible_ssh_private_key_file": export.private_key.display().to_string(),
         "ansible_ssh_common_args": ssh_arguments(node),
     });
     match (endpoint.ssh_port, export.jump_host()) {
@@ -57,21 +58,21 @@ fn ssh_arguments(node: &ExportedNode) -> String {
 }
 
 /// The command that leads through a master. `ProxyJump` would not take the key along.
-fn proxy_command(export: &Export, jump: &ExportedNode) -> String {
+fn proxy_command(export: &ExportedCluster, jump: &ExportedNode) -> String {
     format!(
         "ssh -i {} -p {} {} -W %h:%p {}@{}",
-        shell_quote(&export.private_key().display().to_string().replace('%', "%%")),
+        shell_quote(&export.private_key.display().to_string().replace('%', "%%")),
         jump.endpoint.ssh_port.unwrap_or(22),
         ssh_arguments(jump),
         jump.endpoint.user,
-        export.public_address()
+        export.public_address
     )
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::export::tests::{example, example_with_group};
+    use crate::tests::{example, example_with_group};
 
     #[test]
     fn agents_of_a_group_are_in_a_group_of_their_own_too() {

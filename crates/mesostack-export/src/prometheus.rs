@@ -6,7 +6,7 @@ use mesostack_config::MESOS_PORT;
 use mesostack_node::{AGENT_PORT, MARATHON_PORT, MASTER_PORT, metrics_path};
 use serde_json::{Value, json};
 
-use super::{Export, ExportedNode};
+use super::{ExportedCluster, ExportedNode};
 
 /// Services of a master with metrics.
 const MASTER_SERVICES: &[&str] =
@@ -26,9 +26,9 @@ const PROTECTED_ACCESS: &str = "\
 
 /// Writes a scrape configuration that reads all metrics at the public address. The text is YAML, with values quoted
 /// as in JSON.
-pub(super) fn scrape_configuration(export: &Export) -> String {
-    let cluster = &export.output.cluster;
-    let access = if export.output.mesos_url.starts_with("https:") { PROTECTED_ACCESS } else { ACCESS };
+pub(super) fn scrape_configuration(export: &ExportedCluster) -> String {
+    let cluster = &export.name;
+    let access = if export.has_tls { PROTECTED_ACCESS } else { ACCESS };
     let mut text = format!(
         "# Cluster {cluster}, written by `mesostack export prometheus-config`. Use this file as prometheus.yml, or name it in\n\
          # scrape_config_files (Prometheus 2.43 or later).\n\
@@ -37,7 +37,7 @@ pub(super) fn scrape_configuration(export: &Export) -> String {
          scrape_configs:\n  - job_name: {}\n{access}    static_configs:\n",
         json!(cluster)
     );
-    let address = json!(format!("{}:{MESOS_PORT}", export.public_address()));
+    let address = json!(format!("{}:{MESOS_PORT}", export.public_address));
     for node in &export.nodes {
         let (role, services) = match node.is_master {
             true => ("master", MASTER_SERVICES),
@@ -60,10 +60,9 @@ pub(super) fn scrape_configuration(export: &Export) -> String {
 }
 
 /// Lists each service with its guest address, for a Prometheus in the cluster's network.
-pub(super) fn targets(export: &Export) -> String {
+pub(super) fn targets(export: &ExportedCluster) -> String {
     let target = |node: &ExportedNode, service: &str, port: u16| -> Value {
-        let mut labels =
-            json!({ "cluster": export.output.cluster, "node": node.endpoint.name, "service": service });
+        let mut labels = json!({ "cluster": export.name, "node": node.endpoint.name, "service": service });
         if let Some(group) = &node.endpoint.group {
             labels["group"] = json!(group);
         }
@@ -80,7 +79,7 @@ pub(super) fn targets(export: &Export) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::export::tests::{example, example_with_group};
+    use crate::tests::{example, example_with_group};
 
     #[test]
     fn each_service_is_read_at_the_public_address() {
@@ -89,7 +88,7 @@ mod tests {
 
     #[test]
     fn the_ingress_is_read_on_masters() {
-        let text = scrape_configuration(&Export { has_ingress: true, ..example("/key") });
+        let text = scrape_configuration(&ExportedCluster { has_ingress: true, ..example("/key") });
         assert!(
             text.contains("/metrics/172.16.0.20/ingress") && !text.contains("/metrics/172.16.0.40/ingress")
         );

@@ -1,6 +1,6 @@
 //! A cluster in the formats of other tools: SSH, Ansible, `/etc/hosts`, Prometheus, Grafana and Terraform.
 //!
-//! All formats are made from one [`Export`], which is read from the cloud. Nothing here asks anything.
+//! All formats are made from one [`ExportedCluster`]. This crate reads nothing: `mesostack-cluster` collects that value from the cloud.
 
 mod alerts;
 mod ansible;
@@ -9,41 +9,60 @@ mod prometheus;
 mod ssh;
 mod terraform;
 
-use std::{
-    net::Ipv4Addr,
-    path::{Path, PathBuf},
+use std::{net::Ipv4Addr, path::PathBuf};
+
+use serde::Serialize;
+
+pub use self::{
+    alerts::alerts,
+    dashboard::dashboard,
+    terraform::{Resource, ResourceKind},
 };
-
-pub use alerts::alerts;
-use cloudstack::Id;
-pub use dashboard::dashboard;
-pub use mesostack_node::quote as shell_quote;
-
-use crate::{Desired, Endpoint, Observed, Output};
 
 /// A running cluster, as other tools need it.
 #[derive(Clone, Debug)]
-pub struct Export {
-    output: Output,
-    private_key: PathBuf,
+pub struct ExportedCluster {
+    pub name: String,
+    pub public_address: Ipv4Addr,
+    /// True if Mesos and Marathon answer with TLS at the public address.
+    pub has_tls: bool,
+    pub private_key: PathBuf,
     /// True if the key can be one that only the SSH agent has.
-    uses_ssh_agent: bool,
-    nodes: Vec<ExportedNode>,
-    /// Numbers of masters and agents in the file.
-    wanted: (u16, u16),
-    has_ingress: bool,
-    /// Terraform's resource type, the resource's name and its id.
-    resources: Vec<(&'static str, String, Id)>,
-    project: Option<String>,
+    pub uses_ssh_agent: bool,
+    pub nodes: Vec<ExportedNode>,
+    /// The number of masters in the file.
+    pub wanted_masters: u16,
+    /// The number of agents in the file.
+    pub wanted_agents: u16,
+    pub has_ingress: bool,
+    pub resources: Vec<Resource>,
+    pub project: Option<String>,
 }
 
 /// A node, and how to connect to it.
 #[derive(Clone, Debug)]
-struct ExportedNode {
-    endpoint: Endpoint,
-    is_master: bool,
+pub struct ExportedNode {
+    pub endpoint: Endpoint,
+    pub is_master: bool,
     /// The public SSH host key, as in `known_hosts`.
-    host_key: Option<String>,
+    pub host_key: Option<String>,
+}
+
+/// SSH access to a node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Endpoint {
+    /// Name of the node, such as `master-1`.
+    pub name: String,
+    /// Name of the virtual machine.
+    pub host_name: String,
+    pub user: String,
+    /// Port on the public address; none if the node is reached through a master.
+    pub ssh_port: Option<u16>,
+    /// Address in the cluster's network.
+    pub address: Ipv4Addr,
+    /// Group of an agent that is in one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
 }
 
 /// A format of another tool.
@@ -76,51 +95,7 @@ impl Format {
     }
 }
 
-impl Export {
-    /// Collects what other tools need. Gives nothing for a cluster without a public address.
-    pub fn of(desired: &Desired, observed: &Observed) -> Option<Self> {
-        let output = crate::output(desired, observed)?;
-        let node = |endpoint: &Endpoint, is_master| ExportedNode {
-            endpoint: endpoint.clone(),
-            is_master,
-            host_key: observed.record().host_key(&endpoint.host_name).map(str::to_owned),
-        };
-        let masters = output.masters.iter().map(|endpoint| node(endpoint, true));
-        let nodes = masters.chain(output.agents.iter().map(|endpoint| node(endpoint, false))).collect();
-        let mut resources = Vec::new();
-        if let Some(list) = observed.acl_lists.first() {
-            resources.push(("cloudstack_network_acl", desired.cluster().to_owned(), list.clone()));
-        }
-        if let Some(network) = observed.own_network() {
-            resources.push((
-                "cloudstack_network",
-                network.reference.name.clone(),
-                network.reference.id.clone(),
-            ));
-        }
-        if let Some(address) = observed.public_address() {
-            resources.push(("cloudstack_ipaddress", desired.cluster().to_owned(), address.id.clone()));
-        }
-        if let Some(group) = &observed.affinity_group {
-            resources.push(("cloudstack_affinity_group", group.name.clone(), group.id.clone()));
-        }
-        let machines = observed.machines.iter().map(|machine| &machine.reference);
-        resources.extend(
-            machines.map(|machine| ("cloudstack_instance", machine.name.clone(), machine.id.clone())),
-        );
-        let wanted = (desired.spec.cluster.masters, desired.spec.cluster.all_agents());
-        Some(Self {
-            output,
-            private_key: desired.spec.access.private_key.clone(),
-            uses_ssh_agent: !desired.spec.access.operators.is_empty(),
-            nodes,
-            wanted,
-            has_ingress: desired.spec.ingress.is_some(),
-            resources,
-            project: desired.spec.cloud.project.clone(),
-        })
-    }
-
+impl ExportedCluster {
     /// Writes the cluster in a format.
     pub fn render(&self, format: Format) -> String {
         match format {
@@ -131,10 +106,10 @@ impl Export {
             Format::Prometheus => prometheus::targets(self),
             Format::PrometheusConfig => prometheus::scrape_configuration(self),
             Format::Alerts if self.has_ingress => {
-                alerts::with_ingress(&self.output.cluster, self.wanted.0, self.wanted.1)
+                alerts::with_ingress(&self.name, self.wanted_masters, self.wanted_agents)
             }
-            Format::Alerts => alerts(&self.output.cluster, self.wanted.0, self.wanted.1),
-            Format::Dashboard => dashboard(&self.output.cluster),
+            Format::Alerts => alerts(&self.name, self.wanted_masters, self.wanted_agents),
+            Format::Dashboard => dashboard(&self.name),
             Format::Terraform => terraform::import_blocks(&self.resources, self.project.as_deref()),
         }
     }
@@ -148,14 +123,6 @@ impl Export {
         self.nodes.iter().map(line).collect()
     }
 
-    fn public_address(&self) -> Ipv4Addr {
-        self.output.public_ip
-    }
-
-    fn private_key(&self) -> &Path {
-        &self.private_key
-    }
-
     /// The first master with an SSH port of its own: nodes without one are reached through it.
     fn jump_host(&self) -> Option<&ExportedNode> {
         self.nodes.iter().find(|node| node.is_master && node.endpoint.ssh_port.is_some())
@@ -167,14 +134,14 @@ pub(crate) mod tests {
     use super::*;
 
     /// The same, with the agent in a group.
-    pub(crate) fn example_with_group(group: &str) -> Export {
+    pub(crate) fn example_with_group(group: &str) -> ExportedCluster {
         let mut export = example("/key");
         export.nodes[1].endpoint.group = Some(group.to_owned());
         export
     }
 
     /// A master with an SSH port, and an agent behind it.
-    pub(crate) fn example(private_key: &str) -> Export {
+    pub(crate) fn example(private_key: &str) -> ExportedCluster {
         let endpoint = |name: &str, last, ssh_port| Endpoint {
             name: name.to_owned(),
             host_name: format!("mesos-{name}"),
@@ -189,22 +156,18 @@ pub(crate) mod tests {
             is_master,
             host_key: Some(format!("ssh-ed25519 {}", if is_master { "AAAA" } else { "BBBB" })),
         };
-        Export {
+        ExportedCluster {
             project: None,
             nodes: vec![node(&master, true), node(&agent, false)],
-            output: Output {
-                cluster: "mesos".to_owned(),
-                public_ip: Ipv4Addr::new(198, 18, 0, 10),
-                masters: vec![master],
-                agents: vec![agent],
-                mesos_url: String::new(),
-                marathon_url: String::new(),
-            },
+            name: "mesos".to_owned(),
+            public_address: Ipv4Addr::new(198, 18, 0, 10),
+            has_tls: false,
             private_key: PathBuf::from(private_key),
             uses_ssh_agent: false,
-            wanted: (1, 1),
+            wanted_masters: 1,
+            wanted_agents: 1,
             has_ingress: false,
-            resources: vec![("cloudstack_instance", "mesos-master-1".to_owned(), Id::from("id-1"))],
+            resources: vec![Resource::new(ResourceKind::Machine, "mesos-master-1", "id-1")],
         }
     }
 

@@ -29,7 +29,7 @@ impl<R: Read, W: Write> Read for Copying<R, W> {
 }
 
 /// Creates the snapshot of a ZooKeeper 3.4 before its first transaction. Later versions refuse to start with logs alone.
-pub(in crate::backup) fn empty_snapshot() -> Vec<u8> {
+pub(crate) fn empty_snapshot() -> Vec<u8> {
     /// Number that stands for the rights of everyone to everything.
     const OPEN: i64 = -1;
     let text = |text: &str| [&(text.len() as u32).to_be_bytes(), text.as_bytes()].concat();

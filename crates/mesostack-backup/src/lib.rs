@@ -3,6 +3,8 @@
 //! A backup has the last snapshot of the leading ZooKeeper server and the transactions after it, which together are an exact
 //! copy. [`zookeeper`] reads both, so that a backup is known to be complete when it is written and when it is used.
 //! [`restore`](RestoreTarget) gives all servers the same data, and [`merge`] finds what Marathon's API has to change.
+//!
+//! This crate needs only connections to masters. It knows neither CloudStack's API nor plans.
 
 mod archive;
 mod connections;

@@ -226,7 +226,7 @@ mod tests {
 
     #[test]
     fn logs_without_a_snapshot_get_an_empty_one() {
-        let [_, (name, log)] = crate::backup::zookeeper::tests::sample();
+        let [_, (name, log)] = crate::zookeeper::tests::sample();
         let mut archive =
             tar::Builder::new(flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast()));
         let mut header = tar::Header::new_ustar();

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::{Export, ExportedNode};
+use super::{ExportedCluster, ExportedNode};
 
 /// Options that accept the node's known host key and no other. `KnownHostsCommand` (OpenSSH 8.5) prints the key, so that no
 /// second file is needed.
@@ -16,18 +16,18 @@ pub(super) fn host_key_options(node: &ExportedNode) -> Vec<(&'static str, String
     options
 }
 
-pub(super) fn config(export: &Export) -> String {
+pub(super) fn config(export: &ExportedCluster) -> String {
     let mut text = format!(
         "# Cluster {}, written by `mesostack export ssh-config`. Include this file from ~/.ssh/config.\n",
-        export.output.cluster
+        export.name
     );
-    let key = quoted(&export.private_key().display().to_string());
+    let key = quoted(&export.private_key.display().to_string());
     for node in &export.nodes {
         let endpoint = &node.endpoint;
         let _ = write!(text, "\nHost {} {}\n", endpoint.host_name, endpoint.name);
         let mut options = match (endpoint.ssh_port, export.jump_host()) {
             (Some(port), _) => {
-                vec![("HostName", export.public_address().to_string()), ("Port", port.to_string())]
+                vec![("HostName", export.public_address.to_string()), ("Port", port.to_string())]
             }
             (None, jump) => {
                 let jump = jump.map(|jump| ("ProxyJump", jump.endpoint.host_name.clone()));
@@ -50,11 +50,11 @@ fn quoted(path: &str) -> String {
     format!("\"{}\"", path.replace('%', "%%").replace('\\', r"\\").replace('"', r#"\""#))
 }
 
-pub(super) fn known_hosts(export: &Export) -> String {
+pub(super) fn known_hosts(export: &ExportedCluster) -> String {
     let line = |node: &ExportedNode| {
         let endpoint = &node.endpoint;
         let place = match endpoint.ssh_port {
-            Some(port) => format!("[{}]:{port}", export.public_address()),
+            Some(port) => format!("[{}]:{port}", export.public_address),
             None => endpoint.address.to_string(),
         };
         Some(format!("{},{place} {}\n", endpoint.host_name, node.host_key.as_ref()?))
@@ -67,7 +67,7 @@ mod tests {
     use std::process::Command;
 
     use super::*;
-    use crate::export::tests::example;
+    use crate::tests::example;
 
     /// Settings that OpenSSH reads from the configuration for a host.
     fn options_of(host: &str) -> String {

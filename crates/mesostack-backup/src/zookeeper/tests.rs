@@ -79,7 +79,7 @@ fn log(records: &[Vec<u8>]) -> Vec<u8> {
 }
 
 /// A snapshot that was started after transaction 3 and has a part of transaction 5, and the log from transaction 2 on.
-pub(in crate::backup) fn sample() -> [(&'static str, Vec<u8>); 2] {
+pub(crate) fn sample() -> [(&'static str, Vec<u8>); 2] {
     let nodes =
         [("/zookeeper", 0, 0), ("/zookeeper/config", 0, 0), ("/a", 0, 3), ("/a/late", 0, 5), ("/e", 7, 2)];
     let delete = |path: &str| Output::default().buffer(path.as_bytes());

@@ -100,7 +100,7 @@ fn tracks(record: &RecordedRun, bars: Vec<Bar>) -> Vec<Row> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::timeline::critical::tests::{record, step};
+    use crate::critical::tests::{record, step};
 
     #[test]
     fn steps_of_a_small_run_have_their_own_rows() {

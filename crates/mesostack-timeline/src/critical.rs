@@ -114,7 +114,7 @@ pub(super) mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::timeline::recorded_run::StepEnd;
+    use crate::recorded_run::StepEnd;
 
     pub(crate) fn step(name: &str, group: Option<&str>, after: &[usize], from: u64, to: Option<u64>) -> Step {
         Step {

@@ -22,7 +22,7 @@ const REPLACED: &[(&str, &str)] =
     &[("uris", "fetch"), ("ports", "portDefinitions"), ("ipAddress", "networks")];
 
 /// Returns true for ids such as `/shop/web-1`.
-pub(crate) fn is_id(id: &str) -> bool {
+pub fn is_id(id: &str) -> bool {
     let is_legal = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"-.".contains(&byte);
     let mut parts = id.split('/');
     id.len() > 1
@@ -31,7 +31,7 @@ pub(crate) fn is_id(id: &str) -> bool {
 }
 
 /// Removes what only a running Marathon knows from a definition.
-pub(crate) fn cleaned(definition: Value) -> Value {
+pub fn cleaned(definition: Value) -> Value {
     let Value::Object(mut fields) = definition else { return definition };
     fields.retain(|name, value| !ADDED.contains(&name.as_str()) && !value.is_null());
     for (older, newer) in REPLACED {

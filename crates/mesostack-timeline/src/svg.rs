@@ -254,7 +254,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::timeline::critical::tests::{any_record, record, step};
+    use crate::critical::tests::{any_record, record, step};
 
     #[test]
     fn names_are_escaped() {

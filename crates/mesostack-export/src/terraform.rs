@@ -1,20 +1,53 @@
 //! Terraform's import blocks (Terraform 1.5), for those resources that CloudStack's provider can import.
 
-use cloudstack::Id;
+/// A resource of the cloud that Terraform can import.
+#[derive(Clone, Debug)]
+pub struct Resource {
+    kind: ResourceKind,
+    name: String,
+    id: String,
+}
 
-/// The kind of resource that the provider imports only from version 0.7.0 on. With earlier ones, its block fails the whole plan.
-const ADDRESS: &str = "cloudstack_ipaddress";
+impl Resource {
+    pub fn new(kind: ResourceKind, name: &str, id: impl ToString) -> Self {
+        Self { kind, name: name.to_owned(), id: id.to_string() }
+    }
+}
+
+/// A kind of resource that Terraform can import.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ResourceKind {
+    AclList,
+    Network,
+    /// The kind that the provider imports only from version 0.7.0 on. With earlier versions, its block fails the whole plan.
+    PublicAddress,
+    AffinityGroup,
+    Machine,
+}
+
+impl ResourceKind {
+    fn terraform_type(self) -> &'static str {
+        match self {
+            Self::AclList => "cloudstack_network_acl",
+            Self::Network => "cloudstack_network",
+            Self::PublicAddress => "cloudstack_ipaddress",
+            Self::AffinityGroup => "cloudstack_affinity_group",
+            Self::Machine => "cloudstack_instance",
+        }
+    }
+}
 
 /// Writes a block for each resource. The provider finds a resource of a project as `PROJECT/ID`.
-pub(super) fn import_blocks(resources: &[(&'static str, String, Id)], project: Option<&str>) -> String {
+pub(super) fn import_blocks(resources: &[Resource], project: Option<&str>) -> String {
     let project = project.map(|project| format!("{project}/")).unwrap_or_default();
-    let block = |(kind, name, id): &(&str, String, Id)| {
+    let block = |Resource { kind, name, id }: &Resource| {
         let block = format!(
-            "import {{\n  to = {kind}.{}\n  id = {}\n}}\n",
+            "import {{\n  to = {}.{}\n  id = {}\n}}\n",
+            kind.terraform_type(),
             identifier(name),
             serde_json::json!(format!("{project}{id}").replace("${", "$${").replace("%{", "%%{"))
         );
-        if *kind != ADDRESS {
+        if *kind != ResourceKind::PublicAddress {
             return block;
         }
         let commented = block.lines().map(|line| format!("# {line}\n")).collect::<String>();
@@ -33,7 +66,7 @@ fn identifier(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::export::{Format, tests::example};
+    use crate::{Format, tests::example};
 
     #[test]
     fn a_block_names_the_resource_and_its_id() {
@@ -46,7 +79,7 @@ mod tests {
 
     #[test]
     fn the_block_of_the_public_address_is_a_comment_with_the_provider_s_version() {
-        let blocks = import_blocks(&[(ADDRESS, "mesos".to_owned(), Id::from("id-2"))], None);
+        let blocks = import_blocks(&[Resource::new(ResourceKind::PublicAddress, "mesos", "id-2")], None);
         assert!(blocks.lines().all(|line| line.starts_with("# ")), "{blocks}");
         assert!(blocks.contains("0.7.0") && blocks.contains("to = cloudstack_ipaddress.mesos"), "{blocks}");
     }

@@ -183,7 +183,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::timeline::critical::tests::{record, step};
+    use crate::critical::tests::{record, step};
 
     fn graph_step(at: usize, group: Option<&str>, after: Vec<usize>) -> GraphStep {
         GraphStep {
@@ -253,7 +253,7 @@ mod tests {
 
     fn earlier(took: u64) -> RecordedRun {
         let mut record = record(vec![step("start", None, &[], 0, Some(took))]);
-        record.ended = Some(crate::timeline::Ended { outcome: Outcome::Done, calls: 1 });
+        record.ended = Some(crate::Ended { outcome: Outcome::Done, calls: 1 });
         record.run.zone = "here".into();
         record
     }

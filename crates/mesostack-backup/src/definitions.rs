@@ -1,10 +1,9 @@
 //! Marathon's definitions, without what only a running Marathon knows.
 
 use mesos::{DefinitionKind, Marathon};
+use mesostack_node::marathon_definition::{cleaned, is_id};
 use serde_json::{Map, Value};
 use tokio::time::Instant;
-
-use crate::marathon_definition::{cleaned, is_id};
 
 /// Definitions that Marathon's API accepts as they are.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -8,7 +8,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use super::*;
-use crate::backup::{MarathonPart, ZooKeeperPart, zookeeper::tests::sample};
+use crate::{MarathonPart, ZooKeeperPart, zookeeper::tests::sample};
 
 fn manifest() -> Manifest {
     let zookeeper = ZooKeeperPart {

@@ -68,7 +68,7 @@ pub fn html(record: &RecordedRun) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::timeline::critical::tests::{record, step};
+    use crate::critical::tests::{record, step};
 
     #[test]
     fn the_page_loads_nothing_and_escapes_names() {
