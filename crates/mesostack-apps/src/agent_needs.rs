@@ -91,7 +91,8 @@ impl Client {
     /// Returns true if each of these agents says that it lacks a user.
     async fn lack_user(&self, agents: &[Option<Ipv4Addr>], user: &str) -> bool {
         let ask = async |address: &Option<_>| {
-            let (agent, path) = (self.gateway.agent((*address)?), format!("/users/{user}"));
+            let agent = self.gateway.agent((*address)?);
+            let path = format!("/users/{user}");
             agent.page::<bool>(&path, Instant::now() + AGENT_TIMEOUT).await.ok()
         };
         stream::iter(agents).map(ask).buffer_unordered(MAX_AGENTS).all(async |has| has == Some(false)).await

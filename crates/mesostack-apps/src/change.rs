@@ -180,7 +180,8 @@ impl Client {
     /// # Errors
     /// Marathon does not answer, or has nothing with one of the ids.
     pub async fn plan_removal(&self, ids: &[String]) -> Result<PlannedCalls> {
-        let (all, mut planned) = (self.list().await?, PlannedCalls::default());
+        let all = self.list().await?;
+        let mut planned = PlannedCalls::default();
         let mut ids = ids.iter().map(|id| absolute(id)).collect::<Vec<_>>();
         ids.sort();
         for id in ids {
@@ -221,10 +222,11 @@ impl Client {
         of: &RunSpec,
         is_last: impl Fn(&Version, &Version) -> bool,
     ) -> Result<Vec<Version>> {
-        let (marathon, present) = (&self.gateway.marathon, self.definition(of).await?);
+        let present = self.definition(of).await?;
         let failed = || format!("could not read the versions of {}", of.id);
         let form = |json: &Value| StoredDefinitions::form_of(of.kind, json);
         let mut versions = Vec::new();
+        let marathon = &self.gateway.marathon;
         let names = marathon.versions((of.kind, &of.id), soon()).await.context(failed())?;
         for version in names.into_iter().take(MAX_VERSIONS) {
             let mut json = cleaned(

@@ -54,8 +54,9 @@ impl Client {
     /// No gateway answers, its certificate is not trusted, or it refuses the login.
     pub async fn log_in(login: &GatewayLogin) -> Result<Self> {
         let connect = login.connections().context("the login's certificate cannot be used")?;
-        let (host, user) = (&login.host, &login.credentials.user);
+        let host = &login.host;
         let gateway = Gateway::at(connect, host, (MESOS_PORT, MARATHON_PORT));
+        let user = &login.credentials.user;
         if let Err(error) = gateway.marathon.info(soon()).await {
             let new_file = format!(
                 "an operator writes the present login with `mesostack credentials --login {user} --login-file FILE`. `mesostack rotate --revoke` \
@@ -123,7 +124,8 @@ impl Client {
     /// # Errors
     /// Marathon does not answer, or has none with this id.
     pub async fn find(&self, id: &str) -> Result<RunSpec> {
-        let (all, id) = (self.list().await?, absolute(id));
+        let all = self.list().await?;
+        let id = absolute(id);
         Ok(all.iter().find(|one| one.id == id).cloned().ok_or_else(|| unknown(&id, &all))?)
     }
 

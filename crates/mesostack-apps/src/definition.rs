@@ -67,9 +67,10 @@ type Defect = (String, &'static str);
 
 fn parse(text: &str) -> Result<Vec<Definition>, Defect> {
     let mut json: Value = serde_json::from_str(text).map_err(|error| {
-        let help = match text.contains(['“', '”', '„']) {
-            true => "replace the typographic quotes by plain ones",
-            false => "JSON needs double quotes, and has no comments and no comma before a closing bracket",
+        let help = if text.contains(['“', '”', '„']) {
+            "replace the typographic quotes by plain ones"
+        } else {
+            "JSON needs double quotes, and has no comments and no comma before a closing bracket"
         };
         (format!("this is not JSON: {error}"), help)
     })?;

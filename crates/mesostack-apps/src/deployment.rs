@@ -103,7 +103,8 @@ impl Observations {
                 return DeploymentState::Failed(problem.clone());
             }
         }
-        let (mut waiting, mut instances) = (Vec::new(), Vec::new());
+        let mut waiting = Vec::new();
+        let mut instances = Vec::new();
         for Change { id, .. } in changes {
             match all.get(id) {
                 Some(one) => {
@@ -150,7 +151,8 @@ mod tests {
 
     /// Judges /web at these seconds, each with the launches of its healthy task and the cause of a problem. With no launches, it has another version.
     fn verdicts(observations: Vec<(u64, u32, Option<ApplicationCause>)>) -> Vec<&'static str> {
-        let (kind, id) = (DefinitionKind::App, "/web".to_owned());
+        let kind = DefinitionKind::App;
+        let id = "/web".to_owned();
         let changes = [Change {
             id: id.clone(),
             kind: "application",
@@ -159,7 +161,8 @@ mod tests {
             remarks: vec![],
             destroys_volumes: false,
         }];
-        let (mut progress, start) = (Observations::default(), Instant::now());
+        let mut progress = Observations::default();
+        let start = Instant::now();
         let judge = |(second, launches, cause): (u64, u32, Option<ApplicationCause>)| {
             let instances = vec![Instance { launches, is_ready: cause.is_none(), ..Instance::default() }];
             let spec = RunSpec {

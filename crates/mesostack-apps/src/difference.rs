@@ -19,14 +19,16 @@ pub struct Difference {
 
 /// Lists the differences by field. The values of variables are hidden, since they can be passwords.
 pub(super) fn differences(present: &Value, wanted: &Value) -> Vec<Difference> {
-    let (mut from, mut to) = (BTreeMap::new(), BTreeMap::new());
+    let mut from = BTreeMap::new();
     flatten(String::new(), present, &mut from);
+    let mut to = BTreeMap::new();
     flatten(String::new(), wanted, &mut to);
     let mut fields = from.keys().chain(to.keys()).collect::<Vec<_>>();
     fields.sort();
     fields.dedup();
     let differences = fields.into_iter().filter_map(|field| {
-        let (from, to) = (from.get(field).copied(), to.get(field).copied());
+        let from = from.get(field).copied();
+        let to = to.get(field).copied();
         let shown = |value: &Value| if is_variable(field) { "(hidden)".into() } else { value.clone() };
         (from != to).then(|| Difference { field: field.clone(), from: from.map(shown), to: to.map(shown) })
     });
@@ -82,8 +84,8 @@ mod tests {
 
     #[test]
     fn changed_new_and_omitted_fields_are_listed() {
-        let (present, wanted) =
-            (json!({ "args": ["a"], "mem": 16, "tty": false }), json!({ "args": ["a", "0"], "mem": 128 }));
+        let present = json!({ "args": ["a"], "mem": 16, "tty": false });
+        let wanted = json!({ "args": ["a", "0"], "mem": 128 });
         assert_eq!(
             lines(&present, &wanted),
             [r#"args[1]: (not set) → "0""#, "mem: 16 → 128", "tty: false → (not set)"]

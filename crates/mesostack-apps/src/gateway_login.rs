@@ -86,10 +86,10 @@ impl GatewayLogin {
 
     /// Returns the contents of a file that works on any computer.
     pub fn to_text(&self) -> SecretString {
-        let (BasicCredentials { user, password }, scheme) =
-            (&self.credentials, if self.has_tls { "https" } else { "http" });
-        let (address, certificate) =
-            (format!("{scheme}://{}", self.host), pem::encode_many(&self.certificates).replace('\r', ""));
+        let scheme = if self.has_tls { "https" } else { "http" };
+        let address = format!("{scheme}://{}", self.host);
+        let certificate = pem::encode_many(&self.certificates).replace('\r', "");
+        let BasicCredentials { user, password } = &self.credentials;
         let keys = [
             ("address", address.as_str()),
             ("user", user),

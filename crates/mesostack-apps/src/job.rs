@@ -133,9 +133,10 @@ impl Job {
         // The ticket is the last download, so that it is used only if the others have succeeded.
         let until = Timestamp::now().as_second() + TICKET_SECONDS;
         let ticket = format!("http://127.0.0.1:{LAUNCHES_PORT}/once/{until}-{random}");
-        let (key, entry) = match json["uris"].is_array() {
-            true => ("uris", json!(ticket)),
-            false => ("fetch", json!({ "uri": ticket, "extract": false })),
+        let (key, entry) = if json["uris"].is_array() {
+            ("uris", json!(ticket))
+        } else {
+            ("fetch", json!({ "uri": ticket, "extract": false }))
         };
         json[key] = json[key].as_array().into_iter().flatten().cloned().chain([entry]).collect();
         let definition = Definition { kind: DefinitionKind::App, id, json };
@@ -165,7 +166,8 @@ impl Job {
     ) -> (Vec<JobOutput>, JobState) {
         let state = self.advance(client).await;
         let Some(task) = &self.task else { return (Vec::new(), state) };
-        let (is_last, mut parts) = (matches!(state, JobState::Exited(_) | JobState::Lost(_)), Vec::new());
+        let is_last = matches!(state, JobState::Exited(_) | JobState::Lost(_));
+        let mut parts = Vec::new();
         for (reader, unfinished) in self.readers.iter_mut().zip(&mut self.unfinished) {
             let stream = reader.stream;
             let mut bytes = ended_lines(unfinished, &reader.take(is_last), is_last || !needs_lines(stream));
@@ -198,7 +200,10 @@ impl Job {
 
     /// Asks for the task's state unless output is waiting, and then reads. So the output of an ended task is read to its end.
     async fn advance(&mut self, client: &mut Client) -> JobState {
-        let (mut end, mut problem, mut of, asks) = (None, None, None, !self.has_more());
+        let mut end = None;
+        let mut problem = None;
+        let mut of = None;
+        let asks = !self.has_more();
         if asks {
             match client.gateway.marathon.run_spec(DefinitionKind::App, &self.definition.id, soon()).await {
                 Err(error @ Error::Status { status: 401 | 403, .. }) => end = Some(error.to_string()),
@@ -219,9 +224,10 @@ impl Job {
             }
         }
         let Some(task) = &self.task else { return end.map_or(JobState::Waiting(problem), JobState::Lost) };
-        let (agent, sandbox) = (client.gateway.agent(task.address), &task.on_agent.directory);
+        let agent = client.gateway.agent(task.address);
         let on_agent = if asks { agent.tasks(Instant::now() + AGENT_TIMEOUT).await.ok() } else { None };
         let [stdout, stderr] = &mut self.readers;
+        let sandbox = &task.on_agent.directory;
         let read = tokio::join!(stdout.read(&agent, sandbox), stderr.read(&agent, sandbox));
         let error = read.0.and(read.1).err();
         if let (Some(code), Some(_)) = (stdout.exit_code, stderr.exit_code) {
@@ -298,7 +304,8 @@ fn end_of_task(
     on_agent: Option<&[AgentTask]>,
     error: Option<&Error>,
 ) -> Option<String> {
-    let (id, host) = (&task.on_agent.id, &task.host);
+    let id = &task.on_agent.id;
+    let host = &task.host;
     if let Some(own) = on_agent.into_iter().flatten().find(|one| one.id == *id) {
         let failure = of.and_then(|of| of.last_failure.as_ref());
         let cause = failure.map(|one| format!("; Marathon's last failure is: {}", one_line(&one.message)));

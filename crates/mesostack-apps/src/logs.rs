@@ -103,9 +103,12 @@ impl LogReader {
     /// The agent does not answer. A file that does not exist has no lines.
     pub async fn read(&mut self, client: &Client, is_last: bool) -> Result<(Vec<Line>, bool), Error> {
         let path = format!("{}/{}", self.task.on_agent.directory, self.stream.name());
-        let (files, last) = (FilesOnAgent(client.gateway.agent(self.task.address), path), self.last);
-        let (hides_mesos, mut found, mut size) = (!self.with_mesos && self.stream == Stream::Stderr, 0, 0);
+        let files = FilesOnAgent(client.gateway.agent(self.task.address), path);
+        let last = self.last;
+        let hides_mesos = !self.with_mesos && self.stream == Stream::Stderr;
         let shows = move |text: &str| !hides_mesos || level_of_mesos(text) != Some('I');
+        let mut found = 0;
+        let mut size = 0;
         let is_enough = move |part: &[u8]| {
             // The first line of a part can be incomplete.
             found += String::from_utf8_lossy(part).lines().skip(1).filter(|text| shows(text)).count();
@@ -131,8 +134,8 @@ impl LogReader {
         self.has_gap |= std::mem::take(&mut self.position.may_have_gap) || self.is_in_hole && !was_in_hole;
         if !(bytes.is_empty() && has_more) && std::mem::take(&mut self.position.has_gap) {
             // The lines on both sides of a gap are incomplete.
-            (self.has_gap, start) =
-                (true, bytes.iter().position(|byte| *byte == b'\n').map_or(start, |at| at + 1));
+            self.has_gap = true;
+            start = bytes.iter().position(|byte| *byte == b'\n').map_or(start, |at| at + 1);
             self.unfinished.clear();
         }
         let mut texts = split(&mut self.unfinished, &bytes[start..], is_last && !has_more);
@@ -176,7 +179,8 @@ impl FilesOnAgent {
 
 impl OutputFiles for FilesOnAgent {
     async fn offsets(&self) -> Result<Option<Offsets>, Error> {
-        let (path, deadline) = (format!("{}.offsets", self.1), soon());
+        let path = format!("{}.offsets", self.1);
+        let deadline = soon();
         loop {
             let offsets: Option<Offsets> = match self.0.read_file(&path, deadline).await {
                 // The gateways of 77f7ed69 let no login read this file.
@@ -219,7 +223,9 @@ impl FollowedReaders {
         for reader in self.due.iter_mut().filter(|reader| !silent.contains(&reader.task.host)) {
             let task = listed(reader);
             reader.task.on_agent.is_active = task.is_some_and(|task| task.on_agent.is_active);
-            self.unlisted.extend(task.is_none().then(|| reader.task.on_agent.id.clone()));
+            if task.is_none() {
+                self.unlisted.push(reader.task.on_agent.id.clone());
+            }
         }
     }
 
@@ -263,9 +269,10 @@ fn split(unfinished: &mut Vec<u8>, bytes: &[u8], takes_rest: bool) -> Vec<String
 pub(super) fn ended_lines(unfinished: &mut Vec<u8>, bytes: &[u8], takes_rest: bool) -> Vec<u8> {
     let before = unfinished.len();
     unfinished.extend(bytes);
-    let end = match takes_rest || before >= MAX_BYTES {
-        true => unfinished.len(),
-        false => bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| before + at + 1),
+    let end = if takes_rest || before >= MAX_BYTES {
+        unfinished.len()
+    } else {
+        bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| before + at + 1)
     };
     unfinished.drain(..end).as_slice().to_vec()
 }

@@ -125,8 +125,10 @@ impl PlannedCalls {
 
     /// Predicts the effects of requests with definitions. The changes begin with one for each of the definitions' members, in their order.
     pub(super) fn of(before: &StoredDefinitions, requests: Vec<MarathonCall>) -> Self {
-        let (mut after, mut definitions, mut conflicts) = (before.clone(), Vec::new(), Vec::new());
+        let mut after = before.clone();
         let mut drops_executor = BTreeSet::new();
+        let mut definitions = Vec::new();
+        let mut conflicts = Vec::new();
         for request in &requests {
             let (MarathonCall::Put(definition) | MarathonCall::Patch(definition)) = request else { continue };
             let Definition { kind, id, json } = definition;

@@ -62,10 +62,11 @@ impl Client {
     /// # Errors
     /// An application is locked, or Marathon refuses a request. Earlier requests keep their effect.
     pub async fn send(&self, planned: &PlannedCalls, force: bool) -> Result<()> {
-        let (marathon, forced) = (&self.gateway.marathon, self.ids_to_force(planned, force).await?);
+        let forced = self.ids_to_force(planned, force).await?;
         let has_effect = |request: &&MarathonCall| {
             planned.changes.iter().any(|change| change.has_effect() && is_within(&change.id, request.id()))
         };
+        let marathon = &self.gateway.marathon;
         for (sent, request) in planned.requests.iter().filter(has_effect).enumerate() {
             let id = request.id();
             let force = force || forced.iter().any(|locked| is_within(locked, id));

@@ -76,12 +76,15 @@ impl Position {
             let offsets = files.offsets().await?;
             let size = files.size(OutputFile::Present).await?;
             let rotated_size = files.size(OutputFile::Rotated).await?;
-            let (mut file, mut start, mut is_done) = (OutputFile::Present, size, false);
+            let mut file = OutputFile::Present;
+            let mut start = size;
             let mut is_enough = is_enough.clone();
             bytes.clear();
+            let mut is_done = false;
             while !is_done || bytes.len() < TAIL {
                 if start == 0 && file == OutputFile::Present {
-                    (file, start) = (OutputFile::Rotated, rotated_size);
+                    file = OutputFile::Rotated;
+                    start = rotated_size;
                 }
                 let length = start.min(Agent::MAX_READ);
                 if length == 0 {
@@ -157,7 +160,8 @@ impl Position {
             let part = files.read(self.file, self.offset - known as u64, Agent::MAX_READ).await?;
             let mut is_same = part.starts_with(own);
             if is_same && self.file == OutputFile::Present && known < TAIL && part.len() > known {
-                let (size, length) = (files.size(OutputFile::Rotated).await?, earlier.len() as u64);
+                let size = files.size(OutputFile::Rotated).await?;
+                let length = earlier.len() as u64;
                 is_same = match length {
                     0 => size == self.rotated_size,
                     _ => {
@@ -166,7 +170,8 @@ impl Position {
                 };
             }
             if is_same {
-                let (bytes, is_at_end) = (part[known..].to_vec(), (part.len() as u64) < Agent::MAX_READ);
+                let bytes = part[known..].to_vec();
+                let is_at_end = (part.len() as u64) < Agent::MAX_READ;
                 self.offset += bytes.len() as u64;
                 self.tail.extend(&bytes);
                 self.tail.drain(..self.tail.len().saturating_sub(TAIL));
@@ -180,7 +185,8 @@ impl Position {
             } else if self.file == OutputFile::Present {
                 // Without a tail, nothing shows whether the rotated file begins at this place.
                 self.may_have_gap |= own.is_empty();
-                (self.file, self.tail) = (OutputFile::Rotated, own.to_vec());
+                self.file = OutputFile::Rotated;
+                self.tail = own.to_vec();
             } else {
                 match files.size(OutputFile::Rotated).await? {
                     // The rotation has left the last bytes in the present file.
@@ -272,7 +278,8 @@ mod tests {
         async fn offsets(&self) -> Result<Option<Offsets>, Error> {
             self.contents(OutputFile::Present);
             let written = self.0.lock().unwrap();
-            let (rotated, present) = (written.starts.0 as u64, written.starts.1 as u64);
+            let rotated = written.starts.0 as u64;
+            let present = written.starts.1 as u64;
             let offsets = Offsets { rotated, present, is_exact: true, is_changing: false };
             Ok((written.has_offsets && present > 0).then_some(offsets))
         }
@@ -290,7 +297,8 @@ mod tests {
     #[test]
     fn the_end_of_an_output_begins_in_the_rotated_file_and_is_continued() {
         for left in [0, 5, 4000] {
-            let (output, mut position) = (Output::default(), Position::default());
+            let output = Output::default();
+            let mut position = Position::default();
             output.0.lock().unwrap().write(20_000);
             output.0.lock().unwrap().rotate(left);
             let mut parts = 0;
@@ -309,10 +317,11 @@ mod tests {
     #[test]
     fn a_rotation_while_the_end_is_read_does_not_shorten_the_result() {
         for requests_before in 0..8 {
-            let (output, mut size) = (Output::default(), 0);
+            let output = Output::default();
             output.0.lock().unwrap().write(30_000);
             output.0.lock().unwrap().events =
                 [vec![(0, Some(100))], vec![(0, None); requests_before]].concat();
+            let mut size = 0;
             let is_enough = move |part: &[u8]| {
                 size += part.len();
                 size > 150_000
@@ -328,7 +337,8 @@ mod tests {
     #[test]
     fn a_reader_that_has_missed_two_rotations_says_so_and_continues_with_what_is_left() {
         for second in [500, 5000] {
-            let (output, mut position) = (Output::default(), Position::default());
+            let output = Output::default();
+            let mut position = Position::default();
             output.0.lock().unwrap().write(1000);
             output.read_all(&mut position);
             for lines in [3000, second] {
@@ -342,7 +352,8 @@ mod tests {
 
     #[test]
     fn a_task_that_empties_its_output_does_not_bring_the_rotated_file_back() {
-        let (output, mut position) = (Output::default(), Position::default());
+        let output = Output::default();
+        let mut position = Position::default();
         output.0.lock().unwrap().write(3000);
         output.0.lock().unwrap().rotate(1000);
         block_on(position.read_end(&output, |_| true)).unwrap();

@@ -15,8 +15,8 @@ pub(super) fn remarks(definition: &Definition) -> Vec<String> {
     let shells = serving.map(|container| ("exec.command.shell", &container["exec"]["command"]["shell"]));
     let commands = shells.chain([("cmd", &definition.json["cmd"])]).filter(|_| definition.has_route_labels());
     let unfit = commands.filter(|(_, command)| command.as_str().is_some_and(|text| !handles_signals(text)));
-    let (effect, advice) =
-        ("running requests fail when a task stops", "write `exec` before the server's command");
+    let effect = "running requests fail when a task stops";
+    let advice = "write `exec` before the server's command";
     unfit.map(|(field, _)| format!("{effect}, since the shell of `{field}` ends at once: {advice}")).collect()
 }
 

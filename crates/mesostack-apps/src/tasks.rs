@@ -74,7 +74,8 @@ impl Client {
             };
             Ok(tasks.into_iter().filter_map(own).collect::<Vec<_>>())
         };
-        let (mut tasks, mut silent) = (Vec::new(), Vec::new());
+        let mut tasks = Vec::new();
+        let mut silent = Vec::new();
         for answer in stream::iter(agents).map(ask).buffer_unordered(MAX_AGENTS).collect::<Vec<_>>().await {
             match answer {
                 Ok(found) => tasks.extend(found),

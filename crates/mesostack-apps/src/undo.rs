@@ -24,7 +24,8 @@ impl Client {
     /// Marathon does not answer.
     pub async fn working_definitions(&self, planned: &PlannedCalls) -> Result<Vec<Definition>> {
         let failed = "could not read the working definitions";
-        let (locked, mut working) = (self.gateway.marathon.locked(soon()).await.context(failed)?, Vec::new());
+        let locked = self.gateway.marathon.locked(soon()).await.context(failed)?;
+        let mut working = Vec::new();
         for of in self.list().await? {
             let is_changed = planned
                 .changes
@@ -45,7 +46,8 @@ impl Client {
 
     /// Returns the newest earlier version that differs from that of the oldest instance at most in its number of instances.
     async fn before_deployment(&self, of: &RunSpec) -> Result<Option<Value>, mesos::Error> {
-        let (marathon, name) = (&self.gateway.marathon, (of.kind, of.id.as_str()));
+        let marathon = &self.gateway.marathon;
+        let name = (of.kind, of.id.as_str());
         let Some(oldest) = marathon.oldest_running_version(name, soon()).await? else { return Ok(None) };
         let running = cleaned(marathon.definition(name, Some(&oldest), soon()).await?);
         let form = |json: &Value| StoredDefinitions::form_of(of.kind, json);

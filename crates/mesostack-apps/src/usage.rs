@@ -93,8 +93,9 @@ mod tests {
 
     fn executor(id: &str, at: f64, cpu_seconds: f64) -> ExecutorUsage {
         let mut usage = ExecutorUsage::default();
-        (usage.id, usage.at, usage.cpu_seconds) =
-            (id.replace("UUID", "d44be01f-fa86-11f1-98a3-75729e1f4489"), at, Some(cpu_seconds));
+        usage.id = id.replace("UUID", "d44be01f-fa86-11f1-98a3-75729e1f4489");
+        usage.at = at;
+        usage.cpu_seconds = Some(cpu_seconds);
         usage
     }
 

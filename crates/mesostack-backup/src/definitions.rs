@@ -20,11 +20,9 @@ impl Definitions {
     /// # Errors
     /// Marathon does not answer by `deadline`, or its answer cannot be decoded.
     pub async fn read(marathon: &Marathon, deadline: Instant) -> Result<Self, mesos::Error> {
-        let (groups, apps, pods) = (
-            marathon.groups(deadline).await?,
-            marathon.apps(deadline).await?,
-            marathon.pods(deadline).await?,
-        );
+        let groups = marathon.groups(deadline).await?;
+        let apps = marathon.apps(deadline).await?;
+        let pods = marathon.pods(deadline).await?;
         Ok(Self::of(&groups, apps, pods))
     }
 

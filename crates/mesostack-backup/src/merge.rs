@@ -55,7 +55,8 @@ fn by_id(definitions: &Definitions) -> ById<'_> {
 
 /// Compares what Marathon has with a backup. Groups and jobs are left out.
 pub fn compare(present: &Definitions, backup: &Definitions) -> Comparison {
-    let (present, backup) = (by_id(present), by_id(backup));
+    let present = by_id(present);
+    let backup = by_id(backup);
     let ids = |of: &ById<'_>, selected: &dyn Fn(&(DefinitionKind, &str)) -> bool| {
         let keys =
             of.keys().filter(|key| key.0 != DefinitionKind::Group && !is_job(of[key]) && selected(key));
@@ -96,7 +97,8 @@ impl Definitions {
     /// Returns the definitions with roles that a Marathon accepts, which has this role and the `present` definitions.
     #[must_use]
     pub fn accepted_by(&self, role: &str, present: &Self) -> Self {
-        let (mut accepted, own) = (self.clone(), by_id(present));
+        let mut accepted = self.clone();
+        let own = by_id(present);
         let kinds = [(DefinitionKind::App, &mut accepted.apps), (DefinitionKind::Pod, &mut accepted.pods)];
         for (kind, definition) in
             kinds.into_iter().flat_map(|(kind, all)| all.iter_mut().map(move |one| (kind, one)))
@@ -136,9 +138,10 @@ pub async fn send(marathon: &Marathon, change: &Change) -> Result<(), Error> {
     let started = Instant::now();
     loop {
         let soon = Instant::now() + ANSWER_TIMEOUT;
-        let reply = match change.replaces {
-            true => marathon.replace(change.kind, &change.id, &change.definition, soon).await?,
-            false => marathon.create(change.kind, &change.definition, soon).await?,
+        let reply = if change.replaces {
+            marathon.replace(change.kind, &change.id, &change.definition, soon).await?
+        } else {
+            marathon.create(change.kind, &change.definition, soon).await?
         };
         match reply {
             ChangeReply::Busy { reason } if started.elapsed() > BUSY_TIMEOUT => {
@@ -182,8 +185,8 @@ mod tests {
 
     #[test]
     fn a_job_is_neither_restored_nor_missed() {
-        let (none, job) =
-            (Definitions::default(), json!({ "id": "/web-job-1", "labels": { JOB_LABEL: "60" } }));
+        let none = Definitions::default();
+        let job = json!({ "id": "/web-job-1", "labels": { JOB_LABEL: "60" } });
         let backup = Definitions { apps: vec![job], ..Definitions::default() };
         assert_eq!(changes(&merge(&none, &backup, true)), []);
         assert_eq!(compare(&none, &backup), compare(&none, &none));

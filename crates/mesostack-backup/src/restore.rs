@@ -120,7 +120,8 @@ impl RestoreTarget<'_> {
         steps.run(START_OTHERS, starting.boxed_local(), |()| None).await?;
         let mut differences = Vec::new();
         if let Some(NodeCounts { nodes, ephemeral }) = other_counts {
-            let (found, expected) = (nodes.saturating_sub(ephemeral + 2), backup.contents.nodes);
+            let found = nodes.saturating_sub(ephemeral + 2);
+            let expected = backup.contents.nodes;
             differences.push(format!(
                 "ZooKeeper had {} after its start, and the backup has {expected}",
                 counted(found, "node")
@@ -143,7 +144,8 @@ impl RestoreTarget<'_> {
     ) -> Result<Option<NodeCounts>, Error> {
         let started = Instant::now();
         let mut serving_since = None;
-        let (mut is_complete, mut reported) = (false, false);
+        let mut is_complete = false;
+        let mut reported = false;
         loop {
             let deadline = Instant::now() + ANSWER_TIMEOUT;
             let counts = join_all(self.masters.iter().map(|at| self.nodes.node_counts(at, deadline))).await;
@@ -166,11 +168,12 @@ impl RestoreTarget<'_> {
     }
 
     async fn wait_for_masters(&self, steps: &Steps) -> Result<(), Error> {
-        let (started, mut reported) = (Instant::now(), false);
+        let started = Instant::now();
         let members =
             Members { masters: self.masters, agents: &[], absent: &BTreeMap::new(), gateways: true };
         let read =
             async || Ok::<_, Error>(self.nodes.status_of(members, Instant::now() + 2 * ANSWER_TIMEOUT).await);
+        let mut reported = false;
         let pause = async |interval| {
             steps.waiting(START_OTHERS, "the masters and Marathon to elect their leaders", &mut reported);
             sleep(interval).await;

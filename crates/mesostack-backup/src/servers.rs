@@ -66,7 +66,9 @@ pub struct Readiness {
 impl Readiness {
     fn parse(output: &str) -> Option<Self> {
         let mut lines = output.lines();
-        let (data, epoch, interrupted) = (lines.next()?, lines.next()?, lines.next()?);
+        let data = lines.next()?;
+        let epoch = lines.next()?;
+        let interrupted = lines.next()?;
         let epoch = epoch.split_whitespace().filter_map(|epoch| epoch.parse().ok()).max().unwrap_or(0);
         Some(Self { data: data.to_owned(), epoch, is_interrupted: interrupted == "yes" })
     }
@@ -81,7 +83,8 @@ pub fn check_masters(wanted: &[NodeName], existing: &[NodeName]) -> Result<(), S
         let others = of.iter().filter(|node| node.role == Role::Master && !without.contains(node));
         others.map(ToString::to_string).collect::<Vec<_>>().join(", ")
     };
-    let (missing, surplus) = (masters(wanted, existing), masters(existing, wanted));
+    let missing = masters(wanted, existing);
+    let surplus = masters(existing, wanted);
     match (missing.is_empty(), surplus.is_empty()) {
         (false, _) => Err(format!("{missing} does not exist or does not run")),
         (true, false) => Err(format!("the cluster has {surplus}, and the file does not")),
@@ -172,7 +175,8 @@ fn unpack(from: impl io::Read, folder: &Path) -> Result<(Vec<NewFile>, Contents)
             return Err(Error::Incomplete(format!("{name:?} is not a file of ZooKeeper")));
         }
         if snapshot.is_none() && replay.is_none() {
-            let (name, bytes) = ("snapshot.0".to_owned(), empty_snapshot());
+            let name = "snapshot.0".to_owned();
+            let bytes = empty_snapshot();
             let path = folder.join(&name);
             std::fs::write(&path, &bytes).map_err(local(&path))?;
             replay = Some(Replay::of_snapshot(0, &bytes[..], io::sink()).map_err(incomplete)?);

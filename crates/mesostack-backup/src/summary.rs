@@ -50,8 +50,8 @@ impl<'a> Summary<'a> {
             None => writeln!(text, "Marathon   did not answer: only its state in ZooKeeper is there"),
         };
         if let Some(part) = &self.of_cluster.secrets {
-            let (logins, secrets) =
-                (counted(part.logins, "named login"), counted(part.of_applications, "secret"));
+            let logins = counted(part.logins, "named login");
+            let secrets = counted(part.of_applications, "secret");
             let _ = writeln!(
                 text,
                 "secrets    {logins}, {secrets} of applications, the authority; encrypted to {}",

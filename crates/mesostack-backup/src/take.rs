@@ -121,7 +121,8 @@ impl BackupSource<'_> {
         let steps = Steps { phase: "backup", listener: Arc::clone(&self.listener) };
         let folder = parent_folder(target);
         let copying = async {
-            let (mut newest, mut problem) = (None::<(tempfile::TempDir, Copy)>, Error::NoLeader);
+            let mut newest = None::<(tempfile::TempDir, Copy)>;
+            let mut problem = Error::NoLeader;
             for at in self.masters {
                 let stage = stage(folder)?;
                 match self.copy_data(at, stage.path()).await {

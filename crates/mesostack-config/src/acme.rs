@@ -35,7 +35,8 @@ pub struct Acme {
 impl Acme {
     pub(super) fn read(keys: &mut Section<'_, '_>) -> Option<Self> {
         let mut text = |key, other, is_valid: fn(&str) -> bool, example: &str| {
-            let (given, has_other) = (keys.optional_text(key), keys.contains(other));
+            let given = keys.optional_text(key);
+            let has_other = keys.contains(other);
             let problem = match &given {
                 None if has_other => keys.missing_key(&format!("`ingress.{other}` needs `ingress.{key}`")),
                 Some(text) if !is_valid(&text.value) => {

@@ -103,7 +103,8 @@ fn read_files(image: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<AddedFil
 fn read_file(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Option<AddedFile> {
     keys.require("source", "entry");
     keys.require("path", "entry");
-    let (source, path) = (keys.optional_text("source"), keys.optional_text("path"));
+    let source = keys.optional_text("source");
+    let path = keys.optional_text("path");
     let mode = match keys.optional_text("mode") {
         None => Some(0o644),
         Some(text) => {
@@ -115,7 +116,8 @@ fn read_file(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Option<AddedFi
             mode
         }
     };
-    let (source, path) = (source?, path?);
+    let source = source?;
+    let path = path?;
     if let Some(reason) = wrong_path(&path.value) {
         keys.found.add_problem(Mistake::new(path.span, format!("`path` {reason}")));
         return None;

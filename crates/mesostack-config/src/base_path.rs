@@ -66,9 +66,10 @@ impl BasePath {
     fn expand(&self, written: &str) -> Result<PathBuf, String> {
         let text = written.strip_prefix("file://").unwrap_or(written);
         let (first, rest) = text.split_once('/').unwrap_or((text, ""));
-        let (start, text) = match ["~", "$HOME", "${HOME}"].contains(&first) {
-            true => (self.home.clone().unwrap_or_else(|| self.folder.join(first)), rest),
-            false => (self.folder.clone(), text),
+        let (start, text) = if ["~", "$HOME", "${HOME}"].contains(&first) {
+            (self.home.clone().unwrap_or_else(|| self.folder.join(first)), rest)
+        } else {
+            (self.folder.clone(), text)
         };
         // Earlier releases expanded nothing else, and created private keys at such paths.
         if start.join(text).exists() {

@@ -172,7 +172,8 @@ impl Cluster {
             }
             1 => found.warn("cluster.masters", "one master: the cluster does not survive its loss"),
             even if even % 2 == 0 => {
-                let (odd, survived) = (even - 1, (even - 1) / 2);
+                let odd = even - 1;
+                let survived = (even - 1) / 2;
                 let quorum = super::majority(even);
                 let message = format!(
                     "{even} masters survive the loss of {survived}, the same as {}; the quorum is {quorum}",
@@ -193,7 +194,8 @@ impl Cluster {
     }
 
     fn check_addresses(&self, network: &Network, found: &mut Findings) {
-        let (mut masters, agents) = (self.addresses(Role::Master), self.addresses(Role::Agent));
+        let mut masters = self.addresses(Role::Master);
+        let agents = self.addresses(Role::Agent);
         if !self.master_addresses.is_empty() {
             self.check_master_addresses(network, agents, found);
             masters.count = 0;
@@ -209,7 +211,8 @@ impl Cluster {
                     found.add_problem(Mistake::new(found.spans.of(&key), message));
                 }
                 Err(InvalidAddressBlock::TooManyNodes(most)) => {
-                    let (count, first) = (block.count, block.first);
+                    let count = block.count;
+                    let first = block.first;
                     let message = format!(
                         "{} has only {} from `{key} = {first}` on, which is too few for {}",
                         network.range,
@@ -245,7 +248,7 @@ impl Cluster {
 
     /// Checks the list of the masters' addresses, which takes the place of `first_master`.
     fn check_master_addresses(&self, network: &Network, agents: AddressBlock, found: &mut Findings) {
-        let (list, span) = (&self.master_addresses, found.spans.of("cluster.master_addresses"));
+        let span = found.spans.of("cluster.master_addresses");
         let offset = |address: &Ipv4Addr| address.to_bits().checked_sub(network.range.network().to_bits());
         let is_usable = |address: &&Ipv4Addr| {
             let block = offset(address).map(|first| AddressBlock { first, count: 1 });
@@ -255,6 +258,7 @@ impl Cluster {
             let block = offset(address).map(|first| AddressBlock { first, count: 1 });
             block.is_some_and(|block| first_shared_offset(block, agents).is_some())
         };
+        let list = &self.master_addresses;
         let message = if list.len() != usize::from(self.masters) {
             format!(
                 "`cluster.master_addresses` has {} for {}",

@@ -56,8 +56,8 @@ impl Daemons {
     /// Reads both sections.
     pub(super) fn read(root: &mut Section<'_, '_>) -> Self {
         let mut heap = root.section("heap");
-        let (zookeeper_heap, marathon_heap) =
-            (read_heap(&mut heap, "zookeeper"), read_heap(&mut heap, "marathon"));
+        let zookeeper_heap = read_heap(&mut heap, "zookeeper");
+        let marathon_heap = read_heap(&mut heap, "marathon");
         heap.reject_unknown_keys();
         let mut environment = root.section("environment");
         let [zookeeper, master, agent, marathon] = ["zookeeper", "master", "agent", "marathon"]

@@ -111,8 +111,9 @@ impl Document {
 
     /// Reads the user's certificates, and returns their problems. With `may_lack_certificates`, a file that does not exist is only noted.
     fn load_certificates(&mut self, may_lack_certificates: bool) -> Vec<Mistake> {
-        let (Self { spec, warnings, source }, mut problems) = (self, Vec::new());
+        let Self { spec, warnings, source } = self;
         let lacks = |given: &mut GivenCertificate| may_lack_certificates && given.note_missing_file();
+        let mut problems = Vec::new();
         if let Some(certificate) = &mut spec.security.certificate
             && !lacks(certificate)
         {
@@ -156,7 +157,8 @@ impl Document {
         }
         let mut found = Findings::default();
         let spec = read_spec(table.get_ref(), &mut found, &base_path);
-        let (problems, mut warnings) = (take(&mut found.problems), take(&mut found.warnings));
+        let problems = take(&mut found.problems);
+        let mut warnings = take(&mut found.warnings);
         let source = Source::new(name, text, found);
         if !problems.is_empty() {
             return Err(source.report(problems));
@@ -214,7 +216,8 @@ pub fn check_keys(keys: &toml::Table) -> Vec<Mistake> {
             _ => drop(file.insert(section.clone(), keys.clone())),
         }
     }
-    let (text, mut found) = (file.to_string(), Findings::default());
+    let text = file.to_string();
+    let mut found = Findings::default();
     let base_path = BasePath { folder: "/".into(), home: None };
     read_sections(DeTable::parse_recoverable(&text).0.get_ref(), &mut found, &base_path);
     hide_secrets(&text, &mut found.problems);

@@ -144,8 +144,8 @@ fn of_marathon(flags: &ProgramFlags) -> Vec<Conflict> {
     }
     let number =
         |flag, default| flags.text(flag).and_then(|text| text.parse::<i128>().ok()).unwrap_or(default);
-    let (deployments, versions) =
-        (number("max_running_deployments", 100), number("group_versions_cache_size", 1000));
+    let deployments = number("max_running_deployments", 100);
+    let versions = number("group_versions_cache_size", 1000);
     if versions <= 2 * deployments {
         let flag = ["max_running_deployments", "group_versions_cache_size"]
             .into_iter()

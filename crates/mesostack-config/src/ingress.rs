@@ -271,7 +271,8 @@ fn read_certificates(section: &mut Section<'_, '_>, base_path: &BasePath) -> Vec
         let mut keys = Section::inline(PATH, entry.span(), table, section.found);
         keys.require("certificate", "entry");
         let mut path = |key| keys.optional_text(key).map(|text| base_path.resolve(&text.value));
-        let (certificate, private_key) = (path("certificate"), path("private_key"));
+        let certificate = path("certificate");
+        let private_key = path("private_key");
         certificates.extend(certificate.map(|certificate| GivenCertificate::new(certificate, private_key)));
         keys.reject_unknown_keys();
     }

@@ -31,7 +31,8 @@ pub(super) fn check(spec: &Spec, found: &mut Findings) {
     let is_docker =
         |package: &AddedPackage| matches!(package, AddedPackage::Name(name) if name.starts_with("docker"));
     let has_docker = features.docker || spec.image.additions.install.iter().any(is_docker);
-    let (mut conflicts, mut warnings) = (Vec::new(), Vec::new());
+    let mut conflicts = Vec::new();
+    let mut warnings = Vec::new();
     for (section, flags) in spec.agent_sections() {
         let path = |flag: &str| format!("{section}.{flag}");
         let own = conflicts_of(&flags, features).into_iter();
@@ -74,9 +75,12 @@ fn conflicts_of(flags: &FlagValues, features: TaskFeatures) -> Vec<(&'static str
     if !has_isolators || is_on_nodes("isolation") || is_on_nodes("launcher") {
         return found;
     }
-    let has = |name: &str| match flags.contains("isolation") {
-        true => list(flags, "isolation").any(|other| other == name),
-        false => features.docker && [FILESYSTEM, "docker/runtime"].contains(&name),
+    let has = |name: &str| {
+        if flags.contains("isolation") {
+            list(flags, "isolation").any(|other| other == name)
+        } else {
+            features.docker && [FILESYSTEM, "docker/runtime"].contains(&name)
+        }
     };
     let is_linux = flags.text("launcher").map_or(!features.is_empty(), |launcher| launcher == "linux");
     let mut needs = |flag, what: &str, isolators: &[&str]| {
@@ -105,7 +109,8 @@ fn conflicts_of(flags: &FlagValues, features: TaskFeatures) -> Vec<(&'static str
     let seccomp = has("linux/seccomp") && !flags.contains("seccomp_config_dir");
     // An image with Docker has both folders.
     let lacks_folder = |has, lacks| !features.docker && flags.contains(has) && !flags.contains(lacks);
-    let (config, plugins) = ("network_cni_config_dir", "network_cni_plugins_dir");
+    let config = "network_cni_config_dir";
+    let plugins = "network_cni_plugins_dir";
     for (is_missing, flag, what) in [
         (gpu, "nvidia_gpu_devices", "gpu/nvidia in `isolation`"),
         (seccomp, "isolation", "`seccomp_config_dir`"),

@@ -64,9 +64,10 @@ impl Network {
 
     /// Returns the name of CloudStack's own offering for a tier, or for an isolated network.
     pub fn default_offering(is_tier: bool) -> &'static str {
-        match is_tier {
-            true => "DefaultIsolatedNetworkOfferingForVpcNetworks",
-            false => "DefaultIsolatedNetworkOfferingWithSourceNatService",
+        if is_tier {
+            "DefaultIsolatedNetworkOfferingForVpcNetworks"
+        } else {
+            "DefaultIsolatedNetworkOfferingWithSourceNatService"
         }
     }
 

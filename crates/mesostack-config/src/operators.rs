@@ -63,7 +63,8 @@ pub(super) fn read(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Vec<Oper
     }
     let mut operators = Vec::new();
     for (key, value) in table {
-        let (name, found) = (key.get_ref().to_string(), &mut *keys.found);
+        let name = key.get_ref().to_string();
+        let found = &mut *keys.found;
         let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "._@-".contains(letter);
         if !(1..=MAX_NAME_LENGTH).contains(&name.len()) || !name.chars().all(is_allowed) {
             let message = format!(

@@ -265,7 +265,8 @@ fn read_entry(mut keys: Section<'_, '_>, base_path: &BasePath) -> Option<Package
 fn read_url(keys: &mut Section<'_, '_>) -> Option<PackageSource> {
     let url = required(keys, "url");
     let sha256 = required(keys, "sha256");
-    let (url, sha256) = (url?, sha256?);
+    let url = url?;
+    let sha256 = sha256?;
     let is_url = is_url(&url.value);
     if !is_url {
         keys.found.add_problem(Mistake::new(url.span, "`url` must be an http:// or https:// address"));
@@ -289,7 +290,10 @@ fn read_apt(keys: &mut Section<'_, '_>, base_path: &BasePath) -> Option<PackageS
         let message = "`install` must list the packages to install from this archive";
         keys.found.add_problem(Mistake::new(keys.span(), message));
     }
-    let (source, key, fingerprint, install) = (source?, key?, fingerprint?, install?);
+    let source = source?;
+    let key = key?;
+    let fingerprint = fingerprint?;
+    let install = install?;
 
     let fields = source.value.split_whitespace().collect::<Vec<_>>();
     if fields.len() < 3 || fields[0] != "deb" || !is_url(fields[1]) {

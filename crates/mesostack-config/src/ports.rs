@@ -97,7 +97,8 @@ pub(super) fn port_conflicts(masters: (u32, u32), agents: (u32, u32)) -> Vec<Por
         for other in others.into_iter().take(2 + index) {
             let port = block.first.max(other.first);
             if port < block.end().min(other.end()) {
-                let (node, owner) = (block.owner_of(port), other.owner_of(port));
+                let node = block.owner_of(port);
+                let owner = other.owner_of(port);
                 conflicts.push(PortConflict::Taken { port, node, owner });
             }
         }

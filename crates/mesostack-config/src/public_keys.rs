@@ -54,9 +54,10 @@ fn begins_with_wrapped_key(text: &str, words: &[&str]) -> bool {
     let [kind, first, ..] = words else { return false };
     let is_key = |parts: usize| parse_key(kind, &words[1..=parts].concat()).is_ok();
     first.starts_with("AAAA")
-        && match is_key(1) {
-            true => text.lines().any(|line| line.trim() == *kind),
-            false => (2..words.len().min(MAX_PARTS)).any(is_key),
+        && if is_key(1) {
+            text.lines().any(|line| line.trim() == *kind)
+        } else {
+            (2..words.len().min(MAX_PARTS)).any(is_key)
         }
 }
 

@@ -177,7 +177,8 @@ impl<'a, 'f> Section<'a, 'f> {
 
     /// Reads a list. `expected` describes the list in the problem about a value of another type.
     pub(super) fn list(&mut self, key: &'static str, expected: &str) -> Option<Located<&'a DeArray<'a>>> {
-        let (path, value) = (self.path_of(key), self.value(key)?);
+        let path = self.path_of(key);
+        let value = self.value(key)?;
         let DeValue::Array(entries) = value.get_ref() else {
             self.found.add_problem(wrong_type(&path, value.span(), expected, value.get_ref()));
             return None;
@@ -235,7 +236,8 @@ impl<'a, 'f> Section<'a, 'f> {
         let number =
             number.and_then(|number| T::try_from(number).ok()).filter(|number| range.contains(number));
         if number.is_none() {
-            let (low, high) = (range.start(), range.end());
+            let low = range.start();
+            let high = range.end();
             let message = format!("`{path}` must be a whole number from {low} to {high}, not {integer}");
             self.found.add_problem(Mistake::new(value.span(), message));
         }
@@ -267,7 +269,8 @@ impl<'a, 'f> Section<'a, 'f> {
         let problem = match parsed.and_then(|duration| Duration::try_from(duration).ok()) {
             Some(duration) if (Duration::from_secs(1)..=longest).contains(&duration) => return duration,
             Some(_) => {
-                let (path, longest) = (self.path_of(key), readable(longest));
+                let path = self.path_of(key);
+                let longest = readable(longest);
                 Mistake::new(text.span, format!("`{path}` must be from 1s to {longest}, not {}", text.value))
             }
             None => {

@@ -40,7 +40,8 @@ impl SnapshotInterval {
 pub(super) fn read(mut keys: Section<'_, '_>, cluster: &Cluster) -> BTreeMap<SnapshotInterval, u32> {
     let mut kept = BTreeMap::new();
     for interval in SnapshotInterval::ALL {
-        let (name, path) = (interval.name(), keys.path_of(interval.name()));
+        let name = interval.name();
+        let path = keys.path_of(interval.name());
         let Some(count) = keys.optional_number(name, 0..=1000).filter(|count| *count > 0) else { continue };
         if !cluster.has_data_disks() {
             keys.found.warn(

@@ -52,10 +52,13 @@ impl Tasks {
         marathon: &FlagValues,
         base_path: &BasePath,
     ) -> Option<Self> {
-        let (limits, docker) = (keys.boolean("limits", true), keys.boolean("docker", true));
+        let limits = keys.boolean("limits", true);
+        let docker = keys.boolean("docker", true);
         let mut name = |key, default, flag: &str, check: fn(&str) -> Result<(), &'static str>| {
-            let (text, path) = (keys.text(key, default), keys.path_of(key));
-            let (span, own) = (keys.found.spans.of(&path), marathon.text(flag));
+            let text = keys.text(key, default);
+            let path = keys.path_of(key);
+            let span = keys.found.spans.of(&path);
+            let own = marathon.text(flag);
             if let Err(rule) = check(&text) {
                 let problem = Mistake::new(span, format!("`{path}` cannot be `{text}`"));
                 keys.found.add_problem(problem.help(rule));
@@ -74,7 +77,8 @@ impl Tasks {
         }
         let registry_logins =
             logins.map(|text| RegistryLogins { path: base_path.resolve(&text.value), contents: "".into() });
-        let (users, exists) = (super::task_users::read(&mut keys), keys.exists());
+        let users = super::task_users::read(&mut keys);
+        let exists = keys.exists();
         keys.reject_unknown_keys();
         exists.then_some(Self { limits, docker, user, users, role, registry_logins })
     }
@@ -169,22 +173,24 @@ impl fmt::Debug for RegistryLogins {
 
 pub(super) fn check_user(name: &str) -> Result<(), &'static str> {
     let is_legal = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '_');
-    match name.starts_with(|first: char| first.is_ascii_lowercase())
+    if name.starts_with(|first: char| first.is_ascii_lowercase())
         && name.len() <= 31
         && name.chars().all(is_legal)
     {
-        true => Ok(()),
-        false => Err("a user has up to 31 lower-case letters, digits, - and _, with a letter first"),
+        Ok(())
+    } else {
+        Err("a user has up to 31 lower-case letters, digits, - and _, with a letter first")
     }
 }
 
 fn check_role(name: &str) -> Result<(), &'static str> {
     let is_legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
-    match name.starts_with(|first: char| first.is_ascii_alphanumeric())
+    if name.starts_with(|first: char| first.is_ascii_alphanumeric())
         && name.len() <= 100
         && name.chars().all(is_legal)
     {
-        true => Ok(()),
-        false => Err("a role has up to 100 letters, digits, -, _ and dots, with a letter or digit first"),
+        Ok(())
+    } else {
+        Err("a role has up to 100 letters, digits, -, _ and dots, with a letter or digit first")
     }
 }

@@ -31,7 +31,8 @@ pub fn read_bytes(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
 
 /// Reads in another thread, since a pipe without a writer blocks for ever. The thread stays after a timeout.
 fn read_pipe(path: &Path, limit: u64, timeout: Duration) -> io::Result<Vec<u8>> {
-    let (path, (sender, receiver)) = (path.to_owned(), mpsc::channel());
+    let path = path.to_owned();
+    let (sender, receiver) = mpsc::channel();
     thread::Builder::new().spawn(move || sender.send(read_to_limit(&path, limit)))?;
     receiver.recv_timeout(timeout).unwrap_or_else(|_| {
         let message = format!(

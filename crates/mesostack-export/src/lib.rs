@@ -150,7 +150,8 @@ pub(crate) mod tests {
             address: Ipv4Addr::new(172, 16, 0, last),
             group: None,
         };
-        let (master, agent) = (endpoint("master-1", 20, Some(2201)), endpoint("agent-1", 40, None));
+        let master = endpoint("master-1", 20, Some(2201));
+        let agent = endpoint("agent-1", 40, None);
         let node = |endpoint: &Endpoint, is_master| ExportedNode {
             endpoint: endpoint.clone(),
             is_master,

@@ -39,10 +39,8 @@ pub(super) fn scrape_configuration(export: &ExportedCluster) -> String {
     );
     let address = json!(format!("{}:{MESOS_PORT}", export.public_address));
     for node in &export.nodes {
-        let (role, services) = match node.is_master {
-            true => ("master", MASTER_SERVICES),
-            false => ("agent", AGENT_SERVICES),
-        };
+        let (role, services) =
+            if node.is_master { ("master", MASTER_SERVICES) } else { ("agent", AGENT_SERVICES) };
         for service in services.iter().chain((node.is_master && export.has_ingress).then_some(&"ingress")) {
             let labels = [
                 ("cluster", cluster.as_str()),
@@ -68,9 +66,12 @@ pub(super) fn targets(export: &ExportedCluster) -> String {
         }
         json!({ "targets": [format!("{}:{port}", node.endpoint.address)], "labels": labels })
     };
-    let of_node = |node: &ExportedNode| match node.is_master {
-        true => vec![target(node, "mesos-master", MASTER_PORT), target(node, "marathon", MARATHON_PORT)],
-        false => vec![target(node, "mesos-agent", AGENT_PORT)],
+    let of_node = |node: &ExportedNode| {
+        if node.is_master {
+            vec![target(node, "mesos-master", MASTER_PORT), target(node, "marathon", MARATHON_PORT)]
+        } else {
+            vec![target(node, "mesos-agent", AGENT_PORT)]
+        }
     };
     let targets = export.nodes.iter().flat_map(of_node).collect::<Value>();
     format!("{targets:#}\n")

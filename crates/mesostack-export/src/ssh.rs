@@ -36,7 +36,9 @@ pub(super) fn config(export: &ExportedCluster) -> String {
         };
         options.push(("User", endpoint.user.clone()));
         options.push(("IdentityFile", key.clone()));
-        options.extend((!export.uses_ssh_agent).then(|| ("IdentitiesOnly", "yes".to_owned())));
+        if !export.uses_ssh_agent {
+            options.push(("IdentitiesOnly", "yes".to_owned()));
+        }
         options.extend(host_key_options(node));
         for (name, value) in options {
             let _ = writeln!(text, "  {name} {value}");

@@ -40,7 +40,8 @@ pub struct Image {
 /// # Errors
 /// [`Error::Cloud`] if a call fails.
 pub async fn list(client: &Client, zone: &str) -> Result<Vec<Image>> {
-    let (templates, machines) = (ListTemplates::new(TemplateFilter::OwnOnly), ListVirtualMachines::new());
+    let templates = ListTemplates::new(TemplateFilter::OwnOnly);
+    let machines = ListVirtualMachines::new();
     let (templates, machines) = tokio::try_join!(client.list(&templates), client.list(&machines))
         .map_err(Error::cloud("list images"))?;
     let mut zones: BTreeMap<Id, usize> = BTreeMap::new();

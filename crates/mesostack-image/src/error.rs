@@ -157,7 +157,8 @@ mod tests {
     #[test]
     fn a_machine_that_never_answered_may_be_behind_a_firewall() {
         let unreachable = |last| {
-            let (target, waited) = ("debian@192.0.2.1:2201".to_owned(), Duration::from_secs(60));
+            let target = "debian@192.0.2.1:2201".to_owned();
+            let waited = Duration::from_secs(60);
             let source = remote::Error::Unreachable { target, waited, last: Box::new(last) };
             Error::Machine { doing: "reach build machine".to_owned(), source: Box::new(source) }
         };

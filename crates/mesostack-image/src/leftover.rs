@@ -101,8 +101,9 @@ impl std::fmt::Display for LeftoverResource {
 /// # Errors
 /// [`Error::Cloud`] if a call fails.
 pub async fn find(client: &Client) -> Result<Vec<Leftovers>> {
-    let (machines, templates, networks) =
-        (ListVirtualMachines::new(), ListTemplates::new(TemplateFilter::OwnOnly), ListNetworks::new());
+    let machines = ListVirtualMachines::new();
+    let templates = ListTemplates::new(TemplateFilter::OwnOnly);
+    let networks = ListNetworks::new();
     let found = tokio::try_join!(client.list(&machines), client.list(&templates), client.list(&networks));
     let (machines, templates, networks) = found.map_err(Error::cloud("search for leftovers of builds"))?;
     let machines = machines.into_iter().map(|it| FoundResource {
@@ -182,7 +183,8 @@ mod tests {
     use super::*;
 
     fn found(kind: Kind, id: &str, name: &str) -> FoundResource {
-        let (description, zone) = ("?".to_owned(), resource_ref(&Id::from("z"), "here"));
+        let description = "?".to_owned();
+        let zone = resource_ref(&Id::from("z"), "here");
         FoundResource { kind, id: Id::from(id), name: name.to_owned(), description, created: None, zone }
     }
 

@@ -46,8 +46,8 @@ impl BuildInputs {
 /// [`Error::Obstacles`] with every problem, or the first call that failed.
 pub(super) async fn look_up(client: &Client, spec: &Spec) -> Result<BuildInputs> {
     let image = &spec.image;
-    let (offerings, templates) =
-        (ListServiceOfferings::new(), ListTemplates::new(TemplateFilter::Executable));
+    let offerings = ListServiceOfferings::new();
+    let templates = ListTemplates::new(TemplateFilter::Executable);
     let zones = async {
         match image.network {
             Some(_) => Ok(None),
@@ -146,7 +146,8 @@ mod tests {
     }
 
     fn picked(wanted: &str) -> std::result::Result<String, Obstacle> {
-        let (things, named) = (things(), ("image.offering", "service offering", wanted));
+        let things = things();
+        let named = ("image.offering", "service offering", wanted);
         find_suitable(named, things.iter(), |(id, name)| resource_ref(id, name), |_| None)
             .map(|(id, _)| id.to_string())
     }

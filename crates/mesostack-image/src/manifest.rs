@@ -118,7 +118,8 @@ impl Manifest {
                 .map(|(name, version)| (name.clone(), version.clone()))
                 .collect::<BTreeMap<_, _>>()
         };
-        let (from, to) = (versions(earlier), versions(self));
+        let from = versions(earlier);
+        let to = versions(self);
         let names = from.keys().chain(to.keys()).collect::<BTreeSet<_>>().into_iter();
         let all = names.map(|name| PackageChange {
             name: name.clone(),
@@ -144,7 +145,8 @@ impl Label {
     /// values are omitted.
     pub fn tags(&self) -> Vec<(String, String)> {
         let head = &self.head;
-        let (built, tasks) = (head.built.to_string(), head.tasks.join(" "));
+        let built = head.built.to_string();
+        let tasks = head.tasks.join(" ");
         let fields = [
             ("version", head.mesostack.as_str()),
             ("image", &head.image),

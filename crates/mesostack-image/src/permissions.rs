@@ -101,7 +101,8 @@ mod tests {
     async fn an_image_build_needs_no_other_commands() {
         let cloud = SimulatedCloud::start().await;
         let machines = FakeMachines::default();
-        let (spec, recipe) = (spec(), recipe().await);
+        let spec = spec();
+        let recipe = recipe().await;
         cloud.builder(&machines).build(&spec, &recipe, &options()).await.expect("an image");
         for call in cloud.transport.calls() {
             assert!([CLUSTER, IMAGE].concat().contains(&call.as_str()), "{call}");

@@ -75,7 +75,8 @@ impl SimulatedCloud {
             fault: Mutex::default(),
         });
         let [client, admin] = ["mesostack", "admin"].map(|account| {
-            let (keys, zone) = (zone.credentials(account).unwrap(), zone.clone());
+            let keys = zone.credentials(account).unwrap();
+            let zone = zone.clone();
             let credentials = Credentials { api_key: keys.api_key.into(), secret_key: keys.secret_key };
             Client::builder("http://zone.invalid/client/api".parse().unwrap(), credentials)
                 .transport(transport.clone())

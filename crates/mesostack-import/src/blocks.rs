@@ -13,9 +13,11 @@ const AS_ATTRIBUTES: [&str; 2] = ["forward", "rule"];
 
 /// Evaluates the blocks of a body. Also returns the reasons why others cannot be read, by their kind.
 pub(super) fn evaluate_blocks(body: &Body, context: &mut Context) -> (Vec<Record>, Vec<Setting>) {
-    let (mut blocks, mut unread) = (Vec::new(), Vec::new());
+    let mut blocks = Vec::new();
+    let mut unread = Vec::new();
     for attribute in body.attributes.iter().filter(|one| AS_ATTRIBUTES.contains(&one.name.as_str())) {
-        let (name, place) = (attribute.name.clone(), attribute.place.clone());
+        let name = attribute.name.clone();
+        let place = attribute.place.clone();
         match bodies(attribute, context) {
             Ok(bodies) => {
                 blocks.extend(bodies.iter().map(|body| Record::of(&name, &[], &place, body, context)));
@@ -34,7 +36,8 @@ pub(super) fn evaluate_blocks(body: &Body, context: &mut Context) -> (Vec<Record
             match repeat(&part, context) {
                 Ok(repeated) => blocks.extend(repeated),
                 Err(reason) => {
-                    let (name, value) = (part.label(0).to_owned(), Err(format!("for_each: {reason}")));
+                    let name = part.label(0).to_owned();
+                    let value = Err(format!("for_each: {reason}"));
                     unread.push(Setting { name, value, place: part.place });
                 }
             }

@@ -11,7 +11,8 @@ const KEY: &str = "access.allow";
 
 /// Proposes the networks of firewall rules for `access.allow`, but never the whole internet.
 pub(super) fn propose_ranges(settings: &[&Setting], proposal: &mut Proposal) {
-    let (mut ranges, mut first) = (Vec::new(), None);
+    let mut ranges = Vec::new();
+    let mut first = None;
     for setting in settings {
         for range in read_ranges(setting, proposal) {
             first = first.or(Some(&setting.place));

@@ -44,7 +44,8 @@ impl<'a> KeyLine<'a> {
 /// Returns the text of a `mesostack.toml` with these values. All other keys are comments with their defaults.
 pub fn to_toml(proposal: &Proposal) -> String {
     let mut left = proposal.values().collect::<BTreeMap<_, _>>();
-    let (mut text, mut section) = (String::new(), "");
+    let mut text = String::new();
+    let mut section = "";
     for line in EXAMPLE.lines() {
         if let Some(name) = line.strip_prefix('[').and_then(|line| line.strip_suffix(']')) {
             write_rest(&mut text, section, &mut left);

@@ -105,7 +105,8 @@ pub enum RestartEffect {
 /// Determines the effect of changed flags on a restarted agent.
 pub fn restart_effect(before: &AgentInfo, after: &AgentInfo) -> RestartEffect {
     for name in ["work_dir", "default_role", "domain"] {
-        let (was, is) = (before.get(name), after.get(name));
+        let was = before.get(name);
+        let is = after.get(name);
         if was != is && !(name == "domain" && was.is_empty()) {
             return RestartEffect::NeedsNewId(format!("its {name} changes"));
         }
@@ -135,8 +136,8 @@ fn effect_of_resources(before: &str, after: &str) -> RestartEffect {
     if is_json(before) || is_json(after) {
         return RestartEffect::NeedsNewId("its resources change".to_owned());
     }
-    let (before, after) =
-        (entries(before).collect::<BTreeMap<_, _>>(), entries(after).collect::<BTreeMap<_, _>>());
+    let before = entries(before).collect::<BTreeMap<_, _>>();
+    let after = entries(after).collect::<BTreeMap<_, _>>();
     let reserved = |name: &str| name.contains('(');
     for (name, was) in &before {
         match after.get(name) {
@@ -246,7 +247,8 @@ mod tests {
     #[test]
     fn a_long_text_is_encoded_as_a_digest() {
         let info = |attribute: &str| AgentInfo([("attributes", attribute.repeat(20))].into());
-        let (one, other) = (info("rack:r1;").encode(), info("rack:r2;").encode());
+        let one = info("rack:r1;").encode();
+        let other = info("rack:r2;").encode();
         assert!(one.as_ref().is_some_and(|word| word.len() == 17 && AgentInfo::decode(word).is_none()));
         assert_ne!(one, other);
         let short = AgentInfo([("attributes", "rack:r1".to_owned())].into());

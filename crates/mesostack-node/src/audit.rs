@@ -101,7 +101,8 @@ pub fn audit_script(node: &Node, masters: &[Node]) -> String {
     }
     match (node.role, masters.iter().find(|master| master.address != own)) {
         (Role::Agent, Some(master)) => {
-            let (master, file) = (master.address.to_string(), authentication::AGENT_CREDENTIAL_FILE);
+            let master = master.address.to_string();
+            let file = authentication::AGENT_CREDENTIAL_FILE;
             // Only masters may use Marathon's own port.
             script = script
                 .command(["reach", "marathon-port", &master, &MARATHON_PORT.to_string()])
@@ -280,7 +281,8 @@ mod tests {
         };
         assert_eq!(messages("", wanted), "the traffic to other nodes is not encrypted");
         assert!(messages("encryption its check has failed", wanted).ends_with("has failed"));
-        let (empty, other) = (PeerList::default(), PeerList { serial: 0, lines: "agent-1".to_owned() });
+        let empty = PeerList::default();
+        let other = PeerList { serial: 0, lines: "agent-1".to_owned() };
         let facts = AuditFacts::parse(&format!("peers {}", empty.digest()));
         assert_eq!([&empty, &other].map(|list| facts.judge_peers(list).is_some()), [false, true]);
         assert_eq!(messages("encryption ok", wanted) + &messages("", Measures::ALL), "");

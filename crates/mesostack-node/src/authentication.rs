@@ -101,7 +101,8 @@ const OF_OPERATORS: [(&str, &str); 11] = [
 pub(super) fn rules(protection: Protection) -> String {
     let agents = protection.generations().into_iter().map(agent).collect::<Vec<_>>();
     let by_agents = json!({ "values": agents });
-    let (any, none) = (json!({ "type": "ANY" }), json!({ "type": "NONE" }));
+    let any = json!({ "type": "ANY" });
+    let none = json!({ "type": "NONE" });
     let mut rules = Map::new();
     rules.insert("permissive".to_owned(), json!(true));
     rules.insert(

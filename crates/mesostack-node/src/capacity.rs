@@ -19,7 +19,8 @@ const ROUNDING_ERROR: f64 = 1e-6;
 /// its tasks would have no place.
 fn groups_keep_agents(known: &[AgentResources], away: &BTreeSet<Ipv4Addr>) -> bool {
     let goes = |one: &AgentResources| agent_address(one).is_some_and(|address| away.contains(&address));
-    let (mut gone, mut stay) = (BTreeMap::<&String, usize>::new(), BTreeSet::new());
+    let mut gone = BTreeMap::<&String, usize>::new();
+    let mut stay = BTreeSet::new();
     for (one, group) in known.iter().filter_map(|one| Some((one, one.attributes.get(GROUP)?))) {
         if goes(one) {
             *gone.entry(group).or_default() += 1;

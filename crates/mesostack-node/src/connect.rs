@@ -69,7 +69,8 @@ impl SshNodes {
         script: &str,
         deadline: Instant,
     ) -> Result<String, Error> {
-        let (session, command) = (self.reach(at, deadline).await?, Command::new(script).as_root());
+        let session = self.reach(at, deadline).await?;
+        let command = Command::new(script).as_root();
         let output = session.run_checked(what, &command, deadline, |_, _| ()).await;
         Ok(output.map_err(at.error())?.stdout_text())
     }

@@ -168,8 +168,6 @@ pub(super) async fn drain(
     report: &ReportWait<'_>,
 ) -> DrainOutcome {
     let mut deadline = Instant::now() + limit;
-    let (mut unled_since, mut expected_since) = (None, None);
-    let (mut asked, mut failed) = (None, None);
     // Id of the agent that the node has now. Earlier agents of the node had the same host name.
     let mut id = None;
     let mut reported = "";
@@ -179,6 +177,10 @@ pub(super) async fn drain(
             reported = what;
         }
     };
+    let mut unled_since = None;
+    let mut expected_since = None;
+    let mut asked = None;
+    let mut failed = None;
     loop {
         let looked = Instant::now();
         let led = drainings.poll_leader(way, masters).await;
@@ -221,10 +223,12 @@ pub(super) async fn drain(
                 // The semaphore is never closed.
                 let _place = drainings.requests.acquire().await.ok();
                 deadline += queued.elapsed();
-                let (grace, answer_by) = (limit / 2, Instant::now() + ANSWER_TIMEOUT);
-                let requested = match agent.keeps_volumes {
-                    true => leader.drain_keeping_volumes(id, grace, answer_by).await,
-                    false => leader.drain(id, grace, answer_by).await,
+                let grace = limit / 2;
+                let answer_by = Instant::now() + ANSWER_TIMEOUT;
+                let requested = if agent.keeps_volumes {
+                    leader.drain_keeping_volumes(id, grace, answer_by).await
+                } else {
+                    leader.drain(id, grace, answer_by).await
                 };
                 match requested {
                     Ok(Reply::Leading(())) => {

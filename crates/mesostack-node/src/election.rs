@@ -63,7 +63,8 @@ impl EndingCandidates {
     }
 
     async fn find(&mut self, data: &ZooKeeperData, services: &BTreeSet<Unit>) -> Result<(), SessionError> {
-        let (server, deadline) = (data.server(&data.address), Instant::now() + SERVER_TIMEOUT);
+        let server = data.server(&data.address);
+        let deadline = Instant::now() + SERVER_TIMEOUT;
         let mut session = server.open(data.login.as_ref(), deadline).await?;
         if services.contains(&Unit::MesosMaster) {
             let mut all = session.children(&[MESOS_ROOT.to_owned()]).await?;
@@ -149,9 +150,12 @@ impl SshNodes {
             *unit == Unit::MesosMaster || *unit == Unit::ZooKeeper && ending.ends_zookeeper_leader()
         };
         let (first, later): (BTreeSet<_>, BTreeSet<_>) = services.iter().copied().partition(is_first);
-        let restart = async |units: BTreeSet<Unit>| match units.is_empty() {
-            true => Ok(()),
-            false => self.run_as_root(at, "restarting services", restart_script(&units), deadline).await,
+        let restart = async |units: BTreeSet<Unit>| {
+            if units.is_empty() {
+                Ok(())
+            } else {
+                self.run_as_root(at, "restarting services", restart_script(&units), deadline).await
+            }
         };
         let ended = match restart(first).await {
             Ok(()) => ending.remove().await.map_err(|refusal| Error::zookeeper(at, refusal)),

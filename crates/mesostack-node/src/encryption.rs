@@ -108,9 +108,10 @@ fn files(Inputs { own, facts, .. }: Inputs<'_>) -> Vec<File> {
 /// Creates the checks of a master. The program itself notices a hang later, and its master would accept requests without a tunnel
 /// meanwhile. No TCP port of `wireguard-go` listens, so it is only killed if a signal has stopped it.
 fn hang_checks(Inputs { own, facts, .. }: Inputs<'_>) -> Vec<HangCheck> {
-    match own.role == Role::Master && facts.protection.is_some_and(|it| it.accepted.encryption) {
-        true => vec![HangCheck::new(UNIT, PORT, ""), HangCheck::new(WIREGUARD_GO_UNITS, PORT + 1, "")],
-        false => Vec::new(),
+    if own.role == Role::Master && facts.protection.is_some_and(|it| it.accepted.encryption) {
+        vec![HangCheck::new(UNIT, PORT, ""), HangCheck::new(WIREGUARD_GO_UNITS, PORT + 1, "")]
+    } else {
+        Vec::new()
     }
 }
 
@@ -145,9 +146,10 @@ impl SshNodes {
             }
         };
         let keys = output.stdout_text().lines().map(str::to_owned).collect::<Vec<_>>();
-        match keys.len() == generations.len() && keys.iter().all(|key| is_public_key(key)) {
-            true => Ok(keys),
-            false => Err(Error::NoPublicKey { node: at.node.name() }),
+        if keys.len() == generations.len() && keys.iter().all(|key| is_public_key(key)) {
+            Ok(keys)
+        } else {
+            Err(Error::NoPublicKey { node: at.node.name() })
         }
     }
 

@@ -83,9 +83,10 @@ fn rules(spec: &Spec, masters: &[Node], role: Role) -> String {
     };
     let rule = |ports: Vec<u16>, from: &str| {
         let ports = ports.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-        match ports.is_empty() {
-            true => String::new(),
-            false => format!("        tcp dport {{ {ports} }} ip saddr != {{ {from} }} drop\n"),
+        if ports.is_empty() {
+            String::new()
+        } else {
+            format!("        tcp dport {{ {ports} }} ip saddr != {{ {from} }} drop\n")
         }
     };
     // Executors in the bridge network connect to their agent.

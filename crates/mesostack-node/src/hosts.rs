@@ -95,8 +95,8 @@ mod tests {
 
     #[test]
     fn a_node_of_an_earlier_release_gets_only_other_lines_of_substitutes() {
-        let (folder, others) =
-            (tempfile::tempdir().expect("a folder"), "# Written by mesostack\n\n::1 localhost\n");
+        let folder = tempfile::tempdir().expect("a folder");
+        let others = "# Written by mesostack\n\n::1 localhost\n";
         fs::write(folder.path().join("hosts"), others).expect("written");
         let line = |name, last| substitute_line(name, Ipv4Addr::new(172, 16, 0, last));
         for lines in [line("a", 20) + &line("b", 21), line("a", 22), String::new()] {
@@ -110,11 +110,13 @@ mod tests {
             let text = format!("cloud.zone = 'z'\naccess.allow = ['198.18.0.1']\nnetwork.range = '{range}'");
             let (spec, _) = Spec::parse(&text, "mesostack.toml", Path::new("/")).expect("valid");
             let folder = tempfile::tempdir().expect("a folder");
-            let (source, hosts) = (folder.path().join("source"), folder.path().join("hosts"));
+            let source = folder.path().join("source");
+            let hosts = folder.path().join("hosts");
             fs::write(source, file(&spec, &spec.masters(), &spec.agents()[0]).contents).expect("written");
             fs::write(&hosts, "127.0.1.1 mesos-agent-1\n".repeat(9000)).expect("written");
             let inode = || fs::metadata(&hosts).expect("a file").ino();
-            let (before, spare) = (inode(), Ipv4Addr::new(172, 16, 0, 99));
+            let before = inode();
+            let spare = Ipv4Addr::new(172, 16, 0, 99);
             let addresses = |text: &str, number: u16| {
                 let lines = text
                     .lines()

@@ -176,7 +176,8 @@ fn certificates(ingress: &Ingress, facts: &Facts) -> Vec<File> {
         ..File::public(path(&format!("{number:03}")), given.contents().expose_secret().to_owned(), &[])
     });
     let issued = facts.protection.map(|protection| {
-        let (address, names) = (facts.public_address, ingress.names.clone());
+        let address = facts.public_address;
+        let names = ingress.names.clone();
         let secret = SecretPart::IngressCertificate { address, names, generation: protection.generation };
         File::secret(path("000"), "root:root", secret, &[])
     });
@@ -185,7 +186,8 @@ fn certificates(ingress: &Ingress, facts: &Facts) -> Vec<File> {
 
 /// Part of the script that applies a configuration. It starts the ingress, or removes one that the configuration has no more.
 fn script(files: &[File]) -> Script {
-    let (start, remove) = (format!("{DIRECTORY}/start.sh"), format!("{DIRECTORY}/remove.sh"));
+    let start = format!("{DIRECTORY}/start.sh");
+    let remove = format!("{DIRECTORY}/remove.sh");
     let has = |path: &str| files.iter().any(|file| file.path.ends_with(path));
     if !has(&start) {
         return Script::default().text(&format!("[ ! -e {remove} ] || bash {remove}\n"));

@@ -69,7 +69,8 @@ fn launches_files(node: Inputs<'_>) -> Vec<File> {
 
 fn cleaner_files(Inputs { own, .. }: Inputs<'_>) -> Vec<File> {
     let settings = CleanerSettings { marathon: format!("{}:{MARATHON_PORT}", own.address), label: JOB_LABEL };
-    let ([timer, service], start) = (CLEANER_UNITS, CLEANER_PROGRAM.unit_lines("settings.json"));
+    let [timer, service] = CLEANER_UNITS;
+    let start = CLEANER_PROGRAM.unit_lines("settings.json");
     let service = unit_file(
         service,
         &CLEANER,

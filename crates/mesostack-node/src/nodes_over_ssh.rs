@@ -266,7 +266,8 @@ impl Nodes for SshNodes {
     }
 
     async fn stopped_units(&self, at: &NodeEndpoint, deadline: Instant) -> Result<Vec<String>, Error> {
-        let (session, command) = (self.reach(at, deadline).await?, Command::new(for_stopped_units("echo")));
+        let session = self.reach(at, deadline).await?;
+        let command = Command::new(for_stopped_units("echo"));
         let output = session.run_checked("checking services", &command, deadline, |_, _| ()).await;
         self.release(at).await;
         Ok(output.map_err(at.error())?.stdout_text().lines().map(one_line).collect())
@@ -315,7 +316,8 @@ impl Nodes for SshNodes {
         // A master whose gateway finds the leader is not cut off from the other nodes.
         let master = self.gateway(masters, Instant::now() + MARATHON_TIMEOUT).await?;
         let tries = addresses.iter().map(async |address| {
-            let (host, deadline) = (address.ip().to_string(), Instant::now() + ANSWER_TIMEOUT);
+            let host = address.ip().to_string();
+            let deadline = Instant::now() + ANSWER_TIMEOUT;
             matches!(timeout_at(deadline, master.connect(&host, address.port())).await, Ok(Ok(_)))
         });
         Some(stream::iter(tries.collect::<Vec<_>>()).buffered(MAX_CONCURRENT_CONNECTIONS).collect().await)
@@ -387,10 +389,8 @@ impl Nodes for SshNodes {
     }
 
     async fn switch_marathon(&self, at: &NodeEndpoint, runs: bool, deadline: Instant) -> Result<(), Error> {
-        let (what, verb) = match runs {
-            true => ("starting Marathon", "enable"),
-            false => ("stopping Marathon", "disable"),
-        };
+        let (what, verb) =
+            if runs { ("starting Marathon", "enable") } else { ("stopping Marathon", "disable") };
         let script = Script::default()
             .variables(&[("SERVICE", Unit::Marathon.name()), ("VERB", verb)])
             .text(include_str!("scripts/switch-service.sh"))

@@ -80,7 +80,9 @@ mod tests {
 
     #[tokio::test]
     async fn the_file_is_read_once_and_again_after_a_refusal() {
-        let (password, reads, file) = (OperatorPassword::default(), Cell::new(0), Cell::new("ops:one\n"));
+        let password = OperatorPassword::default();
+        let reads = Cell::new(0);
+        let file = Cell::new("ops:one\n");
         let read = async || {
             reads.set(reads.get() + 1);
             Some(Zeroizing::new(file.get().to_owned()))

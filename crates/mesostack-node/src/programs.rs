@@ -164,7 +164,8 @@ pub fn enter_task_code() -> &'static str {
 /// changed comment would restart a program. A test compares the syntax tree of each result with that of its source.
 /// So a body that has only a docstring needs `pass`.
 fn without_comments(python: &str) -> String {
-    let (mut in_string, mut in_docstring) = (false, false);
+    let mut in_string = false;
+    let mut in_docstring = false;
     let code = python.split_inclusive('\n').filter(|line| {
         let text = line.trim_start();
         in_docstring = if in_string { in_docstring } else { text.starts_with("\"\"\"") };

@@ -24,7 +24,8 @@ impl Status {
                 none if none.is_empty() => String::new(),
                 names => format!(" (unavailable: {})", names.join(", ")),
             };
-            let (left, all) = (able.len(), all.len());
+            let left = able.len();
+            let all = all.len();
             Err(format!(
                 "without {master}, {left} of {all} {what} would be left, but {needed} are needed{unable}"
             ))
@@ -206,7 +207,9 @@ mod tests {
 
     #[test]
     fn a_majority_has_to_remain() {
-        let (well, ill, mute) = ((true, true), (false, true), (true, false));
+        let well = (true, true);
+        let ill = (false, true);
+        let mute = (true, false);
         assert_eq!(status(&[well; 3]).survives_without("master-1"), Ok(()));
         assert_eq!(status(&[well; 3]).survives_without("master-3"), Ok(()));
         assert_eq!(status(&[well, well, ill]).survives_without("master-3"), Ok(()), "the ill one itself");

@@ -104,7 +104,8 @@ impl SessionSlot {
 impl SshNodes {
     /// Creates the access to nodes, with `identity` as the key of `user`.
     pub fn new(user: impl Into<String>, identity: Identity) -> Self {
-        let (slots, passwords) = (Mutex::default(), OperatorPasswords::default());
+        let slots = Mutex::default();
+        let passwords = OperatorPasswords::default();
         let drain_state = DrainState::default();
         Self {
             user: user.into(),

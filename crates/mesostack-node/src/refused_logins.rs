@@ -55,7 +55,8 @@ impl LoginResults {
 
     /// Notes the result of a login. The error of a master on the way to an agent says nothing about the agent.
     pub(super) fn note(&self, node: &Node, target: &remote::Target, error: Option<&remote::Error>) {
-        let (node, own) = (NodeName { role: node.role, number: node.number }, target.to_string());
+        let node = NodeName { role: node.role, number: node.number };
+        let own = target.to_string();
         let last = match error {
             Some(remote::Error::Unreachable { last, .. }) => Some(&**last),
             other => other,

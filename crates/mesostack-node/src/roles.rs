@@ -87,9 +87,10 @@ impl RoleChange {
     /// # Errors
     /// The pods and applications that cannot.
     pub fn check(&self) -> Result<(), RoleConflict> {
-        match self.unmovable.is_empty() {
-            true => Ok(()),
-            false => Err(RoleConflict { role: self.to.clone(), unmovable: self.unmovable.clone() }),
+        if self.unmovable.is_empty() {
+            Ok(())
+        } else {
+            Err(RoleConflict { role: self.to.clone(), unmovable: self.unmovable.clone() })
         }
     }
 }
@@ -97,13 +98,15 @@ impl RoleChange {
 impl fmt::Display for RoleChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { from, to, restarts, .. } = self;
-        match from == to {
-            true => write!(f, "Marathon's applications get its role {to}; ")?,
-            false => write!(f, "Marathon's role changes from {from} to {to}; ")?,
+        if from == to {
+            write!(f, "Marathon's applications get its role {to}; ")?
+        } else {
+            write!(f, "Marathon's role changes from {from} to {to}; ")?
         }
-        match restarts.is_empty() {
-            true => f.write_str("no application restarts"),
-            false => write!(f, "these applications restart: {}", restarts.join(", ")),
+        if restarts.is_empty() {
+            f.write_str("no application restarts")
+        } else {
+            write!(f, "these applications restart: {}", restarts.join(", "))
         }
     }
 }

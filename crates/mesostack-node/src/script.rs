@@ -59,9 +59,12 @@ pub(super) fn only_firewall_script() -> String {
 
 /// Script that prints those of a master's services that the configuration restarts or stops. Needs root and bash.
 pub(super) fn outdated_script(configuration: &Configuration) -> String {
-    let wanted = |unit| match configuration.enable.contains(&unit) {
-        true => configuration.restart_digest(unit),
-        false => "stopped".to_owned(),
+    let wanted = |unit| {
+        if configuration.enable.contains(&unit) {
+            configuration.restart_digest(unit)
+        } else {
+            "stopped".to_owned()
+        }
     };
     prelude()
         .array("SERVICES", unit_names(&Unit::OF_MASTERS))

@@ -94,7 +94,8 @@ pub enum SecretPart {
 
 /// Creates the files of a node that consist of secrets.
 pub(super) fn files(masters: &[Node], own: &Node, protection: Protection) -> Vec<File> {
-    let (generations, generation) = (protection.generations(), protection.generation);
+    let generations = protection.generations();
+    let generation = protection.generation;
     let root = |path, secret, read_by: &[Unit]| File::secret(path, "root:root", secret, read_by);
     let mut files = vec![root(OPERATOR_FILE, SecretPart::Operator { role: own.role, generation }, &[])];
     if own.role == Role::Agent {
@@ -114,7 +115,8 @@ pub(super) fn files(masters: &[Node], own: &Node, protection: Protection) -> Vec
     let master = &[Unit::MesosMaster];
     files.push(root(SECRETS_FILE, SecretPart::Everything { generations: generations.clone() }, &[]));
     if protection.accepted.authentication {
-        let (marathon, frameworks) = (MastersPasswords::used(protection), protection.logins.frameworks);
+        let marathon = MastersPasswords::used(protection);
+        let frameworks = protection.logins.frameworks;
         let secret = SecretPart::Principals { generations, marathon, frameworks };
         files.push(root(authentication::MASTER_CREDENTIALS_FILE, secret, master));
     }

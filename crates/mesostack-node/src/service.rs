@@ -132,10 +132,13 @@ impl Service {
     pub(super) fn script_after_daemons(&self, files: &[File]) -> Script {
         match self.start {
             Start::AfterDaemons(script) => script(files),
-            Start::WhenChanged { paths, .. } => match files.iter().any(|file| paths.contains(&&*file.path)) {
-                true => restart_when_changed(self.name, self.units, paths),
-                false => remove(self.name, self.units, paths),
-            },
+            Start::WhenChanged { paths, .. } => {
+                if files.iter().any(|file| paths.contains(&&*file.path)) {
+                    restart_when_changed(self.name, self.units, paths)
+                } else {
+                    remove(self.name, self.units, paths)
+                }
+            }
             _ => Script::default(),
         }
     }

@@ -50,9 +50,10 @@ pub(super) async fn set_up_with_elections(
         let command = Command::new(script).as_root();
         session.run_checked(what, &command, deadline, |_, _| ()).await.map(|output| output.stdout_text())
     };
-    let outdated = match configuration.enable.contains(&Unit::MesosAgent) {
-        true => String::new(),
-        false => run("comparing the services' files", script::outdated_script(configuration)).await?,
+    let outdated = if configuration.enable.contains(&Unit::MesosAgent) {
+        String::new()
+    } else {
+        run("comparing the services' files", script::outdated_script(configuration)).await?
     };
     let outdated =
         Unit::ALL.into_iter().filter(|unit| outdated.lines().any(|line| line == unit.name())).collect();

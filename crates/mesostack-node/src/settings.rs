@@ -174,8 +174,10 @@ mod tests {
             Single,
             Double,
         }
-        let (mut value, mut at, mut characters) = (String::new(), At::Start, text.chars());
+        let mut at = At::Start;
+        let mut characters = text.chars();
         let mut end = 0;
+        let mut value = String::new();
         while let Some(c) = characters.next() {
             at = match (at, c) {
                 (At::Start, '\'') => At::Single,

@@ -54,7 +54,8 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let below_root = |text: &str| text.replace("/etc/", &format!("{}/", root.path().display()));
         let user = String::from_utf8(Command::new("id").arg("-un").output().unwrap().stdout).unwrap();
-        let (user, value) = (user.trim(), b"\0\xff'$(reboot)\r\n\n");
+        let user = user.trim();
+        let value = b"\0\xff'$(reboot)\r\n\n";
         let path = |name| root.path().join("task-secrets").join(user).join(name);
         for file in files(Protection { task_secrets: 1, ..Protection::none() }) {
             let path = std::path::PathBuf::from(below_root(&file.path));

@@ -92,7 +92,8 @@ mod tests {
     /// Starts a task in a container, with this process id as its executor's.
     fn task(work: &Path, container: &str, executor: u32) -> Process {
         let run = format!("slaves/S0/frameworks/F/executors/app one/runs/{container}");
-        let (sandbox, pids) = (work.join(&run), work.join("meta").join(&run).join("pids"));
+        let sandbox = work.join(&run);
+        let pids = work.join("meta").join(&run).join("pids");
         fs::create_dir_all(&sandbox).expect("a sandbox");
         fs::create_dir_all(&pids).expect("a folder");
         fs::write(pids.join("forked.pid"), executor.to_string()).expect("a process id");

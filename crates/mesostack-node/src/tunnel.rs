@@ -88,11 +88,13 @@ impl Tunnel {
                 tokio::time::sleep(ACCEPT_PAUSE).await;
                 continue;
             };
-            let (tunnel, report) = (Arc::clone(&tunnel), report.clone());
+            let tunnel = Arc::clone(&tunnel);
+            let report = report.clone();
             connections.spawn(async move {
                 if tunnel.is_mesos {
                     let connect = move || {
-                        let (tunnel, report) = (Arc::clone(&tunnel), report.clone());
+                        let tunnel = Arc::clone(&tunnel);
+                        let report = report.clone();
                         async move { tunnel.connect().await.inspect_err(|error| report(error)) }
                     };
                     mesos_interface::serve(accepted, connect).await;

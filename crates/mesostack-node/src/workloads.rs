@@ -81,9 +81,10 @@ impl SshNodes {
 
     async fn switch_offers(&self, masters: &[NodeEndpoint], agent: &str, is_active: bool) -> ChangeOutcome {
         let answer = self.ask_leading_master(masters, |master, deadline| async move {
-            let reply = match is_active {
-                true => master.reactivate(agent, deadline).await,
-                false => master.deactivate(agent, deadline).await,
+            let reply = if is_active {
+                master.reactivate(agent, deadline).await
+            } else {
+                master.deactivate(agent, deadline).await
             };
             match reply {
                 Ok(Reply::Leading(())) => Ok(Reply::Leading(ChangeOutcome::Accepted)),

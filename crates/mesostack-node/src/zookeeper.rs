@@ -52,7 +52,8 @@ pub(super) fn files(spec: &Spec, masters: u16, own: &Node, protection: Option<Pr
         options = format!("{options} {IGNORE_ACCESS_RIGHTS}");
     }
     if let Some(protection) = protection.filter(|protection| protection.accepted.authentication) {
-        (settings.mode, settings.owner) = (0o640, "root:zookeeper".to_owned());
+        settings.mode = 0o640;
+        settings.owner = "root:zookeeper".to_owned();
         settings.secret = Some(SecretPart::ZooKeeperOwner(MastersPasswords::newest(protection)));
         options = format!("{options} {QUIET_OWNER}");
     }

@@ -144,9 +144,12 @@ async fn carry_out(
     mut parts: Parts,
 ) -> Result<Written> {
     let operation = &with_existing_nodes(confirmed.operation, observed);
-    let apply = async |observed: &Observed, plan: Plan| match plan.is_empty() {
-        true => Ok(()),
-        false => confirmed.apply(Planned::new(&operation.desired, observed.clone(), plan)).await.map(drop),
+    let apply = async |observed: &Observed, plan: Plan| {
+        if plan.is_empty() {
+            Ok(())
+        } else {
+            confirmed.apply(Planned::new(&operation.desired, observed.clone(), plan)).await.map(drop)
+        }
     };
     // A snapshot that cannot be deleted does not prevent the backup.
     let room = apply(observed, plans.room).await;
@@ -170,8 +173,9 @@ async fn carry_out(
 
 /// Asks the agents to write what they still have in memory. An agent that does not answer gets its snapshot all the same.
 async fn flush_disks(operation: &Operation<'_>, observed: &Observed) -> Result<()> {
-    let (nodes, spec, deadline) =
-        (operation.nodes()?, &operation.desired.spec, Instant::now() + HEALTH_TIMEOUT);
+    let nodes = operation.nodes()?;
+    let spec = &operation.desired.spec;
+    let deadline = Instant::now() + HEALTH_TIMEOUT;
     let agents =
         operation.desired.agents(observed).into_iter().filter(|agent| observed.runs(&host_name(spec, agent)));
     let agents =
@@ -188,7 +192,8 @@ fn recipients(
     observed: &Observed,
     request: BackupRequest<'_>,
 ) -> Result<Vec<Recipient>> {
-    let (operators, recorded) = (&operation.desired.spec.access.operators, observed.record().operators());
+    let operators = &operation.desired.spec.access.operators;
+    let recorded = observed.record().operators();
     let keys = operators.iter().map(|one| (one.name.as_str(), one.key().map(ToString::to_string)));
     let shared = operation
         .desired
@@ -245,8 +250,9 @@ async fn write(
     request: BackupRequest<'_>,
     Parts { secrets, snapshots: plan, mut missing }: Parts,
 ) -> Result<Written> {
-    let (masters, nodes, cluster) =
-        (operation.inventory(observed).masters()?, operation.nodes()?, operation.desired.cluster());
+    let masters = operation.inventory(observed).masters()?;
+    let nodes = operation.nodes()?;
+    let cluster = operation.desired.cluster();
     let mut part = ClusterPart {
         public_address: observed.public_address().map(|address| address.address),
         agents: Vec::new(),

@@ -39,8 +39,8 @@ impl Operation<'_> {
         &self,
         observed: &Observed,
     ) -> Result<Option<CertificateCopies>> {
-        let (masters, deadline) =
-            (self.inventory(observed).masters_in_service(), Instant::now() + MASTERS_TIMEOUT);
+        let masters = self.inventory(observed).masters_in_service();
+        let deadline = Instant::now() + MASTERS_TIMEOUT;
         let Ok(nodes) = self.nodes() else { return Ok(None) };
         let asking = join_all(masters.iter().map(|at| nodes.given_certificates(at, deadline)));
         let answers = self.cancellable(OBSERVE_TIMEOUT, async { Ok(asking.await) }).await?;

@@ -76,9 +76,13 @@ impl KnownCloud {
     }
 
     fn note_reading(&mut self, read: Result<Observed>) -> Result<()> {
-        (self.asked_at, self.has_changed) = (Some(Instant::now()), false);
+        self.asked_at = Some(Instant::now());
+        self.has_changed = false;
         match read {
-            Ok(observed) => (self.observed, self.error) = (Some(observed), None),
+            Ok(observed) => {
+                self.observed = Some(observed);
+                self.error = None;
+            }
             // The nodes can still be asked.
             Err(error) if self.observed.is_some() && !error.is::<Interrupted>() => {
                 self.error = Some(error.to_string());
@@ -109,7 +113,8 @@ mod tests {
 
     /// Counts the readings of the cloud while the nodes are asked for an hour.
     async fn count(problems_at: impl Fn(u64) -> Vec<Problem>) -> usize {
-        let (mut cloud, mut readings) = (KnownCloud::default(), 0);
+        let mut cloud = KnownCloud::default();
+        let mut readings = 0;
         for round in 0..720 {
             if cloud.is_due() {
                 cloud.note_reading(Ok(Observed::default())).unwrap();

@@ -50,7 +50,8 @@ impl<'a> Inventory<'a> {
 
     /// Returns the addresses and the host key that the cloud has for a node, whether the node is real or simulated.
     pub(super) fn recorded_endpoint(self, node: Node) -> Result<NodeEndpoint> {
-        let (spec, observed) = (&self.desired.spec, self.observed);
+        let spec = &self.desired.spec;
+        let observed = self.observed;
         let missing = |what: &str| {
             let message = format!("cluster {} has no {what}", spec.cluster.name);
             let obstacle = self.obstacle_to_changes();
@@ -173,7 +174,8 @@ impl<'a> Inventory<'a> {
         nodes: &dyn Services,
         deadline: Instant,
     ) -> Result<Status> {
-        let (spec, observed) = (&self.desired.spec, self.observed);
+        let spec = &self.desired.spec;
+        let observed = self.observed;
         if let Some(since) = observed.stopped_since().map(node::one_line) {
             let running =
                 spec.masters().len() + self.desired.agents(observed).len() - self.absent_nodes().len();

@@ -49,8 +49,10 @@ pub(super) async fn ask_masters(
     recorded: Protection,
     help: &str,
 ) -> Result<(Option<Secrets>, Option<UserError>)> {
-    let (nodes, deadline) = (operation.nodes()?, Instant::now() + HEALTH_TIMEOUT);
-    let (spec, inventory) = (&operation.desired.spec, operation.inventory(observed));
+    let nodes = operation.nodes()?;
+    let deadline = Instant::now() + HEALTH_TIMEOUT;
+    let spec = &operation.desired.spec;
+    let inventory = operation.inventory(observed);
     let masters = spec.masters().into_iter().filter(|master| observed.runs(&node::host_name(spec, master)));
     let reading = masters.map(async |master| {
         let failure = format!("the named logins and the secrets of {} could not be read", master.name());
@@ -99,7 +101,8 @@ pub(super) async fn give_to_new_masters(
     let operation = confirmed.operation;
     if let Some(secrets) = kept {
         // A set-up makes new secrets unless a master has some. So the machines start first, and are set up afterwards.
-        let (desired, earlier) = (planned.desired.clone(), planned.observed.clone());
+        let desired = planned.desired.clone();
+        let earlier = planned.observed.clone();
         planned.plan = planned.plan.infrastructure_only();
         // The next plan has the steps that have failed, and reports their errors. It does not know the disks of a restore.
         if let (Err(error), Some(_)) = (confirmed.apply(planned).await, &earlier.restore) {
@@ -114,9 +117,11 @@ pub(super) async fn give_to_new_masters(
 
 /// Gives the secrets to each new master that has none yet. One master is enough, since each set-up passes them on.
 async fn deliver(operation: &Operation<'_>, observed: &Observed, secrets: &Secrets) -> Result<()> {
-    let (masters, nodes) = (operation.inventory(observed).masters()?, operation.nodes()?);
+    let masters = operation.inventory(observed).masters()?;
+    let nodes = operation.nodes()?;
     let limit = operation.desired.spec.deadlines.set_up;
-    let (text, deadline) = (secrets.to_text(), operation.time_budget.step_deadline(limit));
+    let text = secrets.to_text();
+    let deadline = operation.time_budget.step_deadline(limit);
     let saving = masters.iter().map(async |at| match nodes.read_secrets(at, deadline).await? {
         Some(_) => Ok(()),
         None => nodes.save_secrets(at, &text, deadline).await,

@@ -101,7 +101,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
             return Err(UserError::new(message, help).into());
         }
         operation.check(&mut planned, APPLY_FIRST).await?;
-        let (secrets, plan) = (read_secrets(operation, &planned).await?, &planned.plan);
+        let secrets = read_secrets(operation, &planned).await?;
         let is_unknown = matches!(change, LoginChange::Remove(name) if secrets.logins.get(name).is_none());
         let logins = change.apply_to(secrets)?.logins.changes();
         // An interrupted change has saved the secrets without their tag, or has not configured all masters.
@@ -115,6 +115,7 @@ pub async fn change_logins(operation: &Operation<'_>, change: &LoginChange) -> R
         ];
         let restarts =
             restarts.into_iter().filter_map(|(what, restarts)| restarts.then_some(what)).collect::<Vec<_>>();
+        let plan = &planned.plan;
         let mut effects = after_plan(
             plan,
             &match restarts.is_empty() {
@@ -161,7 +162,8 @@ pub(super) async fn carry_out(
     mut planned: Planned,
     change: impl FnOnce(&Planned, Secrets) -> Result<Secrets>,
 ) -> Result<()> {
-    let (operation, mut repairs) = (confirmed.operation, Repairs::default());
+    let operation = confirmed.operation;
+    let mut repairs = Repairs::default();
     while repairs.needs(&planned.plan)? {
         let desired = planned.desired.clone();
         confirmed.apply(planned).await?;
@@ -170,8 +172,8 @@ pub(super) async fn carry_out(
     // The repairs can have added passwords.
     let secrets = change(&planned, read_secrets(operation, &planned).await?)?;
     let current = protection_of(&planned);
-    let (logins, task_secrets) =
-        (secrets.logins.changes(), secrets.of_tasks.changes.max(current.task_secrets));
+    let logins = secrets.logins.changes();
+    let task_secrets = secrets.of_tasks.changes.max(current.task_secrets);
     if (logins, task_secrets) == (current.logins, current.task_secrets) {
         return Ok(());
     }
@@ -217,11 +219,13 @@ pub(super) async fn plan(
 /// Limits the command to the masters that have their vote, if they are most but not all. Otherwise it changes the whole cluster.
 async fn without_absent_masters(operation: &Operation<'_>, observed: &Observed) -> Result<Desired> {
     let existing = operation.desired.existing(observed);
-    let (spec, inventory) = (&existing.spec, operation.inventory(observed));
+    let spec = &existing.spec;
+    let inventory = operation.inventory(observed);
     let runs = |master: &_| observed.runs(&node::host_name(spec, master));
     let running =
         spec.masters().into_iter().filter(runs).filter_map(|master| inventory.endpoint(master).ok());
-    let (running, nodes) = (running.collect::<Vec<_>>(), operation.nodes()?);
+    let running = running.collect::<Vec<_>>();
+    let nodes = operation.nodes()?;
     let asking = async { Ok(nodes.status(&running, &[], Instant::now() + HEALTH_TIMEOUT).await) };
     let status = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;
     let (present, absent): (Vec<_>, Vec<_>) =
@@ -249,7 +253,8 @@ fn masters(
 
 /// Asks the masters, and returns the secrets with the newest logins.
 pub(super) async fn read_secrets(operation: &Operation<'_>, planned: &Planned) -> Result<Secrets> {
-    let (masters, nodes) = (masters(operation, planned)?, operation.nodes()?);
+    let masters = masters(operation, planned)?;
+    let nodes = operation.nodes()?;
     let deadline = operation.time_budget.step_deadline(OBSERVE_TIMEOUT);
     let reading = async {
         let texts = try_join_all(masters.iter().map(|master| nodes.read_secrets(master, deadline))).await;
@@ -269,7 +274,8 @@ pub(super) async fn read_secrets(operation: &Operation<'_>, planned: &Planned) -
 
 async fn save_secrets(operation: &Operation<'_>, masters: &[NodeEndpoint], secrets: &Secrets) -> Result<()> {
     let nodes = operation.nodes()?;
-    let (text, deadline) = (secrets.to_text(), operation.time_budget.step_deadline(OBSERVE_TIMEOUT));
+    let text = secrets.to_text();
+    let deadline = operation.time_budget.step_deadline(OBSERVE_TIMEOUT);
     let saving = async {
         let saved =
             try_join_all(masters.iter().map(|master| nodes.save_secrets(master, &text, deadline))).await;

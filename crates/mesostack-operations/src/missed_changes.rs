@@ -28,9 +28,10 @@ impl Inventory<'_> {
 
     /// Lists the nodes that have missed a change of the operators. They do not make the cluster unhealthy.
     pub fn outdated_operators(self) -> Vec<Problem> {
-        let (record, listed) = (self.observed.record(), &self.desired.spec.access.operators);
+        let record = self.observed.record();
         let operators = record.operators();
         let machines = self.observed.machines.iter().filter(|machine| machine.state.is_usable());
+        let listed = &self.desired.spec.access.operators;
         let outdated =
             machines.map(|machine| &machine.reference.name).filter(|name| match operators.is_empty() {
                 // A run has created this machine and was interrupted, and the file has lost its first operators since.
@@ -44,7 +45,8 @@ impl Inventory<'_> {
     /// Returns a problem of all nodes if the file has other operators than the cluster. Returns none if a key is unreadable.
     pub fn unapplied_operators(self) -> Option<Problem> {
         let operators = &self.desired.spec.access.operators;
-        let (listed, recorded) = (OperatorList::of(operators), self.observed.record().operators());
+        let listed = OperatorList::of(operators);
+        let recorded = self.observed.record().operators();
         let mut names = [recorded.names_without(&listed), listed.names_without(&recorded)].concat();
         names.sort();
         names.dedup();
@@ -69,23 +71,21 @@ impl Inventory<'_> {
         });
         let (saved, mut agents) =
             tokio::join!(join_all(reading), self.agents_behind(recorded, nodes, deadline));
-        let (mut masters, saved) = (self.with_machines(Role::Master), saved.iter().flatten());
-        let of_agents = match saved.clone().any(|one| one.of_tasks.changes > recorded.task_secrets) {
-            true => {
-                agents = self.with_machines(Role::Agent);
-                Cause::ChangeInterrupted("secrets")
-            }
-            false => Cause::ChangeMissed("secrets"),
+        let mut masters = self.with_machines(Role::Master);
+        let saved = saved.iter().flatten();
+        let of_agents = if saved.clone().any(|one| one.of_tasks.changes > recorded.task_secrets) {
+            agents = self.with_machines(Role::Agent);
+            Cause::ChangeInterrupted("secrets")
+        } else {
+            Cause::ChangeMissed("secrets")
         };
-        let of_masters = match saved.clone().any(|one| one.logins.changes() > recorded.logins) {
-            true => Cause::ChangeInterrupted("credentials"),
-            false => {
-                let is_unfinished = self.observed.record().is_reconfiguring_masters();
-                masters.retain(|one| {
-                    recorded.logins.all > 0 && (is_unfinished || !self.has_finished_set_up(one))
-                });
-                Cause::ChangeMissed("credentials")
-            }
+        let of_masters = if saved.clone().any(|one| one.logins.changes() > recorded.logins) {
+            Cause::ChangeInterrupted("credentials")
+        } else {
+            let is_unfinished = self.observed.record().is_reconfiguring_masters();
+            masters
+                .retain(|one| recorded.logins.all > 0 && (is_unfinished || !self.has_finished_set_up(one)));
+            Cause::ChangeMissed("credentials")
         };
         let masters = masters.iter().map(|one| Problem::of(&one.name(), of_masters.clone()));
         masters.chain(agents.iter().map(|one| Problem::of(&one.name(), of_agents.clone()))).collect()

@@ -37,7 +37,8 @@ impl NodeImage {
 impl Inventory<'_> {
     /// Lists the images of the nodes that mesostack has created. The manifests of the `known` images are not read again.
     pub async fn images(self, ssh: &SshNodes, known: &[NodeImage], deadline: Instant) -> Vec<NodeImage> {
-        let (mut images, absent) = (BTreeMap::<&Id, Vec<Node>>::new(), self.absent_nodes());
+        let mut images = BTreeMap::<&Id, Vec<Node>>::new();
+        let absent = self.absent_nodes();
         for node in [self.desired.spec.masters(), self.desired.agents(self.observed)].concat() {
             if let Some(machine) = self.machine(&node).filter(|machine| !self.observed.is_adopted(machine)) {
                 images.entry(&machine.template.id).or_default().push(node);

@@ -254,7 +254,8 @@ pub(super) fn after_plan(plan: &Plan, text: &str) -> String {
 /// Names what changes for users. Returns `None` without a change.
 fn overview(current: Protection, goal: Goal) -> Option<String> {
     current.next(goal)?;
-    let (added, removed) = (goal.measures.without(current.required), current.required.without(goal.measures));
+    let added = goal.measures.without(current.required);
+    let removed = current.required.without(goal.measures);
     let changed = added.or(current.accepted.without(goal.measures));
     let mut text = match changed.names() == ["encryption"]
         && current.other_generation.is_none()
@@ -297,7 +298,8 @@ async fn change_data_access(
     access: DataAccess,
 ) -> Result<Result<()>> {
     let operation = confirmed.operation;
-    let (masters, nodes) = (operation.inventory(observed).masters()?, operation.nodes()?);
+    let masters = operation.inventory(observed).masters()?;
+    let nodes = operation.nodes()?;
     let changing = async {
         let mut changed = Err(miette!("no master answers"));
         for master in &masters {
@@ -328,7 +330,8 @@ mod tests {
 
     #[test]
     fn rotate_continues_only_its_own_interrupted_change() {
-        let (rotate, mut state) = (Change::NewPasswords { all: false }, Protection::none());
+        let rotate = Change::NewPasswords { all: false };
+        let mut state = Protection::none();
         let mut allowed = Vec::new();
         for generation in [1, 2] {
             while let Some((_, next)) =

@@ -63,9 +63,10 @@ impl RecoverOverview {
             [] => "no master is left\n".to_owned(),
             left => format!("left of the masters: {}\n", left.join(", ")),
         };
-        text.push_str(match self.continues {
-            true => "an interrupted recovery is continued\n",
-            false => "all masters get new virtual machines\n",
+        text.push_str(if self.continues {
+            "an interrupted recovery is continued\n"
+        } else {
+            "all masters get new virtual machines\n"
         });
         text.push_str(&match &self.backup {
             Some(file) => format!(
@@ -165,8 +166,9 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
         let nodes = names.filter_map(|name| node_of(desired.cluster(), name));
         let masters = nodes.filter(|node| node.role == Role::Master).collect();
         Ok(Proposal::replacing(masters, Some(question), planned, async move |confirmed, expected| {
-            let (desired, backup) = (&expected.desired, overview.backup.as_deref());
+            let backup = overview.backup.as_deref();
             kept.iter().zip(&beside).try_for_each(|(secrets, backup)| kept_secrets::save(secrets, backup))?;
+            let desired = &expected.desired;
             if is_lost {
                 let removal = plan_masters_removal(desired, &observed, backup.map(noted_path).as_deref());
                 confirmed.apply(Planned::new(desired, observed, removal)).await?;
@@ -212,7 +214,8 @@ async fn create_masters(
     (backup, kept): (Option<&Path>, Option<&Secrets>),
     folder: &Path,
 ) -> Result<Recovered> {
-    let (operation, observed) = (confirmed.operation, planned.observed.clone());
+    let operation = confirmed.operation;
+    let observed = planned.observed.clone();
     let creating =
         async { confirmed.apply(kept_secrets::give_to_new_masters(confirmed, planned, kept).await?).await };
     let created = Box::pin(creating).await;
@@ -312,7 +315,8 @@ fn masters_in(operation: &Operation<'_>, observed: &Observed, state: MachineStat
 
 /// Saves the newest data that a master still has. A dry run only returns the name of the file.
 async fn save(operation: &Operation<'_>, observed: &Observed, folder: &Path) -> Result<PathBuf> {
-    let (nodes, cluster) = (operation.nodes()?, operation.desired.cluster());
+    let nodes = operation.nodes()?;
+    let cluster = operation.desired.cluster();
     let masters = operation.inventory(observed).masters()?;
     let file = folder.join(backup::default_name(&format!("{cluster}-before-recovery"), Timestamp::now()));
     if operation.command.is_dry_run() {

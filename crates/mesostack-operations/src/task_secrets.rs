@@ -36,7 +36,8 @@ pub async fn put_secret(
     let change = |planned: &Planned, mut secrets: Secrets| {
         secrets.of_tasks.put(name, secret, protection_of(planned).task_secrets);
         if secrets.of_tasks.is_too_large() {
-            let (count, size) = (TaskSecrets::MAX_COUNT, TaskSecrets::MAX_TOTAL_SIZE);
+            let count = TaskSecrets::MAX_COUNT;
+            let size = TaskSecrets::MAX_TOTAL_SIZE;
             let message = format!("a cluster has at most {count} secrets, with {size} bytes in all");
             return Err(UserError::new(message, "`mesostack secrets remove` makes room").into());
         }
@@ -51,12 +52,13 @@ pub async fn put_secret(
             let message = format!("the cluster has no secret {name}");
             return Err(UserError::new(message, "`mesostack secrets list` shows its secrets").into());
         }
-        let (plan, changes) = (&planned.plan, secrets.changes > protection_of(&planned).task_secrets);
+        let changes = secrets.changes > protection_of(&planned).task_secrets;
         let effect = match changes {
             false => "The secrets stay as they are.".to_owned(),
             true if secret.users.is_empty() => format!("All nodes lose the secret {name}. No task restarts."),
             true => format!("All agents get the secret {name}. No task restarts."),
         };
+        let plan = &planned.plan;
         let effects = after_plan(plan, &effect);
         if operation.command.is_dry_run() {
             operation.show(
@@ -86,7 +88,8 @@ pub async fn put_secret(
 
 /// Checks that each agent has the last change.
 async fn check_agents(operation: &Operation<'_>) -> Result<()> {
-    let (observed, nodes) = (operation.observe(&operation.desired).await?, operation.nodes()?);
+    let observed = operation.observe(&operation.desired).await?;
+    let nodes = operation.nodes()?;
     let deadline = operation.time_budget.step_deadline(OBSERVE_TIMEOUT);
     let asking = async { Ok(operation.inventory(&observed).outdated_secrets(&*nodes, deadline).await) };
     let problems = operation.cancellable(OBSERVE_TIMEOUT, asking).await?;

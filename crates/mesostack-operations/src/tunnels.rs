@@ -48,8 +48,9 @@ pub(super) async fn check(
             "`mesostack plan` says why the node cannot be set up. Run this command again when that is mended";
         return Err(UserError::new(format!("{node} has no key for WireGuard"), help).into());
     }
-    let (nodes, mut tries) = (operation.nodes()?, 0);
+    let nodes = operation.nodes()?;
     let endpoints = operation.inventory(&planned.observed).condition_endpoints(&Status::default(), true);
+    let mut tries = 0;
     let trying = async {
         loop {
             let conditions =

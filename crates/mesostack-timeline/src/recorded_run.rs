@@ -191,7 +191,8 @@ impl RecordBuilder {
             Event::JobDone { work, job, error } => {
                 let mut jobs = self.step(&work).jobs.iter_mut();
                 if let Some(known) = jobs.find(|known| known.id == job) {
-                    (known.to, known.error) = (t, error);
+                    known.to = t;
+                    known.error = error;
                 }
             }
             Event::Done { work, detail, .. } => self.end(&work, t, StepEnd::Done(detail)),
@@ -220,7 +221,8 @@ impl RecordBuilder {
     fn end(&mut self, work: &Work, t: Duration, end: StepEnd) {
         let step = self.step(work);
         step.started.get_or_insert(t);
-        (step.ended, step.end) = (Some(t), end);
+        step.ended = Some(t);
+        step.end = end;
     }
 
     fn step(&mut self, work: &Work) -> &mut Step {

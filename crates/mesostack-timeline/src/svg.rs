@@ -182,7 +182,8 @@ fn draw_bar(out: &mut String, record: &RecordedRun, picture: &Layout, bar: &Bar,
         y + 3.0,
     );
     for job in &step.jobs {
-        let (from, to) = (scale.x(job.from), scale.x(job.to));
+        let from = scale.x(job.from);
+        let to = scale.x(job.to);
         let _ = write!(
             out,
             "<rect class=\"job\" x=\"{from:.1}\" y=\"{}\" width=\"{:.1}\" height=\"3\"/>",
@@ -213,7 +214,8 @@ fn draw_path(out: &mut String, picture: &Layout, scale: &Scale) {
         let (Some((from_y, from)), Some((to_y, to))) = (place(pair[0].step), place(pair[1].step)) else {
             continue;
         };
-        let (x, next) = (scale.x(from.to), scale.x(to.from));
+        let x = scale.x(from.to);
+        let next = scale.x(to.from);
         let _ = writeln!(out, "<path class=\"path\" d=\"M{x:.1} {from_y}V{to_y}H{next:.1}\"/>");
     }
 }

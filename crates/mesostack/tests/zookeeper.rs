@@ -163,7 +163,8 @@ fn leads_with(answers: &[(Node, MntrReply)], followers: u32) -> bool {
 async fn three_masters_survive_the_loss_of_their_leader_and_marathon_starts_a_new_election() {
     let mut ensemble = Ensemble::start(Ipv4Addr::new(127, 91, 1, 0), 3);
     let answers = ensemble.wait_until("an ensemble of three", |answers| leads_with(answers, 2)).await;
-    let (old, follower) = (leaders(&answers)[0], (leaders(&answers)[0] + 1) % 3);
+    let old = leaders(&answers)[0];
+    let follower = (leaders(&answers)[0] + 1) % 3;
     let latch = ["/marathon", "/marathon/leader-curator", "/marathon/leader-curator/_c_1-latch-0"];
     ensemble.shell(follower, "secret", &latch.map(|path| format!("create {path} x")));
     let of_follower =
@@ -272,7 +273,8 @@ fn join(address: &str) -> String {
 #[tokio::test]
 async fn a_restart_removes_only_the_ended_master_from_the_election() {
     let mut ensemble = Ensemble::standalone(Ipv4Addr::new(127, 91, 3, 0)).await;
-    let (own, master) = (ensemble.address(0), [Unit::MesosMaster].into());
+    let own = ensemble.address(0);
+    let master = [Unit::MesosMaster].into();
     // The second candidate has an address that begins like this master's.
     let root = "create /mesos x world:anyone:r,auth::cdrwa".to_owned();
     ensemble.shell(0, "secret", &[root, join(&own), join(&format!("{own}1"))]);

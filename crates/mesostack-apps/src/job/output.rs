@@ -86,7 +86,8 @@ impl OutputReader {
                 }
             }
             Source::Marked(path, marker_at) => {
-                let (files, marker_at) = (files(path), *marker_at);
+                let files = files(path);
+                let marker_at = *marker_at;
                 self.read_marked(files, marker_at).await?;
             }
             Source::Unmarked(path, position) => {
@@ -105,7 +106,8 @@ impl OutputReader {
         self.has_more = true;
         if let Some((at, _)) = find_marker(&part, &self.start_marker) {
             let at = offset + at as u64;
-            (self.source, self.offset) = (Source::Marked(files.1, at), at + length);
+            self.source = Source::Marked(files.1, at);
+            self.offset = at + length;
         } else if find_marker(&part, &self.exit_marker).is_some()
             || files.size(OutputFile::Rotated).await? > 0
         {
@@ -129,8 +131,9 @@ impl OutputReader {
             .take_while(|start| *start < size)
             .map(|start| files.read(OutputFile::Present, start, Agent::MAX_READ.min(size - start)))
             .collect::<Vec<_>>();
-        let (mut parts, mut bytes, mut end) =
-            (stream::iter(requests).buffered(PARALLEL_PARTS), Vec::new(), self.offset);
+        let mut parts = stream::iter(requests).buffered(PARALLEL_PARTS);
+        let mut bytes = Vec::new();
+        let mut end = self.offset;
         while let Some(part) = parts.next().await {
             match part {
                 Err(_) if end > self.offset => break,
@@ -149,7 +152,8 @@ impl OutputReader {
                 if bytes.len() as u64 != end - self.offset {
                     self.loss = Some("the agent has changed bytes that are not UTF-8");
                 }
-                (self.offset, self.has_more) = (end, end < size);
+                self.offset = end;
+                self.has_more = end < size;
                 self.add(&bytes);
             }
             _ => self.continue_unmarked(files),
@@ -169,13 +173,15 @@ impl OutputReader {
         self.pending.extend_from_slice(bytes);
         if let Some((at, code)) = find_marker(&self.pending, &self.exit_marker) {
             self.pending.truncate(at);
-            (self.exit_code, self.has_more) = (Some(u8::try_from(code).unwrap_or(u8::MAX)), false);
+            self.exit_code = Some(u8::try_from(code).unwrap_or(u8::MAX));
+            self.has_more = false;
         }
     }
 
     /// Takes the bytes that have been read. Without `is_last`, the possible start of the exit marker stays.
     pub(super) fn take(&mut self, is_last: bool) -> Vec<u8> {
-        let (marker, all) = (self.exit_marker.as_bytes(), self.pending.len());
+        let marker = self.exit_marker.as_bytes();
+        let all = self.pending.len();
         let end = (all.saturating_sub(marker.len() + NUMBER_LENGTH)..all)
             .find(|at| self.pending[*at..].iter().zip(marker).all(|(byte, wanted)| byte == wanted))
             .filter(|_| !is_last && self.exit_code.is_none());
@@ -186,7 +192,8 @@ impl OutputReader {
 
 /// Finds a marker whose line is complete. Returns the marker's offset and its number.
 fn find_marker(bytes: &[u8], marker: &str) -> Option<(usize, u64)> {
-    let ((first, others), mut rest) = (marker.as_bytes().split_first()?, bytes);
+    let (first, others) = marker.as_bytes().split_first()?;
+    let mut rest = bytes;
     // `skip_until` is fast also in a build without optimisation.
     while !rest.is_empty() {
         rest.skip_until(*first).ok()?;

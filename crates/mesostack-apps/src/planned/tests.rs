@@ -46,7 +46,8 @@ fn a_plan_says_what_the_real_marathon_did() {
 
 #[test]
 fn a_second_plan_may_not_remove_what_was_deployed_during_the_question() {
-    let (old, group) = (json!({ "id": "/shop/old" }), json!({ "id": "/shop", "apps": [] }));
+    let old = json!({ "id": "/shop/old" });
+    let group = json!({ "id": "/shop", "apps": [] });
     let with_volume = |id| json!({ "id": id, "container": { "volumes": [{ "persistent": { "size": 1 } }] } });
     let confirmed = plan(&with_apps(std::slice::from_ref(&old)), &group);
     let checked = |apps: &[Value]| {

@@ -189,7 +189,8 @@ fn logs(probe: &Probe) -> String {
 }
 
 fn task_failure(probe: &Probe, message: &str, seen: &Observation) -> Failure {
-    let (image, message) = (&probe.image, one_line(message));
+    let image = &probe.image;
+    let message = one_line(message);
     if probe.kind.has_image() && PULL_FAILURES.iter().any(|part| message.contains(part)) {
         return Failure::new(format!("the image {image} could not be pulled: {message}"), other_image(probe));
     }

@@ -171,7 +171,8 @@ fn plan(request: &VerifyRequest<'_>, placement: &Placement) -> (Vec<Probe>, Vec<
     // The memory controller of ClusterD 0.9 refuses the container in which such a check runs.
     let checks_pod = !(matches!(packages, Packages::ClusterD { .. }) && request.spec.task_features().limits);
     let run = format!("{:06x}", rand::random_range(0..1_u32 << 24));
-    let (mut probes, mut checks) = (Vec::new(), Vec::new());
+    let mut probes = Vec::new();
+    let mut checks = Vec::new();
     for place @ Place { node, gets_all, .. } in &placement.places {
         for kind in Kind::all(promised).into_iter().filter(|kind| *gets_all || *kind == Kind::Web) {
             let runs = kind == Kind::Web || *packages != Packages::StandIn;

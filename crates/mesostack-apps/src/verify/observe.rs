@@ -70,7 +70,8 @@ async fn create(
     deadline: Instant,
     stop: &CancellationToken,
 ) -> Result<(), Failure> {
-    let (kind, definition) = (probe.kind.definition_kind(), probe.definition());
+    let kind = probe.kind.definition_kind();
+    let definition = probe.definition();
     loop {
         let reason = match gateway.marathon.create(kind, &definition, request_deadline()).await {
             Ok(ChangeReply::Accepted | ChangeReply::Exists) => return Ok(()),
@@ -141,7 +142,8 @@ async fn observe_agent(
                 agent.executors(request_deadline()).await?.into_iter().rfind(|one| one.id.contains(&name));
         }
         let Some(Executor { id, directory, .. }) = executor else { return Ok(()) };
-        let (stdout, stderr) = (format!("{directory}/stdout"), format!("{directory}/stderr"));
+        let stdout = format!("{directory}/stdout");
+        let stderr = format!("{directory}/stderr");
         (seen.stdout, seen.stderr) = tokio::try_join!(
             agent.read_file(&stdout, request_deadline()),
             agent.read_file(&stderr, request_deadline())

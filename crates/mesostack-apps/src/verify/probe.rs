@@ -41,7 +41,9 @@ impl Kind {
     pub(super) fn all(tasks: Option<&Tasks>) -> Vec<Self> {
         let mut all = vec![Self::Web, Self::Pod];
         if let Some(tasks) = tasks {
-            all.extend(tasks.limits.then_some(Self::Memory));
+            if tasks.limits {
+                all.push(Self::Memory);
+            }
             all.push(Self::Volume);
             if tasks.docker {
                 all.extend([Self::DockerHost, Self::DockerBridge, Self::MesosImage, Self::MesosBridge]);
@@ -143,7 +145,8 @@ impl Probe {
 
     /// Returns the definition for Marathon. It is in no group, since a group can change the role and would stay behind.
     pub(super) fn definition(&self) -> Value {
-        let (web, busybox) = (include_str!("scripts/web.sh"), include_str!("scripts/busybox.sh"));
+        let web = include_str!("scripts/web.sh");
+        let busybox = include_str!("scripts/busybox.sh");
         let container = |kind: &str| json!({ "type": kind, "docker": { "image": self.image } });
         let host = json!([{ "port": 0 }]);
         let bridged = |script: &str, mut container: Value| {

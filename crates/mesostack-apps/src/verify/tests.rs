@@ -194,7 +194,8 @@ async fn probes_of_a_killed_run_are_removed_and_applications_of_users_stay() {
 
 #[tokio::test(start_paused = true)]
 async fn an_interruption_removes_everything_without_waiting_for_the_deadline() {
-    let (spec, began) = (spec("[tasks]"), Instant::now());
+    let spec = spec("[tasks]");
+    let began = Instant::now();
     let cluster = Cluster { launches_nothing: true, ..cluster_of(&spec) };
     let (report, cluster) = run(&spec, cluster, Duration::from_secs(5)).await;
     assert!(!cluster.created.is_empty());

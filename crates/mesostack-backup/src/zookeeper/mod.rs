@@ -96,7 +96,8 @@ impl Replay {
         if self.is_broken {
             return Err(input::invalid("a transaction log has a wrong checksum"));
         }
-        let (snapshot, tree) = (self.snapshot, &mut self.tree);
+        let snapshot = self.snapshot;
+        let tree = &mut self.tree;
         let mut last = self.last;
         let (bytes, end) = log::read(from, to, |transaction, record| {
             last = last.max(transaction);

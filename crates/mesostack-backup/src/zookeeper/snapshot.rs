@@ -68,7 +68,8 @@ pub(super) fn read(from: impl Read, to: impl Write, tree: &mut Tree) -> io::Resu
         }
         input.skip_buffer()?;
         input.long()?;
-        let (created, modified) = (input.long()?, input.long()?);
+        let created = input.long()?;
+        let modified = input.long()?;
         let _times = (input.long()?, input.long()?);
         let _versions = (input.int()?, input.int()?, input.int()?);
         let owner = input.long()?;

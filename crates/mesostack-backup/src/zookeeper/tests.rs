@@ -126,7 +126,8 @@ fn transactions_after_the_snapshot_complete_it() {
 
 #[test]
 fn a_further_log_ends_all_sessions_and_keeps_the_other_nodes() {
-    let ([_, (_, log)], folder) = (sample(), tempfile::tempdir().unwrap());
+    let [_, (_, log)] = sample();
+    let folder = tempfile::tempdir().unwrap();
     replayed(&[&log]).unwrap().end_sessions(folder.path()).unwrap();
     let contents = replayed(&[&log, &std::fs::read(folder.path().join("log.b")).unwrap()]).unwrap();
     assert_eq!((contents.last_transaction, contents.nodes, contents.ephemeral_nodes), (11, 6, 0));

@@ -54,7 +54,9 @@ impl Failure {
     pub(super) fn detached_job(&self) -> Option<DetachedJob> {
         match &self.error {
             StepError::Cloud(cloudstack::Error::Deadline { command, job, .. }) => {
-                let (step, command, job) = (self.step.clone(), command.clone(), job.to_string());
+                let step = self.step.clone();
+                let command = command.clone();
+                let job = job.to_string();
                 Some(DetachedJob { step, command, job })
             }
             _ => None,

@@ -87,7 +87,8 @@ pub async fn apply(plan: &Plan, context: &Context) -> Result<Applied, Unfinished
     let run = Run::new(plan, context);
     let concurrency_groups = context.limits.group_limits();
     run.engine().emit(Event::Graph { concurrency_groups, steps: plan.graph() });
-    let (work, actions) = (Work::new("check the limits"), plan.steps.iter().map(|step| &step.action));
+    let work = Work::new("check the limits");
+    let actions = plan.steps.iter().map(|step| &step.action);
     let checking = Box::pin(run.steps.check_unread_limits(&work, actions));
     if let Some(Err(error)) = context.stop.run_until_cancelled(checking).await {
         let failures = vec![Failure { step: work.0.to_string(), error }];
@@ -171,7 +172,8 @@ impl<'a> Run<'a> {
     /// Runs one step, and emits its events.
     async fn run_step(&self, at: usize) -> Result<(), StepError> {
         let action = &self.plan.steps[at].action;
-        let (phase, group) = (action.phase(), action.concurrency_group());
+        let phase = action.phase();
+        let group = action.concurrency_group();
         self.start_phase(phase);
         let work = Work::new(action.name());
         let started_at = Instant::now();
@@ -191,7 +193,8 @@ impl<'a> Run<'a> {
         }
         match &result {
             Ok(detail) => {
-                let (detail, took) = (detail.clone(), started_at.elapsed());
+                let detail = detail.clone();
+                let took = started_at.elapsed();
                 self.engine().emit(Event::Done { work, detail, took });
             }
             Err(error) => {

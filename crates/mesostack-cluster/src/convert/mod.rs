@@ -64,9 +64,10 @@ pub(super) fn virtual_machine(machine: resource::VirtualMachine, network: &Id) -
         offering: ResourceRef { id: machine.service_offering_id, name: machine.service_offering_name },
         template: ResourceRef { id: machine.template_id, name: machine.template_name },
         affinity_groups: machine.affinity_group.into_iter().map(|group| group.name).collect(),
-        key_pairs: match machine.key_pairs.is_empty() {
-            true => machine.key_pair.into_iter().collect(),
-            false => machine.key_pairs.0,
+        key_pairs: if machine.key_pairs.is_empty() {
+            machine.key_pair.into_iter().collect()
+        } else {
+            machine.key_pairs.0
         },
         host: machine.host_name.or(machine.host_id.map(|id| id.to_string())),
         size: Size {

@@ -226,9 +226,12 @@ impl Desired {
     pub fn protection(&self, observed: &Observed) -> Option<Protection> {
         let exists = observed.record().own_keys().next().is_some();
         let initial = || Protection::of_new_cluster(self.spec.security.measures).filter(|_| !exists);
-        let current = || match self.has_lost_secrets(observed) {
-            true => observed.protection().map(Protection::with_lost_secrets),
-            false => observed.protection(),
+        let current = || {
+            if self.has_lost_secrets(observed) {
+                observed.protection().map(Protection::with_lost_secrets)
+            } else {
+                observed.protection()
+            }
         };
         self.changes.protection.or_else(current).or_else(initial)
     }
@@ -278,7 +281,8 @@ impl Desired {
                 Role::Master => ("cluster.master_offering".into(), &*spec.cluster.master_offering),
                 Role::Agent => spec.cluster.agent_offering_of(node.group.as_deref()),
             };
-            let (host_name, offering) = (node::host_name(spec, &node), offering.to_owned());
+            let host_name = node::host_name(spec, &node);
+            let offering = offering.to_owned();
             let (root_disk_path, root_disk) = spec.cluster.root_disk_of(&node);
             let (size_prefix, size) = spec.cluster.custom_size_of(&node);
             WantedMachine {

@@ -70,7 +70,8 @@ impl Desired {
         groups: &BTreeSet<Option<String>>,
     ) -> Option<Vec<Node>> {
         let agents = self.agent_choice(observed);
-        let (wanted, kept) = (agents.numbers(), agents.kept());
+        let wanted = agents.numbers();
+        let kept = agents.kept();
         let mut highest = agents.taken().into_keys().chain(wanted.keys().copied()).max().unwrap_or(0);
         let groups = groups.iter().map(Option::as_deref);
         let groups = groups.filter(|group| wanted.values().any(|other| other == group));

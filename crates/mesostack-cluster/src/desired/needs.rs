@@ -49,7 +49,8 @@ impl Needs {
         missing: &[&WantedMachine],
         removal: impl Fn(&WantedMachine, &VirtualMachine) -> Removal,
     ) -> Self {
-        let (catalogue, mut needs) = (&observed.catalogue, Self::default());
+        let catalogue = &observed.catalogue;
+        let mut needs = Self::default();
         for wanted in missing {
             let old = observed.counted_machine(&wanted.host_name);
             let old_size = old.map(|old| {
@@ -59,7 +60,8 @@ impl Needs {
                 // A custom offering has no size.
                 known.copied().filter(|size| size.processors > 0).unwrap_or(old.size)
             });
-            let (size, old_size) = (wanted.new_size(catalogue), old_size.unwrap_or_default());
+            let size = wanted.new_size(catalogue);
+            let old_size = old_size.unwrap_or_default();
             let gib = wanted.new_root_disk_gib(catalogue).unwrap_or_default();
             let old_gib = old.map_or(0, |old| match old.size.root_disk_gib {
                 // A root disk that was not listed is at least as large as its template, and as its offering says.

@@ -12,8 +12,8 @@ impl Desired {
     /// Plans count on the end of the rules that others made for an adopted machine, and of those on a load balancer's port.
     pub(crate) fn may_keep(&self, observed: &Observed, machine: &VirtualMachine) -> bool {
         let is_in_the_way = |rule: &PortForwardingRule| {
-            let (ports, mut wanted) =
-                (rule.public_ports.0..=rule.public_ports.1, self.load_balancer_rules.iter());
+            let ports = rule.public_ports.0..=rule.public_ports.1;
+            let mut wanted = self.load_balancer_rules.iter();
             rule.machine == machine.reference.id && wanted.any(|wanted| ports.contains(&wanted.public_port))
         };
         !observed.is_adopted(machine) && !observed.port_forwarding_rules.iter().any(is_in_the_way)
@@ -41,10 +41,11 @@ impl Desired {
         wanted: &WantedMachine,
         machine: &VirtualMachine,
     ) -> bool {
-        let (catalogue, name) = (&observed.catalogue, machine.name_in_cloud.as_deref());
+        let name = machine.name_in_cloud.as_deref();
         // An agent's substitute keeps its address.
         let kept = machine.address.filter(|_| name.is_some() && !wanted.is_master());
         let node = Node { address: kept.unwrap_or(wanted.node.address), ..wanted.node.clone() };
+        let catalogue = &observed.catalogue;
         let made_from = catalogue.offerings.get(&wanted.offering).zip(wanted.requested_size(catalogue).ok());
         name.is_none_or(|name| name.starts_with(&wanted.host_name))
             && self.may_keep(observed, machine)

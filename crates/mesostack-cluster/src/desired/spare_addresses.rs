@@ -61,7 +61,8 @@ mod tests {
 
     #[test]
     fn spare_addresses_are_no_nodes_and_leave_room_for_growth() {
-        let (small, grown) = (desired(1, 2), desired(9, 100));
+        let small = desired(1, 2);
+        let grown = desired(9, 100);
         for seed in ["", "mesos-agent-1", "mesos-agent-2", "0c8e2f4a"] {
             let spare = small.spare_addresses(seed);
             assert_eq!(spare.len(), 16);

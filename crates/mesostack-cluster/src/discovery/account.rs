@@ -71,7 +71,8 @@ pub async fn read_allowance(client: &Client) -> Result<(Allowance, Vec<LimitOwne
         }
     };
     let Account { name, domain, domain_id, .. } = owners[0].account.clone();
-    let (mut domain, mut id) = (domain, domain_id);
+    let mut domain = domain;
+    let mut id = domain_id;
     while domain != ROOT_DOMAIN && !id.is_empty() && owners.len() <= MAX_DOMAINS {
         let listed = if_permitted(list_all(client, ListLimitsOfDomain::new(&id)).await)?;
         let Some(found) = listed.unwrap_or_default().pop() else {
@@ -81,10 +82,12 @@ pub async fn read_allowance(client: &Client) -> Result<(Allowance, Vec<LimitOwne
             allowance.remarks.push(remark);
             break;
         };
-        (domain, id) = (found.parent_domain.clone(), found.parent_domain_id.clone());
+        domain = found.parent_domain.clone();
+        id = found.parent_domain_id.clone();
         owners.push(found);
     }
-    (allowance.account, allowance.quotas) = (name, parse_limits(&owners[0].account));
+    allowance.account = name;
+    allowance.quotas = parse_limits(&owners[0].account);
     for quota in owners[1..].iter().flat_map(|domain| parse_limits(&domain.account)) {
         if allowance.quotas.iter().all(|own| own.resource != quota.resource) {
             allowance.quotas.push(Quota { limit: u64::MAX, used: 0, ..quota });

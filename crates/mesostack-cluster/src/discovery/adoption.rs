@@ -40,8 +40,8 @@ impl Observed {
         choice: NetworkChoice<'_>,
     ) -> Result<Result<(Self, Id), Obstacle>, Error> {
         let existing = async {
-            let (networks, balancers) =
-                (list_all(client, ListNetworks::new()), list_all(client, ListLoadBalancerRules::new()));
+            let networks = list_all(client, ListNetworks::new());
+            let balancers = list_all(client, ListLoadBalancerRules::new());
             Ok(try_join!(networks, balancers, list_all(client, ListSshKeyPairs::new()))?)
         };
         let ((mut networks, balancers, key_pairs), made_from) =
@@ -183,7 +183,8 @@ mod tests {
 
     #[test]
     fn network_is_chosen_only_if_it_is_the_right_one() {
-        let (one, other) = (network("a", "lab", &[]), network("b", "lab", &[]));
+        let one = network("a", "lab", &[]);
+        let other = network("b", "lab", &[]);
         let chosen =
             choose_network(&desired(3, 3), vec![one.clone(), other.clone()], NetworkChoice::Given("b"));
         assert_eq!(chosen.map(|network| network.reference.id), Ok(Id::from("b")));

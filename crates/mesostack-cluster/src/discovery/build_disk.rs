@@ -173,7 +173,8 @@ mod tests {
 
     #[test]
     fn vmware_is_asked_only_for_a_size_that_it_can_give() {
-        let (sized, offered) = ("[image]\nroot_disk = '8GB'", "[image]\noffering = 'five'");
+        let sized = "[image]\nroot_disk = '8GB'";
+        let offered = "[image]\noffering = 'five'";
         for (lines, gib, controller, deploy_as_is, expected) in [
             ("", 2, Some("pvscsi"), false, Ok((8, true))),
             ("", 2, Some("osdefault"), false, Ok((8, true))),
@@ -192,7 +193,8 @@ mod tests {
         ] {
             let details =
                 controller.iter().map(|name| ("rootDiskController".to_owned(), (*name).to_owned())).collect();
-            let (hypervisor, size) = ("VMware".to_owned(), Some(gib << 30));
+            let hypervisor = "VMware".to_owned();
+            let size = Some(gib << 30);
             let chosen = choose_for(
                 lines,
                 Template { hypervisor, size, details, deploy_as_is, ..Template::default() },

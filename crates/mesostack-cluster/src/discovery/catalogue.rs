@@ -136,7 +136,8 @@ impl Catalogue {
         if network.existing {
             return;
         }
-        let (wanted, needed) = (network.offering.as_str(), cluster_services(network.vpc.is_some()));
+        let wanted = network.offering.as_str();
+        let needed = cluster_services(network.vpc.is_some());
         let suits = |offering: &&NetworkOffering| network_offering_problem(offering, needed).is_none();
         // Of several offerings with the same name, only those count that can be used.
         let named =
@@ -167,7 +168,8 @@ impl Catalogue {
         let found = find_offering(path, wanted, offerings);
         let Ok(found) = found.map_err(|problem| self.problems.push(problem)) else { return };
         if let Some(offering) = offerings.iter().find(|offering| offering.id == found.id) {
-            let (processors, memory_mib) = (offering.cpu_number, offering.memory);
+            let processors = offering.cpu_number;
+            let memory_mib = offering.memory;
             let size = Size {
                 processors: processors.unwrap_or_default(),
                 processor_mhz: offering.cpu_speed.unwrap_or_default(),

@@ -59,8 +59,8 @@ impl Observed {
             .filter(|wanted| !self.data_disks.by_agent.contains_key(&wanted.host_name));
         let sizes = lacking.filter_map(|wanted| desired.data_disk_gib(&wanted.node)).collect::<BTreeSet<_>>();
         if let Some(zone) = self.catalogue.zone.as_ref().filter(|_| !sizes.is_empty()) {
-            let (offerings, capabilities) =
-                (ListDiskOfferings::new().zone_id(&zone.id), ListCapabilities::new());
+            let offerings = ListDiskOfferings::new().zone_id(&zone.id);
+            let capabilities = ListCapabilities::new();
             let (offerings, limits) =
                 futures::try_join!(client.list(&offerings), client.call(&capabilities))?;
             let custom = limits.custom_disk_offering_min_size.unwrap_or(1)
@@ -95,7 +95,8 @@ fn choose_within(
     }
     let fixed = offerings.iter().filter(|offering| !offering.is_customized).cloned().collect::<Vec<_>>();
     choose(&fixed, named, gib).map_err(|_| {
-        let (least, most) = (custom.start(), custom.end());
+        let least = custom.start();
+        let most = custom.end();
         let message = format!("a data disk cannot have {gib}GB: this cloud allows custom sizes from {least}GB to {most}GB");
         let help = "choose a size in that range, or ask the cloud's administrator for a disk offering with this size";
         Obstacle::new(path, message).with_help(help)

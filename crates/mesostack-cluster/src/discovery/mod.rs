@@ -89,9 +89,10 @@ impl Observed {
         if let Some(id) = observed.network.as_ref().map(|network| network.reference.id.clone()) {
             // In an existing network, the cluster's address is released alone, and others may have rules on it.
             let rules = async {
-                match observed.is_in_existing_network() {
-                    true => list_all(client, ListPortForwardingRules::new().network_id(&id)).await,
-                    false => Ok(Vec::new()),
+                if observed.is_in_existing_network() {
+                    list_all(client, ListPortForwardingRules::new().network_id(&id)).await
+                } else {
+                    Ok(Vec::new())
                 }
             };
             balancers.retain(|rule| rule.network_id == id && observed.is_in_existing_network());
@@ -258,8 +259,8 @@ impl Observed {
             listed.iter().cloned().map(|rule| load_balancer_rule(client, desired, rule)),
         );
         let forwards = desired.machines.iter().filter(|machine| machine.node.ssh_port.is_some()).count();
-        let (on_network, forwarded) =
-            (ListVirtualMachines::new().network_id(id), ListPortForwardingRules::new().network_id(id));
+        let on_network = ListVirtualMachines::new().network_id(id);
+        let forwarded = ListPortForwardingRules::new().network_id(id);
         let kind = self.network_kind();
         let (machines, addresses, mut firewall, egress, mut forwards, balancers) = try_join!(
             client.list_with_size_hint(&on_network, desired.machines.len()),
@@ -321,7 +322,8 @@ impl Observed {
     /// Notes the nodes whose default route leads into another network. Their answers to the public address take that route.
     fn note_other_default_networks(&mut self, machines: &[VirtualMachine]) {
         let Some(network) = &self.network else { return };
-        let (own, marked) = (&network.reference, network.record().marked_host_names());
+        let own = &network.reference;
+        let marked = network.record().marked_host_names();
         for machine in machines.iter().filter(|machine| marked.contains_key(machine.id.as_str())) {
             if let Some(other) = machine.nic.iter().find(|nic| nic.is_default && nic.network_id != own.id) {
                 let what = format!(

@@ -24,16 +24,16 @@ pub(super) fn find(
 ) -> Result<Observed, Error> {
     let spec = &desired.spec;
     let mut found = Observed::default();
-    let (mut described, mut outside) = (Vec::new(), Vec::new());
+    let mut described = Vec::new();
+    let mut outside = Vec::new();
     for network in networks {
         let is_outside = vpc.is_some() && network.vpc_id.as_ref() != vpc;
         let is_left = is_left_network(network, desired.cluster());
         let (network, display_text) = (convert::network(network), network.display_text.as_str());
         if is_left {
-            found
-                .removed
-                .networks
-                .extend(network.zone.matches(&spec.cloud.zone).then_some(network.reference));
+            if network.zone.matches(&spec.cloud.zone) {
+                found.removed.networks.push(network.reference);
+            }
             continue;
         }
         if !network.zone.matches(&spec.cloud.zone) {

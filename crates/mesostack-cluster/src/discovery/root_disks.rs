@@ -24,7 +24,8 @@ impl Observed {
         machines: &[VirtualMachine],
     ) -> Result<(), Error> {
         let has_size = desired.machines.iter().any(|wanted| wanted.root_disk.is_some());
-        let (last_set_up, marked) = (self.last_set_up(), self.record().marked_host_names());
+        let last_set_up = self.last_set_up();
+        let marked = self.record().marked_host_names();
         // A machine that is reinstalled is stopped meanwhile.
         let restarted = machines.iter().filter_map(|machine| {
             let last_set_up = last_set_up.filter(|time| machine.last_updated > Some(*time))?;

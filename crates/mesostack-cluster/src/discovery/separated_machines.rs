@@ -40,7 +40,8 @@ impl Observed {
             else {
                 continue;
             };
-            let (name, network) = (&machine.name, &network.reference.name);
+            let name = &machine.name;
+            let network = &network.reference.name;
             let message = format!(
                 "somebody has removed the virtual machine {name} of node {node} from network {network}"
             );

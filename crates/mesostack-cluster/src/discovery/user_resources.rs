@@ -62,10 +62,12 @@ impl Observed {
     pub(super) async fn check_redundant_routers(&mut self, client: &Client) -> Result<(), Error> {
         if self.surroundings.has_redundant_routers {
             let version = client.call(&ListCapabilities::new()).await?.cloudstack_version;
-            self.surroundings.remarks.extend(tier::is_before_4_19_2_or_4_20_1(&version).then(|| format!(
+            if tier::is_before_4_19_2_or_4_20_1(&version) {
+                self.surroundings.remarks.push(format!(
                 "the redundant routers of CloudStack {version} can keep a replaced node from getting its address over DHCP. If a new machine does \
                  not answer, restart the network, or its VPC, in CloudStack with \"clean up\""
-            )));
+            ));
+            }
         }
         Ok(())
     }
@@ -97,13 +99,13 @@ impl Observed {
                     self.surroundings.problems.extend(tier::obstacles_to_new(spec, vpc, networks));
                     let tiers =
                         networks.iter().filter(|network| network.vpc_id.as_ref() == Some(&vpc.id)).count();
-                    self.surroundings.remarks.extend((tiers >= USUAL_MAX_TIERS).then(|| {
-                        format!(
+                    if tiers >= USUAL_MAX_TIERS {
+                        self.surroundings.remarks.push(format!(
                             "the VPC {} has {tiers} tiers. CloudStack refuses another tier, unless its administrator has raised \
                              the limit of {USUAL_MAX_TIERS} (`vpc.max.networks`)",
                             vpc.name
-                        )
-                    }));
+                        ));
+                    }
                 }
             }
             _ => {}

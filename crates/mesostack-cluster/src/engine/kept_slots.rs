@@ -17,10 +17,7 @@ impl KeptSlots {
 
     /// Returns how many steps may run at the moment.
     pub(crate) fn left(&self) -> usize {
-        match self.is_closed() {
-            true => 0,
-            false => self.maximum.saturating_sub(self.kept.load(Ordering::Relaxed)),
-        }
+        if self.is_closed() { 0 } else { self.maximum.saturating_sub(self.kept.load(Ordering::Relaxed)) }
     }
 
     /// Keeps the slot of a step that is about to end.

@@ -61,7 +61,8 @@ impl Limits {
 impl From<&Spec> for Limits {
     /// Reads the limits from the specification.
     fn from(spec: &Spec) -> Self {
-        let (deadlines, parallel) = (&spec.deadlines, &spec.parallel);
+        let deadlines = &spec.deadlines;
+        let parallel = &spec.parallel;
         Self {
             short_job: deadlines.record,
             long_job: deadlines.machine,

@@ -142,7 +142,9 @@ impl Engine {
 
     /// Reports what a step waits for on a node.
     pub(super) fn emit_waiting_for_node(&self, work: &Work, node: &Node, waits_for: &str) {
-        let (work, node, waits_for) = (work.clone(), Some(node.name()), waits_for.to_owned());
+        let work = work.clone();
+        let node = Some(node.name());
+        let waits_for = waits_for.to_owned();
         self.emit(Event::Waiting { work, node, waits_for });
     }
 
@@ -159,7 +161,8 @@ impl Engine {
         command: &C,
         length: JobLength,
     ) -> Result<C::Outcome, cloudstack::Error> {
-        let (deadline, started) = (self.job_deadline(length), self.client.start(command).await?);
+        let deadline = self.job_deadline(length);
+        let started = self.client.start(command).await?;
         self.wait_while_others_end(length, deadline, |until| self.client.wait::<C>(&started, length, until))
             .await
     }
@@ -181,7 +184,8 @@ impl Engine {
         wait: impl Fn(Instant) -> F,
     ) -> Result<T, cloudstack::Error> {
         loop {
-            let (result, now) = (wait(deadline).await, Instant::now());
+            let result = wait(deadline).await;
+            let now = Instant::now();
             let later = *self.long_job_ended_at.borrow() + self.limits.long_job;
             match (&result, length) {
                 (Err(cloudstack::Error::Deadline { .. }), JobLength::Long)
@@ -218,9 +222,10 @@ impl Engine {
     ) -> Result<C::Outcome, cloudstack::Error> {
         let lock = self.address_lock.lock().await;
         let is_stalled = self.network_queue_stalled.load(Ordering::Relaxed);
-        let deadline = match is_stalled {
-            true => Instant::now() + self.limits.short_job.min(STALLED_QUEUE_TIMEOUT),
-            false => self.job_deadline(JobLength::Short),
+        let deadline = if is_stalled {
+            Instant::now() + self.limits.short_job.min(STALLED_QUEUE_TIMEOUT)
+        } else {
+            self.job_deadline(JobLength::Short)
         };
         // All later rules wait for this call, so it does not queue behind the calls of machines.
         let started = self.client.high_priority().start(command).await?;

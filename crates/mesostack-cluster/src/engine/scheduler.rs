@@ -234,7 +234,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn steps_of_a_closed_group_are_skipped() {
         let nodes = [task(&[], 0), task(&[], 1), task(&[1], 0)];
-        let (widened, stop) = (Notify::new(), CancellationToken::new());
+        let widened = Notify::new();
+        let stop = CancellationToken::new();
         let options = run_options(|group| usize::from(group == 0), &widened, &stop);
         let outcomes: Vec<Ending<()>> = run(&nodes, options, |_| async { Ok(()) }).await;
         assert!(matches!(outcomes.as_slice(), [Ending::Done, Ending::Skipped, Ending::Skipped]));
@@ -285,7 +286,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn raised_limit_starts_the_next_step_immediately() {
-        let (widened, width) = (Notify::new(), std::cell::Cell::new(1));
+        let widened = Notify::new();
+        let width = std::cell::Cell::new(1);
         let stop = CancellationToken::new();
         let nodes = [task(&[], 0), task(&[], 0)];
         let started_at = Instant::now();

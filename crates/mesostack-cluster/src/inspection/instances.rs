@@ -44,14 +44,16 @@ pub(super) async fn inspect_service(
         .filter_map(Action::host_name)
         .chain(later.iter().map(String::as_str))
         .collect::<BTreeSet<_>>();
-    let (mut removed, mut replaced) = (Vec::new(), Vec::new());
+    let mut removed = Vec::new();
+    let mut replaced = Vec::new();
     for host_name in leaving {
         let agents = if desired.machine(host_name).is_some() { &mut replaced } else { &mut removed };
         agents.extend(running_agent(desired, observed, host_name));
     }
-    let needing_room = match desired.moves.surge {
-        true => replaced.iter().cloned().chain(unmarked_agents(plan, desired, observed)).collect(),
-        false => Vec::new(),
+    let needing_room = if desired.moves.surge {
+        replaced.iter().cloned().chain(unmarked_agents(plan, desired, observed)).collect()
+    } else {
+        Vec::new()
     };
     if removed.is_empty() && replaced.is_empty() && needing_room.is_empty() {
         return;

@@ -83,7 +83,8 @@ pub async fn inspect_limits(
     if !replaces && !is_refused && plan.service.extra_agents.is_empty() {
         return Ok(());
     }
-    let (capabilities, zones) = (ListCapabilities::new(), ListZones::new());
+    let capabilities = ListCapabilities::new();
+    let zones = ListZones::new();
     let project = async {
         let Some(id) = client.project() else { return Ok(None) };
         Ok(client.list(&ListProjects::new().id(id).details("min")).await?.pop())
@@ -110,8 +111,8 @@ pub async fn inspect_limits(
         plan.steps.clear();
     }
     if let Some(network) = observed.network.as_ref().filter(|_| replaces && plan.obstacles.is_empty()) {
-        let (rows, may_expunge) =
-            (MachineRows::read(client, network).await?, capabilities.allow_user_expunge_recover_vm);
+        let rows = MachineRows::read(client, network).await?;
+        let may_expunge = capabilities.allow_user_expunge_recover_vm;
         plan.remarks.extend(machine_differences::remarks(
             (desired, observed),
             (&created, later),
@@ -148,15 +149,17 @@ fn configures_marathon(plan: &Plan, desired: &Desired, observed: &Observed, late
 
 /// Refuses another user than Marathon has registered with. Mesos rejects it, and Marathon then exits at each start.
 fn user_obstacle(spec: &Spec, frameworks: &[FrameworkInfo]) -> Option<Obstacle> {
-    let (flags, wanted) = (&spec.program_flags.marathon, marathon_user(spec));
+    let flags = &spec.program_flags.marathon;
+    let wanted = marathon_user(spec);
     let name = flags.text("framework_name").unwrap_or("marathon");
     // Mesos can still list the framework of a Marathon whose data was lost.
     let users =
         frameworks.iter().filter(|one| one.name == name).map(|one| one.user.as_str()).collect::<Vec<_>>();
     let user = users.first().filter(|_| !users.contains(&wanted))?;
-    let (section, key) = match spec.tasks.is_some() && flags.text("mesos_user").is_none() {
-        true => ("tasks", "user"),
-        false => ("marathon", "mesos_user"),
+    let (section, key) = if spec.tasks.is_some() && flags.text("mesos_user").is_none() {
+        ("tasks", "user")
+    } else {
+        ("marathon", "mesos_user")
     };
     let message = format!(
         "Marathon's tasks run as {user}, and Mesos does not let a framework change its user to {wanted}"
@@ -175,7 +178,9 @@ async fn add_role_change(plan: &mut Plan, (desired, observed): (&Desired, &Obser
         let remark = format!(
             "Marathon does not answer: applications directly under / restart unless they have the role {role}"
         );
-        plan.remarks.extend((role != DEFAULT_ROLE).then_some(remark));
+        if role != DEFAULT_ROLE {
+            plan.remarks.push(remark);
+        }
         return;
     };
     let Some(change) = RoleChange::of(&stored, role) else { return };

@@ -48,8 +48,9 @@ pub struct ClusterSummary {
 /// # Errors
 /// The first call that failed.
 pub async fn clusters(client: &Client) -> Result<Vec<ClusterSummary>, Error> {
-    let (networks, machines, rules) =
-        (ListNetworks::new(), ListVirtualMachines::new(), ListLoadBalancerRules::new());
+    let networks = ListNetworks::new();
+    let machines = ListVirtualMachines::new();
+    let rules = ListLoadBalancerRules::new();
     let (mut networks, machines, rules) =
         tokio::try_join!(client.list(&networks), client.list(&machines), client.list(&rules))?;
     add_deleted_tags(&mut networks, &rules);
@@ -83,7 +84,8 @@ pub struct LeftNetwork {
 /// # Errors
 /// The first call that failed.
 pub async fn left_networks(client: &Client) -> Result<Vec<LeftNetwork>, Error> {
-    let (networks, addresses) = (ListNetworks::new(), ListPublicIpAddresses::new());
+    let networks = ListNetworks::new();
+    let addresses = ListPublicIpAddresses::new();
     let (networks, addresses) = tokio::try_join!(client.list(&networks), client.list(&addresses))?;
     let left = networks.iter().filter_map(|network| {
         let kept =
@@ -125,10 +127,9 @@ pub async fn kept_disks(client: &Client) -> Result<Vec<KeptDisk>, Error> {
         listed => listed?,
     };
     let kept = volumes.iter().filter(|volume| volume.virtual_machine_id.is_none()).filter_map(|volume| {
-        let (agent, zone) = (
-            tagged_agent(volume).or(former_agent(volume)).or(agent_of_unused_copy(volume))?.to_owned(),
-            volume.zone_name.clone(),
-        );
+        let agent =
+            tagged_agent(volume).or(former_agent(volume)).or(agent_of_unused_copy(volume))?.to_owned();
+        let zone = volume.zone_name.clone();
         Some(KeptDisk { agent, zone, size_gib: volume.size.div_ceil(1 << 30), id: volume.id.clone() })
     });
     let mut kept = kept.collect::<Vec<_>>();
@@ -148,7 +149,8 @@ fn summarize(networks: &[Network], machines: &[VirtualMachine]) -> Vec<ClusterSu
         .filter_map(|network| {
             let tags = tags_of(network);
             let record = Record::of(&tags);
-            let (name, marked) = (record.cluster()?.to_owned(), record.marked_host_names());
+            let name = record.cluster()?.to_owned();
+            let marked = record.marked_host_names();
             let nodes = by_network.get(&network.id).into_iter().flatten().filter_map(|machine| {
                 let host_name = marked.get(machine.id.as_str()).copied();
                 let host_name = host_name.unwrap_or_else(|| host_name_of(machine));

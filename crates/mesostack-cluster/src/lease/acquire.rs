@@ -97,7 +97,8 @@ impl Acquisition<'_> {
         loop {
             let run = RunId::random(&mut self.random);
             let since = truncate_to_second(self.groups.client.now());
-            let (holder, length) = (self.terms.holder.clone(), self.terms.duration);
+            let holder = self.terms.holder.clone();
+            let length = self.terms.duration;
             let until = later(since, length);
             let record = LeaseRecord { run: run.clone(), holder, since, until, length };
             let sent = Instant::now();

@@ -117,8 +117,9 @@ impl fmt::Display for LeaseRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { run, holder, since, until, length } = self;
         let Holder { name, process } = holder;
-        let (since, until, length) =
-            (truncate_to_second(*since), truncate_to_second(*until), length.as_secs());
+        let since = truncate_to_second(*since);
+        let until = truncate_to_second(*until);
+        let length = length.as_secs();
         write!(
             f,
             "{PREFIX} run={run} by={name} process={process} since={since} until={until} length={length}"

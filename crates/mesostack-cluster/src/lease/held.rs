@@ -95,7 +95,8 @@ impl Lease {
             lost_because: None,
             has_leftover_groups: false,
         });
-        let (fence, stop) = (SharedWriteDeadline::new(grant.write_deadline()), stop.child_token());
+        let fence = SharedWriteDeadline::new(grant.write_deadline());
+        let stop = stop.child_token();
         let attempt = tokio::sync::Mutex::default();
         Self { groups, cluster: cluster.to_owned(), run, id, write_deadline: fence, stop, state, attempt }
     }
@@ -123,7 +124,8 @@ impl Lease {
     /// Runs `work` and renews the lease meanwhile. If the lease is lost, [`Lease::stop`] is cancelled, and
     /// `work` has to finish.
     pub async fn run_with_renewal<T>(&self, work: impl Future<Output = T>) -> T {
-        let (mut work, mut renewing) = (pin!(work), pin!(self.renew_until_lost()));
+        let mut work = pin!(work);
+        let mut renewing = pin!(self.renew_until_lost());
         let done = tokio::select! {
             biased;
             done = &mut work => done,

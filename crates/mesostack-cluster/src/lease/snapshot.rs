@@ -92,9 +92,10 @@ impl LeaseSnapshot {
             return NextStep::RemoveClosed { run: run.clone(), lease: id.clone() };
         };
         let held = HeldLease { holder: holder.clone(), since: *since, until };
-        match has_expired(until, *length, now, watched) {
-            true => NextStep::Close { run: run.clone(), number: number + 1, held },
-            false => NextStep::HeldByOther(held),
+        if has_expired(until, *length, now, watched) {
+            NextStep::Close { run: run.clone(), number: number + 1, held }
+        } else {
+            NextStep::HeldByOther(held)
         }
     }
 }

@@ -103,8 +103,10 @@ impl Application {
     pub(super) fn has_its_instances(&mut self, spec: &RunSpec, time_limit: Duration, now: Instant) -> bool {
         let ready = self.ready(spec);
         if ready >= spec.wanted && !spec.is_deploying {
-            (self.is_judged, self.fewer) = (true, None);
-            (self.old_failure, self.has_warned) = (spec.last_failure.clone(), false);
+            self.is_judged = true;
+            self.fewer = None;
+            self.old_failure = spec.last_failure.clone();
+            self.has_warned = false;
             return true;
         }
         let is_starting = self.active(spec).any(|one| !one.is_ready && one.health != Some(Health::Failing));
@@ -112,7 +114,9 @@ impl Application {
         let limit =
             if is_starting || ready >= spec.wanted { time_limit } else { time_limit.min(BROKEN_AFTER) };
         if !self.is_judged && now >= self.since + limit {
-            (self.is_judged, self.fewer, self.since) = (true, Some(ready), now);
+            self.is_judged = true;
+            self.fewer = Some(ready);
+            self.since = now;
         }
         self.fewer.is_some() && ready >= self.goal(spec)
     }
@@ -124,7 +128,8 @@ impl Application {
         own: u32,
         is_leaving: impl Fn(&Instance) -> bool,
     ) -> WorkloadChange {
-        let (kind, id) = (spec.kind, spec.id.clone());
+        let kind = spec.kind;
+        let id = spec.id.clone();
         let mut instances = self.active(spec).collect::<Vec<_>>();
         instances.sort_by_key(|one| (!is_leaving(one), one.is_ready));
         match instances.first().filter(|one| is_leaving(one)) {
@@ -145,7 +150,8 @@ impl Application {
     ///
     /// Marathon cannot be told to give up an instance without a task: it kills a running one instead. So a task is awaited.
     pub(super) fn give_up_one(&self, spec: &RunSpec, now: Instant) -> Option<WorkloadChange> {
-        let (kind, id) = (spec.kind, spec.id.clone());
+        let kind = spec.kind;
+        let id = spec.id.clone();
         let lower = |id| WorkloadChange::Scale { kind, id, instances: spec.wanted - 1, force: true };
         let has_all_tasks = self.active(spec).count() >= spec.wanted as usize;
         let was_launched = spec.instances.len() >= spec.wanted as usize;

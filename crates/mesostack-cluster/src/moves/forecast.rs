@@ -91,7 +91,8 @@ pub(crate) fn forecast(
     removed: &[Node],
     replaced: &[Node],
 ) -> Forecast {
-    let (by_id, run_specs) = (by_id(agents), largest_first(run_specs));
+    let by_id = by_id(agents);
+    let run_specs = largest_first(run_specs);
     let is_at = |agent: &AgentCapacity, node: &Node| address_of(agent) == Some(node.address);
     let mut tasks = HashMap::<Ipv4Addr, BTreeMap<usize, Vec<&Instance>>>::new();
     for (at, spec) in run_specs.iter().enumerate() {
@@ -196,7 +197,9 @@ pub(crate) fn empty_copy(
     copy.used_ports.clear();
     copy.agent.hostname = copy.agent.hostname.replace(&model.name(), &new.name());
     copy.agent.address = Some(Address::new(new.address.to_string(), AGENT_PORT));
-    (copy.agent.id, copy.agent.active, copy.agent.deactivated) = (new.name(), true, false);
+    copy.agent.id = new.name();
+    copy.agent.active = true;
+    copy.agent.deactivated = false;
     Some(copy)
 }
 
@@ -205,7 +208,8 @@ pub(crate) fn take_back(records: &[MoveRecord], agents: &mut [AgentCapacity], ru
     let mut deactivated = BTreeSet::new();
     for agent in agents.iter_mut().filter(|agent| agent.agent.deactivated) {
         if address_of(agent).is_some_and(|address| records.contains(&MoveRecord::Deactivated(address))) {
-            (agent.agent.active, agent.agent.deactivated) = (true, false);
+            agent.agent.active = true;
+            agent.agent.deactivated = false;
             deactivated.insert(agent.agent.id.clone());
         }
     }
@@ -214,7 +218,8 @@ pub(crate) fn take_back(records: &[MoveRecord], agents: &mut [AgentCapacity], ru
         let is_raised =
             |spec: &&mut RunSpec| spec.wanted == *raised && application_digest(&spec.id) == *application;
         let Some(spec) = run_specs.iter_mut().find(is_raised) else { continue };
-        (spec.wanted, spec.is_deploying) = (*own, false);
+        spec.wanted = *own;
+        spec.is_deploying = false;
         spec.instances.retain(|one| one.is_active);
         spec.instances.sort_by_key(|one| (!one.is_ready, deactivated.contains(&one.agent_id)));
         for extra in spec.instances.split_off(spec.instances.len().min(*own as usize)) {

@@ -62,7 +62,8 @@ impl<'a> Room<'a> {
         let may_raise = may_raise && !spec.needs.forbids_extra_instances;
         // Marathon cannot lower a pod's number by chosen instances. One extra instance stays while the others are replaced.
         if may_raise && spec.kind == DefinitionKind::Pod {
-            let (mut room, mut hosts) = (self.clone(), hosts.clone());
+            let mut room = self.clone();
+            let mut hosts = hosts.clone();
             if room.place(spec, &mut hosts) && leaving.iter().all(|old| room.replace(spec, old, &mut hosts)) {
                 *self = room;
                 return Move { extra: 1, ..Move::default() };

@@ -59,14 +59,16 @@ fn launch(instance: &Instance) -> (String, u32) {
 impl RoutedPorts {
     /// Lists the ports to try.
     pub(super) fn unsettled(&self, workloads: &Workloads, ingress: &Ingress) -> Vec<RoutedPort> {
-        let (agents, mut ports) = (by_id(&workloads.capacity.agents), Vec::new());
+        let agents = by_id(&workloads.capacity.agents);
+        let mut ports = Vec::new();
         for spec in workloads.run_specs.iter().flatten() {
             // A ready instance has a result of each health check.
             for instance in spec.instances.iter().filter(|one| one.is_ready && one.health.is_none()) {
                 let Some(agent) = agents.get(instance.agent_id.as_str()) else { continue };
                 ports.extend(instance.defined_ports.iter().enumerate().filter_map(|(index, port)| {
                     let address = SocketAddrV4::new(address_of(agent)?, (*port)?);
-                    let (launch, is_leaving) = (launch(instance), agent.agent.deactivated);
+                    let launch = launch(instance);
+                    let is_leaving = agent.agent.deactivated;
                     (is_routed(spec, index, ingress) && !self.settled.contains(&(launch.clone(), index)))
                         .then(|| RoutedPort {
                             application: spec.id.clone(),

@@ -27,13 +27,14 @@ pub(super) fn half_of_one_agent<'a>(instances: impl Iterator<Item = &'a Instance
 
 /// Lists the crowded applications. Those that have a persistent volume, lack instances or are being deployed are left out.
 pub fn crowded(workloads: &Workloads) -> Vec<Crowded> {
-    let (agents, by_id) = (&workloads.capacity.agents, by_id(&workloads.capacity.agents));
+    let by_id = by_id(&workloads.capacity.agents);
     // A Marathon that has just begun to lead has no results of health checks yet.
     let is_settled = |spec: &&RunSpec| {
         let running =
             spec.instances.iter().filter(|one| one.is_running && one.health != Some(Health::Failing));
         !spec.is_deploying && running.count() == spec.wanted as usize
     };
+    let agents = &workloads.capacity.agents;
     let crowded = workloads.run_specs.iter().flatten().filter(is_settled).filter_map(|spec| {
         let leaving = half_of_one_agent(spec.instances.iter().filter(|one| one.is_active));
         let own = by_id.get(leaving.first()?.agent_id.as_str())?;

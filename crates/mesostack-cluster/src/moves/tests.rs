@@ -136,7 +136,8 @@ fn the_forecast_names_why_an_application_gets_no_extra_instance() {
 
 #[test]
 fn agents_that_are_removed_together_are_no_room_for_each_other() {
-    let (all, spec) = (agents(&[("a", 8.0), ("a", 8.0), ("a", 1.0)]), [web(&[1, 2], &[])]);
+    let all = agents(&[("a", 8.0), ("a", 8.0), ("a", 1.0)]);
+    let spec = [web(&[1, 2], &[])];
     assert!(forecast(&all, &spec, &[node(1)], &[]).unmovable.is_empty());
     assert_eq!(forecast(&all, &spec, &[node(1), node(2)], &[]).unmovable["/web"], "agent-1, agent-2");
 }
@@ -148,7 +149,8 @@ fn records_are_read_from_their_tags() {
         (raised, "mesostack.moving.instances.0123456789abcdef.8", "6"),
         (MoveRecord::Deactivated(Ipv4Addr::new(10, 0, 0, 7)), "mesostack.moving.agent.10.0.0.7", "told"),
     ] {
-        let (key, value) = (key.to_owned(), value.to_owned());
+        let key = key.to_owned();
+        let value = value.to_owned();
         assert_eq!(Record::of(&[(key.clone(), value.clone())].into()).moves().next().as_ref(), Some(&record));
         assert_eq!(record.tag(), (key, value));
     }

@@ -43,8 +43,8 @@ pub(crate) fn choose<'a>(
             other.map(|other| format!("has the cluster {other}, and a network can have only one cluster"));
         other.or_else(|| network_problem(network))
     };
-    let (named, here) =
-        (("network.name", "network", spec.network.name.as_str()), networks.iter().filter(is_here));
+    let named = ("network.name", "network", spec.network.name.as_str());
+    let here = networks.iter().filter(is_here);
     find_suitable(named, here, |network| resource_ref(&network.id, &network.name), problem)
 }
 
@@ -59,14 +59,16 @@ pub(super) async fn lets_traffic_out(client: &Client, network: &Network) -> Resu
     for rule in &mut rules {
         // A range with the ports of HTTP and HTTPS is as good as all ports.
         if matches!((rule.start_port, rule.end_port), (Some(..=80), Some(443..))) {
-            (rule.start_port, rule.end_port) = (None, None);
+            rule.start_port = None;
+            rule.end_port = None;
         }
     }
     let mut rules = rules.into_iter().filter_map(|rule| convert::egress_rule(rule, guests));
     // Where traffic is allowed by default, a rule denies it.
-    Ok(match network.egress_default_policy == Some(true) {
-        true => rules.next().is_none(),
-        false => rules.any(|rule| rule.open_protocol.is_some()),
+    Ok(if network.egress_default_policy == Some(true) {
+        rules.next().is_none()
+    } else {
+        rules.any(|rule| rule.open_protocol.is_some())
     })
 }
 
@@ -153,11 +155,14 @@ impl Observed {
 
     /// Takes the egress rules out, which are the user's. Adds a remark if they do not let all traffic out.
     pub(crate) fn separate_egress_rules(&mut self) {
-        let is_open = match self.present_network().is_some_and(|network| network.egress_allowed) {
-            true => self.egress_rules.is_empty(),
-            false => self.is_egress_open(),
+        let is_open = if self.present_network().is_some_and(|network| network.egress_allowed) {
+            self.egress_rules.is_empty()
+        } else {
+            self.is_egress_open()
         };
         self.egress_rules.clear();
-        self.surroundings.remarks.extend((!is_open).then(|| egress_remark("the network's egress rules")));
+        if !is_open {
+            self.surroundings.remarks.push(egress_remark("the network's egress rules"));
+        }
     }
 }

@@ -52,7 +52,8 @@ impl BuildNetwork {
 
     /// Completes the command that creates the temporary network.
     pub fn creation(&self, mut command: CreateNetwork) -> CreateNetwork {
-        (command.vpc_id, command.acl_id) = (self.vpc.clone(), self.acl_list.clone());
+        command.vpc_id = self.vpc.clone();
+        command.acl_id = self.acl_list.clone();
         command
     }
 
@@ -88,7 +89,8 @@ pub async fn choose(client: &Client, spec: &Spec) -> Chosen {
         let is_here = |it: &&Network| {
             it.zone_id.is_empty() || resource_ref(&it.zone_id, &it.zone_name).matches(&spec.cloud.zone)
         };
-        let (here, named) = (networks.iter().filter(is_here), ("image.network", "network", name.as_str()));
+        let here = networks.iter().filter(is_here);
+        let named = ("image.network", "network", name.as_str());
         return match find_suitable(named, here, |it| resource_ref(&it.id, &it.name), |_| None) {
             Ok(network) => in_existing(client, spec, network).await,
             Err(problem) => Ok(Err(problem)),
@@ -152,8 +154,8 @@ async fn old_server(client: &Client, spec: &Spec) -> Result<Option<Obstacle>, cl
 /// Chooses a temporary isolated network, or a temporary tier of a VPC beside the account's `networks`.
 async fn temporary(client: &Client, spec: &Spec, vpc: Option<(&Vpc, &[Network])>) -> Chosen {
     let offerings = client.list(&ListNetworkOfferings::new().state("Enabled")).await?;
-    let (services, wanted) =
-        (build_services(spec.image.access, vpc.is_some()), spec.network.offering.as_str());
+    let services = build_services(spec.image.access, vpc.is_some());
+    let wanted = spec.network.offering.as_str();
     let offering = match find_offering(wanted, offerings.iter(), services) {
         Ok(offering) => offering.id.clone(),
         Err(problem) => return Ok(Err(problem)),

@@ -29,7 +29,8 @@ pub(super) struct Isolated {
 impl NetworkKind for Isolated {
     fn firewall(&self, desired: &Desired) -> Firewall {
         // An extra agent is set up through a port that no node has had.
-        let (ports, repair_ports) = (desired.open_ports.clone(), desired.ports_of_extra_agents());
+        let ports = desired.open_ports.clone();
+        let repair_ports = desired.ports_of_extra_agents();
         Firewall { ports, repair_ports, guards_load_balancer: true, ..Firewall::default() }
     }
 

@@ -143,9 +143,10 @@ impl ListedRule {
 impl Observed {
     /// Reports that the cluster is in another kind of network than the file says.
     pub(crate) fn move_obstacle(&self, desired: &Desired) -> Option<Obstacle> {
-        let (wanted, network) = (&desired.spec.network, self.network.as_ref()?);
+        let network = self.network.as_ref()?;
         let is_existing = network.record().is_existing();
         let vpc = network.tier.as_ref().map(|tier| &tier.vpc);
+        let wanted = &desired.spec.network;
         let has_other_vpc = match (&wanted.vpc, vpc) {
             (Some(_), Some(vpc)) => self.surroundings.vpc.as_ref().is_none_or(|named| named.id != vpc.id),
             (None, Some(_)) => !is_existing,

@@ -50,9 +50,10 @@ impl NetworkKind for VpcTier {
 
     /// Gives a repair the sources of the nodes' present rules, since the file can have an edit that nobody has applied.
     fn forward_sources(&self, desired: &Desired, observed: &Observed) -> Option<Vec<Ipv4Net>> {
-        let (rules, is_repair) = (&observed.port_forwarding_rules, desired.changes.only.is_some());
+        let is_repair = desired.changes.only.is_some();
         let mut ports =
             desired.machines.iter().filter_map(|wanted| wanted.node.ssh_port).filter(|_| is_repair);
+        let rules = &observed.port_forwarding_rules;
         let applied = ports.find_map(|port| rules.iter().find(|rule| rule.public_ports == (port, port)));
         let sources = applied.map_or(&desired.spec.access.allow, |rule| &rule.sources);
         self.is_existing.then(|| Ipv4Net::aggregate(sources))
@@ -131,9 +132,9 @@ impl NetworkKind for VpcTier {
             let help = "let mesostack create a tier with an ACL list of its own: set `network.vpc` without `network.existing`";
             found.problems.extend(forwards_obstacle(&version, spec).map(|obstacle| obstacle.with_help(help)));
             let rules = acl_rules(client, self.acl_list.as_ref()).await?;
-            found
-                .remarks
-                .extend(denies_egress(&rules).then(|| egress_remark("the rules of the tier's ACL list")));
+            if denies_egress(&rules) {
+                found.remarks.push(egress_remark("the rules of the tier's ACL list"));
+            }
             match check_ssh(&rules, &spec.access.allow) {
                 Ok(remark) => found.remarks.extend(remark),
                 Err(obstacle) => found.problems.push(obstacle),
@@ -190,7 +191,8 @@ fn listed(rule: &NetworkAcl) -> ListedRule {
     );
     let for_ssh = matched(rule).filter(|ports| (ports.first..=ports.last).contains(&SSH));
     let ssh_sources = for_ssh.map(|ports| ports.sources).unwrap_or_default();
-    let (id, number) = (rule.id.clone(), rule.number);
+    let id = rule.id.clone();
+    let number = rule.number;
     ListedRule {
         acl: Some(AclRule { id, number, allows: allows(rule), ssh_sources, text: text.clone() }),
         // ACL rules may overlap, so no source conflicts with a new rule.
@@ -205,14 +207,19 @@ pub(super) fn check_ssh(rules: &[NetworkAcl], allow: &[Ipv4Net]) -> Result<Optio
     let rules = rules.iter().filter(|rule| !convert::is_being_removed(&rule.state));
     let rules = rules.filter_map(|rule| Some((allows(rule), matched(rule)?)));
     let rules = rules.filter(|(_, ports)| (ports.first..=ports.last).contains(&SSH)).collect::<Vec<_>>();
-    let (mut restricted, mut is_reachable) = (Vec::new(), false);
+    let mut restricted = Vec::new();
+    let mut is_reachable = false;
     for wanted in allow {
-        let (mut allowed, mut is_partly_denied) = (Vec::new(), false);
+        let mut allowed = Vec::new();
+        let mut is_partly_denied = false;
         for (is_allowed, source) in
             rules.iter().flat_map(|(is, ports)| ports.sources.iter().map(move |it| (*is, it)))
         {
-            let (has_all, has_part) = (source.contains(wanted), wanted.contains(source));
-            allowed.extend((is_allowed && (has_all || has_part)).then_some(*source));
+            let has_all = source.contains(wanted);
+            let has_part = wanted.contains(source);
+            if is_allowed && (has_all || has_part) {
+                allowed.push(*source);
+            }
             is_partly_denied |=
                 !is_allowed && has_part && !allowed.iter().any(|earlier| earlier.contains(source));
             if has_all {
@@ -305,8 +312,9 @@ pub fn free_ranges(
 
 /// Returns the reasons why CloudStack would refuse the file's network as a new tier of the VPC.
 pub(crate) fn obstacles_to_new(spec: &Spec, vpc: &Vpc, networks: &[Network]) -> Vec<Obstacle> {
-    let (wanted, name) = (&spec.network, &vpc.name);
+    let wanted = &spec.network;
     let overlapped = tiers(vpc, networks).find(|(_, range)| overlap(*range, wanted.range));
+    let name = &vpc.name;
     let range_problem = match (vpc.cidr.parse::<Ipv4Net>(), overlapped) {
         (Ok(whole), _) if !whole.contains(&wanted.range) => {
             Some(format!("is outside of {whole}, the range of the VPC {name}"))
@@ -357,13 +365,16 @@ mod tests {
 
     #[test]
     fn the_first_matching_rule_of_the_users_acl_list_decides_about_ssh() {
-        let (ssh, office) = (Some((22, 22)), "203.0.113.0/24");
+        let ssh = Some((22, 22));
+        let office = "203.0.113.0/24";
         let check = |rules: &[NetworkAcl]| {
             check_ssh(rules, &[office.parse().expect("a range")]).ok().map(|it| it.is_some())
         };
-        let (whole, partly, refused) = (Some(false), Some(true), None);
-        let (allow_all, deny_all) =
-            (rule("Allow", "all", None, "0.0.0.0/0,::/0"), rule("Deny", "all", None, "0.0.0.0/0"));
+        let whole = Some(false);
+        let partly = Some(true);
+        let allow_all = rule("Allow", "all", None, "0.0.0.0/0,::/0");
+        let deny_all = rule("Deny", "all", None, "0.0.0.0/0");
+        let refused = None;
         assert_eq!(check(&[]), refused);
         assert_eq!(check(&[allow_all.clone(), deny_all.clone()]), whole);
         assert_eq!(check(&[deny_all.clone(), allow_all.clone()]), refused);
@@ -385,7 +396,8 @@ mod tests {
             traffic_type: "Egress".to_owned(),
             ..rule(action, protocol, None, destinations)
         };
-        let (allow_all, deny_all) = (out("Allow", "all", "0.0.0.0/0,::/0"), out("Deny", "all", "0.0.0.0/0"));
+        let allow_all = out("Allow", "all", "0.0.0.0/0,::/0");
+        let deny_all = out("Deny", "all", "0.0.0.0/0");
         for (rules, expected) in [
             (vec![], false),
             (vec![deny_all.clone()], true),

@@ -66,8 +66,8 @@ impl fmt::Display for Resources {
         } else {
             format!("{memory_mib} MiB")
         };
-        let (machines, processors) =
-            (counted(machines, "new virtual machine"), counted(processors, "processor"));
+        let machines = counted(machines, "new virtual machine");
+        let processors = counted(processors, "processor");
         write!(f, "{machines}: {processors}, {memory} of memory")?;
         if *disk_gib > 0 { write!(f, ", {disk_gib} GiB of disk") } else { Ok(()) }
     }
@@ -242,7 +242,8 @@ impl Plan {
     #[must_use]
     pub fn infrastructure_only(self) -> Self {
         // `places` has the new index of each step that is kept.
-        let (mut steps, mut places) = (Vec::new(), Vec::<Option<usize>>::new());
+        let mut steps = Vec::new();
+        let mut places = Vec::<Option<usize>>::new();
         for step in self.steps {
             let moved = |earlier: &[usize]| earlier.iter().map(|at| places[*at]).collect::<Option<Vec<_>>>();
             let kept = moved(&step.after).zip(moved(&step.once_over));
@@ -261,7 +262,8 @@ impl Plan {
         after: impl IntoIterator<Item = usize>,
         once_over: impl IntoIterator<Item = usize>,
     ) -> usize {
-        let (after, once_over) = (after.into_iter().collect(), once_over.into_iter().collect());
+        let after = after.into_iter().collect();
+        let once_over = once_over.into_iter().collect();
         self.steps.push(Step { action: action.into(), after, once_over, reason: None });
         self.steps.len() - 1
     }

@@ -42,7 +42,8 @@ pub(super) fn exclude(desired: &Desired, observed: &Observed, network: &[usize],
         let machine = observed.machine(host_name).map(|machine| &machine.reference.id);
         let rules = desired.load_balancer_rules.iter().filter(|rule| rule.leads_to_gateway());
         let memberships = rules.filter_map(|wanted| {
-            let (rule, machine) = (load_balancer_rule_at(observed, wanted.public_port)?, machine?);
+            let rule = load_balancer_rule_at(observed, wanted.public_port)?;
+            let machine = machine?;
             rule.members.contains(machine).then(|| (rule.id.clone(), machine.clone()))
         });
         let memberships = memberships.collect::<Vec<_>>();

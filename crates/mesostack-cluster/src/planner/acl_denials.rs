@@ -13,9 +13,11 @@ const REMEDY: &str = "in CloudStack, give the rule a number far above the other 
 
 /// Reports the parts of `access.allow` that SSH is closed for after the plan. Refuses a plan that would itself close such a part.
 pub(super) fn check(desired: &Desired, observed: &Observed, plan: &mut Plan) {
-    let (rules, mut removed, mut added) = (&observed.changes_of_others.acl_rules, Vec::new(), Vec::new());
+    let rules = &observed.changes_of_others.acl_rules;
     // A new rule gets the lowest free number, before any rule is removed.
     let mut free = (1..=u32::MAX).filter(|number| rules.iter().all(|rule| rule.number != *number));
+    let mut removed = Vec::new();
+    let mut added = Vec::new();
     for step in &plan.steps {
         match &step.action {
             Action::OpenPorts(step) => added.extend(free.next().zip(Some(step.opening.sources.clone()))),

@@ -31,7 +31,8 @@ pub fn plan_adoption(
     let Some(network) = &observed.network else { return plan };
     let keys = nodes.iter().map(|(node, key)| (node, key.to_string()));
     let tags = node_tags(desired, observed, keys);
-    let (record, owner) = (network.record(), owner_tags(desired, observed, address));
+    let record = network.record();
+    let owner = owner_tags(desired, observed, address);
     // An adoption that was interrupted leaves tags, perhaps those of other nodes.
     let is_left =
         |key: &String| !record.is_adopted() && tags.iter().chain(&owner).all(|(other, _)| other != key);

@@ -59,7 +59,8 @@ fn add_replacement(
     create: Action,
     plan: &mut Plan,
 ) {
-    let (host_name, node) = (wanted.host_name.clone(), wanted.node.clone());
+    let host_name = wanted.host_name.clone();
+    let node = wanted.node.clone();
     // Masters know the agent by its current address, even if the file now says another one.
     let old_node = Node { address: machine.address.unwrap_or(node.address), ..node.clone() };
     let id = machine.reference.id.clone();

@@ -42,7 +42,8 @@ fn check_addresses_and_ports(desired: &Desired, observed: &Observed, obstacles: 
     let existing = agents.agents.iter().filter(|agent| agent.exists()).map(|agent| agent.name.number);
     let numbers = existing.chain(agents.numbers().into_keys()).collect::<BTreeSet<_>>();
     // Maps, because there can be ten thousand agents.
-    let (mut addresses, mut ports) = (HashMap::new(), HashMap::new());
+    let mut addresses = HashMap::new();
+    let mut ports = HashMap::new();
     for master in desired.spec.masters() {
         addresses.insert(master.address, master.name());
         ports.extend(master.ssh_port.map(|port| (port, master.name())));
@@ -121,14 +122,16 @@ fn check_removals_of_group(
         0 => String::new(),
         _ => format!(" and the agents that are already being removed ({})", list(&leaving)),
     };
-    let (names, place) = (list(&remove), in_group(group));
+    let names = list(&remove);
+    let place = in_group(group);
     let message = format!("without {names}{leaving} {there}{place}, but the file says {wanted}");
-    let help = match left < wanted {
-        true => format!("set `agents = {left}`{place} in the file; otherwise they would be created again"),
-        false => format!(
+    let help = if left < wanted {
+        format!("set `agents = {left}`{place} in the file; otherwise they would be created again")
+    } else {
+        format!(
             "{} more would be removed: name all agents to remove, or set `agents = {left}`{place}",
             left - wanted
-        ),
+        )
     };
     let path = group.map_or_else(|| "cluster.agents".to_owned(), |name| AgentGroup::path_of(name, "agents"));
     obstacles.push(Obstacle::new(&path, message).with_help(help));

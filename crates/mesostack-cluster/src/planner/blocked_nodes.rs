@@ -40,7 +40,7 @@ impl<'a> BlockedNodes<'a> {
         machine: &VirtualMachine,
         (desired, observed): (&Desired, &Observed),
     ) -> bool {
-        let (name, node) = (&wanted.host_name, wanted.node.name());
+        let node = wanted.node.name();
         let advice =
             || checked((desired, observed), &[wanted], &format!("or run `mesostack replace {node}`"));
         let mut fit = true;
@@ -48,6 +48,7 @@ impl<'a> BlockedNodes<'a> {
             fit = false;
             self.add_other_address(wanted, address, &advice());
         }
+        let name = &wanted.host_name;
         // The host key is recorded before the machine is created. Without a record, anyone could have created
         // the machine.
         if observed.record().host_key(name).is_none() {
@@ -65,10 +66,11 @@ impl<'a> BlockedNodes<'a> {
     }
 
     fn add_other_address(&mut self, wanted: &'a WantedMachine, address: Ipv4Addr, advice: &str) {
-        let (name, right) = (&wanted.host_name, wanted.node.address);
+        let right = wanted.node.address;
         let note = format!(
             "not changed, because a machine keeps its address. Restore the address in the file or in CloudStack; {advice}"
         );
+        let name = &wanted.host_name;
         self.add(
             wanted,
             Blocker { what: format!("virtual machine {name}: {address} instead of {right}"), remedy: note },
@@ -92,8 +94,10 @@ impl<'a> BlockedNodes<'a> {
         holder: &VirtualMachine,
         obstacles: &mut Vec<Obstacle>,
     ) {
-        let (name, address, taken_by) = (&wanted.host_name, wanted.node.address, &holder.reference.name);
+        let address = wanted.node.address;
+        let taken_by = &holder.reference.name;
         let ours = identity::node_of(desired.cluster(), taken_by);
+        let name = &wanted.host_name;
         let Some(node) = ours.filter(|_| !desired.changes.replaces(&wanted.node)) else {
             let path = if wanted.is_master() { "cluster.first_master" } else { "cluster.first_agent" };
             let obstacle =
@@ -134,17 +138,20 @@ impl<'a> BlockedNodes<'a> {
         wanted: &'a WantedMachine,
         obstacles: &mut Vec<Obstacle>,
     ) {
-        let (name, address, changes) = (&wanted.host_name, wanted.node.address, &desired.changes);
+        let name = &wanted.host_name;
+        let address = wanted.node.address;
         let what =
             format!("virtual machine {name}: a destroyed one keeps its address {address} {KEPT_UNTIL}");
         let remedy = "ask the cloud's administrator to expunge it, or wait; then run the command again";
         let has_served = observed.record().set_up_mark(name).is_some();
+        let changes = &desired.changes;
         let are_all_new = changes.recovers
             || desired.spec.cluster.masters == 1
             || !has_served && observed.machines.is_empty();
-        let mut help = match are_all_new {
-            true => format!("{remedy}. Or give all masters unused addresses with `cluster.first_master`"),
-            false => remedy.to_owned(),
+        let mut help = if are_all_new {
+            format!("{remedy}. Or give all masters unused addresses with `cluster.first_master`")
+        } else {
+            remedy.to_owned()
         };
         // `destroy` removes the masters' tags first, and its last step lets `apply` create another network.
         if !changes.recovers && observed.record().keys_of_ensemble(desired.cluster()).is_empty() {
@@ -153,9 +160,10 @@ impl<'a> BlockedNodes<'a> {
         let obstacle = Obstacle::new("cluster.first_master", what.clone()).with_help(help);
         let is_requested =
             changes.replaces(&wanted.node) || changes.only.is_some() && changes.include(&wanted.node);
-        match is_requested || changes.recovers || !has_served && changes.only.is_none() {
-            true => obstacles.push(obstacle),
-            false => self.moved_masters.push(obstacle),
+        if is_requested || changes.recovers || !has_served && changes.only.is_none() {
+            obstacles.push(obstacle)
+        } else {
+            self.moved_masters.push(obstacle)
         }
         self.add(wanted, Blocker { what, remedy: format!("not created; {remedy}") });
     }

@@ -84,7 +84,8 @@ pub(super) fn describe(
 ) {
     let mut differences = BTreeMap::<(String, String), Vec<String>>::new();
     for wanted in &desired.machines {
-        let (name, gib) = (&wanted.host_name, desired.data_disk_gib(&wanted.node));
+        let name = &wanted.host_name;
+        let gib = desired.data_disk_gib(&wanted.node);
         let stays = observed.machine(name).is_some() && !machines.destroys(name);
         let mounted = observed.mounted_data_disk(name);
         if let Some(elsewhere) =
@@ -230,7 +231,8 @@ pub(super) fn steps_by_machine(plan: &Plan) -> BTreeMap<&str, MachineSteps> {
 
 /// Inserts the steps for data disks and for lost agents into a plan that is otherwise complete.
 pub(super) fn insert_steps(desired: &Desired, observed: &Observed, plan: &mut Plan) {
-    let (by_machine, no_steps) = (steps_by_machine(plan), MachineSteps::default());
+    let by_machine = steps_by_machine(plan);
+    let no_steps = MachineSteps::default();
     let steps_of = |host_name: &str| by_machine.get(host_name).unwrap_or(&no_steps);
     let write_tags = plan.steps.iter().position(|step| matches!(step.action, Action::WriteTags(_)));
     let masters_to_ask = desired.masters().any(|wanted| observed.is_in_service(&wanted.host_name));
@@ -271,9 +273,11 @@ pub(super) fn insert_steps(desired: &Desired, observed: &Observed, plan: &mut Pl
 
 /// Inserts the deletion of the disks into the plan that removes the cluster, or says that they are kept.
 pub(super) fn insert_destruction(desired: &Desired, observed: &Observed, plan: &mut Plan) {
-    let (disks, deletes) = (&observed.data_disks, desired.changes.delete_data_disks);
+    let deletes = desired.changes.delete_data_disks;
     let by_machine = steps_by_machine(plan);
-    let (mut insertions, mut obstacles) = (Insertions::default(), Vec::new());
+    let mut insertions = Insertions::default();
+    let disks = &observed.data_disks;
+    let mut obstacles = Vec::new();
     for (agent, disk) in disks.by_agent.iter().filter(|(_, disk)| deletes || !disk.is_tagged) {
         obstacles.extend(in_use_elsewhere(agent, disk, observed));
         let removal = by_machine.get(agent.as_str()).and_then(|steps| steps.removal);
@@ -286,7 +290,8 @@ pub(super) fn insert_destruction(desired: &Desired, observed: &Observed, plan: &
     insertions.insert_into(plan);
     plan.remarks.extend(kept_remark(disks.by_agent.values().filter(|disk| !deletes && disk.is_tagged)));
     if !obstacles.is_empty() {
-        (plan.steps, plan.obstacles) = (Vec::new(), obstacles);
+        plan.steps = Vec::new();
+        plan.obstacles = obstacles;
     }
 }
 
@@ -305,7 +310,8 @@ fn insert_deletion(
 
 /// Returns the step that creates an agent's disk or finishes its creation. Returns `None` if the disk is complete.
 fn creation(desired: &Desired, wanted: &WantedMachine, observed: &Observed) -> Option<CreateDataDisk> {
-    let (disks, host_name) = (&observed.data_disks, wanted.host_name.clone());
+    let disks = &observed.data_disks;
+    let host_name = wanted.host_name.clone();
     let (size_gib, choice) = match disks.by_agent.get(&host_name) {
         Some(disk) if disk.is_tagged => return None,
         Some(disk) => (disk.size_gib, None),

@@ -32,9 +32,10 @@ impl Plan {
             return;
         }
         let first_tags = self.steps.iter().position(|step| matches!(step.action, Action::WriteTags(_)));
-        match is_wanted {
-            true => self.add(PreventDestruction, first_tags, []),
-            false => self.add(AllowDestruction, first_tags, []),
+        if is_wanted {
+            self.add(PreventDestruction, first_tags, [])
+        } else {
+            self.add(AllowDestruction, first_tags, [])
         };
     }
 }

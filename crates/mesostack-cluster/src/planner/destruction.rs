@@ -38,7 +38,9 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
         let help = "if these machines are an adopted cluster whose tags somebody has deleted, run `mesostack adopt` first. \
                     Otherwise there is no cluster to destroy";
         let is_unclear = !machines.is_empty() && plan.obstacles.is_empty();
-        plan.obstacles.extend(is_unclear.then(|| Obstacle::new("network.name", message).with_help(help)));
+        if is_unclear {
+            plan.obstacles.push(Obstacle::new("network.name", message).with_help(help));
+        }
     }
     plan.obstacles.extend(observed.move_obstacle(desired));
     plan.obstacles.extend(network::taken_ports(observed, |_| true));
@@ -58,7 +60,8 @@ pub fn plan_destruction(desired: &Desired, observed: &Observed) -> Plan {
     let gone = machines.map(|machine| plan.add(Destroy::of(machine), [], disbanded)).collect::<Vec<_>>();
     let mut before = gone.clone();
     if let Some(group) = observed.affinity_group.as_ref().filter(|group| group.managed) {
-        let (name, group) = (group.name.clone(), group.id.clone());
+        let name = group.name.clone();
+        let group = group.id.clone();
         match &observed.zone_with_same_cluster_name {
             // Affinity groups have no zone. The masters of the other cluster may be members.
             Some(zone) => {

@@ -36,7 +36,9 @@ pub fn plan_disk_restores(
     sources: &BTreeMap<String, DiskSource>,
     agent_id: Option<&str>,
 ) -> Plan {
-    let (real, mut copies, mut switches) = (observed.clone(), Vec::new(), Vec::new());
+    let real = observed.clone();
+    let mut copies = Vec::new();
+    let mut switches = Vec::new();
     for (agent, source) in sources {
         let present = real.data_disks.by_agent.get(agent).map(|disk| disk.reference.clone());
         let (to, size_gib) = match source {
@@ -127,7 +129,7 @@ pub fn plan_disk_restores(
 
 /// Reports the limits that the copies exceed. Then counts the copies as used, for the check of the machines.
 fn count_copies(copies: &[CopySnapshot], observed: &mut Observed) -> Vec<Obstacle> {
-    let (mut needs, mut obstacles) = (Needs::default(), Vec::new());
+    let mut needs = Needs::default();
     for CopySnapshot { agent, snapshot } in copies {
         let name = name_of_copy(agent, &snapshot.id);
         if observed.snapshots.unused_copies.iter().all(|(_, copy)| copy.reference.name != name) {
@@ -135,6 +137,7 @@ fn count_copies(copies: &[CopySnapshot], observed: &mut Observed) -> Vec<Obstacl
             needs.add_new(LimitedResource::PrimaryStorage, snapshot.size_gib);
         }
     }
+    let mut obstacles = Vec::new();
     limits::check(&needs, &observed.allowance, &mut obstacles);
     for quota in &mut observed.allowance.quotas {
         quota.used += needs.rise(quota.resource);

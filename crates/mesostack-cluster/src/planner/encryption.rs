@@ -58,7 +58,8 @@ fn lacking(
 
 /// Adds a last step if the masters have another list of peers than they need, or if this plan can change the list.
 pub(super) fn add_step(desired: &Desired, observed: &Observed, plan: &mut Plan) {
-    let (record, is_encrypted) = (observed.record(), is_encrypted(desired, observed));
+    let record = observed.record();
+    let is_encrypted = is_encrypted(desired, observed);
     let is_needed = match is_encrypted {
         false => TagKind::OF_ENCRYPTION.into_iter().any(|kind| record.has(kind)),
         true => {

@@ -31,7 +31,8 @@ pub(super) fn firewall_rules<'a>(
 ) -> Vec<&'a FirewallRule> {
     let Some(last) = last(desired, observed) else { return Vec::new() };
     let first = desired.spec.access.first_master_port;
-    let (wanted, end) = (wanted_range(desired), first.saturating_add(last - 1));
+    let wanted = wanted_range(desired);
+    let end = first.saturating_add(last - 1);
     let forwards = observed.port_forwarding_rules.iter().filter(|forward| {
         !leftovers.has_port_forwarding_rule(&forward.id)
             && !(wanted.first..=wanted.last).contains(&forward.public_ports.0)

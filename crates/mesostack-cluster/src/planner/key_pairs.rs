@@ -63,7 +63,8 @@ pub(super) fn check(
     if !registers(desired, observed, machines) {
         return;
     }
-    let (length, longest) = (name.chars().count(), LONGEST_KEY_PAIR_NAME);
+    let length = name.chars().count();
+    let longest = LONGEST_KEY_PAIR_NAME;
     if length > longest {
         refuse(
             "access.key_pair",

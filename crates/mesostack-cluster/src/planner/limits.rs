@@ -40,13 +40,14 @@ pub(crate) fn of_command(
     if !extra_agents.is_empty() {
         desired = desired.with_extra_agents(extra_agents);
     }
-    let (desired, mut obstacles) = (desired.with_existing_agents(observed), Vec::new());
+    let desired = desired.with_existing_agents(observed);
     let first =
         machines::classify(&desired, observed, &mut Vec::new()).limited_to(&desired.changes).to_create;
     let names = first.iter().map(|wanted| &wanted.host_name).chain(later).collect::<BTreeSet<_>>();
     let machines = names.into_iter().filter_map(|name| desired.machine(name)).collect::<Vec<_>>();
     let needs = Needs::of_account((&desired, observed), &machines, may_expunge);
     let needs_volumes = needs.rise(Volumes);
+    let mut obstacles = Vec::new();
     check(&needs.with_data_disks(&desired, observed, &machines), &observed.allowance, &mut obstacles);
     let keeps_disks = needs_volumes > Needs::of(observed, &machines).rise(Volumes);
     for help in obstacles.iter_mut().filter_map(|it| it.help.as_mut()).filter(|_| keeps_disks) {
@@ -59,7 +60,8 @@ pub(crate) fn of_command(
 pub fn check(needs: &Needs, allowance: &Allowance, obstacles: &mut Vec<Obstacle>) {
     let mut seen = BTreeSet::new();
     for &Quota { resource, limit, used } in &allowance.quotas {
-        let (owner, noun) = ((allowance, !seen.insert(resource)), resource.to_string());
+        let owner = (allowance, !seen.insert(resource));
+        let noun = resource.to_string();
         let found = needs
             .peak(resource, used)
             .and_then(|peak| shortage(owner, (&noun, resource.name()), [limit, used, peak]));
@@ -150,7 +152,8 @@ mod tests {
 
     #[test]
     fn replacement_counts_only_with_the_difference_in_size() {
-        let (before, mut desired) = (desired(1, 1), desired(1, 1));
+        let before = desired(1, 1);
+        let mut desired = desired(1, 1);
         let mut observed = complete_cluster(&before);
         desired.spec.cluster.agent_offering = "t1.large".to_owned();
         let replace = ["agent-1".parse().expect("a node's name")].into();
@@ -174,7 +177,8 @@ mod tests {
 
     #[test]
     fn replacement_that_exceeds_a_limit_is_refused() {
-        let (before, mut larger) = (desired(1, 1), desired(1, 1));
+        let before = desired(1, 1);
+        let mut larger = desired(1, 1);
         let mut observed = complete_cluster(&before);
         larger.spec.cluster.agent_offering = "t1.large".to_owned();
         let asking = |desired: &Desired, node: Option<&str>| {

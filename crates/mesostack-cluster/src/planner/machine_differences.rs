@@ -115,7 +115,8 @@ impl Replacement<'_> {
 
     /// Compares what a user can change on a machine or its root disk, and what a new machine gets from its image or its offering.
     fn settings(&self) -> Vec<String> {
-        let (new, old) = (&self.rows.templates.row(&self.image.id)["details"], &self.machine["details"]);
+        let new = &self.rows.templates.row(&self.image.id)["details"];
+        let old = &self.machine["details"];
         let details =
             fields(new, old).filter(|name| HARDWARE_DETAILS.split(' ').any(|start| name.starts_with(start)));
         let mut found =

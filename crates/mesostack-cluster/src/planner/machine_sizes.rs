@@ -57,8 +57,8 @@ pub(super) fn size_differences(
     old: &VirtualMachine,
     catalogue: &Catalogue,
 ) -> Vec<String> {
-    let (new, old) =
-        (wanted.new_size(catalogue).with(wanted.requested_size(catalogue).unwrap_or_default()), old.size);
+    let new = wanted.new_size(catalogue).with(wanted.requested_size(catalogue).unwrap_or_default());
+    let old = old.size;
     let values = [
         ("memory", "MB", new.memory_mib, old.memory_mib),
         ("processors", "", new.processors.into(), old.processors.into()),

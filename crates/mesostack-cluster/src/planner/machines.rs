@@ -204,10 +204,12 @@ pub(super) fn creation(wanted: &WantedMachine, observed: &Observed, apart: bool)
     let size = wanted.requested_size(catalogue).ok()?;
     let offering = catalogue.offerings.get(&wanted.offering)?.clone();
     let template = catalogue.template.clone()?;
-    let (host_name, node) = (wanted.host_name.clone(), wanted.node.clone());
-    Some(match can_launch(wanted) {
-        true => Action::Launch(Launch { host_name, node, offering, size, template }),
-        false => Action::Deploy(Deploy { host_name, node, offering, size, template, apart }),
+    let host_name = wanted.host_name.clone();
+    let node = wanted.node.clone();
+    Some(if can_launch(wanted) {
+        Action::Launch(Launch { host_name, node, offering, size, template })
+    } else {
+        Action::Deploy(Deploy { host_name, node, offering, size, template, apart })
     })
 }
 
@@ -270,7 +272,8 @@ impl<'a> NodesToConfigure<'a> {
         (machines, ensemble_state): (&MachineChanges<'a>, &EnsembleState),
     ) -> Self {
         let masters = desired.spec.cluster.masters;
-        let (grows, shrinks) = (ensemble_state.grows(masters), ensemble_state.shrinks(masters));
+        let grows = ensemble_state.grows(masters);
+        let shrinks = ensemble_state.shrinks(masters);
         let fresh =
             machines.to_create.iter().map(|wanted| wanted.host_name.as_str()).collect::<BTreeSet<_>>();
         let started = machines.stopped.iter().map(|wanted| wanted.host_name.as_str());
@@ -309,7 +312,8 @@ impl<'a> NodesToConfigure<'a> {
                 (true, true) => to_configure.serving_masters.push(wanted),
             }
         }
-        (to_configure.new_machines, to_configure.started_machines) = (fresh.clone(), started.clone());
+        to_configure.new_machines = fresh.clone();
+        to_configure.started_machines = started.clone();
         if !machines.blocked.can_restart_a_master(desired) && desired.changes.absent_masters.is_empty() {
             to_configure.postponed_masters = std::mem::take(&mut to_configure.serving_masters);
         }
@@ -344,7 +348,8 @@ pub(super) fn set_up(
     (access_steps, removed): (&AccessSteps, Vec<usize>),
     plan: &mut Plan,
 ) {
-    let (from, masters) = (ensemble_state.masters, desired.spec.cluster.masters);
+    let from = ensemble_state.masters;
+    let masters = desired.spec.cluster.masters;
     let is_fresh = |wanted: &WantedMachine| to_configure.new_machines.contains(wanted.host_name.as_str());
     let mut done = Vec::new();
     let one = |wanted: &WantedMachine, needed: Option<usize>, rolls: &[usize], plan: &mut Plan| {
@@ -368,9 +373,10 @@ pub(super) fn set_up(
     let mut rolls = removed;
     let mut roll = |those: &[&WantedMachine], done: &[usize], plan: &mut Plan| {
         let nodes = those.iter().map(|wanted| wanted.node.clone()).collect();
-        let stages = match ensemble_state.grows(masters) {
-            true => ensemble::stages(&desired.spec, from, masters),
-            false => vec![Stage { ensemble: Ensemble::of(masters), nodes }],
+        let stages = if ensemble_state.grows(masters) {
+            ensemble::stages(&desired.spec, from, masters)
+        } else {
+            vec![Stage { ensemble: Ensemble::of(masters), nodes }]
         };
         let after =
             those.iter().flat_map(|wanted| access_steps.steps_before(wanted)).collect::<BTreeSet<_>>();
@@ -457,9 +463,10 @@ pub(super) fn reconfiguration_marks(
             .record()
             .set_up_mark(name)
             .filter(|mark| observed.was_set_up(name) && !mark.is_adopted())?;
-        Some(match wanted.is_master() {
-            true => Entry::ReconfiguringMasters.tag(),
-            false => Entry::SetUp(name, &mark.reconfiguring()).tag(),
+        Some(if wanted.is_master() {
+            Entry::ReconfiguringMasters.tag()
+        } else {
+            Entry::SetUp(name, &mark.reconfiguring()).tag()
         })
     });
     marks.collect()
@@ -483,7 +490,8 @@ pub(super) fn wanted_mark(
     observed: &Observed,
     ensemble: Ensemble,
 ) -> Option<SetUpMark> {
-    let (machine, address) = (observed.machine(&wanted.host_name)?, observed.public_address()?);
+    let machine = observed.machine(&wanted.host_name)?;
+    let address = observed.public_address()?;
     let facts = node::Facts {
         public_address: address.address,
         template: Some(machine.template.id.to_string()),

@@ -26,7 +26,8 @@ pub fn plan_marathon(
     for (names, runs) in [(start, true), (stop, false)] {
         let is_named = |number| names.contains(&NodeName { role: Role::Master, number });
         for wanted in desired.masters().filter(|wanted| is_named(wanted.node.number)) {
-            let (host_name, node) = (wanted.host_name.clone(), wanted.node.clone());
+            let host_name = wanted.host_name.clone();
+            let node = wanted.node.clone();
             switched.push(plan.add(SwitchMarathon { host_name, node, runs }, marked, []));
         }
     }

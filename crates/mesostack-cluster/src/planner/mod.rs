@@ -283,7 +283,8 @@ fn tag_and_key_steps(
         0 => desired.spec.cluster.masters,
         written => written,
     };
-    let (record, masters) = (observed.record(), Entry::Masters(masters).tag());
+    let record = observed.record();
+    let masters = Entry::Masters(masters).tag();
     let host_keys = machines.to_create.iter().map(|machine| machine.host_name.clone()).collect::<Vec<_>>();
     // The tags of the replaced machines. The tag that marks a machine as being removed stays until the new machine is set
     // up: it alone says that the node is to exist again.
@@ -338,7 +339,8 @@ fn tag_and_key_steps(
         .chain(moves::obsolete_extra_tags(desired, observed))
         .filter(|key| record.has_key(key) && !set.contains_key(key))
         .collect::<BTreeSet<_>>();
-    let (set, drop) = (Vec::from_iter(set), Vec::from_iter(drop));
+    let set = Vec::from_iter(set);
+    let drop = Vec::from_iter(drop);
     let tags = (!set.is_empty() || !host_keys.is_empty() || !drop.is_empty()).then(|| {
         // The host key tag is needed as long as the old machine exists.
         let failed = machines.failed.keys().filter(|_| observed.knows_machines_only_by_tags());
@@ -362,7 +364,8 @@ fn protection_remark(desired: &Desired, observed: &Observed) -> Option<String> {
     }
     let current = observed.protection().unwrap_or_else(Protection::none);
     let wanted = desired.spec.security.measures;
-    let (missing, surplus) = (wanted.without(current.required), current.accepted.without(wanted));
+    let missing = wanted.without(current.required);
+    let surplus = current.accepted.without(wanted);
     let said = |measures: Measures, what| {
         (!measures.is_empty()).then(|| format!("{what}: {}", measures.names().join(", ")))
     };

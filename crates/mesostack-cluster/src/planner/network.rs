@@ -58,7 +58,8 @@ pub(super) fn check_taken(
     for (is_master, key) in [(true, "first_master"), (false, "first_agent")] {
         let of_role = |wanted: &&WantedMachine| wanted.is_master() == is_master;
         let taken = machines.to_create.iter().copied().filter(of_role).filter_map(|wanted| {
-            let (address, node) = (wanted.node.address, wanted.node.name());
+            let address = wanted.node.address;
+            let node = wanted.node.name();
             Some(format!("{} has the address {address} of {node}", others.taken_addresses.get(&address)?))
         });
         let message = join_first_few(taken);

@@ -44,7 +44,8 @@ pub(super) fn add_step(
     machines: &MachineChanges<'_>,
     plan: &mut Plan,
 ) {
-    let (wanted, recorded) = (OperatorList::of(desired.operators(observed)), observed.record().operators());
+    let wanted = OperatorList::of(desired.operators(observed));
+    let recorded = observed.record().operators();
     if wanted.is_empty() || desired.is_repair() && wanted != recorded {
         return;
     }
@@ -60,7 +61,8 @@ pub(super) fn add_step(
     let host_names =
         desired.machines.iter().filter(is_outdated).map(|one| one.host_name.clone()).collect::<Vec<_>>();
     if !host_names.is_empty() || wanted != recorded {
-        let (added, removed) = (wanted.names_without(&recorded), recorded.names_without(&wanted));
+        let added = wanted.names_without(&recorded);
+        let removed = recorded.names_without(&wanted);
         plan.add(AdmitOperators { added, removed, host_names }, [], 0..plan.steps.len());
     }
 }

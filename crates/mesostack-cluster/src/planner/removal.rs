@@ -34,7 +34,8 @@ pub(super) fn discard_steps(
     let replaced = machines.replaced.values().map(|machine| (*machine, "to be replaced".to_owned(), true));
     let surplus = machines.to_remove.iter().map(|machine| (*machine, reason(machine), false));
     let leaving = replaced.chain(surplus).collect::<Vec<_>>();
-    let (mut tags, mut marked) = (Vec::new(), Vec::new());
+    let mut tags = Vec::new();
+    let mut marked = Vec::new();
     for (machine, _, replaced) in &leaving {
         let name = &machine.reference.name;
         let Some(agent) = observed.node(desired.cluster(), name).filter(|node| node.name.role == Role::Agent)

@@ -72,9 +72,10 @@ fn holder_of_new_address<'a>(
 ) -> Option<&'a str> {
     let name = &wanted.host_name;
     // An adopted agent keeps its own address only until it is replaced.
-    let address = match observed.machine(name).is_some_and(|machine| observed.is_adopted(machine)) {
-        true => desired.spec.node(wanted.node.role, wanted.node.number)?.address,
-        false => wanted.node.address,
+    let address = if observed.machine(name).is_some_and(|machine| observed.is_adopted(machine)) {
+        desired.spec.node(wanted.node.role, wanted.node.number)?.address
+    } else {
+        wanted.node.address
     };
     let holders = observed.machines.iter().filter(|machine| machine.address == Some(address));
     holders.map(|machine| machine.reference.name.as_str()).find(|holder| *holder != name.as_str())

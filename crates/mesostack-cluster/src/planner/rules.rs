@@ -154,9 +154,10 @@ pub(super) fn firewall_steps(
             missing.map(|opening| plan.add(OpenPorts { opening, is_acl }, before.address.clone(), []));
         return FirewallSteps { opened: opened.collect(), closed: Vec::new() };
     }
-    let excessive = match observed.keeps_adopted_rules() {
-        true => BTreeSet::new(),
-        false => open_ports::disallowed(&wanted, &present),
+    let excessive = if observed.keeps_adopted_rules() {
+        BTreeSet::new()
+    } else {
+        open_ports::disallowed(&wanted, &present)
     };
     let not_allowed = excessive.iter().map(|at| {
         let (rule, range) = &rules[*at];
@@ -180,9 +181,10 @@ pub(super) fn firewall_steps(
     };
     // CloudStack refuses a rule that shares a port and a source with an existing one.
     let conflicts = |rule: &FirewallRule| openings.iter().any(|opening| rule.conflicts_with(opening));
-    let (first, last) = match observed.replaces_adopted_rules || opens_before_closing {
-        true => closing.into_iter().partition::<Vec<_>, _>(|(rule, _)| conflicts(rule)),
-        false => (closing, Vec::new()),
+    let (first, last) = if observed.replaces_adopted_rules || opens_before_closing {
+        closing.into_iter().partition::<Vec<_>, _>(|(rule, _)| conflicts(rule))
+    } else {
+        (closing, Vec::new())
     };
     // A later plan knows the ports of new nodes as the cluster's own only if the record names these nodes.
     let is_new = |wanted: &WantedMachine| {
@@ -246,7 +248,8 @@ pub(super) fn load_balancer_steps(
         let machines = forwards.filter_map(|forward| machine_name(observed, &forward.machine));
         machines.filter_map(|name| discarded.get(name)).copied().collect::<Vec<_>>()
     };
-    let (kind, mut steps) = (observed.network_kind(), BTreeMap::new());
+    let kind = observed.network_kind();
+    let mut steps = BTreeMap::new();
     for wanted in rules {
         let sources = kind.balancer_sources(desired, wanted.public_port);
         let present = load_balancer_rule_at(observed, wanted.public_port);
@@ -338,16 +341,20 @@ pub(super) fn port_forwarding_steps(
     (before, deployed): (&Prerequisites, &BTreeMap<String, usize>),
     plan: &mut Plan,
 ) -> BTreeMap<String, usize> {
-    let (sources, mut steps) = (observed.network_kind().forward_sources(desired, observed), BTreeMap::new());
+    let sources = observed.network_kind().forward_sources(desired, observed);
     let included = desired.machines.iter().filter(|wanted| desired.changes.include(&wanted.node));
+    let mut steps = BTreeMap::new();
     for wanted in included {
         let Some(public_port) = wanted.node.ssh_port else { continue };
         let deploy = deployed.get(&wanted.host_name).copied();
         let existing = port_forwarding_rule_at(observed, public_port);
-        let stale = existing.and_then(|forward| match is_stale(observed, wanted, forward) {
-            true => Some((forward, "its machine is destroyed")),
-            false => has_other_sources(desired, (public_port, &forward.sources), sources.as_deref())
-                .then_some((forward, "its sources are not those of access.allow")),
+        let stale = existing.and_then(|forward| {
+            if is_stale(observed, wanted, forward) {
+                Some((forward, "its machine is destroyed"))
+            } else {
+                has_other_sources(desired, (public_port, &forward.sources), sources.as_deref())
+                    .then_some((forward, "its sources are not those of access.allow"))
+            }
         });
         // `access.allow` holds for a blocked node too.
         if blocked.contains(&wanted.host_name)
@@ -361,7 +368,8 @@ pub(super) fn port_forwarding_steps(
         }
         let host_name = wanted.host_name.clone();
         let freed = stale.map(|(forward, why)| {
-            let (rule, why) = (forward.id.clone(), why.to_owned());
+            let rule = forward.id.clone();
+            let why = why.to_owned();
             let action = DeletePortForwardingRule { host_name: host_name.clone(), public_port, rule, why };
             plan.add(action, before.network.clone(), [])
         });
@@ -394,9 +402,10 @@ pub(super) fn add_unmanaged_rules(
     let firewall = observed.firewall_rules.iter().filter(|rule| !leftovers.has_firewall_rule(&rule.id));
     for rule in firewall.filter(|rule| rule.open_ports.as_ref().is_none_or(unasked)) {
         let text = format!("{} {}", rule_name(is_acl), rule.text);
-        match builds.has_firewall_rule(rule) {
-            true => unmanaged.add_protected(text, ImageBuilds::NOTE),
-            false => unmanaged.add(UnmanagedKind::Rule(RuleKind::Firewall, rule.id.clone()), text),
+        if builds.has_firewall_rule(rule) {
+            unmanaged.add_protected(text, ImageBuilds::NOTE)
+        } else {
+            unmanaged.add(UnmanagedKind::Rule(RuleKind::Firewall, rule.id.clone()), text)
         }
     }
     let by_protocol =
@@ -422,7 +431,8 @@ pub(super) fn add_unmanaged_rules(
         .iter()
         .filter(|forward| !leftovers.has_port_forwarding_rule(&forward.id));
     for forward in forwards.filter(|forward| !wanted(forward)) {
-        let (protocol, port) = (&forward.protocol, forward.public_ports.0);
+        let protocol = &forward.protocol;
+        let port = forward.public_ports.0;
         let text = format!(
             "port forwarding rule {protocol} {port}{}",
             other_address_text(observed, &forward.address)
@@ -444,11 +454,12 @@ pub(super) fn add_unmanaged_rules(
     for rule in observed.load_balancer_rules.iter().filter(|rule| !ours(rule)) {
         let text =
             format!("load balancer rule {}{}", rule.public_port, other_address_text(observed, &rule.address));
-        match Some(&rule.address) == our_address
+        if Some(&rule.address) == our_address
             && adopted_nodes::serves_interface(desired, observed, rule.public_port)
         {
-            true => unmanaged.add_protected(text, adopted_nodes::INTERFACE_NOTE),
-            false => unmanaged.add(UnmanagedKind::Rule(RuleKind::LoadBalancer, rule.id.clone()), text),
+            unmanaged.add_protected(text, adopted_nodes::INTERFACE_NOTE)
+        } else {
+            unmanaged.add(UnmanagedKind::Rule(RuleKind::LoadBalancer, rule.id.clone()), text)
         }
     }
     add_unmanaged_members(desired, observed, machines, unmanaged);
@@ -475,7 +486,8 @@ fn add_unmanaged_members(
         let members = rule.members.iter().filter_map(|id| by_id.get(id).copied());
         for machine in members.filter(stays).filter(|machine| !is_master(machine)) {
             let ResourceRef { id, name } = &machine.reference;
-            let (rule, public_port) = (rule.id.clone(), wanted.public_port);
+            let rule = rule.id.clone();
+            let public_port = wanted.public_port;
             let text = format!("load balancer rule {public_port}: member {name}");
             unmanaged.add(UnmanagedKind::Member { machine: id.clone(), rule, public_port }, text);
         }

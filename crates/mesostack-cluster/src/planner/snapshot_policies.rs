@@ -42,12 +42,17 @@ pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan)
 }
 
 fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
-    let (by_machine, known) = (steps_by_machine(plan), &observed.snapshots);
+    let by_machine = steps_by_machine(plan);
     let write_tags = plan.steps.iter().position(|step| matches!(step.action, Action::WriteTags(_)));
-    let (mut added, mut agents, mut of_others, mut needed) = (Vec::new(), Vec::new(), Vec::new(), 0);
+    let known = &observed.snapshots;
+    let mut added = Vec::new();
+    let mut agents = Vec::new();
+    let mut of_others = Vec::new();
+    let mut needed = 0;
     for wanted in desired.machines.iter().filter(|wanted| desired.gets_data_disk(wanted, observed)) {
         let agent = &wanted.host_name;
-        let (steps, mounted) = (by_machine.get(agent.as_str()), observed.mounted_data_disk(agent));
+        let steps = by_machine.get(agent.as_str());
+        let mounted = observed.mounted_data_disk(agent);
         // CloudStack refuses a policy until a running machine has had the volume.
         let after = Vec::from_iter(
             steps.into_iter().flat_map(|steps| [steps.creation, steps.attachment, steps.start]).flatten(),
@@ -94,7 +99,8 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
             added
                 .retain(|(step, _)| u64::from(step.keep) <= most && obstacles.iter().all(|one| one.is_limit));
         } else if !obstacles.is_empty() {
-            (plan.steps, plan.obstacles) = (Vec::new(), obstacles);
+            plan.steps = Vec::new();
+            plan.obstacles = obstacles;
             return;
         }
     }
@@ -116,8 +122,9 @@ pub(super) fn insert_deletions(
         Action::DeleteDataDisk(step) => Some(&step.disk.id),
         _ => None,
     });
-    let (deleted, by_machine, mut insertions) =
-        (deleted.collect::<BTreeSet<_>>(), steps_by_machine(plan), Insertions::default());
+    let deleted = deleted.collect::<BTreeSet<_>>();
+    let by_machine = steps_by_machine(plan);
+    let mut insertions = Insertions::default();
     for (agent, disk) in observed.all_data_disks().filter(|(_, disk)| !deleted.contains(&disk.reference.id)) {
         let own = observed.snapshots.policies_of(disk).iter().filter(|policy| policy.own_since.is_some());
         for policy in own.filter(|policy| is_obsolete(agent, disk, policy)) {

@@ -24,7 +24,8 @@ pub(super) fn check(
     count: u64,
     deleted: &[&JudgedSnapshot],
 ) -> Vec<Obstacle> {
-    let (known, disks, mut obstacles) = (&observed.snapshots, &observed.data_disks, Vec::new());
+    let known = &observed.snapshots;
+    let mut obstacles = Vec::new();
     if known.needs_stopped_machines {
         let message = "this cloud takes no snapshots of the disks of running KVM machines";
         obstacles.push(
@@ -32,9 +33,12 @@ pub(super) fn check(
                 .with_help("ask the cloud's administrator to turn on kvm.snapshot.enabled"),
         );
     }
-    let (mut encrypted, mut largest) = (Vec::new(), 0);
+    let disks = &observed.data_disks;
+    let mut encrypted = Vec::new();
+    let mut largest = 0;
     for wanted in agents {
-        let (disk, gib) = (disks.by_agent.get(&wanted.host_name), desired.data_disk_gib(&wanted.node));
+        let disk = disks.by_agent.get(&wanted.host_name);
+        let gib = desired.data_disk_gib(&wanted.node);
         let offering = || Some(&disks.offerings.get(&gib?)?.as_ref().ok()?.reference.id);
         if disk
             .map(|disk| &disk.reference.id)
@@ -193,6 +197,8 @@ impl Plan {
             "kept: {} of data disks. `mesostack list` shows them, and --delete-snapshots deletes them",
             counted(count, "snapshot")
         );
-        self.remarks.extend((count > 0).then_some(remark));
+        if count > 0 {
+            self.remarks.push(remark);
+        }
     }
 }

@@ -24,9 +24,10 @@ pub(super) fn remarks(desired: &Desired, observed: &Observed, machines: &Machine
     }
     // Fewer than three masters cannot be replaced.
     let only = if desired.spec.cluster.masters < 3 { " --only agents" } else { "" };
-    let commands = match newest == Some(&wanted) {
-        true => format!("`mesostack upgrade{only}` replaces the nodes"),
-        false => format!("`mesostack image build` and then `mesostack upgrade{only}` replace the nodes"),
+    let commands = if newest == Some(&wanted) {
+        format!("`mesostack upgrade{only}` replaces the nodes")
+    } else {
+        format!("`mesostack image build` and then `mesostack upgrade{only}` replace the nodes")
     };
     let remark = |(has, agents): (&str, Vec<String>)| {
         let agents = if agents.len() > 5 { format!("{} agents", agents.len()) } else { agents.join(", ") };

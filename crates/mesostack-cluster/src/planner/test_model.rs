@@ -146,7 +146,8 @@ impl TestCloud<'_> {
 
     /// Returns the mark that says that a node's machine is set up with the wanted configuration.
     pub(crate) fn set_up_mark(&self, host_name: &str) -> SetUpMark {
-        let (desired, machine) = (self.desired, self.machine(host_name));
+        let desired = self.desired;
+        let machine = self.machine(host_name);
         let wanted = desired.machine(host_name).expect("a wanted machine");
         let facts = node::Facts {
             public_address: self.observed.public_address().expect("an address").address,

@@ -71,9 +71,10 @@ impl Unmanaged {
         let unused = |address: &&PublicAddress| !address.source_nat && Some(&address.id) != ours;
         for address in observed.public_addresses.iter().filter(unused) {
             let text = format!("public address {}", address.address);
-            match builds.has_address(&address.id) {
-                true => self.add_protected(text, ImageBuilds::NOTE),
-                false => self.add(UnmanagedKind::Address(address.id.clone()), text),
+            if builds.has_address(&address.id) {
+                self.add_protected(text, ImageBuilds::NOTE)
+            } else {
+                self.add(UnmanagedKind::Address(address.id.clone()), text)
             }
         }
     }

@@ -16,7 +16,8 @@ use crate::{
 pub fn plan_upgrade_tags(desired: &Desired, observed: &Observed, soak: Option<Soak>) -> Plan {
     let mut plan = empty_plan(desired, observed);
     let Some(image) = &observed.catalogue.template else { return plan };
-    let (record, newest) = (observed.record(), observed.catalogue.passed_over);
+    let record = observed.record();
+    let newest = observed.catalogue.passed_over;
     let target = newest.map(|newest| record.target_tag(&image.id, &desired.spec.image.name, newest));
     let mut set = target.into_iter().chain(soak.map(|soak| soak.tag(&image.id))).collect::<Vec<_>>();
     let recorded = record.keys(TagKind::Soak).chain(record.keys(TagKind::Target));

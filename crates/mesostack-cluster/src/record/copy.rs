@@ -43,8 +43,8 @@ pub(crate) fn add_deleted_tags(
     let rules = rules.map(|rule| (&rule.network_id, rule)).collect::<BTreeMap<_, _>>();
     let complete = |network: &mut Network| {
         let rule = rules.get(&network.id);
-        let (tags, on_network) =
-            (rule.map(|rule| own_tags(&rule.tags)).unwrap_or_default(), own_tags(&network.tags));
+        let tags = rule.map(|rule| own_tags(&rule.tags)).unwrap_or_default();
+        let on_network = own_tags(&network.tags);
         let mut deleted = tags.clone();
         deleted.retain(|key, _| key != LAST_SET_UP && !on_network.contains_key(key));
         // A tag that the copy lacks is from a killed run, or from a version that does not update the copy.

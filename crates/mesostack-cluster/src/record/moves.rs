@@ -41,7 +41,8 @@ impl MoveRecord {
             return address.parse().ok().map(Self::Deactivated);
         }
         let (application, raised) = subject.strip_prefix(INSTANCES)?.split_once('.')?;
-        let (raised, own) = (raised.parse().ok()?, value.parse().ok()?);
+        let raised = raised.parse().ok()?;
+        let own = value.parse().ok()?;
         (own < raised).then(|| Self::Raised { application: application.to_owned(), raised, own })
     }
 }

@@ -74,10 +74,8 @@ impl Record<'_> {
     /// Returns the keys of a node's present machine.
     pub(crate) fn public_keys(self, host_name: &str) -> Vec<PublicKey> {
         let values = [TagKind::EvenKey, TagKind::OddKey].map(|kind| self.value(kind, host_name));
-        let (keys, present) = (
-            values.into_iter().flatten().filter_map(PublicKey::read),
-            end_of_host_key(self.host_key(host_name)),
-        );
+        let keys = values.into_iter().flatten().filter_map(PublicKey::read);
+        let present = end_of_host_key(self.host_key(host_name));
         keys.filter_map(|(key, host_key)| (host_key == present).then_some(key)).collect()
     }
 
@@ -122,8 +120,8 @@ mod tests {
 
     #[test]
     fn the_list_has_only_the_keys_of_present_machines() {
-        let (host_key, mut tags) =
-            ("ssh-ed25519 AAAAfirstmachine", Tags::from([Entry::Cluster("mesos").tag()]));
+        let host_key = "ssh-ed25519 AAAAfirstmachine";
+        let mut tags = Tags::from([Entry::Cluster("mesos").tag()]);
         for name in ["mesos-master-1", "mesos-agent-1", "mesos-agent-2"] {
             tags.extend([Entry::HostKey(name, host_key).tag()]);
             tags.extend([1, 2, 3].map(|generation| key(generation).tag(name, Some(host_key))));

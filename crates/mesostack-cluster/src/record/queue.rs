@@ -72,7 +72,8 @@ impl TagQueue {
 
 /// Merges changes in their order: the last one decides about a tag.
 fn merge(changes: &[Arc<TagChange>]) -> (Tags, Vec<String>) {
-    let (mut set, mut drop) = (BTreeMap::new(), BTreeSet::new());
+    let mut set = BTreeMap::new();
+    let mut drop = BTreeSet::new();
     for change in changes {
         for key in change.drop.iter().filter(|key| !change.set.contains_key(*key)) {
             set.remove(key);
@@ -98,7 +99,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn changes_during_a_write_are_written_together() {
-        let (queue, calls) = (TagQueue::default(), RefCell::new(Vec::new()));
+        let queue = TagQueue::default();
+        let calls = RefCell::new(Vec::new());
         let write = async |set: &Tags, _: &[String]| {
             calls.borrow_mut().push(set.keys().cloned().collect::<String>());
             tokio::time::sleep(Duration::from_secs(1)).await;

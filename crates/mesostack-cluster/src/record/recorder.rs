@@ -94,7 +94,9 @@ impl Recorder {
         let mut stored = self.stored.lock().await;
         // Others may have deleted the earlier rule meanwhile.
         stored.change_copy(engine, TagCall::Delete, &Tags::new()).await.ok();
-        (stored.rule, stored.copy, stored.keeps_copy) = (Some(rule), Tags::new(), true);
+        stored.rule = Some(rule);
+        stored.copy = Tags::new();
+        stored.keeps_copy = true;
     }
 
     /// Makes the next update delete the whole copy. CloudStack can keep the tags of a deleted rule, so that update precedes the
@@ -119,9 +121,10 @@ impl Recorder {
             timeout(delay, engine.stop_token.cancelled()).await.ok();
         }
         let write = async |set: &Tags, drop: &[String]| {
-            let (mut stored, mut attempt) = (self.stored.lock().await, 1);
+            let mut stored = self.stored.lock().await;
             let earliest = *self.earliest_set_up.lock().unwrap_or_else(PoisonError::into_inner);
             let now = engine.client.now().max(earliest.unwrap_or_default());
+            let mut attempt = 1;
             while let Err(error) = self.write(engine, (network, &mut stored), (set, drop), now).await {
                 let pause = match retry_policy::verdict(&error, attempt) {
                     Verdict::FailStep | Verdict::StopRun => None,
@@ -152,7 +155,8 @@ impl Recorder {
         (set, drop): (&Tags, &[String]),
         now: Timestamp,
     ) -> Result<(), Error> {
-        let (mut wanted, drop) = (self.tags().clone(), BTreeSet::from_iter(drop));
+        let mut wanted = self.tags().clone();
+        let drop = BTreeSet::from_iter(drop);
         wanted.retain(|key, _| !drop.contains(key));
         wanted.extend(set.clone());
         // A mark or a host key that the copy lacks can be from an earlier version, which has not updated the time.
@@ -216,7 +220,8 @@ impl TagCall {
             .map(|(key, value)| (key.clone(), value.clone()))
             .collect::<Vec<_>>();
         for tags in differing.chunks(TAGS_PER_CALL) {
-            let (ids, list) = (vec![id.clone()], tags.iter().cloned().collect::<TagList>());
+            let ids = vec![id.clone()];
+            let list = tags.iter().cloned().collect::<TagList>();
             match self {
                 Self::Delete => {
                     // The call names the values too: if it arrives late or twice, it does not remove what was written since.

@@ -132,7 +132,8 @@ impl Observed {
 
     /// Returns the tag that says that this machine is being removed.
     pub(crate) fn removal_tag(&self, machine: &VirtualMachine, kind: PendingRemoval) -> Tag {
-        let (name, id) = (&machine.reference.name, &machine.reference.id);
+        let name = &machine.reference.name;
+        let id = &machine.reference.id;
         match kind {
             PendingRemoval::Permanent => Entry::Removal(name, id).tag(),
             PendingRemoval::Replacement => Entry::Replacement(name, id, self.record().host_key(name)).tag(),
@@ -203,9 +204,12 @@ impl Observed {
     /// too, since that name would otherwise lead to the address of the file.
     pub(crate) fn substitutes(&self) -> BTreeMap<String, Ipv4Addr> {
         let usable = self.machines.iter().filter(|machine| machine.state != MachineState::Failed);
-        let address = |machine: &VirtualMachine| match self.is_adopted(machine) {
-            true => machine.address.filter(|_| machine.name_in_cloud.is_none()),
-            false => self.substitute_address(&machine.reference.name),
+        let address = |machine: &VirtualMachine| {
+            if self.is_adopted(machine) {
+                machine.address.filter(|_| machine.name_in_cloud.is_none())
+            } else {
+                self.substitute_address(&machine.reference.name)
+            }
         };
         usable.filter_map(|machine| Some((machine.reference.name.clone(), address(machine)?))).collect()
     }

@@ -53,7 +53,8 @@ pub struct Difference {
 
 impl Difference {
     pub(super) fn between(then: &SavedPlan, now: &SavedPlan) -> Self {
-        let (before, after) = (steps(then), steps(now));
+        let before = steps(then);
+        let after = steps(now);
         let lacks = |steps: &BTreeMap<&str, &Value>, others: &BTreeMap<&str, &Value>| {
             let lacking = steps.keys().filter(|name| !others.contains_key(*name));
             lacking.map(|name| (*name).to_owned()).collect::<Vec<_>>()
@@ -103,7 +104,8 @@ fn steps(plan: &SavedPlan) -> BTreeMap<&str, &Value> {
 
 /// Lists the names of the current plan's steps that have a line, and that the saved plan does not have with the same data.
 pub(super) fn added_lines<'a>(then: &SavedPlan, now: &'a SavedPlan) -> Vec<&'a str> {
-    let (before, mut after) = (steps(then), steps(now));
+    let before = steps(then);
+    let mut after = steps(now);
     after.retain(|name, step| {
         !is_bookkeeping(step) && before.get(*name).is_none_or(|then| action(then) != action(step))
     });

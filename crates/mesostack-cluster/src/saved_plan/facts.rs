@@ -20,7 +20,7 @@ use crate::{
 /// Returns the file's settings.
 pub(super) fn wanted_facts(desired: &Desired) -> Facts {
     let spec = &desired.spec;
-    let (access, network, cluster) = (&spec.access, &spec.network, &spec.cluster);
+    let access = &spec.access;
     let allow = access.allow.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
     let bootstrap = match access.bootstrap {
         Bootstrap::Ssh => "ssh",
@@ -42,6 +42,8 @@ pub(super) fn wanted_facts(desired: &Desired) -> Facts {
         ("the option --replace-rules", changes.replace_rules.then(|| "given".to_owned())),
     ];
     let asked = asked.into_iter().filter_map(|(what, value)| Some((what, value?)));
+    let network = &spec.network;
+    let cluster = &spec.cluster;
     let file = [
         ("access.key_pair", access.key_pair.clone()),
         ("access.user", access.user.clone()),
@@ -315,7 +317,8 @@ pub(super) fn observed_facts(observed: &Observed) -> Facts {
     for (rule, state) in forwards
         .chain(observed.rules_being_removed.port_forwarding_rules.iter().map(|rule| (rule, BEING_REMOVED)))
     {
-        let ((first, last), leads_to) = (rule.public_ports, machine(&rule.machine));
+        let (first, last) = rule.public_ports;
+        let leads_to = machine(&rule.machine);
         let ports = if first == last { first.to_string() } else { format!("{first}-{last}") };
         let how = format!("→ {leads_to}:{}{state} ({})", rule.private_port, rule.id);
         see(format!("port forwarding rule {} {ports} of {}", rule.protocol, address(&rule.address)), how);

@@ -109,7 +109,8 @@ fn changed_group_is_reported_and_only_then() {
         );
         desired_from_toml(&lines, "\"10.0.0.0/8\"")
     };
-    let (before, observed) = (with(1, "r1"), complete_cluster(&with(1, "r1")));
+    let before = with(1, "r1");
+    let observed = complete_cluster(&with(1, "r1"));
     saved(&before, &observed).check_current(&saved(&with(1, "r1"), &observed)).expect("the same plan");
     let changed = |after: &Desired| {
         let difference = difference(&saved(&before, &observed), &saved(after, &observed));
@@ -303,7 +304,8 @@ fn digests_of_files_are_those_of_earlier_releases() {
 
 #[test]
 fn plans_with_the_words_of_earlier_releases_stay_valid() {
-    let (before, after) = (desired(3, 3), desired(3, 2));
+    let before = desired(3, 3);
+    let after = desired(3, 2);
     let observed = complete_cluster(&before);
     let now = saved(&after, &observed);
     let mut then = now.clone();

@@ -51,7 +51,8 @@ impl OfferedSizes {
     pub fn request(&self, prefix: &str, size: CustomSize) -> Result<CustomSize, Obstacle> {
         let size = size.values();
         let value = |at: usize, unit: &str, default: Option<u32>| {
-            let (name, path) = (&self.name, format!("{prefix}{}", CustomSize::KEYS[at]));
+            let name = &self.name;
+            let path = format!("{prefix}{}", CustomSize::KEYS[at]);
             let (message, help) = match (self.values[at], size[at]) {
                 (Offered::Fixed(fixed), Some(given)) if given != fixed => (
                     format!(
@@ -120,7 +121,8 @@ mod tests {
         let open = json!({ "name": "o", "iscustomized": true });
         let bounded =
             json!({ "name": "o", "iscustomized": true, "cpuspeed": 500, "serviceofferingdetails": bounds });
-        let (two, mib) = (Some(2), Some(2048));
+        let two = Some(2);
+        let mib = Some(2048);
         for (offering, [processors, memory_mib, processor_mhz], expected) in [
             (&fixed, [None; 3], ""),
             (&fixed, [two, mib, None], ""),

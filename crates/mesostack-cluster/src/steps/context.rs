@@ -68,7 +68,8 @@ impl<'a> RunContext<'a> {
         actions: impl Iterator<Item = &'a Action>,
         volume_loss: &'a VolumeLoss,
     ) -> Self {
-        let (actions, with_agents) = (actions.collect::<Vec<_>>(), desired.with_existing_agents(observed));
+        let actions = actions.collect::<Vec<_>>();
+        let with_agents = desired.with_existing_agents(observed);
         let joining_masters = actions.iter().filter_map(|action| match action {
             Action::RollOut(step) => Some(&step.stages),
             _ => None,
@@ -178,7 +179,8 @@ impl<'a> RunContext<'a> {
 
     /// Returns the state that a machine had before this run. Returns `None` if the run has created, reinstalled or destroyed it.
     pub(super) fn state_before(&self, host_name: &str) -> Option<&MachineState> {
-        let (before, now) = (self.observed.machine(host_name)?, self.machine_id(host_name).ok()?);
+        let before = self.observed.machine(host_name)?;
+        let now = self.machine_id(host_name).ok()?;
         (before.reference.id == now && !self.known().created.contains_key(host_name)).then_some(&before.state)
     }
 
@@ -190,7 +192,8 @@ impl<'a> RunContext<'a> {
     /// Returns the mark that says that a node's machine is set up for an ensemble of masters.
     pub(super) fn set_up_mark(&self, node: &Node, ensemble: Ensemble) -> Result<SetUpMark, StepError> {
         let host_name = &self.host_name(node);
-        let (machine, facts) = (self.machine_id(host_name)?, self.facts(host_name)?);
+        let machine = self.machine_id(host_name)?;
+        let facts = self.facts(host_name)?;
         Ok(self.desired.set_up_mark(&self.at_its_address(host_name, node), ensemble, &machine, &facts))
     }
 }
@@ -283,7 +286,9 @@ impl KnownResources {
         is_substitute: bool,
     ) {
         self.substitutes.remove(host_name);
-        self.substitutes.extend(is_substitute.then(|| (host_name.to_owned(), address)));
+        if is_substitute {
+            self.substitutes.push((host_name.to_owned(), address));
+        }
         self.machines.insert(host_name.to_owned(), machine);
         self.created.insert(host_name.to_owned(), address);
     }

@@ -19,7 +19,8 @@ use crate::{
 fn one_of_each() -> Vec<Action> {
     let desired = desired(3, 1);
     let node = |name: &str| desired.machine(name).expect("a wanted machine").node.clone();
-    let (master, agent) = (node("mesos-master-1"), node("mesos-agent-1"));
+    let master = node("mesos-master-1");
+    let agent = node("mesos-agent-1");
     let text = str::to_owned;
     let id = |id: &str| Id::from(text(id));
     let names = |names: &[&str]| names.iter().map(|name| text(name)).collect::<Vec<_>>();
@@ -190,7 +191,9 @@ fn one_of_each() -> Vec<Action> {
 
 /// Returns a step of each kind that concerns data disks and their snapshots.
 fn of_data_disks() -> Vec<Action> {
-    let (agent, disk, interval) = (|| "mesos-agent-1".to_owned(), || named("disk"), SnapshotInterval::Daily);
+    let agent = || "mesos-agent-1".to_owned();
+    let disk = || named("disk");
+    let interval = SnapshotInterval::Daily;
     let snapshot = || Snapshot {
         id: "1".into(),
         name: "first".to_owned(),

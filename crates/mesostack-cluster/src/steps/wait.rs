@@ -77,7 +77,8 @@ impl Wait<'_> {
             };
             if waits_for != reported && !waits_for.is_empty() {
                 reported.clone_from(&waits_for);
-                let (work, node) = (self.work.clone(), self.node.map(Node::name));
+                let work = self.work.clone();
+                let node = self.node.map(Node::name);
                 self.engine.emit(Event::Waiting { work, node, waits_for });
             }
             match deadline {
@@ -100,9 +101,10 @@ impl Wait<'_> {
 
     /// Fails if the run is stopped.
     pub(super) fn check_not_stopped(&self) -> Result<(), StepError> {
-        match self.engine.stop_token.is_cancelled() {
-            true => Err(StepError::NothingToDo { why: self.when_stopped }),
-            false => Ok(()),
+        if self.engine.stop_token.is_cancelled() {
+            Err(StepError::NothingToDo { why: self.when_stopped })
+        } else {
+            Ok(())
         }
     }
 }
@@ -126,7 +128,8 @@ impl RunContext<'_> {
         let deadline = started_at + self.engine.limits.health - interval;
         let check = async || {
             let Some(lacks) = lacks().await? else { return Ok(Check::Done(())) };
-            let (node, waited) = (node.name(), started_at.elapsed());
+            let node = node.name();
+            let waited = started_at.elapsed();
             let error = node::Error::Unhealthy { node, waited, lacks: lacks.clone() };
             let pause = pause_after(waited, interval)
                 .min(deadline.saturating_duration_since(Instant::now()).max(interval));

@@ -24,8 +24,9 @@ pub struct LostDisk {
 
 impl LostDisk {
     pub(crate) fn of(wanted: &WantedMachine, observed: &Observed) -> Option<Self> {
-        let (host_name, known) = (wanted.host_name.clone(), &observed.snapshots);
+        let host_name = wanted.host_name.clone();
         observed.lost_data_disk(&host_name)?;
+        let known = &observed.snapshots;
         let snapshot = observed.snapshot_to_restore(&host_name).map(|one| known.time_and_age(one));
         Some(Self {
             agent: wanted.node.clone(),

@@ -75,7 +75,8 @@ impl<'a> VolumeSearch<'a> {
         let reads = machines.into_iter().map(|machine| self.read(machine, &registered, &masters));
         let read =
             stream::iter(reads.collect::<Vec<_>>()).buffered(MAX_CONCURRENT_DISKS).collect::<Vec<_>>().await;
-        let (mut found, mut silent) = (FoundVolumes::default(), Vec::new());
+        let mut found = FoundVolumes::default();
+        let mut silent = Vec::new();
         for (machine, ids) in read {
             let volume = |id: &String| PersistentVolume::new(&machine.reference.name, id);
             match ids {

@@ -171,10 +171,12 @@ fn computed_public_key(block: &Pem) -> Option<Vec<u8>> {
     let line = Identity::from_openssh_or_pem(&pem::encode(block).into()).ok()?.public_openssh();
     let encoded = BASE64_STANDARD.decode(line.split(' ').nth(1)?).ok()?;
     // SSH writes each field after its length, and the key last.
-    let (mut rest, mut field) = (encoded.as_slice(), None);
+    let mut rest = encoded.as_slice();
+    let mut field = None;
     while let Some((length, after)) = rest.split_first_chunk() {
         let (value, after) = after.split_at_checked(u32::from_be_bytes(*length) as usize)?;
-        (rest, field) = (after, Some(value.to_vec()));
+        rest = after;
+        field = Some(value.to_vec());
     }
     field
 }

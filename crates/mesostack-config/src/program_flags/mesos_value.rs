@@ -42,7 +42,8 @@ impl MesosValue {
 pub(super) fn range(text: &str) -> Option<(u64, u64)> {
     let text = text.trim();
     let (first, last) = text.split_once('-').unwrap_or((text, text));
-    let (first, last) = (first.trim().parse().ok()?, last.trim().parse().ok()?);
+    let first = first.trim().parse().ok()?;
+    let last = last.trim().parse().ok()?;
     (first <= last).then_some((first, last))
 }
 

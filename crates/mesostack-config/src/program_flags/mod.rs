@@ -259,9 +259,10 @@ fn reject_other_keys(mesos: Section<'_, '_>) {
         let programs = [Program::Master, Program::Agent].into_iter();
         let programs = programs.filter(|program| flag_name::find_flag(*program, &key.value).is_some());
         let sections = programs.map(|program| format!("[{}]", section_of(program))).collect::<Vec<_>>();
-        let help = match sections.is_empty() {
-            true => "the sections here are [mesos.master] and [mesos.agent]".to_owned(),
-            false => format!("move it to {}", sections.join(" or ")),
+        let help = if sections.is_empty() {
+            "the sections here are [mesos.master] and [mesos.agent]".to_owned()
+        } else {
+            format!("move it to {}", sections.join(" or "))
         };
         let message = format!("`{}` is not a key of this file", mesos.path_of(&key.value));
         mesos.found.add_problem(Mistake::new(key.span, message).label("unknown key").help(help));

@@ -35,7 +35,8 @@ pub(super) fn read_value(
     path: &str,
     base_path: &BasePath,
 ) -> Result<Option<FlagValue>, Mistake> {
-    let (span, got) = (written.span(), written.get_ref());
+    let span = written.span();
+    let got = written.get_ref();
     let flag = named.flag;
     let names_values = matches!(flag.kind, ValueType::Attributes | ValueType::Resources | ValueType::Weights);
     if let Some(file) = file_path(got).filter(|_| !names_values) {

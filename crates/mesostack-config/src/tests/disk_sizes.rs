@@ -51,8 +51,9 @@ fn a_group_can_do_without_the_data_disks_of_the_other_agents() {
 
 #[test]
 fn a_wrong_size_is_refused_with_the_spelling_that_was_probably_meant() {
-    let (spelling, range, unclear) =
-        ("whole number of gigabytes", "from 1GB to 65536GB", "or remove the key");
+    let spelling = "whole number of gigabytes";
+    let range = "from 1GB to 65536GB";
+    let unclear = "or remove the key";
     for (value, message, help) in [
         ("'40'", spelling, "write \"40GB\""),
         ("'0.5GB'", spelling, "write \"1GB\""),

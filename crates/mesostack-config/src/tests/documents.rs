@@ -30,7 +30,9 @@ fn assert_no_differences(differences: &[String]) {
 #[test]
 fn the_reference_lists_every_key_with_its_default() {
     let mut missing = defaults();
-    let (mut section, mut in_table, mut differences) = ("", false, Vec::new());
+    let mut section = "";
+    let mut in_table = false;
+    let mut differences = Vec::new();
     for (line, text) in (1..).zip(REFERENCE.lines()) {
         if let Some(heading) = text.strip_prefix("## ") {
             section = heading.trim_matches(['[', ']']);
@@ -71,7 +73,9 @@ fn key_line(line: &str) -> Option<(&str, bool)> {
 
 #[test]
 fn the_comments_of_the_example_show_the_defaults() {
-    let (defaults, mut section, mut differences) = (defaults(), "", Vec::new());
+    let defaults = defaults();
+    let mut section = "";
+    let mut differences = Vec::new();
     for (line, text) in (1..).zip(EXAMPLE.lines()) {
         if let Some(heading) = text.strip_prefix('[') {
             section = heading.trim_end_matches(']');

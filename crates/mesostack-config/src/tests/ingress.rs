@@ -79,7 +79,8 @@ fn client_addresses_have_no_default_in_the_file() {
 fn acme_needs_a_directory_an_address_and_authentication() {
     let acme =
         |directory, mail| with_ingress(&format!("acme_directory = '{directory}'\nacme_mail = '{mail}'"));
-    let (directory, mail) = ("https://ca.example:14000/dir", "team+shop@example.org");
+    let directory = "https://ca.example:14000/dir";
+    let mail = "team+shop@example.org";
     assert_eq!(accepted(&acme(directory, mail)).spec.ingress.unwrap().acme.unwrap().mail, mail);
     for wrong in ["http://ca.example/dir", "ca.example", "https://a:b@ca.example/", "https://ca.example/a b"]
     {
@@ -125,7 +126,9 @@ fn names_get_the_form_in_which_browsers_look_for_them_in_a_certificate() {
 
 #[test]
 fn settings_with_which_an_authority_issues_nothing_get_a_warning_with_the_cause() {
-    let (open, own, usual) = ("'0.0.0.0/0'", "team@apache.org", "acme-v02.api.letsencrypt.org/directory");
+    let open = "'0.0.0.0/0'";
+    let own = "team@apache.org";
+    let usual = "acme-v02.api.letsencrypt.org/directory";
     for (allow, mail, directory, cause) in [
         (open, own, usual, None),
         (open, own, "ACME-staging-v02.api.letsencrypt.org.:443/directory", None),

@@ -48,10 +48,11 @@ impl Build<'_> {
 
     /// Starts the build machine and returns its id, its root disk's id and a connection to it.
     async fn start_build_machine(&self, site: &Site) -> Result<(Id, Id, Box<dyn Shell>)> {
-        let (run, user) = (&self.run, &self.spec.image.user);
         let host_key = HostKeyPair::generate();
         let name = self.options.build.name();
         let work = "start build machine";
+        let run = &self.run;
+        let user = &self.spec.image.user;
         let (machine, volume, target) = run
             .step(work, async {
                 let open = site.open_firewall(run, &self.spec.access.allow, work);
@@ -150,7 +151,8 @@ impl Build<'_> {
     }
 
     async fn check_root_file_system(&self, shell: &dyn Shell) -> Result<()> {
-        let (run, doing) = (&self.run, "read the size of the root file system");
+        let run = &self.run;
+        let doing = "read the size of the root file system";
         let answer =
             run.on_machine(doing, shell.run(root_file_system::QUESTION, run.deadline, &mut |_| {})).await?;
         if let Some(message) = root_file_system::warning(&answer.stdout, self.inputs.disk.gib) {
@@ -160,7 +162,8 @@ impl Build<'_> {
     }
 
     async fn run_step(&self, shell: &dyn Shell, step: &Step) -> Result<String> {
-        let (run, work) = (&self.run, Work::new(step.name));
+        let run = &self.run;
+        let work = Work::new(step.name);
         // The scripts name the addresses of packages that they cannot fetch.
         let mut report = |line: &str| {
             run.listener.on_event(match line.strip_prefix(WARNING) {
@@ -192,9 +195,11 @@ impl Build<'_> {
 
     /// Starts a machine from the new template and checks that everything is installed.
     async fn test_template(&self, site: &Site, template: &Id) -> Result<Id> {
-        let (run, user) = (&self.run, &self.spec.image.user);
-        let (host_key, name) = (HostKeyPair::generate(), self.options.build.test_machine_name());
+        let host_key = HostKeyPair::generate();
+        let name = self.options.build.test_machine_name();
         let work = "start a machine from the template";
+        let run = &self.run;
+        let user = &self.spec.image.user;
         let (machine, target) = run
             .step(work, async {
                 let machine = self.deploy_stopped(site, &name, template, &host_key).await?;

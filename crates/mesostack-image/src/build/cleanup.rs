@@ -36,7 +36,8 @@ impl Build<'_> {
 
     /// Runs a removal, and reports its start and its end. Returns a text about what is left.
     async fn as_step(&self, removal: impl Future<Output = error::Result<RemovalOutcome>>) -> Option<String> {
-        let (work, began) = (Work::new(STEP), Instant::now());
+        let work = Work::new(STEP);
+        let began = Instant::now();
         self.run.listener.on_event(Event::Started { phase: PHASE.to_owned(), work: work.clone() });
         let removed = removal.await.map(|removed| removed.remark()).map_err(|error| error.to_string());
         self.run.listener.on_event(match removed.clone() {
@@ -57,7 +58,8 @@ impl Build<'_> {
         let site = &finished.site;
         // Before the machine is destroyed: its description records which ports were opened.
         if let Some(entrance) = site.ports_to_close() {
-            let (build, first_port) = (&self.options.build, entrance.first_port);
+            let build = &self.options.build;
+            let first_port = entrance.first_port;
             leftover::close_ports(client, (build, None), entrance.address, first_port, deadline).await?;
         }
         let tried_on = leftover::destroy_machine(client, &finished.test_machine, deadline).await?;

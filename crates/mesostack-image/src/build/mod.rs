@@ -245,7 +245,8 @@ impl Build<'_> {
     }
 
     async fn prepare_site(&self) -> Result<Site> {
-        let (work, build) = ("prepare network", &self.options.build);
+        let work = "prepare network";
+        let build = &self.options.build;
         self.run
             .step(work, async {
                 let site =

@@ -6,7 +6,8 @@ pub(super) const QUESTION: &str = "findmnt --bytes --noheadings --output SIZE,SO
 /// Returns a warning if the file system has less than 60 % of the disk. Stock images have up to 1 GB in other partitions.
 pub(super) fn warning(answer: &str, disk_gib: u64) -> Option<String> {
     let mut words = answer.split_whitespace();
-    let (mib, device) = (words.next()?.parse::<u64>().ok()? >> 20, words.next()?);
+    let mib = words.next()?.parse::<u64>().ok()? >> 20;
+    let device = words.next()?;
     // A container's root is on no disk of its own.
     (device.starts_with("/dev/") && mib < disk_gib.saturating_mul(1024 * 60) / 100).then(|| {
         format!(

@@ -103,7 +103,8 @@ impl Run<'_> {
         name: &str,
         work: impl Future<Output = Result<(T, Option<String>)>>,
     ) -> Result<T> {
-        let (began, work_name) = (Instant::now(), Work::new(name));
+        let began = Instant::now();
+        let work_name = Work::new(name);
         self.listener.on_event(Event::Started { phase: PHASE.to_owned(), work: work_name.clone() });
         match report_jobs(self.listener.clone(), &work_name, work).await {
             Ok((result, detail)) => {

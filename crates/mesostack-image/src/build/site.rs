@@ -98,7 +98,8 @@ impl Site {
         purpose: &Purpose,
         work: &str,
     ) -> Result<Self> {
-        let (chosen, is_temporary) = (&place.network, place.network.is_temporary());
+        let chosen = &place.network;
+        let is_temporary = place.network.is_temporary();
         let (network, needs_egress_rule, addresses) = match &chosen.origin {
             Origin::Temporary { offering, range } => {
                 let command = CreateNetwork::new(build.name(), offering, &place.zone.id)
@@ -223,7 +224,8 @@ async fn choose_address(
             "the zone has no free public address for the build; ask the cloud's administrator for more",
         )
     })?;
-    let (own_address, sources) = (Some(acquisition), cidr_list(&spec.access.allow));
+    let own_address = Some(acquisition);
+    let sources = cidr_list(&spec.access.allow);
     Ok(PublicPorts { id: OnceLock::new(), own_address, sources, ..public_ports(address, first_port(build))? })
 }
 

@@ -58,7 +58,8 @@ async fn a_simulated_zone_builds_no_image_over_ssh() {
 async fn a_build_takes_23_calls_in_a_fixed_order() {
     let cloud = SimulatedCloud::start().await;
     let machines = FakeMachines::default();
-    let (spec, recipe) = (spec(), recipe().await);
+    let spec = spec();
+    let recipe = recipe().await;
     let built = cloud.builder(&machines).build(&spec, &recipe, &options()).await.unwrap();
 
     let mut calls = cloud.transport.calls();
@@ -101,7 +102,8 @@ async fn a_build_takes_23_calls_in_a_fixed_order() {
 #[tokio::test(start_paused = true)]
 async fn the_image_has_the_size_of_the_build_machine_s_root_disk() {
     let cloud = SimulatedCloud::start().await;
-    let (mut spec, recipe) = (spec(), recipe().await);
+    let mut spec = spec();
+    let recipe = recipe().await;
     for (size, gib) in [(None, 8), (Some("30GB"), 30), (Some("2GB"), 2)] {
         spec.image.root_disk = size.map(|size| size.parse().unwrap());
         let built = cloud.builder(&FakeMachines::default()).build(&spec, &recipe, &options()).await.unwrap();
@@ -135,7 +137,8 @@ async fn a_build_runs_exactly_the_steps_of_its_graph_in_order() {
     for access in [BuildAccess::PortForwarding, BuildAccess::None] {
         let cloud = SimulatedCloud::start().await;
         let machines = FakeMachines::default();
-        let (mut spec, recipe) = (spec(), recipe().await);
+        let mut spec = spec();
+        let recipe = recipe().await;
         spec.image.access = access;
         let recorded = Arc::new(RecordedEvents::default());
         let builder = Builder { listener: recorded.clone(), ..cloud.builder(&machines) };
@@ -266,7 +269,8 @@ async fn killed_at_any_call_the_next_gc_removes_what_it_left() {
         cloud.transport.set_fault(CallFault::Notify(at, reached.clone()));
         {
             let builder = cloud.builder(&FakeMachines::default());
-            let (spec, options) = (spec(), options());
+            let spec = spec();
+            let options = options();
             let build = builder.build(&spec, &recipe, &options);
             tokio::select! {
                 outcome = build => panic!("call {at} was never made: {outcome:?}"),
@@ -394,7 +398,8 @@ async fn an_unattended_build_whose_machine_only_stopped_creates_no_image() {
     let mut spec = spec();
     spec.image.access = BuildAccess::None;
     let builder = cloud.builder(&FakeMachines::default());
-    let (recipe, options) = (recipe().await, options());
+    let recipe = recipe().await;
+    let options = options();
     // The test machine does not find the manifest, so it stays on.
     let error = tokio::select! {
         built = builder.build(&spec, &recipe, &options) => built.unwrap_err(),
@@ -408,7 +413,8 @@ async fn an_unattended_build_whose_machine_only_stopped_creates_no_image() {
 #[tokio::test(start_paused = true)]
 async fn an_image_in_use_is_not_deleted_and_its_machines_are_named() {
     let cloud = SimulatedCloud::start().await;
-    let (spec, recipe) = (spec(), recipe().await);
+    let spec = spec();
+    let recipe = recipe().await;
     let older = cloud.builder(&FakeMachines::default()).build(&spec, &recipe, &options()).await.unwrap();
     sleep(Duration::from_secs(5)).await;
     let newer = cloud.builder(&FakeMachines::default()).build(&spec, &recipe, &options()).await.unwrap();
@@ -444,11 +450,13 @@ async fn a_custom_offering_builds_with_the_size_in_the_file() {
     let cloud = SimulatedCloud::start().await;
     let offering = [("name", "custom")];
     cloud.admin.raw("createServiceOffering", cloudstack::Effect::Write, &offering).await.unwrap();
-    let (machines, mut spec) = (FakeMachines::default(), spec());
+    let machines = FakeMachines::default();
+    let mut spec = spec();
     spec.image.offering = "custom".into();
     let refused = cloud.builder(&machines).build(&spec, &recipe().await, &options()).await.unwrap_err();
     assert!(matches!(&refused, Error::Obstacles { obstacles } if obstacles[0].path == "image.processors"));
-    (spec.image.size.processors, spec.image.size.memory_mib) = (Some(2), Some(2048));
+    spec.image.size.processors = Some(2);
+    spec.image.size.memory_mib = Some(2048);
     cloud.builder(&machines).build(&spec, &recipe().await, &options()).await.unwrap();
 }
 
@@ -456,7 +464,8 @@ async fn a_custom_offering_builds_with_the_size_in_the_file() {
 async fn the_output_of_a_build_lacks_the_passwords_of_addresses() {
     let output = Some("http://ci:sesame@packages.invalid/a.deb could not be fetched");
     let machines = FakeMachines { fail: Some("apt-get -q install"), output, ..FakeMachines::default() };
-    let (cloud, recorded) = (SimulatedCloud::start().await, Arc::new(RecordedEvents::default()));
+    let cloud = SimulatedCloud::start().await;
+    let recorded = Arc::new(RecordedEvents::default());
     let builder = Builder { listener: recorded.clone(), ..cloud.builder(&machines) };
     let error = builder.build(&spec(), &recipe().await, &options()).await.unwrap_err();
     for text in [error.to_string(), format!("{recorded:?}")] {

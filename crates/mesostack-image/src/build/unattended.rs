@@ -51,7 +51,8 @@ impl Build<'_> {
         let name = self.options.build.test_machine_name();
         let check = user_data::unattended_check(&self.recipe.smoke_check(&name), self.options.lifetime)
             .map_err(too_long)?;
-        let (work, check) = (UserData::new(&*work), UserData::new(&*check));
+        let work = UserData::new(&*work);
+        let check = UserData::new(&*check);
 
         let site = self.prepare_site().await?;
         let machine = self.run_machine(&site, false, &self.inputs.base.id, &work).await?;

@@ -194,7 +194,8 @@ mod tests {
 
     #[test]
     fn a_build_defines_its_login_with_a_sudo_rule_that_sealing_finds() {
-        let (pair, lifetime) = (HostKeyPair::generate(), Duration::from_secs(60));
+        let pair = HostKeyPair::generate();
+        let lifetime = Duration::from_secs(60);
         let login = json!({ "name": "ops", "primary_group": "ops", "sudo": "ALL=(ALL) NOPASSWD:ALL # mesostack-build" });
         assert_eq!(read(&attended(&pair, "key", "ops", lifetime).unwrap())["user"], login);
         assert_eq!(read(&unattended(&[], &[], "ops", lifetime).unwrap())["user"], login);

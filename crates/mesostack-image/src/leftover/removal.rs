@@ -77,8 +77,10 @@ pub async fn remove(
     let mut ports: BTreeSet<(Ipv4Addr, u16)> = BTreeSet::new();
     // A resource whose create reply was lost may appear in the lists late. Therefore the end must be observed
     // twice.
-    let (mut seen_empty, mut seen_later) = (false, false);
-    let (mut reason, mut still_there) = (String::new(), Vec::new());
+    let mut seen_empty = false;
+    let mut seen_later = false;
+    let mut reason = String::new();
+    let mut still_there = Vec::new();
     loop {
         match find(client).await {
             Err(error) => reason = error.to_string(),

@@ -71,7 +71,8 @@ impl Suite {
             |what| Failure::other(&folder, format!("the release has no {what} that mesostack can read"));
         let issuers = openpgp::issuers(&signature).ok_or_else(|| unreadable("signature"))?;
         let release = String::from_utf8_lossy(&release);
-        let (mut packages, mut has_list) = (Vec::new(), false);
+        let mut packages = Vec::new();
+        let mut has_list = false;
         for list in lists(&release) {
             let url = format!("{folder}/{list}");
             let file = match web.get(&url).await {
@@ -85,7 +86,9 @@ impl Suite {
             for package in self::packages(&text, &root) {
                 let is_gone = package.version.starts_with(&archive.version)
                     && web.head(&package.url, &[]).await.is_err_and(|it| it.cause == Cause::Missing);
-                packages.extend((!is_gone).then_some(package));
+                if !is_gone {
+                    packages.push(package);
+                }
             }
         }
         if !has_list {

@@ -34,7 +34,8 @@ async fn verify(
     suite: Suite,
 ) -> io::Result<(bool, String)> {
     // Only its owner can read the script, whose address of the archive can have a password.
-    let (key_file, script_file) = (tempfile::NamedTempFile::new()?, tempfile::NamedTempFile::new()?);
+    let key_file = tempfile::NamedTempFile::new()?;
+    let script_file = tempfile::NamedTempFile::new()?;
     let script = Script::default()
         .variable("CLUSTERD_KEY_FILE", key_file.path().display())
         .variables(&[("CLUSTERD_KEY", &archive.fingerprint), ("CLUSTERD_VERSION", &archive.version)])

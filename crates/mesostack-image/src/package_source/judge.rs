@@ -69,9 +69,10 @@ impl Wanted<'_> {
                 let mut sound = sound.filter(|offer| self.release_problem(offer, keys.as_deref()).is_none());
                 let newest = sound.find_map(|offer| offer.packages.last());
                 lines.extend(newest.map(|package| self.with_version(&package.version)));
-                let help = match lines.is_empty() {
-                    true => self.without_key(named),
-                    false => format!("under [image], write {}", lines.join(", or ")),
+                let help = if lines.is_empty() {
+                    self.without_key(named)
+                } else {
+                    format!("under [image], write {}", lines.join(", or "))
                 };
                 findings.refuse(problems.join("; "), help);
             }
@@ -104,8 +105,9 @@ impl Wanted<'_> {
 
     /// Applies the rules of `recipe/scripts/trust.sh`.
     fn key_problem(self, keys: &[Key]) -> Option<String> {
-        let (file, wanted) = (without_passwords(&self.archive.key), &self.archive.fingerprint);
+        let file = without_passwords(&self.archive.key);
         let primaries: Vec<_> = keys.iter().filter(|key| key.is_primary).collect();
+        let wanted = &self.archive.fingerprint;
         match primaries[..] {
             [key] if key.fingerprint != *wanted => Some(format!(
                 "{file} has the fingerprint {}, and not {wanted}; do not use this key before you know why",
@@ -144,7 +146,8 @@ impl Wanted<'_> {
 
     /// Returns the line for another version of the same archive.
     fn with_version(self, version: &str) -> String {
-        let (archive, default) = (self.archive, Archive::default());
+        let archive = self.archive;
+        let default = Archive::default();
         let keys = [
             ("mirror", &archive.base_url, &default.base_url),
             ("key", &archive.key, &default.key),

@@ -34,13 +34,18 @@ const SUBKEY: u8 = 14;
 
 /// Reads the keys of a file, each primary key before its subkeys. Returns `None` if the file has no keys of version 4.
 pub(super) fn keys(file: &[u8]) -> Option<Vec<Key>> {
-    let (mut keys, mut primary, mut created, mut newest) = (Vec::new(), KeyId::default(), 0, 0);
+    let mut keys = Vec::new();
+    let mut primary = KeyId::default();
+    let mut created = 0;
+    let mut newest = 0;
     for (tag, body) in packets(&without_armor(file)?)? {
         if tag == PRIMARY_KEY || tag == SUBKEY {
-            (created, newest) = (number(body.strip_prefix(&[4])?.get(..4)?), 0);
+            created = number(body.strip_prefix(&[4])?.get(..4)?);
+            newest = 0;
             let length = u16::try_from(body.len()).ok()?.to_be_bytes();
             let digest = Sha1::digest([&[0x99][..], &length[..], body].concat());
-            let (is_primary, id) = (tag == PRIMARY_KEY, *digest.last_chunk()?);
+            let is_primary = tag == PRIMARY_KEY;
+            let id = *digest.last_chunk()?;
             primary = if is_primary { id } else { primary };
             let fingerprint = hex::encode_upper(digest);
             keys.push(Key { is_primary, fingerprint, id, expires: None, is_revoked: false });
@@ -53,7 +58,8 @@ pub(super) fn keys(file: &[u8]) -> Option<Vec<Key>> {
                 // An owner extends a key by signing it again, so the newest signature counts.
                 0x10..=0x13 | 0x18 | 0x1f if own.created >= newest => {
                     let end = Timestamp::from_second(i64::from(created) + i64::from(own.key_lifetime)).ok();
-                    (key.expires, newest) = (end.filter(|_| own.key_lifetime > 0), own.created);
+                    key.expires = end.filter(|_| own.key_lifetime > 0);
+                    newest = own.created;
                 }
                 _ => {}
             }
@@ -71,7 +77,8 @@ pub(super) fn issuers(file: &[u8]) -> Option<Vec<KeyId>> {
 
 fn signature(body: &[u8]) -> Option<Signature> {
     let [4, kind, _, _, rest @ ..] = body else { return None };
-    let (mut found, mut rest) = (Signature { kind: *kind, ..Signature::default() }, rest);
+    let mut found = Signature { kind: *kind, ..Signature::default() };
+    let mut rest = rest;
     // A signature has two lists of subpackets.
     for _ in 0..2 {
         let size = number(rest.split_off(..2)?) as usize;
@@ -122,7 +129,8 @@ fn without_armor(file: &[u8]) -> Option<Vec<u8>> {
     if *file.first()? >= 0x80 {
         return Some(file.to_vec());
     }
-    let (mut bytes, mut block) = (Vec::new(), None::<String>);
+    let mut bytes = Vec::new();
+    let mut block = None::<String>;
     for line in String::from_utf8_lossy(file).lines().map(str::trim) {
         match (line, &mut block) {
             ("-----BEGIN PGP PUBLIC KEY BLOCK-----" | "-----BEGIN PGP SIGNATURE-----", _) => {

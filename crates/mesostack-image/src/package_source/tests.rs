@@ -73,7 +73,8 @@ impl Source {
     /// Returns the line of the file that names this source.
     fn line(&self) -> String {
         let fingerprint = fs::read_to_string(self.folder.path().join("fingerprint")).unwrap();
-        let (address, fingerprint) = (self.server.address(), fingerprint.trim());
+        let address = self.server.address();
+        let fingerprint = fingerprint.trim();
         format!(
             "packages.clusterd = {{ mirror = 'http://{address}', key = 'http://{address}/key.asc', \
              fingerprint = '{fingerprint}', marathon = '{address}/marathon:1' }}"
@@ -241,7 +242,9 @@ async fn missing_files_of_packages_and_container_images_are_problems() {
     for base in ["Debian 12", "a name without a release"] {
         assert!(only_problem(&source.check(base).await).0.contains("no ClusterD 1.11.0-0.9."));
     }
-    let (url, sum, address) = (source.url("gone.deb"), "0".repeat(64), source.server.address());
+    let url = source.url("gone.deb");
+    let sum = "0".repeat(64);
+    let address = source.server.address();
     let line = format!(
         "packages.clusterd = {{ package = {{ url = '{url}', sha256 = '{sum}' }}, marathon = '{address}/marathon:1' }}"
     );
@@ -252,9 +255,9 @@ async fn missing_files_of_packages_and_container_images_are_problems() {
 async fn answers_that_the_build_machine_may_not_get_are_remarks() {
     let mut large = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
     large.write_all(&vec![b'\n'; web::SIZE_LIMIT + 1]).unwrap();
-    let (release, list) =
-        ("Debian/dists/bookworm/InRelease", "Debian/dists/bookworm/main/binary-amd64/Packages");
     let source = Source::sound();
+    let release = "Debian/dists/bookworm/InRelease";
+    let list = "Debian/dists/bookworm/main/binary-amd64/Packages";
     for (path, reply, reason) in [
         ("key.asc", b"<html>Log in to this network</html>".to_vec(), "no OpenPGP key"),
         ("key.asc", vec![b'x'; web::SIZE_LIMIT + 1], "over 16 MiB"),
@@ -292,7 +295,8 @@ async fn a_key_is_read_behind_a_redirect_and_from_a_local_file() {
 #[tokio::test(start_paused = true)]
 async fn a_server_that_never_answers_ends_the_check_with_remarks() {
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-    let (address, began) = (silent.local_addr().unwrap(), Instant::now());
+    let address = silent.local_addr().unwrap();
+    let began = Instant::now();
     let line = format!(
         "packages.clusterd = {{ mirror = 'http://{address}', key = 'http://{address}/k', marathon = '{address}/m:1' }}"
     );
@@ -339,7 +343,9 @@ fn docker_hub_has_another_host_than_its_name() {
 #[tokio::test]
 async fn an_expired_key_fails_validation_and_stops_a_build_before_anything_is_created() {
     let source = Source::made_by("key a ed25519 sign 1y; publish a; debian a $PINNED");
-    let (cloud, mut spec, recipe) = (SimulatedCloud::with_hypervisor("KVM").await, spec(), recipe().await);
+    let cloud = SimulatedCloud::with_hypervisor("KVM").await;
+    let mut spec = spec();
+    let recipe = recipe().await;
     spec.image.packages = packages(&source.line());
     let machines = FakeMachines { needs_real_machines: true, ..FakeMachines::default() };
     let built = cloud.builder(&machines).build(&spec, &recipe, &options()).await;

@@ -142,7 +142,8 @@ impl Additions {
         let files =
             self.files.iter().filter(|(_, path, _)| !only_certificates || path.starts_with(CERTIFICATES));
         for (staged, path, mode) in files {
-            let (staged, path) = (quote(staged), quote(path));
+            let staged = quote(staged);
+            let path = quote(path);
             text.push_str(&format!("install -D -m {mode:04o} -o root -g root -- {staged} {path}\n"));
         }
         text

@@ -196,7 +196,8 @@ impl Recipe {
         let local_files = material.local_files().next().is_some() || additions.has_local_packages;
         let unpinned = marathon_image(material).filter(|image| !image.is_pinned()).cloned();
         let marathon_image = marathon_name(material);
-        let (label, added) = (material.label, additions.digests.clone());
+        let label = material.label;
+        let added = additions.digests.clone();
         Self {
             steps,
             files,
@@ -459,7 +460,8 @@ fn marathon_name(material: &ResolvedPackages) -> String {
 fn install_files(ours: &[File]) -> String {
     let mut text = String::from("install_files() {\n    :\n");
     for file in ours {
-        let (from, to) = (quote(&staging_path(&file.path)), quote(&file.path));
+        let from = quote(&staging_path(&file.path));
+        let to = quote(&file.path);
         text.push_str(&format!("    install -D -m {:04o} -o root -g root {from} {to}\n", file.mode));
     }
     text.push_str("}\n");

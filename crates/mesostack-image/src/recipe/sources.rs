@@ -118,7 +118,9 @@ pub(super) fn add_sources(material: &ResolvedPackages) -> String {
             }
             Source::Local(_) | Source::MarathonImage(_) => {}
             Source::Url { url, sha256 } => {
-                let (url, file, sum) = (quote(url), quote(&fetched(at)), quote(sha256));
+                let url = quote(url);
+                let file = quote(&fetched(at));
+                let sum = quote(sha256);
                 text.push_str(&format!("fetch {url} {file}\nexpect_sum {sum} {file}\n"));
             }
             Source::Apt { source, key, fingerprint, .. } => {

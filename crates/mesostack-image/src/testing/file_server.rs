@@ -24,8 +24,10 @@ pub(crate) struct Server {
 impl Server {
     pub(crate) fn of(root: &Path) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let (address, ended) = (listener.local_addr().unwrap(), Arc::new(AtomicBool::new(false)));
-        let (root, over) = (root.to_owned(), ended.clone());
+        let address = listener.local_addr().unwrap();
+        let ended = Arc::new(AtomicBool::new(false));
+        let root = root.to_owned();
+        let over = ended.clone();
         let thread = std::thread::spawn(move || {
             for connection in listener.incoming() {
                 if over.load(Ordering::Relaxed) {
@@ -64,7 +66,8 @@ fn answer(connection: &TcpStream, root: &Path) -> std::io::Result<()> {
     let token = headers.iter().find_map(|line| line.strip_prefix("authorization: Bearer "));
     let token = token.map(|token| format!(" for Bearer {token}")).unwrap_or_default();
     let mut words = request.split(' ');
-    let (method, path) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+    let method = words.next().unwrap_or_default();
+    let path = words.next().unwrap_or_default();
     let (status, body) = match std::fs::read(file(root, &format!("{path}{token}"))) {
         Ok(reply) if reply.starts_with(b"HTTP/") => return (&mut &*connection).write_all(&reply),
         Ok(body) => ("200 OK", body),

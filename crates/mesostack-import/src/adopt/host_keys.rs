@@ -74,9 +74,10 @@ impl FromStr for GivenHostKey {
             return Ok(Self { node, key: Given::Fingerprint(format!("SHA256:{digest}")) });
         }
         let key = key.parse::<HostKey>().map_err(|error| invalid(error.to_string()))?;
-        match fits_into_tag(&key) {
-            true => Ok(Self { node, key: Given::Key(key) }),
-            false => Err(invalid(format!("the key of {node} is too long: name its Ed25519 or ECDSA key"))),
+        if fits_into_tag(&key) {
+            Ok(Self { node, key: Given::Key(key) })
+        } else {
+            Err(invalid(format!("the key of {node} is too long: name its Ed25519 or ECDSA key")))
         }
     }
 }
@@ -116,7 +117,8 @@ mod tests {
 
     #[test]
     fn key_from_the_command_line_matches_only_itself() {
-        let (key, other) = (HostKeyPair::generate().public, HostKeyPair::generate().public);
+        let key = HostKeyPair::generate().public;
+        let other = HostKeyPair::generate().public;
         for text in [format!("master-1={}", key.fingerprint()), format!("master-1={key} root@master-0")] {
             let given = text.parse::<GivenHostKey>().expect("a key");
             assert_eq!(given.node.to_string(), "master-1");
@@ -141,7 +143,8 @@ mod tests {
     fn key_is_found_by_address_and_port() {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("known_hosts");
-        let (key, other) = (HostKeyPair::generate().public, HostKeyPair::generate().public);
+        let key = HostKeyPair::generate().public;
+        let other = HostKeyPair::generate().public;
         let text = format!("# mine\n[198.18.0.10]:1222,[master] {key} me\n[198.18.0.10]:1223 {other}\n");
         std::fs::write(&file, text).expect("a file");
         let known = KnownHosts { files: vec![folder.path().join("absent"), file] };

@@ -28,7 +28,9 @@ pub(super) fn number_agents<'a>(
     taken: &BTreeSet<u16>,
 ) -> Vec<(u16, Candidate<'a>)> {
     agents.sort_by(|one, other| one.natural_order().cmp(&other.natural_order()));
-    let (mut taken, mut numbered, mut others) = (taken.clone(), Vec::new(), Vec::new());
+    let mut taken = taken.clone();
+    let mut numbered = Vec::new();
+    let mut others = Vec::new();
     for agent in agents {
         match number_of_port(spec, &agent).filter(|number| !taken.contains(number)) {
             Some(number) => {

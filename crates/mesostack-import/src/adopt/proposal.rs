@@ -146,7 +146,9 @@ impl Matched {
             let instances = state.instances.iter();
             instances.map(|one| (one.id.as_str(), one.resource.as_str())).collect::<BTreeMap<_, _>>()
         });
-        let (mut masters, mut agents, mut given) = (Vec::new(), Vec::new(), BTreeMap::new());
+        let mut masters = Vec::new();
+        let mut agents = Vec::new();
+        let mut given = BTreeMap::new();
         for machine in &observed.machines {
             let name = &machine.reference.name;
             if let Some(node) = observed.known_node(desired.cluster(), machine) {
@@ -351,7 +353,9 @@ fn custom_size<'a>(
         desired.machines.iter().find(|wanted| wanted.node.role == role && wanted.node.group.is_none())?;
     observed.catalogue.offered_sizes.get(&wanted.offering).filter(|offered| offered.is_custom())?;
     let size = machines.find(|machine| machine.offering.matches(&wanted.offering))?.size;
-    let (role, processors, mib) = (role.name(), size.processors, size.memory_mib);
+    let role = role.name();
+    let processors = size.processors;
+    let mib = size.memory_mib;
     (wanted.size.is_empty() || size.differing_from(wanted.size).is_some()).then(|| Difference {
         path: format!("cluster.{role}_processors"),
         message: format!(
@@ -386,7 +390,8 @@ impl fmt::Display for Proposal {
             let address = node.address.map(|address| address.to_string()).unwrap_or_default();
             let port =
                 node.ssh_port.map_or_else(|| "no SSH port".to_owned(), |port| format!("SSH port {port}"));
-            let (name, machine) = (node.name.to_string(), &node.machine.name);
+            let name = node.name.to_string();
+            let machine = &node.machine.name;
             writeln!(f, "  {name:9}  {machine:width$}  {address:15}  {port}")?;
         }
         if !differences.is_empty() {

@@ -234,7 +234,8 @@ impl Evaluator<'_> {
     }
 
     fn for_expression(&self, each: &ForExpr) -> Computed {
-        let (mut list, mut object) = (Vec::new(), Map::new());
+        let mut list = Vec::new();
+        let mut object = Map::new();
         self.repeat((each.key_var.as_ref(), &each.value_var), &each.collection_expr, |inner| {
             if !each.cond_expr.as_ref().map_or(Ok(true), |condition| inner.is_true(condition))? {
                 return Ok(());

@@ -58,7 +58,8 @@ fn loops_and_growing_texts_end_at_the_limit() {
 
 #[test]
 fn the_modules_of_a_configuration_share_one_limit() {
-    let (root, one) = (Context::new(), Expression::from(1));
+    let root = Context::new();
+    let one = Expression::from(1);
     root.without_variables().count_records(MAX_STEPS_IN_ALL / STEPS_OF_A_RECORD - 2);
     assert_eq!(evaluate(&one, &root), Ok(Value::from(1)));
     assert_eq!(evaluate(&one, &root), Err(TOO_MANY_STEPS.to_owned()));

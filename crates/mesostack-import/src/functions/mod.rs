@@ -53,7 +53,8 @@ pub(super) fn named(name: &str) -> Option<Function> {
         "contains" => |values| Some(Value::from(list(values)?.contains(values.get(1)?))),
         "distinct" => distinct,
         "element" => |values| {
-            let (list, index) = (list(values)?, whole(values.get(1)?)?);
+            let list = list(values)?;
+            let index = whole(values.get(1)?)?;
             list.get(usize::try_from(index).ok()?.checked_rem(list.len())?).cloned()
         },
         "env" => |values| values.first()?.as_object()?.get(&text(values.get(1)?)?).cloned(),
@@ -130,7 +131,8 @@ pub(super) fn named(name: &str) -> Option<Function> {
             Some(Value::from_iter(texts))
         },
         "split" => |values| {
-            let (separator, value) = (text(values.first()?)?, text(values.get(1)?)?);
+            let separator = text(values.first()?)?;
+            let value = text(values.get(1)?)?;
             Some(Value::from_iter(value.split(separator.as_str())))
         },
         "substr" => substr,
@@ -148,11 +150,13 @@ pub(super) fn named(name: &str) -> Option<Function> {
             text_of(values, |text| text.trim_matches(|end| ends.contains(end)).to_owned())
         },
         "trimprefix" => |values| {
-            let (value, start) = (text(values.first()?)?, text(values.get(1)?)?);
+            let value = text(values.first()?)?;
+            let start = text(values.get(1)?)?;
             Some(Value::from(value.strip_prefix(&start).unwrap_or(&value)))
         },
         "trimsuffix" => |values| {
-            let (value, end) = (text(values.first()?)?, text(values.get(1)?)?);
+            let value = text(values.first()?)?;
+            let end = text(values.get(1)?)?;
             Some(Value::from(value.strip_suffix(&end).unwrap_or(&value)))
         },
         "trimspace" => |values| text_of(values, |text| text.trim().to_owned()),

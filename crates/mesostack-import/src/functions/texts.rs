@@ -6,11 +6,14 @@ use super::{text, whole};
 
 /// Formats like Go's `Sprintf`, with `%s`, `%d`, `%v`, `%q`, `%%` and widths such as `%02d`.
 pub(super) fn format(pattern: &str, values: &[Value]) -> Option<String> {
-    let (mut result, mut values, mut rest) = (String::new(), values.iter(), pattern);
+    let mut result = String::new();
+    let mut values = values.iter();
+    let mut rest = pattern;
     while let Some((before, after)) = rest.split_once('%') {
         result.push_str(before);
         let end = after.find(|c: char| !c.is_ascii_digit())?;
-        let (width, zeros) = (after[..end].parse().unwrap_or(0_usize).min(64), after.starts_with('0'));
+        let width = after[..end].parse().unwrap_or(0_usize).min(64);
+        let zeros = after.starts_with('0');
         let verb = after[end..].chars().next()?;
         rest = &after[end + verb.len_utf8()..];
         let value = match verb {
@@ -48,7 +51,8 @@ pub(super) fn formatlist(values: &[Value]) -> Option<Value> {
 pub(super) fn substr(values: &[Value]) -> Option<Value> {
     let [value, offset, length] = values else { return None };
     let characters = text(value)?.chars().collect::<Vec<_>>();
-    let (offset, length) = (whole(offset)?, whole(length)?);
+    let offset = whole(offset)?;
+    let length = whole(length)?;
     let all = i64::try_from(characters.len()).ok()?;
     let start =
         usize::try_from(if offset < 0 { all.checked_add(offset)?.max(0) } else { offset.min(all) }).ok()?;

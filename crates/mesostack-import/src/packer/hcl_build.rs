@@ -37,7 +37,8 @@ pub(super) fn read(
 ) -> Result<Build, Error> {
     let is_folder = path.is_dir();
     let folder = if is_folder { path } else { path.parent().unwrap_or(Path::new("")) };
-    let (mut all, mut own) = (Body::default(), Body::default());
+    let mut all = Body::default();
+    let mut own = Body::default();
     let is_build = |name: &str| name.ends_with(".pkr.hcl") || name.ends_with(".pkr.json");
     let mut files = reader.folder(folder, is_build)?;
     if !is_folder && !files.iter().any(|file| Path::new(&file.name) == path) {

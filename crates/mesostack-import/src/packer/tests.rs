@@ -15,7 +15,8 @@ fn read(names: [&str; 2], template: &str) -> Proposal {
     let machine =
         format!("resource \"cloudstack_instance\" \"master\" {{\n  template = \"{template}\"\n}}\n");
     let folder = folder(&[("image.json", &image), ("main.tf", &machine)]);
-    let (packer, terraform) = (Some(folder.path().join("image.json")), Some(folder.path().to_owned()));
+    let packer = Some(folder.path().join("image.json"));
+    let terraform = Some(folder.path().to_owned());
     import(&Sources { packer, terraform, value_files: Vec::new() }, &|_| None).unwrap()
 }
 

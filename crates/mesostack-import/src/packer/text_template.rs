@@ -39,7 +39,8 @@ impl Names<'_> {
 
 /// Replaces each `{{…}}` of a text by the value of what stands between the braces.
 fn replace_templates(text: &str, value: impl Fn(&str) -> Result<String, String>) -> Result<String, String> {
-    let (mut result, mut rest) = (String::new(), text);
+    let mut result = String::new();
+    let mut rest = text;
     while let Some((before, after)) = rest.split_once("{{") {
         let Some((template, after)) = after.split_once("}}") else { break };
         result.push_str(before);

@@ -59,7 +59,8 @@ impl<'a> Parser<'a> {
             if depth == 0 && self.rest.is_empty() || depth > 0 && self.take("}") {
                 return Some(body);
             }
-            let (place, name) = (self.lines.place(self.offset()), self.key()?);
+            let place = self.lines.place(self.offset());
+            let name = self.key()?;
             // `name = { … }` is a block too.
             let is_assigned = self.take("=");
             let mut labels = Vec::new();
@@ -117,7 +118,9 @@ impl<'a> Parser<'a> {
 
     /// Reads the rest of a text in quotes. An interpolation can have line ends, and quotes with or without a backslash.
     fn quoted(&mut self) -> Option<String> {
-        let (mut text, mut depth, mut letters) = (String::new(), 0_usize, self.rest.chars());
+        let mut text = String::new();
+        let mut depth = 0_usize;
+        let mut letters = self.rest.chars();
         loop {
             match letters.next()? {
                 '"' if depth == 0 => break,
@@ -162,8 +165,9 @@ impl<'a> Parser<'a> {
 
 /// Makes a template of a text with interpolations. `%{` had no meaning yet.
 fn template(text: String) -> Expression {
-    match text.contains("${") {
-        true => Expression::from(TemplateExpr::from(text.replace("%{", "%%{"))),
-        false => Expression::String(text),
+    if text.contains("${") {
+        Expression::from(TemplateExpr::from(text.replace("%{", "%%{")))
+    } else {
+        Expression::String(text)
     }
 }

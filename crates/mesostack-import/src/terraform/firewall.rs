@@ -15,7 +15,8 @@ use crate::{
 
 /// Proposes `access.allow` from the rules that open the ports `ssh`. Says why others do not count.
 pub(super) fn propose(evaluated: &Evaluated, addresses: &Addresses, ssh: &[i64], proposal: &mut Proposal) {
-    let (mut allowed, mut others) = (Vec::new(), Vec::new());
+    let mut allowed = Vec::new();
+    let mut others = Vec::new();
     for firewall in evaluated.records_of("cloudstack_firewall") {
         for rule in firewall.all_blocks("rule") {
             if !addresses.can_have(firewall) {
@@ -51,12 +52,13 @@ pub(super) fn propose_of_acl(evaluated: &Evaluated, list: &Setting, proposal: &m
         };
         let is_for_all =
             rule.text(&["protocol"]).is_some_and(|protocol| protocol.eq_ignore_ascii_case("all"));
-        match is("action", "allow") && is("traffic_type", "ingress") && (is_for_all || opens(rule, &[22])) {
-            true => allowed.extend(networks(rule)),
-            false => proposal.remark(
+        if is("action", "allow") && is("traffic_type", "ingress") && (is_for_all || opens(rule, &[22])) {
+            allowed.extend(networks(rule))
+        } else {
+            proposal.remark(
                 Some(&rule.place),
                 "rule: the cluster's ACL list lets only SSH in, so this rule is not carried over",
-            ),
+            )
         }
     }
     propose_ranges(&allowed, proposal);

@@ -88,7 +88,8 @@ impl Resource {
 
 impl Module {
     pub(super) fn load(reader: &mut Reader, folder: &Path, depth: usize) -> Result<Self, Error> {
-        let (mut body, mut changes) = (Body::default(), Body::default());
+        let mut body = Body::default();
+        let mut changes = Body::default();
         for file in reader.folder(folder, |name| name.ends_with(".tf") || name.ends_with(".tf.json"))? {
             let is_json = file.short_name().ends_with(".json");
             let part =
@@ -167,7 +168,8 @@ impl Module {
     ) -> Map<String, Value> {
         let mut known = Map::new();
         let locals = self.body.blocks("locals").flat_map(|block| block.body.values());
-        let (mut values, mut reasons) = (Map::new(), Map::new());
+        let mut values = Map::new();
+        let mut reasons = Map::new();
         for local in locals {
             match evaluate(&local.expression, context) {
                 Ok(value) => drop(values.insert(local.name, value)),
@@ -188,7 +190,9 @@ impl Module {
                 insert_by_labels(&mut data, block, value);
             }
         }
-        known.extend((!data.is_empty()).then(|| ("data".to_owned(), Value::Object(data))));
+        if !data.is_empty() {
+            known.push(("data".to_owned(), Value::Object(data)));
+        }
         let mut modules = Map::new();
         for ((call, module), called) in self.calls.iter().zip(called) {
             let Some(module) = module else { continue };
@@ -205,7 +209,8 @@ impl Module {
         let mut evaluated = Evaluated::default();
         for variable in self.body.blocks("variable") {
             let Some(value) = values.get(variable.label(0)) else { continue };
-            let (name, place) = (variable.label(0).to_owned(), variable.place.clone());
+            let name = variable.label(0).to_owned();
+            let place = variable.place.clone();
             evaluated.variables.push(Setting { name, value: Ok(value.clone()), place });
         }
         // Without the module itself, its arguments still say what the variables mean.
@@ -224,12 +229,15 @@ impl Module {
             let (instances, count) = instances(block, context, |context, key| {
                 let mut record =
                     Record::of(block.label(0), &block.labels, &block.place, &block.body, context);
-                let (name, value) = ("id".to_owned(), Ok(Value::from(made_id(block, &key, scope))));
+                let name = "id".to_owned();
+                let value = Ok(Value::from(made_id(block, &key, scope)));
                 record.settings.push(Setting { name, value, place: block.place.clone() });
                 record
             });
-            let (kind, name) = (block.label(0).to_owned(), block.label(1).to_owned());
-            let (place, provider) = (block.place.clone(), Provider::of(block));
+            let kind = block.label(0).to_owned();
+            let name = block.label(1).to_owned();
+            let place = block.place.clone();
+            let provider = Provider::of(block);
             evaluated.resources.push(Resource { kind, name, place, provider, instances, count });
         }
         evaluated

@@ -22,7 +22,8 @@ const USUAL_SSH: [i64; 2] = [1222, 2222];
 /// Proposes the first SSH ports, and returns all of them. Says which ports are not opened any more.
 pub(super) fn propose(evaluated: &Evaluated, machines: &Machines<'_>, proposal: &mut Proposal) -> Vec<i64> {
     let forwards = evaluated.records_of("cloudstack_port_forward");
-    let (mut ssh, mut has_other_22) = (Vec::new(), false);
+    let mut ssh = Vec::new();
+    let mut has_other_22 = false;
     for forward in forwards.flat_map(|record| record.all_blocks("forward")) {
         let role = target(forward).and_then(|machine| machines.role_of(&machine));
         let port = |name: &str| forward.setting(&[name]).and_then(Setting::whole);

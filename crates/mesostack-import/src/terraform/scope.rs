@@ -25,7 +25,8 @@ pub(super) struct Scope {
 impl Scope {
     pub(super) fn new(root: &Path, workspace: &str) -> Self {
         let evaluations_left = Rc::new(Cell::new(MAX_EVALUATIONS));
-        let (root, workspace) = (absolute(".", root), workspace.to_owned());
+        let root = absolute(".", root);
+        let workspace = workspace.to_owned();
         Self { root, workspace, address: String::new(), evaluations_left, shared: Rc::new(Context::new()) }
     }
 

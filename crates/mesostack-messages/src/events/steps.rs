@@ -27,7 +27,8 @@ impl Steps {
         work: LocalBoxFuture<'_, Result<T, E>>,
         detail: impl FnOnce(&T) -> Option<String>,
     ) -> Result<T, E> {
-        let (name, started) = (Work::new(name), Instant::now());
+        let name = Work::new(name);
+        let started = Instant::now();
         self.listener.on_event(Event::Started { phase: self.phase.to_owned(), work: name.clone() });
         let done = work.await;
         self.listener.on_event(match &done {
@@ -40,7 +41,8 @@ impl Steps {
     /// Reports what a step waits for, unless it was `reported`.
     pub fn waiting(&self, name: &str, waits_for: &str, reported: &mut bool) {
         if !std::mem::replace(reported, true) {
-            let (work, waits_for) = (Work::new(name), waits_for.to_owned());
+            let work = Work::new(name);
+            let waits_for = waits_for.to_owned();
             self.listener.on_event(Event::Waiting { work, node: None, waits_for });
         }
     }

@@ -71,7 +71,8 @@ fn an_empty_disk_is_found_and_formatted_on_each_hypervisor() {
         (&["xvda", "xvdb"], None),
         (&["sda", "sdb"], None),
     ] {
-        let (machine, (ours, others)) = (Machine::with_disks(disks), disks.split_last().unwrap());
+        let machine = Machine::with_disks(disks);
+        let (ours, others) = disks.split_last().unwrap();
         if let Some(link) = link {
             symlink(format!("../../{ours}"), machine.path("dev/disk/by-id").join(link)).unwrap();
         }

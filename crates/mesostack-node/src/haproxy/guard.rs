@@ -61,22 +61,23 @@ impl PortGuard {
 
     /// Settings with room for the connections inside, of which each TLS connection needs one.
     pub(super) fn settings(&self, settings: &str) -> String {
-        match self.accepts_tls() {
-            true => settings
-                .replace("maxconn 1000", "maxconn 2000\n    ssl-default-bind-options ssl-min-ver TLSv1.2"),
-            false => settings.to_owned(),
+        if self.accepts_tls() {
+            settings.replace("maxconn 1000", "maxconn 2000\n    ssl-default-bind-options ssl-min-ver TLSv1.2")
+        } else {
+            settings.to_owned()
         }
     }
 
     /// First lines of a frontend: where it listens, whom it refuses, and what it logs.
     pub(super) fn bind(&self, name: &str, port: u16) -> String {
-        let mut text = match self.accepts_tls() {
-            true => format!(
+        let mut text = if self.accepts_tls() {
+            format!(
                 "    bind abns@mesostack-{name}-plain accept-proxy\n\
                  \x20   bind abns@mesostack-{name}-tls accept-proxy ssl crt {} alpn http/1.1\n",
                 super::CERTIFICATE_PATH
-            ),
-            false => format!("    bind :{port}\n"),
+            )
+        } else {
+            format!("    bind :{port}\n")
         };
         let Some(protection) = self.protection else { return text };
         let not_judged = self.with_logins(|| format!(" !{IS_JUDGED}"));
@@ -129,17 +130,19 @@ impl PortGuard {
     /// Rule like [`Self::authorization`] for a master. A framework's own login stays, since its name is the framework's principal.
     pub(super) fn master_authorization(&self, variable: &str) -> String {
         let rule = self.authorization(Some(variable));
-        match self.is(|protection| protection.logins.frameworks > 0) {
-            true => format!("{} unless {}\n", rule.trim_end(), has_login(LoginKind::Framework)),
-            false => rule,
+        if self.is(|protection| protection.logins.frameworks > 0) {
+            format!("{} unless {}\n", rule.trim_end(), has_login(LoginKind::Framework))
+        } else {
+            rule
         }
     }
 
     /// Header with the gateway's password in a health check.
     pub(super) fn check_header(&self, variable: &str) -> String {
-        match self.is(|protection| protection.accepted.authentication) {
-            true => format!(" hdr Authorization \"${{{variable}}}\""),
-            false => String::new(),
+        if self.is(|protection| protection.accepted.authentication) {
+            format!(" hdr Authorization \"${{{variable}}}\"")
+        } else {
+            String::new()
         }
     }
 

@@ -40,8 +40,8 @@ pub(super) fn limits(is_mesos: bool) -> String {
     let framework = |condition| {
         refuse(LoginKind::Framework, "This login may only use /api/v1/scheduler of Mesos.", condition)
     };
-    let (other_page, other_path) =
-        (format!(" !{{ path -m reg '{MESOS_PAGES}' }}"), format!(" !{{ path {SCHEDULER_PATHS} }}"));
+    let other_page = format!(" !{{ path -m reg '{MESOS_PAGES}' }}");
+    let other_path = format!(" !{{ path {SCHEDULER_PATHS} }}");
     read_only(" !{ method GET HEAD }")
         + &if is_mesos { read_only(&other_page) + &framework(&other_path) } else { framework("") }
 }

@@ -126,9 +126,8 @@ impl ApplicationRoutes {
             let place = if *is_internal { format!(" (internal, at {INTERNAL_NAME})") } else { String::new() };
             urls.extend(locations.iter().map(|location| format!("{scheme}://{location}{place}")));
             let host = if *is_port_internal { INTERNAL_NAME.to_owned() } else { public_address.to_string() };
-            urls.extend(port.map(|port| match is_http {
-                true => format!("http://{host}:{port}/"),
-                false => format!("tcp://{host}:{port}"),
+            urls.extend(port.map(|port| {
+                if is_http { format!("http://{host}:{port}/") } else { format!("tcp://{host}:{port}") }
             }));
         }
         urls
@@ -142,7 +141,8 @@ pub fn certificate_problems(reports: &[IngressReport], now: Timestamp) -> Vec<Pr
         for Certificate { file, name, ends, .. } in
             certificates.iter().filter(|one| one.warns_from <= now.as_second())
         {
-            let (name, seconds_left) = (one_line(name), ends.saturating_sub(now.as_second()));
+            let name = one_line(name);
+            let seconds_left = ends.saturating_sub(now.as_second());
             causes.insert(
                 (0, file),
                 Cause::IngressCertificateExpires { name, number: file.parse().ok(), seconds_left },

@@ -52,7 +52,8 @@ pub(super) fn agent_drop_in(address: Ipv4Addr) -> String {
 }
 
 pub(super) fn of_masters() -> [File; 3] {
-    let (state, run) = (format!("/var/lib/{USER}"), format!("/run/{USER}"));
+    let state = format!("/var/lib/{USER}");
+    let run = format!("/run/{USER}");
     let folders = format!("StateDirectory={USER}\nRuntimeDirectory={USER}\nRuntimeDirectoryPreserve=yes\n");
     let when_exists = format!("{folders}ExecStart=/bin/sh {DIRECTORY}/when-exists.sh");
     let start = PROGRAM.unit_lines("settings.json follow");

@@ -97,12 +97,10 @@ assert dataclasses.asdict(read) == written, (read, written)
         (true, &["follower", "watch", "elections", "encryption", "group_filter", "job_cleaner", "acme"][..]),
         (false, &["watch", "encryption", "rotation", "launches"]),
     ] {
-        let (root, files) = (
-            tempfile::tempdir().unwrap(),
-            node_files(
-                is_master,
-                "ports = [10000]\nacme_directory = 'https://a.example'\nacme_mail = 'a@a.example'\n[logs]\ntask_output_mb = 5",
-            ),
+        let root = tempfile::tempdir().unwrap();
+        let files = node_files(
+            is_master,
+            "ports = [10000]\nacme_directory = 'https://a.example'\nacme_mail = 'a@a.example'\n[logs]\ntask_output_mb = 5",
         );
         write(root.path(), &files);
         let starters = files.iter().filter(|file| file.contents.starts_with("import mesostack_node."));

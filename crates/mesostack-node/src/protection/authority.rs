@@ -78,5 +78,6 @@ fn set_validity(parameters: &mut CertificateParams, from: Date, until: Date) {
     let time = |date: Date| {
         date_time_ymd(date.year().into(), date.month().unsigned_abs(), date.day().unsigned_abs())
     };
-    (parameters.not_before, parameters.not_after) = (time(from.saturating_sub(1.day())), time(until));
+    parameters.not_before = time(from.saturating_sub(1.day()));
+    parameters.not_after = time(until);
 }

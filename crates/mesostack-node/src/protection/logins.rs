@@ -202,7 +202,9 @@ impl Logins {
     pub fn add_for_group(&mut self, name: &LoginName, kind: LoginKind, group: &LoginGroup) {
         if self.get(name).is_none() {
             self.by_name.insert(name.clone(), Login { kind, password: password() });
-            self.groups.extend((kind == LoginKind::Deploy).then(|| (name.clone(), group.clone())));
+            if kind == LoginKind::Deploy {
+                self.groups.push((name.clone(), group.clone()));
+            }
             self.count_change(kind);
         }
     }

@@ -117,7 +117,8 @@ impl Protection {
     pub fn next(self, goal: Goal) -> Option<(Transition, Self)> {
         let mut next = Self { revision: self.revision + 1, ..self };
         let is_known = goal.generation == self.generation || self.other_generation == Some(goal.generation);
-        let (new, old) = (goal.measures.without(self.accepted), self.required.without(goal.measures));
+        let new = goal.measures.without(self.accepted);
+        let old = self.required.without(goal.measures);
         let transition = if !is_known || !new.is_empty() || !old.is_empty() {
             next.accepted = self.accepted.or(goal.measures);
             next.required = self.required.and(goal.measures);
@@ -130,14 +131,17 @@ impl Protection {
         } else if self.used != goal.measures || self.generation != goal.generation {
             next.used = goal.measures;
             if self.generation != goal.generation {
-                (next.generation, next.other_generation) = (goal.generation, Some(self.generation));
+                next.generation = goal.generation;
+                next.other_generation = Some(self.generation);
             }
             Transition::Use
         } else if self.required != goal.measures
             || self.accepted != goal.measures
             || self.other_generation.is_some()
         {
-            (next.required, next.accepted, next.other_generation) = (goal.measures, goal.measures, None);
+            next.required = goal.measures;
+            next.accepted = goal.measures;
+            next.other_generation = None;
             if !goal.measures.encryption {
                 // Earlier releases can read the state again.
                 next.key_generation = 1;

@@ -143,7 +143,9 @@ impl Secrets {
             if replaces || self.of_tasks.iter().all(|(own, _)| own != name) {
                 self.of_tasks.put(name, secret, recorded.task_secrets);
             }
-            restored.extend((self.of_tasks.changes != before).then(|| format!("secret {name}")));
+            if self.of_tasks.changes != before {
+                restored.push(format!("secret {name}"));
+            }
         }
         if replaces && self.authority.certificate != saved.authority.certificate {
             self.authority = saved.authority.clone();
@@ -156,7 +158,8 @@ impl Secrets {
 
     /// Describes the numbers of named logins and of secrets of applications.
     pub fn counts_text(&self) -> String {
-        let (logins, secrets) = (self.logins.iter().count(), self.of_tasks.iter().count());
+        let logins = self.logins.iter().count();
+        let secrets = self.of_tasks.iter().count();
         format!("{}, {} of applications", counted(logins, "named login"), counted(secrets, "secret"))
     }
 
@@ -329,7 +332,8 @@ mod tests {
 
     #[test]
     fn only_a_file_with_logins_has_the_format_3() {
-        let (mut secrets, name) = (secrets(), "ci".parse().expect("a name"));
+        let mut secrets = secrets();
+        let name = "ci".parse().expect("a name");
         let text = secrets.to_text();
         assert!(text.expose_secret().contains("\"version\": 2") && !text.expose_secret().contains("logins"));
         secrets.logins.add(&name, LoginKind::Framework);
@@ -344,7 +348,8 @@ mod tests {
 
     #[test]
     fn only_a_file_with_a_login_for_deployments_has_the_format_4() {
-        let (mut secrets, name) = (secrets(), "ci".parse().expect("a name"));
+        let mut secrets = secrets();
+        let name = "ci".parse().expect("a name");
         secrets.logins.add_for_group(&name, LoginKind::Deploy, &"/shop".parse().expect("a group"));
         assert!(secrets.to_text().expose_secret().contains("\"version\": 4"));
         let mut read = Secrets::parse(&secrets.to_text()).expect("secrets");
@@ -360,7 +365,8 @@ mod tests {
         for (name, version) in
             [("tls.key", 5), ("DATABASE_URL", 6), ("2FA", 6), ("_a", 6), ("marathon", 6), (long, 6)]
         {
-            let (mut secrets, name) = (secrets(), SecretName::of_secret(name).unwrap());
+            let mut secrets = secrets();
+            let name = SecretName::of_secret(name).unwrap();
             secrets.of_tasks.put(&name, &TaskSecret::new(["root".to_owned()].into(), b"value"), 0);
             assert!(secrets.to_text().expose_secret().contains(&format!("\"version\": {version}")), "{name}");
             assert!(Secrets::parse(&secrets.to_text()).unwrap().of_tasks.by_name.contains_key(&name));
@@ -427,7 +433,8 @@ mod tests {
             );
             secrets
         };
-        let (saved, mut present) = (with(b"old"), with(b"new"));
+        let saved = with(b"old");
+        let mut present = with(b"new");
         assert_eq!(present.restore(&saved, false, Protection::none()), [""; 0]);
         assert_eq!(
             present.restore(&saved, true, Protection::none()),

@@ -113,7 +113,8 @@ mod tests {
 
     #[test]
     fn only_a_change_gets_a_new_number_which_is_above_the_recorded_one() {
-        let (mut all, name) = (TaskSecrets::default(), "db".parse().unwrap());
+        let mut all = TaskSecrets::default();
+        let name = "db".parse().unwrap();
         let mut put = |secret: TaskSecret, recorded| {
             all.put(&name, &secret, recorded);
             (all.changes, all.iter().count())

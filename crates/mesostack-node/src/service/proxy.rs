@@ -159,7 +159,8 @@ mod tests {
 
     #[test]
     fn another_login_address_and_size_change_one_private_file_and_restart_no_agent() {
-        let (before, after) = (agent(&spec("ada:sesame@one:1", 1)), agent(&spec("ada:other@two:2", 50)));
+        let before = agent(&spec("ada:sesame@one:1", 1));
+        let after = agent(&spec("ada:other@two:2", 50));
         let changed = before.files.iter().filter(|file| !after.files.contains(file));
         assert_eq!(
             changed.map(|file| (&*file.path, file.mode)).collect::<Vec<_>>(),

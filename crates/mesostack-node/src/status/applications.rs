@@ -131,7 +131,8 @@ fn evaluate(run_specs: &[RunSpec], queue: &Queue, scaling: &BTreeSet<String>) ->
             && spec.instances.len() < spec.wanted as usize
             && spec.changed_at.is_some_and(is_long_ago);
         let healthy = spec.instances.iter().filter(|instance| instance.is_ready).count();
-        let (overdue, lacks_instances) = (entry.filter(is_overdue), healthy < spec.wanted as usize);
+        let overdue = entry.filter(is_overdue);
+        let lacks_instances = healthy < spec.wanted as usize;
         let of_agents = agent_cause(spec, overdue).filter(|_| lacks_instances);
         let cause = match (overdue.map(|entry| (entry, group_by_without_number(entry))), of_agents) {
             (Some((_, Some(field))), _) => StopsMarathon(field.to_owned()),
@@ -143,7 +144,9 @@ fn evaluate(run_specs: &[RunSpec], queue: &Queue, scaling: &BTreeSet<String>) ->
             (None, _) => of_tasks.or(lacks_instances.then_some(Starting))?,
         };
         let running = spec.instances.iter().filter(|instance| instance.is_running).count();
-        let (kind, id, wanted) = (spec.kind, spec.id.clone(), spec.wanted);
+        let kind = spec.kind;
+        let id = spec.id.clone();
+        let wanted = spec.wanted;
         Some(ApplicationProblem { kind, id, running, healthy, wanted, cause })
     });
     let mut problems = problems.collect::<Vec<_>>();

@@ -49,7 +49,8 @@ pub struct Condition {
 /// Asks nodes about their condition, by `deadline` at most. Omits nodes that do not answer in a few seconds.
 pub async fn conditions(nodes: &SshNodes, endpoints: &[NodeEndpoint], deadline: Instant) -> Vec<Condition> {
     // A change of this host's clock in between must not look like a difference between nodes.
-    let (clock, start) = (SystemTime::now(), Instant::now());
+    let clock = SystemTime::now();
+    let start = Instant::now();
     let now_ms = move || milliseconds(clock.duration_since(UNIX_EPOCH).unwrap_or_default() + start.elapsed());
     let asked = stream::iter(endpoints).map(async |at| {
         let deadline = deadline.min(Instant::now() + NODE_TIMEOUT);
@@ -92,7 +93,8 @@ fn parse(node: &str, output: &str, asked: (i64, i64)) -> Option<Condition> {
     let mut lines = output.lines();
     let clock = lines.next()?.trim().parse::<i64>().ok()?;
     let mut space = lines.next()?.split_whitespace().map(str::parse::<u64>);
-    let (free_mb, size_mb) = (space.next()?.ok()?, space.next()?.ok()?);
+    let free_mb = space.next()?.ok()?;
+    let size_mb = space.next()?.ok()?;
     let id = lines.next().and_then(|link| link.trim().rsplit('/').next()).filter(|id| !id.is_empty());
     let has_unfinished_restore = lines.next().is_some_and(|file| !file.trim().is_empty());
     let certificate_end = lines.next().and_then(|seconds| seconds.trim().parse::<i64>().ok());
@@ -148,7 +150,8 @@ fn tunnel_problems(conditions: &[Condition]) -> Vec<Problem> {
     while let Some((node, others)) =
         broken.iter().rev().max_by_key(|(_, others)| others.len()).filter(|most| !most.1.is_empty())
     {
-        let (node, others) = (*node, others.clone());
+        let node = *node;
+        let others = others.clone();
         broken.remove(node);
         for other in &others {
             broken.entry(other).or_default().remove(node);
@@ -166,7 +169,8 @@ mod tests {
 
     fn node(name: &str, clock: i64, free_mb: u64) -> Condition {
         let clock_ahead_ms = (clock, 50);
-        let (node, size_mb) = (name.to_owned(), 20_000);
+        let node = name.to_owned();
+        let size_mb = 20_000;
         Condition {
             node,
             free_mb,

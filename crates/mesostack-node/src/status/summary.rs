@@ -33,8 +33,9 @@ impl Status {
     /// Returns the causes among `all`, which has the problems of this status and any warnings. A missing majority is first.
     pub fn causes(&self, all: &[Problem]) -> Vec<Problem> {
         use Cause::*;
-        let (silent, lacking, lacks_majority) =
-            (self.silent_masters(), self.without_zookeeper(), self.lacks_majority());
+        let silent = self.silent_masters();
+        let lacking = self.without_zookeeper();
+        let lacks_majority = self.lacks_majority();
         let has = |cause: Cause| all.iter().any(|one| *one.cause.original() == cause);
         let common = self.common_cause(&silent, &lacking);
         let others = all.iter().filter_map(|problem| {

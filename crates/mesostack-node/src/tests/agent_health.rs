@@ -40,14 +40,19 @@ impl ScriptedCluster {
         let ssh = SshCluster::start(2);
         let mut agent = ssh.agent(1);
         let mut masters = agent.masters.to_vec();
-        (masters[0].node.address, masters[1].node.address) = (address(1), address(2));
-        (agent.node.address, agent.node.ssh_port) = (address(3), Some(ssh.nodes.ssh_port));
+        masters[0].node.address = address(1);
+        masters[1].node.address = address(2);
+        agent.node.address = address(3);
+        agent.node.ssh_port = Some(ssh.nodes.ssh_port);
         agent.masters = masters.into();
-        let (own_id, listed, asked) = (Arc::new(Mutex::new(ID)), Arc::default(), Arc::default());
+        let own_id = Arc::new(Mutex::new(ID));
+        let listed = Arc::default();
+        let asked = Arc::default();
         let mut cluster = Self { ssh, agent, own_id, listed, asked, daemons: JoinSet::new() };
 
         cluster.serve(address(1), MASTER_PORT, |_| None).await;
-        let (listed, asked) = (Arc::clone(&cluster.listed), Arc::clone(&cluster.asked));
+        let listed = Arc::clone(&cluster.listed);
+        let asked = Arc::clone(&cluster.asked);
         let master = move |path: &str| {
             asked.lock().unwrap().push(path.to_owned());
             listed.lock().unwrap().as_ref().map(|agents| json!({ "slaves": agents }))

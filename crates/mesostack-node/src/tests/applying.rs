@@ -321,7 +321,8 @@ fn two_more_masters_restart_each_service_but_the_gateway_once() {
 
 #[test]
 fn the_services_that_a_configuration_ends_are_known_before() {
-    let (machine, spec) = (Machine::new(), spec(3, 3));
+    let machine = Machine::new();
+    let spec = spec(3, 3);
     let outdated =
         |configuration: &Configuration| machine.run(&script::outdated_script(configuration)).unwrap();
     assert_eq!(outdated(&master()), "", "nothing runs yet");

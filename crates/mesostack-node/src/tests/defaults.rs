@@ -42,9 +42,12 @@ impl Nodes for RequiredOnly {
 
 #[tokio::test]
 async fn a_method_that_is_not_implemented_fails_with_its_name() {
-    let (spec, nodes, now) = (spec(1, 1), RequiredOnly, Instant::now());
+    let spec = spec(1, 1);
+    let nodes = RequiredOnly;
+    let now = Instant::now();
     let masters = endpoints(spec.masters());
-    let (at, configuration) = (&masters[0], render(&spec, &masters[0].node, &facts()));
+    let at = &masters[0];
+    let configuration = render(&spec, &masters[0].node, &facts());
     let lost =
         LostAgent { host_name: "lost".to_owned(), node: spec.agents().remove(0), has_data_disk: false };
     let errors = [

@@ -121,8 +121,11 @@ impl MasterConnector for Masters {
 impl Connect for MasterConnection {
     async fn connect(&self, _: &str, _: u16) -> io::Result<Box<dyn Stream>> {
         let (ours, mut theirs) = tokio::io::duplex(1 << 16);
-        let (doing, takes, began) = (self.doing, self.takes, self.began);
-        let (looked, asked) = (Arc::clone(&self.looked), Arc::clone(&self.asked));
+        let doing = self.doing;
+        let takes = self.takes;
+        let began = self.began;
+        let looked = Arc::clone(&self.looked);
+        let asked = Arc::clone(&self.asked);
         tokio::spawn(async move {
             let mut question = [0; 4096];
             let read = theirs.read(&mut question).await.unwrap_or(0);
@@ -202,7 +205,8 @@ pub(super) fn endpoints(nodes: Vec<Node>) -> Vec<NodeEndpoint> {
 #[tokio::test(start_paused = true)]
 async fn two_hundred_drains_share_their_polls_and_each_gets_its_whole_time() {
     let spec = spec(3, 1);
-    let (masters, agent) = (masters(&spec), agent(&spec));
+    let masters = masters(&spec);
+    let agent = agent(&spec);
     let way = Masters::new(
         &[MasterBehaviour::Follows, MasterBehaviour::Leads("200 OK"), MasterBehaviour::Unreachable],
         Duration::from_secs(4),
@@ -225,7 +229,8 @@ async fn two_hundred_drains_share_their_polls_and_each_gets_its_whole_time() {
 #[tokio::test(start_paused = true)]
 async fn many_drains_without_a_leader_all_end_after_a_minute() {
     let spec = spec(3, 1);
-    let (masters, agent) = (masters(&spec), agent(&spec));
+    let masters = masters(&spec);
+    let agent = agent(&spec);
     let way = Masters::new(
         &[MasterBehaviour::Unreachable, MasterBehaviour::Unreachable, MasterBehaviour::Unreachable],
         Duration::ZERO,

@@ -54,12 +54,13 @@ fn the_authority_certifies_the_public_address_and_the_listed_names_only() {
 
 #[test]
 fn an_ingress_restarts_only_marathon_and_the_gateway_and_its_keys_restart_nothing() {
-    let (first, changed) =
-        (with_ingress(""), with_ingress("ports = [10000]\ngroups = ['a']\nclient_addresses = true"));
+    let first = with_ingress("");
+    let changed = with_ingress("ports = [10000]\ngroups = ['a']\nclient_addresses = true");
     let restarted = |before: &Spec, after: &Spec| {
         let mut units = Vec::new();
         for node in [&before.masters()[0], &before.agents()[0]] {
-            let (before, after) = (render(before, node, &facts()), render(after, node, &facts()));
+            let before = render(before, node, &facts());
+            let after = render(after, node, &facts());
             units.extend(
                 after
                     .enable

@@ -30,7 +30,8 @@ pub(super) fn spec(masters: u16, agents: u16) -> Spec {
         image.packages = "standin"
     "#;
     let (mut spec, _) = Spec::parse(text, "mesostack.toml", Path::new("/")).unwrap();
-    (spec.cluster.masters, spec.cluster.agents) = (masters, agents);
+    spec.cluster.masters = masters;
+    spec.cluster.agents = agents;
     spec
 }
 

@@ -35,7 +35,8 @@ fn states() -> Vec<Protection> {
 #[test]
 fn secrets_are_in_files_of_root_and_in_no_digest() {
     let spec = spec(3, 1);
-    let (one, other) = (secrets(), secrets());
+    let one = secrets();
+    let other = secrets();
     for node in spec.masters().iter().chain(&spec.agents()) {
         let plain = render(&spec, node, &protected(all()));
         assert!(plain.needs_secrets());
@@ -63,7 +64,8 @@ fn a_master_accepts_what_agents_of_the_neighbouring_states_use() {
     let states = states();
     for pair in states.windows(2) {
         for (server, client) in [(pair[0], pair[1]), (pair[1], pair[0])] {
-            let (master, agent) = (files(&spec.masters()[0], server), files(&spec.agents()[0], client));
+            let master = files(&spec.masters()[0], server);
+            let agent = files(&spec.agents()[0], client);
             let requires = value(&master, MASTER, "MESOS_AUTHENTICATE_AGENTS") == Some("true");
             let Some(path) = value(&agent, AGENT, "MESOS_CREDENTIAL") else {
                 assert!(!requires, "{server} refuses an agent of {client}");
@@ -168,7 +170,8 @@ fn a_cluster_without_protection_has_the_files_of_earlier_releases() {
 #[test]
 fn the_firewall_lets_in_a_master_that_joins_before_the_others_know_it() {
     for masters in 1..=7 {
-        let (before, after) = (spec(masters, 0), spec(masters + 1, 0));
+        let before = spec(masters, 0);
+        let after = spec(masters + 1, 0);
         let newest = after.masters().pop().unwrap().address.to_string();
         for node in before.masters() {
             let configuration = render(&before, &node, &protected(all()));
@@ -182,7 +185,8 @@ fn the_firewall_lets_in_a_master_that_joins_before_the_others_know_it() {
 #[test]
 fn a_fifth_master_restarts_no_protected_mesos_master() {
     let digest = |masters, quorum| {
-        let (spec, ensemble) = (spec(7, 0), Ensemble { masters, quorum });
+        let spec = spec(7, 0);
+        let ensemble = Ensemble { masters, quorum };
         let configuration = render_with_ensemble(&spec, ensemble, &spec.masters()[0], &protected(all()));
         configuration.restart_digest(Unit::MesosMaster)
     };
@@ -198,7 +202,8 @@ fn a_file_that_a_group_can_read_is_not_printed() {
 
 #[test]
 fn the_phases_of_encryption_restart_no_daemon() {
-    let (spec, today) = (spec(3, 1), Date::constant(2026, 12, 18));
+    let spec = spec(3, 1);
+    let today = Date::constant(2026, 12, 18);
     let goal = Goal {
         measures: Measures { encryption: true, ..Measures::ALL },
         generation: 1,
@@ -228,7 +233,8 @@ fn the_watch_checks_the_services_of_encryption_only_on_a_master_that_has_them() 
         let settings = files.iter().find(|file| file.path == "/etc/mesostack/watch/settings.json").unwrap();
         ["mesostack-encryption.service", "mesostack-wg?.service"].map(|unit| settings.contents.contains(unit))
     };
-    let (masters, agents) = (spec.masters(), spec.agents());
+    let masters = spec.masters();
+    let agents = spec.agents();
     assert_eq!(watched(&masters[0], true), [true, true]);
     assert_eq!(watched(&masters[0], false), [false, false]);
     assert_eq!(watched(&agents[0], true), [false, false]);

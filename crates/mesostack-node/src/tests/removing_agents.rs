@@ -90,7 +90,8 @@ fn window(number: u8, start: u64) -> Value {
 
 #[tokio::test(start_paused = true)]
 async fn an_agent_that_keeps_its_volumes_is_drained_and_not_marked_as_gone() {
-    let (spec, leader) = (spec(1, 1), Leader::default());
+    let spec = spec(1, 1);
+    let leader = Leader::default();
     let agent = DrainedAgent { keeps_volumes: true, ..agent(&spec) };
     let limit = Duration::from_secs(300);
     let ended = drain(&leader, &DrainState::default(), &masters(&spec), &agent, limit, &|_| {}).await;

@@ -50,7 +50,8 @@ fn status_reads_the_journal_of_every_daemon_that_does_not_answer() {
     status.marathon.push(MarathonStatus { node: "master-1".to_owned(), answers: false, leading: false });
     let node = "master-1".to_owned();
     status.gateways.push(GatewayStatus { node, answers: false, finds_mesos: false, finds_marathon: false });
-    let (node, state) = (spec.agents()[0].name(), AgentState::Missing);
+    let node = spec.agents()[0].name();
+    let state = AgentState::Missing;
     status.agents.push(AgentStatus { node, registered: false, active: false, id: None, state, group: None });
     let failing = status.failing_services().into_iter().map(|(_, unit)| unit);
     assert_eq!(failing.collect::<BTreeSet<_>>(), Unit::ALL.into());

@@ -107,20 +107,25 @@ fn a_lost_master_is_a_problem_though_the_rest_goes_on() {
 
 /// Returns the status of three masters, of which the first `count` in the order 1, 3, 2 are frozen.
 fn with_frozen_masters(count: usize, absent: &[&str]) -> Status {
-    let (spec, reason) = (spec(3, 2), || "timed out".to_owned());
+    let spec = spec(3, 2);
+    let reason = || "timed out".to_owned();
     let mut answers = healthy_answers(&spec);
     answers[1].zookeeper = Ok(monitor(Mode::Leader, Some(1)));
     if count > 1 {
         let last = &mut answers[1];
-        (last.zookeeper, last.agents) = (Ok(monitor(Mode::NotServing, None)), None);
-        (last.master, last.marathon) = (Ok(MasterState::default()), Err(reason()));
+        last.zookeeper = Ok(monitor(Mode::NotServing, None));
+        last.agents = None;
+        last.master = Ok(MasterState::default());
+        last.marathon = Err(reason());
     }
     for at in [0, 2, 1].into_iter().take(count) {
         let frozen = &mut answers[at];
         // A request to the gateway either times out, or finds no route.
         let gateway = if at == 0 { Ok(GatewayAnswer::default()) } else { Err(reason()) };
-        (frozen.zookeeper, frozen.master) = (Err(NoAnswer::NotAsked(reason())), Err(reason()));
-        (frozen.marathon, frozen.gateway) = (Err(reason()), Some(gateway));
+        frozen.zookeeper = Err(NoAnswer::NotAsked(reason()));
+        frozen.master = Err(reason());
+        frozen.marathon = Err(reason());
+        frozen.gateway = Some(gateway);
     }
     judge(
         &spec.agents(),
@@ -265,7 +270,8 @@ fn a_node_without_a_running_machine_has_that_problem_only() {
     let spec = spec(3, 2);
     let mut answers = healthy_answers(&spec);
     answers[0].zookeeper = Err(NoAnswer::NotAsked("no route".to_owned()));
-    (answers[0].master, answers[0].marathon) = (Err("no route".to_owned()), Err("no route".to_owned()));
+    answers[0].master = Err("no route".to_owned());
+    answers[0].marathon = Err("no route".to_owned());
     answers[0].gateway = None;
     answers[1].agents = Some(list(vec![agent(&spec.agents()[0])]));
     let absent = [("master-1".to_owned(), Absence::Stopped), ("agent-2".to_owned(), Absence::Missing)].into();
@@ -395,8 +401,10 @@ fn after_the_loss_of_most_masters_a_recovery_is_the_next_step() {
     let mut answers = healthy_answers(&spec);
     for answer in &mut answers {
         answer.zookeeper = Err(NoAnswer::NotAsked("no route".to_owned()));
-        (answer.master, answer.marathon) = (Err("no route".to_owned()), Err("no route".to_owned()));
-        (answer.agents, answer.gateway) = (None, None);
+        answer.master = Err("no route".to_owned());
+        answer.marathon = Err("no route".to_owned());
+        answer.agents = None;
+        answer.gateway = None;
     }
     let absent =
         [("agent-1", Absence::Stopped), ("master-2", Absence::Missing), ("master-3", Absence::Missing)];
@@ -420,7 +428,8 @@ fn an_interrupted_set_up_is_named_in_place_of_the_services_that_do_not_run_yet()
     let mut answers = healthy_answers(&spec);
     answers[1].agents = Some(list(vec![agent(&spec.agents()[0])]));
     answers[2].zookeeper = Err(NoAnswer::Down("refused".to_owned()));
-    (answers[2].master, answers[2].marathon) = (Err("refused".to_owned()), Err("refused".to_owned()));
+    answers[2].master = Err("refused".to_owned());
+    answers[2].marathon = Err("refused".to_owned());
     answers[0].marathon = Err("refused".to_owned());
     let mut status = evaluate(&spec.agents(), &answers);
     status.explain_unfinished_set_ups(&["agent-2", "master-1", "master-3"].map(str::to_owned).into());

@@ -46,7 +46,8 @@ fn an_agent_takes_its_launcher_from_the_image_and_own_flags_from_the_file() {
 
 #[test]
 fn taking_the_section_on_restarts_only_marathon() {
-    let (before, after) = (nodes(""), nodes("[tasks]\nuser = 'web'"));
+    let before = nodes("");
+    let after = nodes("[tasks]\nuser = 'web'");
     let restarts = |unit: &Unit| {
         before.iter().zip(&after).any(|(a, b)| a.restart_digest(*unit) != b.restart_digest(*unit))
     };

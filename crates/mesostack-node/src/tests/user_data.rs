@@ -45,7 +45,8 @@ fn a_machine_defines_its_login_and_the_login_is_no_part_of_the_digest() {
         let text = user_data(&spec, node, None, &HostKeyPair::generate());
         (parsed(text.expose_secret()), render(&spec, node, &facts()).digest)
     };
-    let ((named, digest), (root, digest_of_root)) = (for_login("ops"), for_login("root"));
+    let (named, digest) = for_login("ops");
+    let (root, digest_of_root) = for_login("root");
     assert_eq!(
         named["user"],
         serde_json::json!({ "name": "ops", "primary_group": "ops", "sudo": "ALL=(ALL) NOPASSWD:ALL" })
@@ -96,12 +97,13 @@ fn a_node_configured_at_boot_gets_the_very_files_that_ssh_would_deliver() {
 
 #[test]
 fn the_script_of_the_user_data_writes_each_text_with_its_permissions() {
-    let (spec, root) = (by_user_data(3), tempfile::tempdir().unwrap());
+    let spec = by_user_data(3);
+    let root = tempfile::tempdir().unwrap();
     let own = root.path().metadata().unwrap();
     let mut files = render(&spec, &spec.masters()[0], &facts()).files;
     for file in &mut files {
-        (file.path, file.owner) =
-            (format!("{}{}", root.path().display(), file.path), format!("{}:{}", own.uid(), own.gid()));
+        file.path = format!("{}{}", root.path().display(), file.path);
+        file.owner = format!("{}:{}", own.uid(), own.gid());
     }
     assert!(Command::new("bash").args(["-c", &install_script(&files)]).status().unwrap().success());
     for file in files {
@@ -115,7 +117,8 @@ fn the_user_data_of_a_large_ensemble_fits_the_smallest_clouds_limit() {
     let mut with_logs = by_user_data(3);
     with_logs.logs.syslog = Some(SyslogServer { protocol: "tcp", host: "192.0.2.5".to_owned(), port: 514 });
     for mut spec in [by_user_data(9), with_logs] {
-        (spec.access.user, spec.logs.task_output_mb) = ("x".repeat(32), Some(5));
+        spec.access.user = "x".repeat(32);
+        spec.logs.task_output_mb = Some(5);
         for node in spec.masters().iter().chain(&spec.agents()) {
             let text = user_data(&spec, node, Some(&facts()), &HostKeyPair::generate());
             let size = text.expose_secret().len();

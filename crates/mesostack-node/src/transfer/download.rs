@@ -55,8 +55,11 @@ impl Download {
     /// Reads the output of `look.sh`.
     fn parse(path: &str, found: &[u8]) -> Option<Self> {
         let mut words = std::str::from_utf8(found).ok()?.split('\0');
-        let (kind, size, mode) = (words.next()?, words.next()?, words.next()?);
-        let (folder, entry) = (words.next()?.to_owned(), words.next()?.to_owned());
+        let kind = words.next()?;
+        let size = words.next()?;
+        let mode = words.next()?;
+        let folder = words.next()?.to_owned();
+        let entry = words.next()?.to_owned();
         let is_folder = kind == "folder";
         let named = Path::new(path).file_name().and_then(|name| name.to_str());
         let real = if is_folder { Path::new(&folder).file_name()?.to_str()? } else { &entry };
@@ -105,7 +108,8 @@ pub async fn download(
         script::script(&[("FOLDER", &copied.folder), ("NAME", &copied.entry)], include_str!("send.sh"));
     let (reader, writer) = io::pipe().map_err(local(&target))?;
     let writer = script::writer(writer).map_err(local(&target))?;
-    let (folder, counted) = (stage.path().join("new"), count.clone());
+    let folder = stage.path().join("new");
+    let counted = count.clone();
     let unpacking = tokio::task::spawn_blocking(move || {
         let unpacked = unpack(&folder, Counted { reader, count: counted });
         unpacked.map_err(local(folder))

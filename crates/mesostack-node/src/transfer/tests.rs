@@ -104,7 +104,8 @@ fn assert_copied(at: &Path) {
 #[test]
 fn a_file_gets_the_new_name_or_goes_into_a_folder_and_keeps_its_mode() {
     let scratch = tempfile::tempdir().unwrap();
-    let (source, node) = (scratch.path().join("app.conf"), scratch.path().join("node"));
+    let source = scratch.path().join("app.conf");
+    let node = scratch.path().join("node");
     fs::create_dir(&node).unwrap();
     fs::write(&source, "new").unwrap();
     fs::set_permissions(&source, Permissions::from_mode(0o640)).unwrap();
@@ -120,7 +121,8 @@ fn a_file_gets_the_new_name_or_goes_into_a_folder_and_keeps_its_mode() {
 #[test]
 fn a_folder_is_copied_whole_and_merged_into_one_that_exists() {
     let scratch = tempfile::tempdir().unwrap();
-    let (source, node) = (scratch.path().join("app"), scratch.path().join("node"));
+    let source = scratch.path().join("app");
+    let node = scratch.path().join("node");
     make_folder(&source);
     fs::create_dir(&node).unwrap();
     assert_eq!(receive(&node, "app", "folder", &packed(&source)), (0, String::new()));
@@ -133,7 +135,8 @@ fn a_folder_is_copied_whole_and_merged_into_one_that_exists() {
 #[test]
 fn a_copy_that_broke_off_changes_nothing() {
     let scratch = tempfile::tempdir().unwrap();
-    let (source, node) = (scratch.path().join("app"), scratch.path().join("node"));
+    let source = scratch.path().join("app");
+    let node = scratch.path().join("node");
     make_folder(&source);
     fs::create_dir_all(node.join("app")).unwrap();
     let whole = packed(&source);
@@ -195,7 +198,8 @@ fn fetch(path: &Path, target: &Path) {
 #[test]
 fn a_node_sends_files_and_folders_and_follows_a_link_that_is_named() {
     let scratch = tempfile::tempdir().unwrap();
-    let (node, here) = (scratch.path().join("node"), scratch.path().join("here"));
+    let node = scratch.path().join("node");
+    let here = scratch.path().join("here");
     make_folder(&node);
     fetch(&node, &here);
     assert_copied(&here);

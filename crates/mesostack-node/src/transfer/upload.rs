@@ -97,7 +97,8 @@ pub async fn upload(
     let text = script::script(&variables, include_str!("receive.sh"));
     let (reader, writer) = io::pipe().map_err(local(&copied.source))?;
     let reader = script::reader(reader).map_err(local(&copied.source))?;
-    let (source, counted) = (copied.source.clone(), count.clone());
+    let source = copied.source.clone();
+    let counted = count.clone();
     let packing = tokio::task::spawn_blocking(move || pack(&source, writer, &counted));
     // The end of this call drops the reader, which ends the packing.
     let received = script::run(session, &text, as_root, reader, tokio::io::sink(), deadline).await;

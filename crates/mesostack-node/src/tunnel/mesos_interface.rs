@@ -126,7 +126,8 @@ fn relative_leader(script: &str) -> String {
     const HOST_NAME: &str = "leader_info.hostname";
     const PORT: &str = "leader_info.port";
     let is_name = |c: char| c.is_ascii_alphanumeric() || "_$.".contains(c);
-    let (mut changed, mut rest) = (String::with_capacity(script.len()), script);
+    let mut changed = String::with_capacity(script.len());
+    let mut rest = script;
     while let Some(at) = rest.find(HOST_NAME) {
         let start = rest[..at].trim_end_matches(is_name).len();
         let after = &rest[at + HOST_NAME.len()..];

@@ -42,7 +42,8 @@ impl WatchReport {
     /// Asks the watch of the master from which `connect` connects. A master without a running watch has an empty report.
     pub(crate) async fn ask(connect: &dyn Connect, deadline: Instant) -> Self {
         let asked = async {
-            let (stream, mut text) = (connect.connect("127.0.0.1", PORT).await.ok()?, Vec::new());
+            let stream = connect.connect("127.0.0.1", PORT).await.ok()?;
+            let mut text = Vec::new();
             stream.take(MAX_BYTES).read_to_end(&mut text).await.ok()?;
             serde_json::from_slice(&text).ok()
         };

@@ -130,7 +130,8 @@ impl Operation<'_> {
 
 /// Logs in to a master of a cluster with operators, so that a refused key is known before the operators or the machines change.
 async fn try_key(nodes: &dyn Nodes, inventory: Inventory<'_>) {
-    let (masters, deadline) = (inventory.masters_in_service(), Instant::now() + LOGIN_TIMEOUT);
+    let masters = inventory.masters_in_service();
+    let deadline = Instant::now() + LOGIN_TIMEOUT;
     if !masters.is_empty() && !inventory.desired.spec.access.operators.is_empty() {
         select_ok(masters.iter().map(|at| nodes.wait_until_reachable(at, deadline))).await.ok();
     }

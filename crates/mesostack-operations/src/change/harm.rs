@@ -295,7 +295,8 @@ impl<'a> Scope<'a> {
         match action {
             // A narrower rule can replace another rule. A further node gets its SSH port for those who reach the first master.
             Action::OpenPorts(step) => {
-                let (opening, port) = (&step.opening, desired.spec.access.first_master_port);
+                let opening = &step.opening;
+                let port = desired.spec.access.first_master_port;
                 // The agents have one range of ports, which includes the ports of removed agents.
                 let is_among_agents = opening.first >= desired.spec.access.first_agent_port
                     && ssh_ports.range(opening.last..).next().is_some_and(|(_, role)| *role == Role::Agent);

@@ -110,7 +110,8 @@ impl Operation<'_> {
             return work(self).boxed_local().await;
         }
         let lease = self.command.acquire_lease(self).await?;
-        let (client, stop) = (lease.client(), lease.stop().clone());
+        let client = lease.client();
+        let stop = lease.stop().clone();
         let leased = Operation { client, stop, lease: Some(&lease), ..self.clone() };
         let ended = lease.run_with_renewal(work(&leased).boxed_local()).await;
         release_lease(lease, ended, |text| self.command.note(text)).await

@@ -133,9 +133,11 @@ pub fn next(case: &Case<'_>, history: &History, now: Instant) -> Next {
 
 /// Returns the repairs in their order, if each of them helps at once.
 pub fn steps(case: &Case<'_>) -> (Vec<Repair>, BTreeMap<NodeName, String>) {
-    let (mut faults, mut repairs) = (case.ailing.clone(), Vec::new());
+    let mut faults = case.ailing.clone();
     faults.retain(|_, fault| !matches!(fault, NodeFault::Changing | NodeFault::Recovering(_)));
-    let (mut history, now) = (History::default(), Instant::now());
+    let mut history = History::default();
+    let now = Instant::now();
+    let mut repairs = Vec::new();
     loop {
         match next(&Case { ailing: &faults, status: case.status }, &history, now) {
             Next::Repair(repair) => {

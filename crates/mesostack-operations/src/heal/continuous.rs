@@ -28,8 +28,10 @@ impl Healer<'_> {
     /// # Errors
     /// The virtual machines are simulated, or the output cannot be written.
     pub async fn watch(&mut self, read_file: &dyn Fn() -> Result<Document>) -> Result<()> {
-        let (mut failures, mut shown) = (0, String::new());
-        let (stop, until) = (self.operation.stop.clone(), self.operation.time_budget.run_deadline());
+        let stop = self.operation.stop.clone();
+        let until = self.operation.time_budget.run_deadline();
+        let mut failures = 0;
+        let mut shown = String::new();
         while !stop.is_cancelled() && until.is_none_or(|until| Instant::now() < until) {
             match self.round(&mut shown, read_file).await {
                 Ok(()) => failures = 0,

@@ -37,7 +37,8 @@ impl<'a> Healer<'a> {
     /// # Errors
     /// There is no private key.
     pub fn new(operation: Operation<'a>) -> Result<Self> {
-        let (cloud, history) = (KnownCloud::default(), History::with_patience(PATIENCE));
+        let cloud = KnownCloud::default();
+        let history = History::with_patience(PATIENCE);
         Ok(Self { nodes: operation.nodes()?, operation, cloud, history })
     }
 
@@ -60,8 +61,9 @@ impl<'a> Healer<'a> {
 
     /// Reads the health of the nodes that the cluster had, whatever the file says now.
     pub(super) async fn read(&mut self, operation: &Operation<'_>) -> Result<Finding> {
-        let (stop, deadline) = (&operation.stop, operation.time_budget.reading_deadline(HEALTH_TIMEOUT));
+        let deadline = operation.time_budget.reading_deadline(HEALTH_TIMEOUT);
         let reading = crate::observe_existing(&operation.client, &operation.desired, &operation.source);
+        let stop = &operation.stop;
         let observed = self.cloud.observe(Box::pin(cancellable(stop, deadline, reading))).await?;
         let existing = operation.desired.existing(&observed);
         let inventory = Inventory { desired: &existing, observed: &observed };

@@ -59,7 +59,8 @@ impl History {
             if faults.contains_key(name) {
                 return true;
             }
-            (node.broken_since, node.refused) = (None, None);
+            node.broken_since = None;
+            node.refused = None;
             node.last.is_some() && now - *node.works_since.get_or_insert(now) < FORGET_AFTER
         });
     }
@@ -90,7 +91,8 @@ impl History {
     pub fn refuse(&mut self, repair: &Repair, reason: &str, now: Instant) {
         for name in repair.nodes() {
             let node = self.nodes.entry(name).or_default();
-            (node.refused, node.last) = (Some((reason.to_owned(), now)), None);
+            node.refused = Some((reason.to_owned(), now));
+            node.last = None;
         }
         // The refusals of a node that works are forgotten at once.
         if matches!(repair, Repair::SetUp(_)) {

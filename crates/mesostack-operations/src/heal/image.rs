@@ -11,6 +11,7 @@ use crate::change::{running_image, use_image};
 /// The newest image may be untested, or have another Marathon. So a master gets the image of the leading Marathon. Otherwise
 /// the most frequent image of the node's role counts.
 pub fn keep_running_image(observed: &mut Observed, desired: &Desired, repair: &Repair, status: &Status) {
-    let (role, leader) = (repair.nodes().first().map(|node| node.role), status.leading_marathon.as_deref());
+    let role = repair.nodes().first().map(|node| node.role);
+    let leader = status.leading_marathon.as_deref();
     use_image(observed, role.and_then(|role| running_image(desired, observed, role, leader)));
 }

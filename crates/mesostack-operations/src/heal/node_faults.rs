@@ -34,7 +34,8 @@ pub enum NodeFault {
 /// Agents that an operator deactivated or drains are left out, and so are machines of others that are stopped: both
 /// can be on purpose. Marathon is left out while an interrupted upgrade keeps it stopped: only one of its versions may run.
 pub fn node_faults(desired: &Desired, observed: &Observed, status: &Status) -> BTreeMap<NodeName, NodeFault> {
-    let (mut found, mut of_daemons) = (BTreeMap::new(), of_daemons(status, observed.is_marathon_stopped()));
+    let mut found = BTreeMap::new();
+    let mut of_daemons = of_daemons(status, observed.is_marathon_stopped());
     for wanted in &desired.machines {
         let name = NodeName { role: wanted.node.role, number: wanted.node.number };
         let machine = observed.machine(&wanted.host_name);

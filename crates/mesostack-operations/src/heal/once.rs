@@ -79,7 +79,8 @@ impl Healer<'_> {
         }
         let differences = differences.into_iter().collect::<Option<Vec<_>>>().map(|texts| texts.concat());
         let differs_from_file = Self::differs_from_file(whole, &found.faults);
-        let (problems, healthy) = (found.status.problems, found.status.healthy);
+        let problems = found.status.problems;
+        let healthy = found.status.healthy;
         let overview = HealOverview { repairs, given_up, problems, differs_from_file, healthy };
         Ok(HealPreview { overview, differences })
     }
@@ -89,9 +90,10 @@ impl Healer<'_> {
     /// # Errors
     /// The cloud or the nodes cannot be asked, another run has the lease, or the run was interrupted.
     pub async fn repair_all(&mut self) -> Result<Healed> {
-        let (mut repairs, mut shown) = (Vec::new(), String::new());
         let patience = self.operation.desired.spec.deadlines.health;
         let mut waits_until = Instant::now() + patience;
+        let mut repairs = Vec::new();
+        let mut shown = String::new();
         let (status, given_up) = loop {
             let (found, next) = self.examine().await?;
             let reason = match next {

@@ -43,8 +43,10 @@ impl Healer<'_> {
     /// # Errors
     /// The repair failed, or another run has the lease.
     pub(super) async fn repair(&mut self, repair: &Repair) -> Result<(), Failed> {
-        let (operation, mut is_counted) = (self.operation.clone(), false);
-        let (healer, counts) = (&mut *self, &mut is_counted);
+        let operation = self.operation.clone();
+        let mut is_counted = false;
+        let healer = &mut *self;
+        let counts = &mut is_counted;
         let repairing = operation.run(&permit::HEAL, async move |operation| {
             let planned = match healer.plan(operation, repair).await? {
                 Ok(planned) => planned,
@@ -73,7 +75,8 @@ impl Healer<'_> {
                         let Err(error) = confirmed.apply(planned).await else { return Ok(Ended::Repaired) };
                         // A limit that the account may not read is a refusal too, and says nothing about the node.
                         let reason = error.downcast_ref().and_then(Unfinished::limit_advice).ok_or(error)?;
-                        (healer.history, *counts) = (earlier, false);
+                        healer.history = earlier;
+                        *counts = false;
                         return Ok(Ended::Refused(reason));
                     }
                 }
@@ -166,9 +169,10 @@ impl Healer<'_> {
                     self.nodes.start_stopped_units(&at, deadline).await.ok();
                 }
             }
-            let restarted = match units.is_empty() {
-                true => self.nodes.start_stopped_units(&at, deadline).await,
-                false => self.nodes.restart(&at, units, deadline).await,
+            let restarted = if units.is_empty() {
+                self.nodes.start_stopped_units(&at, deadline).await
+            } else {
+                self.nodes.restart(&at, units, deadline).await
             };
             restarted.context(format!("{name}: not restarted"))
         };

@@ -104,9 +104,12 @@ impl Model {
 
 /// Repairs the model until nothing more is chosen. Checks each repair.
 fn heal(model: &mut Model) -> Result<(Vec<Repair>, Next), TestCaseError> {
-    let (mut history, mut now, mut repairs) = (History::default(), Instant::now(), Vec::new());
+    let mut history = History::default();
+    let mut now = Instant::now();
+    let mut repairs = Vec::new();
     for _ in 0..10_000 {
-        let (faults, status) = (model.faults(), model.status());
+        let faults = model.faults();
+        let status = model.status();
         history.observe(&faults, now);
         match next(&Case { ailing: &faults, status: &status }, &history, now) {
             Next::Repair(repair) => {
@@ -210,7 +213,8 @@ fn nothing_is_repaired_while_no_master_can_be_reached() {
     let model = Model::new(&[Cure::Restart; 3], &[Cure::None; 2]);
     let mut status = model.status();
     status.zookeeper.iter_mut().for_each(|server| server.role = ZooKeeperRole::Unreachable);
-    let (history, now) = (History::default(), Instant::now());
+    let history = History::default();
+    let now = Instant::now();
     let chosen = next(&Case { ailing: &model.faults(), status: &status }, &history, now);
     assert_eq!(chosen, Next::Wait("no master can be reached from here".to_owned()));
 }
@@ -218,8 +222,10 @@ fn nothing_is_repaired_while_no_master_can_be_reached() {
 #[test]
 fn a_watching_run_lets_a_change_of_leader_pass() {
     let model = Model::new(&[Cure::Restart, Cure::None, Cure::None], &[]);
-    let (faults, status) = (model.faults(), model.status());
-    let (mut history, now) = (History::with_patience(Duration::from_secs(20)), Instant::now());
+    let faults = model.faults();
+    let status = model.status();
+    let mut history = History::with_patience(Duration::from_secs(20));
+    let now = Instant::now();
     let mut next_at = |seconds| {
         let now = now + Duration::from_secs(seconds);
         history.observe(&faults, now);
@@ -256,7 +262,8 @@ fn nothing_is_repaired_after_the_loss_of_most_masters() {
 
 #[test]
 fn an_interrupted_set_up_is_left_to_apply() {
-    let (status, history) = (Model::new(&[Cure::None; 3], &[]).status(), History::default());
+    let status = Model::new(&[Cure::None; 3], &[]).status();
+    let history = History::default();
     let faults = [("agent-6".parse().unwrap(), NodeFault::NotSetUp)].into();
     let Next::GivenUp(reasons) = next(&Case { ailing: &faults, status: &status }, &history, Instant::now())
     else {
@@ -270,7 +277,9 @@ fn a_refused_set_up_of_a_working_master_is_not_tried_again_at_once() {
     use mesostack_node::{Cause, Problem};
     let status =
         Status { problems: vec![Problem::of("master-1", Cause::LoginsOutdated)], ..Status::default() };
-    let (faults, mut history, now) = (BTreeMap::new(), History::default(), Instant::now());
+    let faults = BTreeMap::new();
+    let mut history = History::default();
+    let now = Instant::now();
     let case = Case { ailing: &faults, status: &status };
     let repair = Repair::SetUp("master-1".parse().unwrap());
     assert_eq!(next(&case, &history, now), Next::Repair(repair.clone()));

@@ -34,7 +34,8 @@ pub(super) async fn await_registration(
     // New masters list the agents soon. Others can have no leader for good.
     let mut expects_list = has_new_masters;
     let waiting = async {
-        let (deadline, mut reported) = (Instant::now() + REGISTRATION_TIMEOUT, false);
+        let deadline = Instant::now() + REGISTRATION_TIMEOUT;
+        let mut reported = false;
         loop {
             let reading = inventory.status(nodes, Instant::now() + HEALTH_TIMEOUT);
             let agents = operation.cancellable(2 * HEALTH_TIMEOUT, reading).await?.agents;

@@ -60,7 +60,8 @@ pub async fn restore_cluster(
     keys: Keys,
     choice: &DiskChoice,
 ) -> Result<Option<Restored>> {
-    let (manifest, mut operation) = (&request.backup.manifest, operation.clone());
+    let manifest = &request.backup.manifest;
+    let mut operation = operation.clone();
     let saved =
         manifest.of_cluster.secrets.as_ref().map(|part| part.open(&keys, request.file)).transpose()?;
     for file in saved.iter().flat_map(|saved| operation.desired.spec.take_certificates(&saved.certificates)) {
@@ -108,8 +109,8 @@ async fn propose(
     choice: &DiskChoice,
 ) -> Result<(Planned, bool)> {
     let manifest = &request.backup.manifest;
-    let (mut desired, mut observed) =
-        (operation.desired.clone(), operation.observe(&operation.desired).await?);
+    let mut desired = operation.desired.clone();
+    let mut observed = operation.observe(&operation.desired).await?;
     if !needs_creation(&observed) {
         return Err(
             UserError::new("another run has created the cluster meanwhile", "run the command again").into()
@@ -159,7 +160,8 @@ async fn create(
     request: RestoreRequest<'_>,
     (secrets, keys): (Option<&Secrets>, Keys),
 ) -> Result<(Restored, Observed)> {
-    let (operation, nodes) = (confirmed.operation, confirmed.operation.nodes()?);
+    let operation = confirmed.operation;
+    let nodes = confirmed.operation.nodes()?;
     let planned = Box::pin(kept_secrets::give_to_new_masters(confirmed, planned, secrets)).await?;
     let filling = async |listener| {
         let target =
@@ -207,9 +209,10 @@ async fn create(
 fn not_returned(desired: &Desired, backup: &Backup, has_secrets: bool) -> Vec<String> {
     let part = &backup.manifest.of_cluster;
     let address = part.public_address.map(|address| format!(" {address}")).unwrap_or_default();
-    let advice = match backup.manifest.cluster == desired.cluster() {
-        true => "Write the new address into DNS and into login files, or first set network.public_address",
-        false => "Copies of the login files need the new address",
+    let advice = if backup.manifest.cluster == desired.cluster() {
+        "Write the new address into DNS and into login files, or first set network.public_address"
+    } else {
+        "Copies of the login files need the new address"
     };
     let address = format!("the public address{address}. {advice}");
     let all = [

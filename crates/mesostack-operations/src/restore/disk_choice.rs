@@ -66,7 +66,8 @@ impl DiskChoice {
                 ),
             };
         }
-        let (named, all) = (self.snapshots.first(), observed.snapshots.of(agent));
+        let named = self.snapshots.first();
+        let all = observed.snapshots.of(agent);
         let is_copy_of =
             |one: &Snapshot| present.is_some_and(|disk| disk.reference.name == name_of_copy(agent, &one.id));
         let chosen = match named {
@@ -104,8 +105,9 @@ impl DiskChoice {
         observed: &Observed,
         manifest: &Manifest,
     ) -> Result<BTreeMap<String, DiskSource>, UserError> {
-        let (desired, mut sources, mut unused) =
-            (desired.with_existing_agents(observed), BTreeMap::new(), self.snapshots.clone());
+        let desired = desired.with_existing_agents(observed);
+        let mut sources = BTreeMap::new();
+        let mut unused = self.snapshots.clone();
         for saved in manifest.of_cluster.agents.iter().filter(|saved| saved.data_disk.is_some()) {
             let [earlier, agent] = [&manifest.cluster, desired.cluster()]
                 .map(|cluster| format!("{cluster}-agent-{}", saved.number));

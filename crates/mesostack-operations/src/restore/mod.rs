@@ -160,12 +160,13 @@ impl<'a> Prepared<'a> {
         request: RestoreRequest<'a>,
         keys: Keys,
     ) -> Result<(Planned, Self)> {
-        let (desired, backup) = (&operation.desired, request.backup);
+        let backup = request.backup;
         let mut planned = recovery_end(operation, operation.observe_existing().await?);
         operation.check(&mut planned, "nothing was changed").await?;
         operation.inventory(&planned.observed).check_not_stopped()?;
         let masters = all_masters(operation, &planned.observed)?;
         let nodes = operation.nodes()?;
+        let desired = &operation.desired;
         let asking = async {
             let restore =
                 RestoreTarget { nodes: &*nodes, masters: &masters, listener: operation.listener.clone() };
@@ -216,14 +217,16 @@ impl<'a> Prepared<'a> {
         observed: &Observed,
         listener: Arc<dyn Listener>,
     ) -> Result<Restored> {
-        let (nodes, masters) = (&*self.nodes, &self.masters[..]);
+        let nodes = &*self.nodes;
+        let masters = &self.masters[..];
         let is_interrupted = self.readiness.iter().any(|master| master.is_interrupted);
         let is_new_cluster = observed.interrupted_restore().is_some();
         let has_new_masters = (operation.desired.changes.recovers || is_new_cluster) && !is_interrupted;
         agents::await_registration(operation, observed, nodes, has_new_masters, listener.clone()).await?;
-        let saved = match is_interrupted {
-            true => None,
-            false => operation.cancellable(LONGEST, self.save(operation, listener.clone())).await?,
+        let saved = if is_interrupted {
+            None
+        } else {
+            operation.cancellable(LONGEST, self.save(operation, listener.clone())).await?
         };
         let restore = RestoreTarget { nodes, masters, listener };
         let file = self.request.backup.file(self.request.file)?;
@@ -251,7 +254,8 @@ impl<'a> Prepared<'a> {
 
     /// Saves the present state. Returns `None` if ZooKeeper has no quorum that could have one.
     async fn save(&self, operation: &Operation<'_>, listener: Arc<dyn Listener>) -> Result<Option<PathBuf>> {
-        let (command, cluster) = (operation.command, operation.desired.cluster());
+        let command = operation.command;
+        let cluster = operation.desired.cluster();
         let name = backup::default_name(&format!("{cluster}-before-restore"), Timestamp::now());
         let taking = BackupSource { cluster, nodes: &*self.nodes, masters: &self.masters, listener };
         match taking.take(&self.request.folder.join(name)).boxed_local().await {

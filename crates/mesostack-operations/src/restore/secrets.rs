@@ -24,7 +24,8 @@ pub async fn restore_secrets(
     let restoring = operation.run(&permit::SECRETS, async |operation| {
         let mut planned = plan(operation, &operation.desired, operation.observe(&operation.desired).await?).await?;
         operation.check(&mut planned, APPLY_FIRST).await?;
-        let (mut secrets, recorded) = (read_secrets(operation, &planned).await?, protection_of(&planned));
+        let mut secrets = read_secrets(operation, &planned).await?;
+        let recorded = protection_of(&planned);
         let restored = secrets.restore(saved, replaces, recorded);
         let kept = secrets.clone().restore(saved, true, recorded);
         let lines = restored.iter().map(|what| format!("+ {what}, as in the backup\n"));

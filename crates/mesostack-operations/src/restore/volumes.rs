@@ -46,10 +46,12 @@ pub(super) async fn await_applications(
         return Ok(());
     }
     let operation = confirmed.operation;
-    let (nodes, masters, began) =
-        (operation.nodes()?, operation.inventory(observed).masters_in_service(), Instant::now());
+    let nodes = operation.nodes()?;
+    let masters = operation.inventory(observed).masters_in_service();
+    let began = Instant::now();
     let waiting = async {
-        let (mut late, mut has_restarted) = (Vec::from_iter(ids.iter().cloned()), false);
+        let mut late = Vec::from_iter(ids.iter().cloned());
+        let mut has_restarted = false;
         while began.elapsed() < operation.desired.spec.deadlines.health {
             let workloads = operation.cancellable(OBSERVE_TIMEOUT, nodes.workloads(&masters).map(Ok)).await?;
             if let Some(awaited) = workloads.and_then(|workloads| awaited(workloads, ids, host)) {

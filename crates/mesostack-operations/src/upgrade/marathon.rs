@@ -45,7 +45,9 @@ impl MarathonChange {
             programs.map(|programs| programs.get(PROGRAM).cloned().unwrap_or_else(|| "none".to_owned()))
         };
         let to = version(image);
-        let (mut from, mut old, mut new) = (Vec::new(), Vec::new(), Vec::new());
+        let mut from = Vec::new();
+        let mut old = Vec::new();
+        let mut new = Vec::new();
         for number in 1..=desired.spec.cluster.masters {
             let name = NodeName { role: Role::Master, number };
             let Some(machine) = observed.machine(&host_name_of(&desired.spec, name)) else { continue };

@@ -126,7 +126,10 @@ impl Upgrade {
     /// Finds the nodes from another image than the one that new machines get. Returns `None` if there is no such image.
     pub fn of(desired: &Desired, observed: &Observed, only: Option<Role>) -> Option<Self> {
         let image = observed.catalogue.template.clone()?;
-        let (mut masters, mut agents, mut addresses, mut upgraded) = (vec![], vec![], vec![], vec![]);
+        let mut masters = vec![];
+        let mut agents = vec![];
+        let mut addresses = vec![];
+        let mut upgraded = vec![];
         for wanted in &desired.with_existing_agents(observed).machines {
             let Some(machine) = observed.machine(&wanted.host_name) else { continue };
             let name = NodeName { role: wanted.node.role, number: wanted.node.number };
@@ -144,8 +147,8 @@ impl Upgrade {
                 Role::Master => {}
             }
         }
-        let (upgraded_agents, unfinished_soak) =
-            (upgraded.len(), observed.record().unfinished_soak(&image.id));
+        let upgraded_agents = upgraded.len();
+        let unfinished_soak = observed.record().unfinished_soak(&image.id);
         Some(Self {
             image,
             masters,
@@ -317,7 +320,8 @@ mod tests {
 
     #[test]
     fn an_unfinished_soak_keeps_its_agents_and_its_duration_unless_the_options_have_one() {
-        let (hour, minute) = (Duration::from_secs(3600), Duration::from_secs(60));
+        let hour = Duration::from_secs(3600);
+        let minute = Duration::from_secs(60);
         let unfinished_soak = Some(Soak { duration: hour, agents: 2 });
         let one_of_two = Upgrade { unfinished_soak, ..upgrade(&[1], &[2, 3], 1) };
         assert_eq!((one_of_two.canary_size(&OPTIONS), one_of_two.due_soak(&OPTIONS)), (1, None));

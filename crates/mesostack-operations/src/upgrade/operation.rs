@@ -33,7 +33,8 @@ pub struct UpgradeRequest {
 pub async fn upgrade(operation: &Operation<'_>, request: UpgradeRequest) -> Result<Option<Upgraded>> {
     let upgrading = operation.run(&permit::NEW_MACHINES, async |operation| {
         operation.lease.inspect(|lease| lease.expect_leftover_groups());
-        let (reading, mut labels) = (Upgrading { operation, confirmed: None, request }, None);
+        let reading = Upgrading { operation, confirmed: None, request };
+        let mut labels = None;
         let (observed, plan, upgrade) =
             reading.rounds().observe_and_inspect(reading.deadline(OBSERVE_TIMEOUT), &mut labels).await?;
         let overview = UpgradeOverview { upgrade: &upgrade, plan: &plan };

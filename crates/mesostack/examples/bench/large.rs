@@ -20,7 +20,8 @@ pub(crate) async fn run() -> Outcome {
     let before = thread_time()?;
     let (taken, ()) = rehearsal.measure(rehearsal.apply()).await?;
     let spent = thread_time()?.saturating_sub(before);
-    let (took, own) = (taken.time.as_secs_f64(), Times::SLOW.own_time(AGENTS, false).as_secs_f64());
+    let took = taken.time.as_secs_f64();
+    let own = Times::SLOW.own_time(AGENTS, false).as_secs_f64();
     row(
         "apply",
         format!("{took:.0} s, {:.3} times as long; {} calls", took / own, taken.total()),

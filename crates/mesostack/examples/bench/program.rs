@@ -114,7 +114,8 @@ fn apply(masters: u16, agents: u16, access: &str) -> Outcome<Usage> {
         .env("CLOUDSTACK_SECRET_KEY", &zone.secret_key)
         .spawn()?;
     let started = Instant::now();
-    let (mut most, mut spent) = (Status::default(), Duration::ZERO);
+    let mut most = Status::default();
+    let mut spent = Duration::ZERO;
     let ended = loop {
         if let Some(ended) = program.try_wait()? {
             break ended;

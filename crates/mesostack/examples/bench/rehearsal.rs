@@ -351,7 +351,8 @@ impl Rehearsal {
 
     /// Measures the calls and the time of `work`.
     pub(crate) async fn measure<T>(&self, work: impl Future<Output = Outcome<T>>) -> Outcome<(Cost, T)> {
-        let (before, started) = (self.client.counts(), Instant::now());
+        let before = self.client.counts();
+        let started = Instant::now();
         let done = work.await?;
         let taken =
             Cost { calls: self.client.counts().since(&before), time: started.elapsed(), ..Cost::default() };

@@ -30,7 +30,8 @@ pub(crate) async fn run() -> Outcome {
         let rehearsal =
             Rehearsal::open(&TIMES.zone(), &file(3, agents, access, "range = '10.0.0.0/22'")).await?;
         let (taken, ()) = rehearsal.measure(rehearsal.apply()).await?;
-        let (took, own) = (taken.time.as_secs_f64(), TIMES.own_time(agents, access.is_empty()).as_secs_f64());
+        let took = taken.time.as_secs_f64();
+        let own = TIMES.own_time(agents, access.is_empty()).as_secs_f64();
         let measured = format!("{took:.1} s, {:.3} times as long; {} calls", took / own, taken.total());
         row(format!("apply 3 + {agents}{how}"), measured, format!("{own:.1} s"));
     }

@@ -125,7 +125,8 @@ impl Command for BenchCommand<'_> {
 
 /// Makes a newer image from an agent's disk.
 async fn build_image(rehearsal: &Rehearsal) -> Outcome {
-    let (client, soon) = (&rehearsal.client, Instant::now() + Duration::from_secs(600));
+    let client = &rehearsal.client;
+    let soon = Instant::now() + Duration::from_secs(600);
     let machines = client.list(&ListVirtualMachines::new().name("mesos-agent-1")).await?;
     let machine = &machines.first().ok_or("no agent")?.id;
     client.run(&StopVirtualMachine::new(machine), JobLength::Long, soon).await?;
@@ -175,7 +176,8 @@ pub(crate) async fn run() -> Outcome {
     let options = Options { only: None, canary: 1, max_unavailable: MaxUnavailable::Percent(5), soak: None };
     let lease = rehearsal.lease().await?;
     let work = async {
-        let (client, command) = (lease.client(), BenchCommand { rehearsal: &rehearsal, lease: &lease });
+        let client = lease.client();
+        let command = BenchCommand { rehearsal: &rehearsal, lease: &lease };
         let rounds = Rounds { command: &command, client: &client, desired: &rehearsal.desired, options };
         rounds.run(Duration::from_secs(600)).await.map_err(|stopped| stopped.0)?;
         Ok(())
@@ -183,7 +185,8 @@ pub(crate) async fn run() -> Outcome {
     let (taken, ()) = lease.run_with_renewal(rehearsal.measure(work)).await?;
     lease.release().await;
     rehearsal.assert_no_changes().await?;
-    let (least, took) = (shortest_time().as_secs_f64(), taken.time.as_secs_f64());
+    let least = shortest_time().as_secs_f64();
+    let took = taken.time.as_secs_f64();
     let measured = format!("{took:.0} s, {:.3} times as long; {} calls", took / least, taken.total());
     row("upgrade, 50 agents away", measured, format!("{least:.0} s"));
     Ok(())

@@ -49,7 +49,8 @@ pub(crate) fn main() -> ExitCode {
             return Exit::Usage.into();
         }
     };
-    let (json, continuation) = (cli.global.json, advice::other_continuation(&cli.command));
+    let json = cli.global.json;
+    let continuation = advice::other_continuation(&cli.command);
     match start(cli) {
         Ok(exit) => exit.into(),
         Err(error) => {
@@ -102,7 +103,8 @@ fn start(cli: Cli) -> miette::Result<Exit> {
             cli.command,
             Command::Apps { .. } | Command::Ssh(_) | Command::Copy(_) | Command::Logs(_) | Command::Open(_)
         );
-        let (is_dry_run, local_files) = (cli.command.is_dry_run(), cli.command.local_files());
+        let is_dry_run = cli.command.is_dry_run();
+        let local_files = cli.command.local_files();
         let run =
             Run { is_dry_run, is_everyday, local_files, ..Run::new(cli.global, stop.clone(), progress) };
         let ended = perform(&run, cli.command).boxed_local().await;

@@ -46,7 +46,8 @@ pub(crate) async fn serve_applications(
     let counted = Arc::clone(&requests);
     tokio::spawn(async move {
         while let Ok((mut stream, _)) = listener.accept().await {
-            let (pages, counted) = (Arc::clone(&pages), Arc::clone(&counted));
+            let pages = Arc::clone(&pages);
+            let counted = Arc::clone(&counted);
             tokio::spawn(async move {
                 let mut request = [0; 4096];
                 let _ = stream.read(&mut request).await;

@@ -19,7 +19,8 @@ use super::{
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_login_for_deployments_reaches_only_its_group_and_each_change_is_logged_once() {
-    let (network, name) = (Ipv4Addr::new(127, 90, 24, 0), "ci".parse().unwrap());
+    let network = Ipv4Addr::new(127, 90, 24, 0);
+    let name = "ci".parse().unwrap();
     let protection = Protection::of_new_cluster(Measures::ALL).unwrap();
     let mut secrets = Secrets::new("mesos", today()).unwrap().for_protection(protection);
     secrets.logins.add_for_group(&name, LoginKind::Deploy, &"/shop".parse().unwrap());

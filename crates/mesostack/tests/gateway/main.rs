@@ -251,8 +251,8 @@ async fn a_request_to_a_leader_that_hangs_is_ended() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn requests_wait_from_the_exit_of_the_leading_marathon_until_another_one_leads() {
     let network = Ipv4Addr::new(127, 90, 31, 0);
-    let (cluster, masters) =
-        (Cluster::without_daemons(network, 2, ""), spec_for_network(network, 2).masters());
+    let cluster = Cluster::without_daemons(network, 2, "");
+    let masters = spec_for_network(network, 2).masters();
     let first = serve(DaemonKind::Marathon, masters[0].address, 0, &cluster.shared).await;
     serve(DaemonKind::Marathon, masters[1].address, 1, &cluster.shared).await;
     cluster.shared.marathon.store(0, Relaxed);

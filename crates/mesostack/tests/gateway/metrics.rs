@@ -122,8 +122,8 @@ async fn read_all(network: Ipv4Addr, lua: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_task_has_its_use_and_its_reservation_whatever_its_command_says() {
     let (cluster, _, first) = start(Ipv4Addr::new(127, 90, 152, 0), "").await;
-    let (agent, misleading) =
-        (Ipv4Addr::from_bits(first.to_bits() + 1), r#"\"mem_rss_bytes\":1,\"executor_id\":\"a\\"#);
+    let agent = Ipv4Addr::from_bits(first.to_bits() + 1);
+    let misleading = r#"\"mem_rss_bytes\":1,\"executor_id\":\"a\\"#;
     serve(agent, 5051, page(&include_str!("replies/statistics.json").replace("exec python3", misleading)))
         .await;
     let text = metrics(&cluster, agent, "tasks").await;

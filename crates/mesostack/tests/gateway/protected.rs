@@ -182,7 +182,8 @@ async fn a_tls_hello_may_arrive_in_any_number_of_segments() {
     let head = format!("GET /state HTTP/1.1\r\n{login}");
     cluster.wait_for_answer_to((MESOS, &head), "Ask again in a few seconds.\n", "-").await;
     for (port, size) in [(MESOS, 1), (MESOS, 100), (MARATHON, 100)] {
-        let (mut client, mut hello) = (tls_client(network, &secrets), Vec::new());
+        let mut client = tls_client(network, &secrets);
+        let mut hello = Vec::new();
         client.write_tls(&mut hello).unwrap();
         let mut stream = TcpStream::connect((network, port)).unwrap();
         stream.set_nodelay(true).unwrap();
@@ -198,14 +199,17 @@ async fn a_tls_hello_may_arrive_in_any_number_of_segments() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_registered_agents_and_the_masters_get_the_passwords_of_the_gateway() {
-    let (network, other) = (Ipv4Addr::new(127, 90, 25, 0), Ipv4Addr::new(127, 90, 25, 200));
+    let network = Ipv4Addr::new(127, 90, 25, 0);
+    let other = Ipv4Addr::new(127, 90, 25, 200);
     let protection = Protection::of_new_cluster(Measures { tls: false, ..Measures::ALL }).unwrap();
     let secrets = Secrets::new("mesos", today()).unwrap().for_protection(protection);
     let cluster = Cluster::start_with(network, 1, &configuration(network, protection, &secrets)).await;
-    let (spec, of_others) = (spec_for_network(network, 1), Arc::new(Shared::default()));
+    let spec = spec_for_network(network, 1);
+    let of_others = Arc::new(Shared::default());
     serve(DaemonKind::Agent, other, 7, &of_others).await;
     serve(DaemonKind::Master, other, 7, &of_others).await;
-    let (master, agent) = (spec.masters()[0].address, spec.agents()[0].address);
+    let master = spec.masters()[0].address;
+    let agent = spec.agents()[0].address;
     *cluster.shared.agents.lock().unwrap() = format!(r#"{{"slaves":[{{"pid":"slave(1)@{agent}:5051"}}]}}"#);
     cluster.shared.master.store(0, Relaxed);
     let login = login(GATEWAY_USER, secrets.passwords(1).unwrap().gateway.expose_secret());

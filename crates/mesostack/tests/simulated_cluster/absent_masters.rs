@@ -72,9 +72,10 @@ async fn a_stopped_master_returns_to_the_rules_after_its_start_or_its_replacemen
         cluster.stop_machine("mesos-master-1").await;
         assert_eq!(change(&cluster, &removal()).await.unwrap(), Some(true));
         assert_eq!(members_and_changes(&cluster).await, (vec![2, 2], 2));
-        match is_replaced {
-            true => drop(cluster.apply(Request::replacing(file(3, 1), "master-1")).await),
-            false => assert_eq!(cluster.heal(&file(3, 1)).await.repairs.len(), 1),
+        if is_replaced {
+            drop(cluster.apply(Request::replacing(file(3, 1), "master-1")).await)
+        } else {
+            assert_eq!(cluster.heal(&file(3, 1)).await.repairs.len(), 1)
         }
         assert_eq!(members_and_changes(&cluster).await, (vec![3, 3], 2));
         cluster.assert_complete(file(3, 1)).await;
@@ -84,7 +85,8 @@ async fn a_stopped_master_returns_to_the_rules_after_its_start_or_its_replacemen
 #[tokio::test(start_paused = true)]
 async fn a_login_is_removed_while_a_destroyed_machine_keeps_the_address_of_a_master() {
     let cluster = with_login(LoginKind::Framework).await;
-    let (client, machine) = (cluster.client(), cluster.machine("mesos-master-3").await);
+    let client = cluster.client();
+    let machine = cluster.machine("mesos-master-3").await;
     let destroy = cloudstack::resource::DestroyVirtualMachine::new(&machine);
     let soon = tokio::time::Instant::now() + std::time::Duration::from_secs(600);
     client.run(&destroy, cloudstack::JobLength::Long, soon).await.unwrap();
@@ -117,8 +119,8 @@ async fn nothing_changes_without_most_masters_or_with_a_file_that_restarts_mesos
     let refused = change(&cluster, &removal()).await.unwrap_err();
     assert!(refused.to_string().contains("removing a login needs a majority"), "{refused}");
     cut_off(&cluster, &["master-1"]);
-    let (command, changed) =
-        (TestCommand::of(&cluster), file(3, 1) + "[mesos.master]\noffer_timeout = \"1mins\"\n");
+    let command = TestCommand::of(&cluster);
+    let changed = file(3, 1) + "[mesos.master]\noffer_timeout = \"1mins\"\n";
     let operation = command.operation(&cluster, cluster.client(), &changed);
     let refused = Box::pin(change_logins(&operation, &removal())).await.unwrap_err();
     assert!(format!("{refused:?}").contains("mesos-master.service"), "{refused:?}");

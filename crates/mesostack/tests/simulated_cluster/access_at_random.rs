@@ -105,13 +105,15 @@ impl Sequence {
     /// Runs a command, which can be killed or reach its deadline. Before or during the command, something can happen to a node.
     async fn run_disturbed(&mut self, command: Command) {
         let random = &mut self.random;
-        let (ending, fault, node) =
-            (random.random_range(0..6), random.random_range(0..8), NODES[random.random_range(0..5)]);
+        let ending = random.random_range(0..6);
+        let fault = random.random_range(0..8);
+        let node = NODES[random.random_range(0..5)];
         let [moment, delay] =
             [(); 2].map(|()| Duration::from_secs_f64(1.5_f64.powf(random.random_range(0.0..10.0))));
         let polls = if ending == 0 { random.random_range(1..80) } else { usize::MAX };
         let faults = NetworkFaults { calls_outlast_client: random.random(), ..NetworkFaults::default() };
-        let (cluster, day) = (&self.cluster, Duration::from_secs(86_400));
+        let cluster = &self.cluster;
+        let day = Duration::from_secs(86_400);
         let running = self.run(
             command,
             cluster.client_over(cluster.transport_with(faults)),
@@ -120,7 +122,8 @@ impl Sequence {
         let running = timeout(if ending == 2 { moment } else { day }, kill_after_polls(polls, running));
         let disturbing = async {
             sleep(if fault == 0 { Duration::ZERO } else { delay }).await;
-            let (client, machine) = (cluster.client(), cluster.machine(&format!("mesos-{node}")).await);
+            let client = cluster.client();
+            let machine = cluster.machine(&format!("mesos-{node}")).await;
             // A machine that is being replaced refuses both calls.
             match fault {
                 0 | 1 => cut_off(cluster, &[node]),
@@ -161,7 +164,8 @@ impl Sequence {
         let cluster = &self.cluster;
         let (_, desired, observed) = &cluster.plan(&cluster.client(), self.file()).await;
         let inventory = Inventory { desired, observed };
-        let (mut of_operators, mut of_items) = (inventory.outdated_operators(), inventory.outdated_logins());
+        let mut of_operators = inventory.outdated_operators();
+        let mut of_items = inventory.outdated_logins();
         of_operators.extend(inventory.unapplied_operators());
         of_items.extend(
             inventory.outdated_secrets(&*cluster.nodes, Instant::now() + Duration::from_secs(30)).await,
@@ -212,7 +216,8 @@ impl Sequence {
 
     async fn play(&mut self) -> Result<(), String> {
         for number in 1..=COMMANDS {
-            let (at, adds) = (self.random.random_range(0..2), u8::from(self.random.random_bool(0.6)));
+            let at = self.random.random_range(0..2);
+            let adds = u8::from(self.random.random_bool(0.6));
             let command = match self.random.random_range(0..7) {
                 0 | 1 => Command::Apply,
                 2 | 3 => Command::Put(Item::Login(NAMES[at]), adds),
@@ -244,7 +249,8 @@ impl Sequence {
 #[tokio::test(start_paused = true)]
 async fn each_node_has_the_last_operators_logins_and_secrets_or_status_names_it() {
     let count = environment_number("MESOSTACK_SEQUENCES").unwrap_or(if is_long() { 300 } else { 8 });
-    let (own, eve) = (TestCluster::new().await.key, new_key());
+    let own = TestCluster::new().await.key;
+    let eve = new_key();
     let prepared = TestCluster::running(&file_with(2, &[("ada", &own), ("eve", &eve)])).await;
     let mut failures = Vec::new();
     for seed in seed()..seed() + count {

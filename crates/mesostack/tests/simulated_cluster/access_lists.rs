@@ -30,7 +30,8 @@ pub(crate) async fn cluster_in(place: Place) -> (TestCluster, Account, String) {
 /// Returns true if a dry run from 198.18.0.1 warns that it would lose its access.
 async fn warns(zone: &TestCluster, file: &str, prune: bool) -> bool {
     let mut command = TestCommand::of(zone);
-    (command.is_dry_run, command.caller_address) = (true, Some([198, 18, 0, 1].into()));
+    command.is_dry_run = true;
+    command.caller_address = Some([198, 18, 0, 1].into());
     let mut operation = command.operation(zone, zone.client(), file);
     operation.desired.changes.prune = prune;
     let outcome = Box::pin(apply(&operation, ApplyRequest::default())).await.expect("a plan");
@@ -97,7 +98,8 @@ async fn admits(zone: &TestCluster, address: Ipv4Addr) -> bool {
 async fn apply_says_when_a_denial_in_the_acl_list_keeps_ssh_closed_and_locks_nobody_out() {
     let (finished, mut account, file) = cluster_in(Place::Vpc).await;
     let list = finished.network().await.and_then(|tier| tier.acl_id).expect("an ACL list");
-    let (operator, newcomer) = (Ipv4Addr::new(198, 18, 0, 1), Ipv4Addr::new(198, 51, 100, 7));
+    let operator = Ipv4Addr::new(198, 18, 0, 1);
+    let newcomer = Ipv4Addr::new(198, 51, 100, 7);
     let mut failures = Vec::new();
     for (number, protocol, denied) in [
         (2_u32, Protocol::All, "0.0.0.0/0"),

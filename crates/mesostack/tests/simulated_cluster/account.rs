@@ -83,7 +83,8 @@ impl Account {
     /// Returns the file of a cluster with three masters in a place.
     pub(crate) fn file(&self, place: Place, agents: u16) -> String {
         let Self { zone, offering, template, .. } = self;
-        let (existing, vpc) = (place.is_existing(), if place == Place::Vpc { "vpc = 'shop'" } else { "" });
+        let existing = place.is_existing();
+        let vpc = if place == Place::Vpc { "vpc = 'shop'" } else { "" };
         format!(
             "[cloud]\nzone = '{zone}'\n[access]\n{ALLOW}\n[image]\nname = '{template}'\n\
              [network]\nname = 'office'\nrange = '{RANGE}'\nexisting = {existing}\n{vpc}\n[ingress]\nallow = ['203.0.113.0/24']\n\

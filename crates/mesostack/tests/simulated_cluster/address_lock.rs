@@ -25,7 +25,8 @@ struct SlowCalls {
 #[async_trait]
 impl Transport for SlowCalls {
     async fn send(&self, request: SignedRequest) -> Result<RawReply, TransportError> {
-        let (command, sent) = (request.command.clone(), Instant::now());
+        let command = request.command.clone();
+        let sent = Instant::now();
         let reply = self.zone.send(request).await;
         if sent.elapsed() >= LOCK_RETRY {
             self.commands.lock().expect("the commands").push(command);
@@ -36,7 +37,8 @@ impl Transport for SlowCalls {
 
 /// Opens a zone whose calls and jobs take time, and which stops the router of an unused network.
 async fn zone() -> TestCluster {
-    let (call, job) = (Duration::from_millis(50).into(), Duration::from_millis(100).into());
+    let call = Duration::from_millis(50).into();
+    let job = Duration::from_millis(100).into();
     let pace = ApiLatencies { call, job, ..ApiLatencies::NONE };
     let network_gc = Some(Duration::from_secs(60));
     TestCluster::with(ZoneConfig { pace, network_gc, heartbeat: LOCK_RETRY, ..stock_settings() }).await

@@ -138,7 +138,8 @@ async fn cluster_of_terraform_is_adopted_without_a_change_to_it() {
 async fn adoption_names_the_disks_that_new_nodes_would_not_get() {
     let cluster = TestCluster::new().await;
     terraform_apply(&cluster, Variant::FixedAddresses).await;
-    let (provider, agent) = (Provider { client: cluster.client() }, cluster.machine("slave-1").await);
+    let provider = Provider { client: cluster.client() };
+    let agent = cluster.machine("slave-1").await;
     let root = provider.client.list(&ListVolumes::new().virtual_machine_id(&agent)).await.expect("a list");
     provider.create("resizeVolume", &[("id", root[0].id.as_str()), ("size", "100")]).await;
     let differences = async |lines: &str| {
@@ -160,7 +161,8 @@ async fn adoption_names_the_disks_that_new_nodes_would_not_get() {
 async fn adoption_names_the_keys_that_keep_a_custom_size_and_the_public_address() {
     let cluster = TestCluster::new().await;
     terraform_apply(&cluster, Variant::FixedAddresses).await;
-    let (provider, agent) = (Provider { client: cluster.client() }, cluster.machine("slave-1").await);
+    let provider = Provider { client: cluster.client() };
+    let agent = cluster.machine("slave-1").await;
     let offering = cluster.create_service_offering(&[("name", "custom")]).await;
     provider.create("stopVirtualMachine", &[("id", agent.as_str())]).await;
     let size = [("details[0].cpuNumber", "3"), ("details[0].memory", "3072")];
@@ -195,7 +197,8 @@ async fn add_data_disk(cluster: &TestCluster, machine: &str) -> String {
     let provider = Provider { client: cluster.client() };
     let offerings = provider.client.list(&ListDiskOfferings::new()).await.expect("a list");
     let offering = offerings.iter().find(|offering| offering.is_customized).expect("a custom size");
-    let (zone, name) = (cluster.network().await.expect("a network").zone_id, format!("of-{machine}"));
+    let zone = cluster.network().await.expect("a network").zone_id;
+    let name = format!("of-{machine}");
     let wanted = [
         ("name", &*name),
         ("zoneid", zone.as_str()),
@@ -211,7 +214,8 @@ async fn add_data_disk(cluster: &TestCluster, machine: &str) -> String {
 #[tokio::test(start_paused = true)]
 async fn a_data_disk_of_an_adopted_agent_is_kept_or_goes_to_the_new_machine_by_its_tag() {
     let (cluster, file) = adopted_by_terraform(Variant::FixedAddresses).await;
-    let (kept, tagged) = (add_data_disk(&cluster, "slave-0").await, add_data_disk(&cluster, "slave-1").await);
+    let kept = add_data_disk(&cluster, "slave-0").await;
+    let tagged = add_data_disk(&cluster, "slave-1").await;
     let tag = [
         ("resourceids", &*tagged),
         ("resourcetype", "Volume"),

@@ -63,8 +63,8 @@ async fn groups_grow_and_shrink_with_a_kill_in_between() {
 
 #[tokio::test(start_paused = true)]
 async fn change_of_two_groups_killed_at_every_poll() {
-    let (before, after) =
-        (with_groups(1, &[("gpu", 1), ("ssd", 2)]), with_groups(1, &[("gpu", 2), ("ssd", 1)]));
+    let before = with_groups(1, &[("gpu", 1), ("ssd", 2)]);
+    let after = with_groups(1, &[("gpu", 2), ("ssd", 1)]);
     let scenario = Scenario::change("one group grows by one agent, and another shrinks", before, after);
     assert!(kill_at_every_poll(scenario).await > 20);
 }

@@ -78,7 +78,9 @@ impl AgentIds {
     pub(crate) fn remove(&mut self, name: &str) {
         let agent = self.0.entry(name.to_owned()).or_default();
         assert!(agent.marked_gone || agent.registered.is_none(), "{name} loses its id with its tasks");
-        (agent.registered, agent.marked_gone, agent.new_id_noted) = (None, false, false);
+        agent.registered = None;
+        agent.marked_gone = false;
+        agent.new_id_noted = false;
     }
 }
 
@@ -125,6 +127,7 @@ async fn an_agent_whose_tasks_cannot_move_keeps_them_until_a_master_leads() {
 
 #[tokio::test(start_paused = true)]
 async fn change_of_an_attribute_killed_at_every_poll() {
-    let (before, target) = (file_with_attributes("rack:r1"), file_with_attributes("rack:r2"));
+    let before = file_with_attributes("rack:r1");
+    let target = file_with_attributes("rack:r2");
     assert!(kill_at_every_poll(Scenario::change("another attribute", before, target)).await > 30);
 }

@@ -46,7 +46,8 @@ async fn a_first_apply_makes_the_cluster_and_a_second_finds_nothing_to_do() {
     assert_eq!(output.mesos_url, format!("https://{}:5050/", output.public_ip));
 
     // 3 calls for each virtual machine and 26 others, including the lists and the lease, without polls.
-    let (look, lease) = (9, 2);
+    let look = 9;
+    let lease = 2;
     assert!(
         lease + look + applied.calls - applied.polls - COPY_OF_TAGS <= 3 * 6 + 26,
         "{:?}",

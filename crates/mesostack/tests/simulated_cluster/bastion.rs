@@ -79,7 +79,8 @@ async fn an_agent_waits_for_its_bastion_to_be_replaced() {
     let cluster = TestCluster::new().await;
     let file = file_with_bastion(1, 1);
     cluster.apply(&file).await;
-    let (client, soon) = (cluster.client(), Instant::now() + Duration::from_secs(300));
+    let client = cluster.client();
+    let soon = Instant::now() + Duration::from_secs(300);
     cluster.destroy_machine("mesos-master-1").await;
     let network = cluster.network().await.expect("a network").id;
     let mark = TagList::keys(vec!["mesostack.node.mesos-agent-1".to_owned()]);

@@ -24,13 +24,15 @@ fn polling_seconds(seconds: f64) -> u64 {
 #[tokio::test(start_paused = true)]
 async fn a_first_apply_takes_three_calls_a_node_25_more_and_two_for_the_copy_of_the_tags() {
     for (agents, may_expunge) in [(3, true), (20, true), (3, false)] {
-        let (nodes, file) = (u64::from(3 + agents), file(3, agents));
+        let nodes = u64::from(3 + agents);
+        let file = file(3, agents);
         let cluster = if may_expunge { TestCluster::with_expunge().await } else { TestCluster::new().await };
         let client = cluster.client();
         let applied = cluster.apply_over(client.clone(), &file).await.expect("an apply");
         // The calls for the lease and the plan are included.
         let calls = client.counts();
-        let (all, polls) = (calls.total(), calls.polls());
+        let all = calls.total();
+        let polls = calls.polls();
         // The network's tags are written twice, and so is their copy.
         assert_eq!(calls.by_command["createTags"], 2 + COPY_OF_TAGS);
         assert!(all - polls - COPY_OF_TAGS <= 3 * nodes + 25, "{:?}", calls.by_command);

@@ -164,7 +164,8 @@ impl TestCommand {
 
     /// Lists the finished steps of each journal of a run that succeeded.
     pub(crate) fn journals(&self) -> Vec<Vec<String>> {
-        let (mut journals, mut steps) = (Vec::new(), Vec::new());
+        let mut journals = Vec::new();
+        let mut steps = Vec::new();
         for event in self.journals.events.lock().expect("no panic").iter() {
             match event {
                 Event::RunStarted { .. } => steps.clear(),

@@ -79,7 +79,8 @@ impl TestCluster {
 #[tokio::test(start_paused = true)]
 async fn a_volume_on_a_data_disk_outlasts_a_replacement_and_a_new_id() {
     for file in [file_with_disks(2), file_with_bastion(1, 2) + KEY] {
-        let (cluster, file) = (TestCluster::new().await, file + "[mesos.agent]\nattributes = \"rack:r1\"\n");
+        let cluster = TestCluster::new().await;
+        let file = file + "[mesos.agent]\nattributes = \"rack:r1\"\n";
         assert!(cluster.plan_text(&file).await.contains("  + data disk mesos-agent-2-data (10GB, Custom)\n"));
         cluster.apply(&file).await;
         let disks = cluster.data_disks().await;
@@ -140,7 +141,9 @@ async fn an_extra_agent_that_was_left_does_not_take_the_place_of_a_lost_agent_wi
 
 #[tokio::test(start_paused = true)]
 async fn a_disk_is_kept_without_its_agent_until_it_is_deleted() {
-    let (cluster, two, one) = (TestCluster::new().await, file_with_disks(2), file_with_disks(1));
+    let cluster = TestCluster::new().await;
+    let two = file_with_disks(2);
+    let one = file_with_disks(1);
     cluster.apply(&two).await;
     let disks = cluster.data_disks().await;
     cluster.create_volume(DATABASE);
@@ -169,7 +172,8 @@ async fn a_disk_is_kept_without_its_agent_until_it_is_deleted() {
 
 #[tokio::test(start_paused = true)]
 async fn destroy_names_a_volume_only_if_it_deletes_the_disk() {
-    let (cluster, file) = (TestCluster::new().await, file_with_disks(2));
+    let cluster = TestCluster::new().await;
+    let file = file_with_disks(2);
     cluster.apply(&file).await;
     cluster.create_volume(DATABASE);
     for (request, is_lost) in [(file.clone().into(), false), (Request::deleting_disks(file), true)] {
@@ -183,7 +187,9 @@ async fn destroy_names_a_volume_only_if_it_deletes_the_disk() {
 
 #[tokio::test(start_paused = true)]
 async fn a_change_of_the_key_touches_no_existing_agent() {
-    let (cluster, without, with) = (TestCluster::new().await, file(1, 2), file_with_disks(2));
+    let cluster = TestCluster::new().await;
+    let without = file(1, 2);
+    let with = file_with_disks(2);
     cluster.apply(&without).await;
     let assert_drift = async |file: &str, line: &str| {
         let (plan, ..) = cluster.inspected(file).await;
@@ -206,9 +212,11 @@ async fn a_change_of_the_key_touches_no_existing_agent() {
 
 #[tokio::test(start_paused = true)]
 async fn a_detached_disk_is_attached_again_and_one_in_use_elsewhere_is_left_alone() {
-    let (cluster, file) = (TestCluster::new().await, file_with_disks(1));
+    let cluster = TestCluster::new().await;
+    let file = file_with_disks(1);
     cluster.apply(&file).await;
-    let (client, disk) = (cluster.client(), cluster.data_volumes().await.remove(0).id);
+    let client = cluster.client();
+    let disk = cluster.data_volumes().await.remove(0).id;
     client.run(&DetachVolume::new(&disk), JobLength::Long, soon()).await.expect("detached");
     cluster.apply(&file).await;
     assert_eq!(cluster.kept().await, [] as [String; 0]);
@@ -222,8 +230,10 @@ async fn a_detached_disk_is_attached_again_and_one_in_use_elsewhere_is_left_alon
 
 #[tokio::test(start_paused = true)]
 async fn one_of_the_empty_disks_of_a_repeated_call_is_used() {
-    let (cluster, file) = (TestCluster::new().await, file_with_disks(1));
-    let (client, (.., observed)) = (cluster.client(), cluster.plan(&cluster.client(), &file).await);
+    let cluster = TestCluster::new().await;
+    let file = file_with_disks(1);
+    let client = cluster.client();
+    let (.., observed) = cluster.plan(&cluster.client(), &file).await;
     let offering = client.list(&ListDiskOfferings::new().name("Custom")).await.expect("a list").remove(0).id;
     let zone = observed.catalogue.zone.expect("a zone").id;
     for name in ["mesos-agent-1-data", "mesos-agent-1-data", "photos"] {

@@ -82,9 +82,11 @@ fn assert_refused<T>(ended: miette::Result<T>, words: &str) {
 async fn one_command_writes_the_tags_back_in_each_kind_of_network_and_no_other_changes_anything() {
     for place in Place::ALL {
         let PlacedCluster { zone, file, .. } = PlacedCluster::new(stock_settings(), place).await;
-        let (tags, set_ups) = (zone.network_tags().await, zone.nodes.change_counts());
+        let tags = zone.network_tags().await;
+        let set_ups = zone.nodes.change_counts();
         zone.delete_network_tags().await;
-        let (before, command) = (resources_by_id(&zone).await, TestCommand::of(&zone));
+        let before = resources_by_id(&zone).await;
+        let command = TestCommand::of(&zone);
         let operation = command.operation(&zone, zone.client(), &file);
 
         let observed = Observed::read_existing(&zone.client(), &operation.desired).await.expect("lists");
@@ -149,7 +151,8 @@ async fn a_cluster_of_an_earlier_version_gets_the_copy_with_its_next_apply() {
 async fn the_copy_of_a_killed_run_lets_the_next_run_continue() {
     let finished = TestCluster::for_operations(stock_settings()).await;
     finished.apply(&file(3, 2)).await;
-    let (request, mut kills) = (Request::replacing(file(3, 3), "agent-1"), 0);
+    let request = Request::replacing(file(3, 3), "agent-1");
+    let mut kills = 0;
     for polls in sample("copy", 1..) {
         let cluster = finished.fork().await;
         if kill_after_polls(polls, cluster.try_run(cluster.client(), Some(&request), &request))

@@ -48,7 +48,8 @@ async fn dry_run(cluster: &TestCluster, work: impl AsyncFnOnce(&Operation<'_>)) 
 #[tokio::test(start_paused = true)]
 async fn a_dry_run_shows_an_operation_and_changes_nothing() {
     let cluster = TestCluster::running(&file(3, 1)).await;
-    let ((path, backup), folder) = (cluster.backup(), cluster.nodes.disks.folder());
+    let (path, backup) = cluster.backup();
+    let folder = cluster.nodes.disks.folder();
     // Another run may be copying its data to the masters.
     cluster.nodes.master_disks()[0].run("settings=/etc/mesostack/zookeeper/zoo.cfg; mkdir \"$(sed -n 's/^dataDir=//p' \"$settings\")/restored\"");
     let events = dry_run(&cluster, async |operation| {

@@ -31,7 +31,8 @@ async fn with_kills<T>(run: impl AsyncFn() -> T) -> T {
 
 /// Lists the sources that reach a public port of the cluster, as the cloud's own rules say.
 async fn sources(account: &Account, observed: &Observed, place: Place, port: u16) -> Vec<String> {
-    let (client, address) = (&account.client, &observed.public_address().expect("an address").id);
+    let client = &account.client;
+    let address = &observed.public_address().expect("an address").id;
     let lists: Vec<_> = if !place.is_tier() {
         let rules = client.list(&ListFirewallRules::new().ip_address_id(address)).await.expect("rules");
         rules
@@ -74,7 +75,8 @@ async fn root_disk(client: &Client, machine: &Id) -> Id {
 
 /// Takes a cluster through its life in a place. Calls `passed` after each stage.
 async fn live(account: &Account, place: Place, mut passed: impl FnMut(&str)) {
-    let (file, nothing) = (|agents| account.file(place, agents), RequestedChanges::default);
+    let file = |agents| account.file(place, agents);
+    let nothing = RequestedChanges::default;
     let id = |observed: &Observed, name: &str| observed.machine(name).expect(name).reference.id.clone();
     account.prepare(place).await;
     let before = account.resources().await;

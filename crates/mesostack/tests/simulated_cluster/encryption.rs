@@ -52,7 +52,8 @@ impl Machine {
 
 impl Tunnels {
     fn machine(&mut self, at: &NodeEndpoint) -> &mut Machine {
-        let (machine, host_key) = (self.machines.entry(at.node.name()).or_default(), at.host_key.to_string());
+        let machine = self.machines.entry(at.node.name()).or_default();
+        let host_key = at.host_key.to_string();
         if machine.host_key != host_key {
             *machine = Machine { host_key, ..Machine::default() };
         }
@@ -67,7 +68,8 @@ impl Tunnels {
         if self.without_wireguard == Some(at.node.name()) {
             return Err(node::Error::NoPublicKey { node: at.node.name() });
         }
-        let (keys, new) = (&mut self.machine(at).keys, || BASE64_STANDARD.encode(rand::random::<[u8; 32]>()));
+        let keys = &mut self.machine(at).keys;
+        let new = || BASE64_STANDARD.encode(rand::random::<[u8; 32]>());
         Ok(generations.iter().map(|generation| keys.entry(*generation).or_insert_with(new).clone()).collect())
     }
 
@@ -116,10 +118,11 @@ impl TestCluster {
         self.assert_complete(file).await;
         let (_, desired, _) = self.plan(&self.client(), file).await;
         let present = desired.machines.iter().map(|machine| machine.node.name()).collect::<BTreeSet<_>>();
-        let (tunnels, mut keys) = (self.tunnels(), BTreeSet::new());
+        let tunnels = self.tunnels();
+        let mut keys = BTreeSet::new();
         for (name, machine) in present.iter().map(|name| (name, &tunnels.machines[name])) {
-            let (list, used) =
-                (tunnels.fetched_list(machine, &present), machine.used_generation().expect("used"));
+            let list = tunnels.fetched_list(machine, &present);
+            let used = machine.used_generation().expect("used");
             assert_eq!(machine.settings.as_ref().expect("settings")["is_required"], true, "{name}");
             assert_eq!(list.lines.lines().count(), present.len(), "{name}: {list:?}");
             assert!(present.iter().all(|peer| tunnels.machines[peer].is_in(&list, used)), "{name}: {list:?}");
@@ -135,7 +138,8 @@ impl TestCluster {
 
 #[tokio::test(start_paused = true)]
 async fn encryption_is_turned_on_rotated_and_turned_off() {
-    let (plain, file) = (&file(3, 2), &encrypted(&file(3, 2)));
+    let plain = &file(3, 2);
+    let file = &encrypted(&file(3, 2));
     let cluster = TestCluster::running(plain).await;
     cluster.change_protection(file, Change::ToFile).await;
     let first = cluster.assert_encrypted(file).await;
@@ -218,7 +222,8 @@ async fn heal_gives_the_keys_to_an_agent_that_has_missed_all_new_masters() {
 
 #[tokio::test(start_paused = true)]
 async fn changes_of_the_encryption_killed_at_polls() {
-    let (plain, file) = (file(3, 1), encrypted(&file(3, 1)));
+    let plain = file(3, 1);
+    let file = encrypted(&file(3, 1));
     let changes = [
         ("turning encryption on", &plain, &file, Change::ToFile),
         ("new keys", &file, &file, Change::NewPasswords { all: true }),
@@ -230,9 +235,10 @@ async fn changes_of_the_encryption_killed_at_polls() {
         };
         let finish = async |cluster: &TestCluster, _: &str| {
             run(cluster, cluster.client()).await;
-            match *after == file {
-                true => drop(cluster.assert_encrypted(after).await),
-                false => cluster.assert_complete(after).await,
+            if *after == file {
+                drop(cluster.assert_encrypted(after).await)
+            } else {
+                cluster.assert_complete(after).await
             }
         };
         kill_operation(name, &TestCluster::running(before).await, 2, &run, finish).await;
@@ -241,7 +247,8 @@ async fn changes_of_the_encryption_killed_at_polls() {
 
 #[tokio::test(start_paused = true)]
 async fn a_removed_agent_loses_its_key_also_if_the_run_is_killed() {
-    let (before, after) = (encrypted(&file(1, 2)), encrypted(&file(1, 1)));
+    let before = encrypted(&file(1, 2));
+    let after = encrypted(&file(1, 1));
     let run = async |cluster: &TestCluster, client| drop(cluster.apply_over(client, &after).await);
     let finish = async |cluster: &TestCluster, _: &str| {
         cluster.apply(&after).await;
@@ -263,7 +270,8 @@ async fn an_image_without_wireguard_is_refused_before_the_question() {
     ];
     cluster.client().raw("createTags", cloudstack::Effect::Write, &tag).await.expect("a tag");
     tokio::time::sleep(Duration::from_secs(5)).await;
-    let (command, file) = (TestCommand::of(&cluster), encrypted(&file(1, 1)));
+    let command = TestCommand::of(&cluster);
+    let file = encrypted(&file(1, 1));
     let refused =
         Box::pin(protect(&command.operation(&cluster, cluster.client(), &file), Change::ToFile)).await;
     let refused = format!("{:?}", refused.expect_err("a refusal"));
@@ -273,7 +281,8 @@ async fn an_image_without_wireguard_is_refused_before_the_question() {
 
 #[tokio::test(start_paused = true)]
 async fn encryption_that_a_node_cannot_get_is_given_up_again() {
-    let (plain, file) = (&file(1, 2), &encrypted(&file(1, 2)));
+    let plain = &file(1, 2);
+    let file = &encrypted(&file(1, 2));
     let cluster = TestCluster::running(plain).await;
     cluster.nodes.tunnels.lock().expect("no panic").without_wireguard = Some("agent-2".to_owned());
     let command = TestCommand::of(&cluster);
@@ -287,7 +296,8 @@ async fn encryption_that_a_node_cannot_get_is_given_up_again() {
 
 #[tokio::test(start_paused = true)]
 async fn a_new_agent_needs_no_connection_to_the_other_agents() {
-    let (agents, mut times) = (if is_long() { 1000 } else { 20 }, Vec::new());
+    let agents = if is_long() { 1000 } else { 20 };
+    let mut times = Vec::new();
     for is_encrypted in [false, true] {
         let file = |agents| {
             let file = file_with_bastion(3, agents)
@@ -296,7 +306,8 @@ async fn a_new_agent_needs_no_connection_to_the_other_agents() {
         };
         let cluster = TestCluster::new().await;
         cluster.apply(&file(agents)).await;
-        let (began, lists) = (Instant::now(), cluster.tunnels().lists_for_agents);
+        let began = Instant::now();
+        let lists = cluster.tunnels().lists_for_agents;
         cluster.apply(&file(agents + 1)).await;
         times.push(began.elapsed());
         assert_eq!(cluster.tunnels().lists_for_agents - lists, usize::from(is_encrypted));

@@ -126,11 +126,13 @@ async fn a_failed_deployment_is_repeated_in_the_same_run() {
 async fn a_refused_deployment_leaves_no_machine_in_error() {
     let cluster = TestCluster::with_expunge().await;
     cluster.apply(&file(1, 1)).await;
-    let (client, soon) = (cluster.client(), Instant::now() + Duration::from_secs(600));
+    let client = cluster.client();
+    let soon = Instant::now() + Duration::from_secs(600);
     let (plan, desired, observed) = cluster.plan(&client, &file(1, 2)).await;
     let wanted =
         desired.machines.iter().find(|wanted| wanted.host_name == "mesos-agent-2").expect("it is wanted");
-    let (network, like) = (cluster.network().await.expect("a network"), observed.machines[0].clone());
+    let network = cluster.network().await.expect("a network");
+    let like = observed.machines[0].clone();
     let taking = DeployVirtualMachine::new(&network.zone_id, &like.offering.id)
         .template_id(&like.template.id)
         .name("theirs")
@@ -190,7 +192,8 @@ async fn an_existing_machine_that_cannot_start_is_replaced_with_a_new_key() {
         let (_, _, observed) = cluster.plan(&cluster.client(), &file(3, 2)).await;
         observed.tag(&host_key_tag(name)).expect("a key").to_owned()
     };
-    let (master, agent) = (key("mesos-master-2").await, key("mesos-agent-1").await);
+    let master = key("mesos-master-2").await;
+    let agent = key("mesos-agent-1").await;
     for name in ["mesos-master-2", "mesos-agent-1"] {
         cluster.simulator.power_off(cluster.machine(name).await.as_str().parse().expect("an id"));
     }
@@ -380,7 +383,8 @@ impl Transport for WrongAddress {
 async fn a_machine_with_another_address_is_replaced_a_few_times() {
     for (times, well) in [(1, true), (2, true), (9, false)] {
         let cluster = TestCluster::new().await;
-        let (transport, client) = (Arc::new(FaultyTransport::new(&cluster.zone)), cluster.client());
+        let transport = Arc::new(FaultyTransport::new(&cluster.zone));
+        let client = cluster.client();
         let transport = WrongAddress { transport, client, left: AtomicUsize::new(times) };
         let ended = cluster.apply_over(cluster.client_over(Arc::new(transport)), &file(1, 0)).await;
         assert_eq!(ended.is_ok(), well, "{times} wrong addresses: {ended:?}");

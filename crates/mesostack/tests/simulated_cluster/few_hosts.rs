@@ -23,7 +23,8 @@ async fn groups(cluster: &TestCluster) -> Vec<String> {
 #[tokio::test(start_paused = true)]
 async fn masters_share_a_host_if_the_file_allows_it() {
     for (word, expected) in [("non-strict", &["non-strict host anti-affinity: 3"][..]), ("none", &[])] {
-        let (cluster, file) = (zone_with_hosts(1).await, file_with(word));
+        let cluster = zone_with_hosts(1).await;
+        let file = file_with(word);
         cluster.apply(&file).await;
         let before = cluster.machine("mesos-master-2").await;
         cluster.apply(Request::replacing(file.clone(), "master-2")).await;

@@ -98,7 +98,8 @@ async fn a_destruction_with_another_address_in_the_file_is_refused() {
 
 #[tokio::test(start_paused = true)]
 async fn no_router_starts_before_the_network_has_the_address() {
-    let (cluster, file) = (TestCluster::new().await, file_with("198.18.0.17"));
+    let cluster = TestCluster::new().await;
+    let file = file_with("198.18.0.17");
     let refused = JobFault::fail(431, "refused");
     cluster.zone.set_faults(&Faults::seeded(1).job("associateIpAddress", When::nth(1), refused));
     cluster.apply_over(cluster.client(), &file).await.expect_err("no address");

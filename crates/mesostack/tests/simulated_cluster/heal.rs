@@ -20,7 +20,8 @@ use crate::{
 
 impl TestCluster {
     pub(crate) async fn stop_machine(&self, host_name: &str) {
-        let (client, soon) = (self.client(), Instant::now() + Duration::from_secs(600));
+        let client = self.client();
+        let soon = Instant::now() + Duration::from_secs(600);
         let machine = self.machine(host_name).await;
         client.run(&StopVirtualMachine::new(&machine), JobLength::Long, soon).await.expect("stopped");
     }

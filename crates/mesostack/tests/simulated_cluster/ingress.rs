@@ -29,7 +29,9 @@ async fn rules(cluster: &TestCluster, file: &str) -> (Vec<u16>, Vec<(u16, usize)
 #[tokio::test(start_paused = true)]
 async fn a_running_cluster_takes_an_ingress_on_narrows_it_and_prunes_it() {
     let cluster = TestCluster::new().await;
-    let (plain, public, narrow) = (file(1, 1), with_ingress(1, "0.0.0.0/0"), with_ingress(1, "192.0.2.0/24"));
+    let plain = file(1, 1);
+    let public = with_ingress(1, "0.0.0.0/0");
+    let narrow = with_ingress(1, "192.0.2.0/24");
     cluster.apply(&plain).await;
     cluster.apply(&public).await;
     cluster.assert_complete(&public).await;
@@ -115,6 +117,7 @@ async fn a_running_cluster_changes_its_client_addresses_only_when_the_file_asks(
 
 #[tokio::test(start_paused = true)]
 async fn a_killed_change_of_client_addresses_continues() {
-    let (before, after) = (with_client_addresses(1, false), with_client_addresses(1, true));
+    let before = with_client_addresses(1, false);
+    let after = with_client_addresses(1, true);
     assert!(kill_at_every_poll(Scenario::change("client addresses", before, after)).await > 0);
 }

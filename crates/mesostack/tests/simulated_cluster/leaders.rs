@@ -52,15 +52,18 @@ impl Leaders {
             let others = self.masters.keys().rev().copied().filter(|number| *number != leader);
             [leader].into_iter().chain(others).collect::<Vec<_>>()
         };
-        (self.mesos, self.marathon) =
-            (queue(mesos), queue(marathon).into_iter().map(|number| (number, Instant::now())).collect());
-        (self.zookeeper, self.away_until, self.gaps) = (Some(zookeeper), None, Vec::new());
+        self.mesos = queue(mesos);
+        self.marathon = queue(marathon).into_iter().map(|number| (number, Instant::now())).collect();
+        self.zookeeper = Some(zookeeper);
+        self.away_until = None;
+        self.gaps = Vec::new();
     }
 
     pub(crate) fn set_up(&mut self, at: &NodeEndpoint, configuration: &Configuration) {
         self.notice_new_machine(at);
         let wanted = configuration.enable.iter().map(|unit| (*unit, configuration.restart_digest(*unit)));
-        let (number, wanted) = (at.node.number, wanted.collect::<BTreeMap<_, _>>());
+        let number = at.node.number;
+        let wanted = wanted.collect::<BTreeMap<_, _>>();
         let before =
             self.masters.insert(number, (at.host_key.to_string(), wanted.clone())).unwrap_or_default().1;
         let mut units = [Unit::MesosMaster, Unit::ZooKeeper, Unit::Marathon];
@@ -91,7 +94,8 @@ impl Leaders {
 
     /// Ends a service if it runs, and starts it if it `restarts`.
     pub(crate) fn end(&mut self, number: u16, unit: Unit, restarts: bool) {
-        let (now, leading) = (Instant::now(), self.marathon.first().copied());
+        let now = Instant::now();
+        let leading = self.marathon.first().copied();
         match unit {
             Unit::ZooKeeper if self.zookeeper == Some(number) => {
                 let runs = self.masters.iter().filter(|(_, (_, units))| units.contains_key(&unit));
@@ -107,12 +111,16 @@ impl Leaders {
                 let exits =
                     leading.filter(|(_, started)| *started <= now && self.mesos.first() == Some(&number));
                 self.mesos.retain(|other| *other != number);
-                self.mesos.extend(restarts.then_some(number));
+                if restarts {
+                    self.mesos.push(number);
+                }
                 return exits.map_or((), |(leader, _)| self.end(leader, Unit::Marathon, true));
             }
             Unit::Marathon => {
                 self.marathon.retain(|(other, _)| *other != number);
-                self.marathon.extend(restarts.then_some((number, now + START)));
+                if restarts {
+                    self.marathon.push((number, now + START));
+                }
             }
             _ => {}
         }
@@ -127,7 +135,8 @@ impl Leaders {
     pub(crate) fn correct(&mut self, status: &mut Status, masters: &[NodeEndpoint]) {
         masters.iter().for_each(|at| self.notice_new_machine(at));
         let Some(zookeeper) = self.zookeeper else { return };
-        let (name, now) = (|number: u16| format!("master-{number}"), Instant::now());
+        let name = |number: u16| format!("master-{number}");
+        let now = Instant::now();
         for server in &mut status.zookeeper {
             if matches!(server.role, ZooKeeperRole::Leader | ZooKeeperRole::Follower) {
                 server.role = if server.node == name(zookeeper) {
@@ -171,9 +180,10 @@ async fn assert_gaps(prepared: &TestCluster, cases: &[Case], change: impl AsyncF
 
 #[tokio::test(start_paused = true)]
 async fn an_upgrade_has_one_long_gap_and_a_short_one_if_leaders_are_on_several_masters() {
-    let (file, version) = (file(3, 1), "1.11.24");
+    let file = file(3, 1);
     let prepared = TestCluster::with_upgrade_model(&file).await;
     let upgrade = async |cluster: &TestCluster| drop(cluster.upgrade(&file, &OPTIONS).await);
+    let version = "1.11.24";
     prepared.build_newer_image("mesos-agent-1", version).await;
     // The last old version of Marathon ends too.
     assert_gaps(&prepared, &[([1, 1, 1], &[Short, Long])], upgrade).await;

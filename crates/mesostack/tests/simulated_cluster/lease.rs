@@ -158,9 +158,10 @@ struct CuttableTransport {
 #[async_trait]
 impl Transport for CuttableTransport {
     async fn send(&self, request: SignedRequest) -> Result<RawReply, TransportError> {
-        match self.cut.load(Ordering::Relaxed) {
-            true => Err(TransportError::bare(TransportFailure::NotSent)),
-            false => self.transport.send(request).await,
+        if self.cut.load(Ordering::Relaxed) {
+            Err(TransportError::bare(TransportFailure::NotSent))
+        } else {
+            self.transport.send(request).await
         }
     }
 }
@@ -345,7 +346,8 @@ async fn interleave(seed: u64) -> (usize, usize, usize) {
     let mut random = StdRng::seed_from_u64(seed);
     let operators = random.random_range(2..=3);
     let runs = (0..operators).map(|operator| {
-        let (cluster, referee) = (&cluster, Arc::clone(&referee));
+        let cluster = &cluster;
+        let referee = Arc::clone(&referee);
         let mut random = StdRng::seed_from_u64(seed * 31 + operator);
         async move {
             let ahead = SignedDuration::from_secs(random.random_range(-400..4_000));
@@ -374,10 +376,7 @@ async fn interleave(seed: u64) -> (usize, usize, usize) {
                     1 => Some(file_with_bastion(2, 2).into()),
                     _ => Some(Request::from(file(2, 2))),
                 };
-                let polls = match random.random_bool(0.6) {
-                    true => random.random_range(1..200),
-                    false => usize::MAX,
-                };
+                let polls = if random.random_bool(0.6) { random.random_range(1..200) } else { usize::MAX };
                 let file = file(2, 2).into();
                 let attempt = cluster.try_run_with(&lease_request, client, target.as_ref(), &file);
                 kills += usize::from(kill_after_polls(polls, attempt).await.is_none());
@@ -410,11 +409,16 @@ async fn interleave(seed: u64) -> (usize, usize, usize) {
 }
 
 async fn interleave_all(seeds: impl Iterator<Item = u64>) {
-    let (mut times, mut leases, mut changes, mut kills) = (0, 0, 0, 0);
+    let mut times = 0;
+    let mut leases = 0;
+    let mut changes = 0;
+    let mut kills = 0;
     for seed in seeds {
         let (more_leases, more_changes, more_kills) = interleave(seed).await;
-        (times, leases) = (times + 1, leases + more_leases);
-        (changes, kills) = (changes + more_changes, kills + more_kills);
+        times = times + 1;
+        leases = leases + more_leases;
+        changes = changes + more_changes;
+        kills = kills + more_kills;
     }
     println!(
         "two or three operators interleaved {times} times: the lease changed its holder {leases} times, {kills} runs were \

@@ -69,7 +69,8 @@ async fn the_disk_of_a_lost_agent_without_a_place_in_the_file_is_kept() {
 
 #[tokio::test(start_paused = true)]
 async fn a_stopped_agent_whose_removal_was_interrupted_does_not_count_as_lost() {
-    let (cluster, two) = (TestCluster::running(&file_with_disks(3)).await, file_with_disks(2));
+    let cluster = TestCluster::running(&file_with_disks(3)).await;
+    let two = file_with_disks(2);
     cluster.stop_machine("mesos-agent-1").await;
     let (mut plan, desired, observed) =
         cluster.plan(&cluster.client(), Request::without(two.clone(), &["agent-1"])).await;
@@ -88,7 +89,8 @@ async fn a_stopped_agent_whose_removal_was_interrupted_does_not_count_as_lost() 
 async fn a_new_agent_of_another_group_does_not_get_the_disk_of_a_lost_agent() {
     let with_group =
         file_with_disks(1) + "[[cluster.group]]\nname = \"gpu\"\nagents = 1\ndata_disk = \"10GB\"\n";
-    let (cluster, without) = (TestCluster::running(&with_group).await, file_with_disks(2));
+    let cluster = TestCluster::running(&with_group).await;
+    let without = file_with_disks(2);
     cluster.destroy_machine("mesos-agent-2").await;
     cluster.apply(&without).await;
     assert_eq!(Vec::from_iter(cluster.agents_with_disks(&without).await.keys()), ["agent-1", "agent-3"]);
@@ -166,7 +168,8 @@ impl Sequence {
         }
         assert_eq!(now.len(), usize::from(self.counts.values().sum::<u16>()), "{:?}", self.history);
         assert!(now.values().all(|(_, disk)| disk.is_some()), "{now:?} after {:?}", self.history);
-        (self.agents, self.lost) = (now, BTreeSet::new());
+        self.agents = now;
+        self.lost = BTreeSet::new();
     }
 }
 

@@ -39,7 +39,8 @@ fn keys_of(identity: &Identity) -> Keys {
 
 impl Saved {
     async fn take(cluster: &TestCluster, client: Client) -> miette::Result<Self> {
-        let (command, identity) = (TestCommand::of(cluster), Identity::generate());
+        let command = TestCommand::of(cluster);
+        let identity = Identity::generate();
         let file = cluster.nodes.disks.folder().join("all.tar.gz.age");
         cluster.nodes.master_disks()[0].fill();
         let recipients = &[Recipient::new("bob", &identity.public_openssh()).expect("a key")];
@@ -107,7 +108,8 @@ async fn lose(cluster: &TestCluster, request: impl Into<Request>) {
 
 #[tokio::test(start_paused = true)]
 async fn a_lost_cluster_returns_with_its_agents_disks_and_secrets_also_after_a_kill() {
-    let (file, (prepared, saved)) = (&file_with_snapshots(1), saved_cluster().await);
+    let file = &file_with_snapshots(1);
+    let (prepared, saved) = saved_cluster().await;
     let before = (kept(&prepared), prepared.task_secrets().pop());
     lose(&prepared, Request::deleting_disks(file.clone())).await;
     let run = async |cluster: &TestCluster, client| {
@@ -138,7 +140,8 @@ async fn a_lost_cluster_returns_with_its_agents_disks_and_secrets_also_after_a_k
 
 #[tokio::test(start_paused = true)]
 async fn a_kept_disk_counts_before_the_snapshot_of_the_backup_unless_the_user_names_a_snapshot() {
-    let (file, (cluster, saved)) = (&file_with_snapshots(1), saved_cluster().await);
+    let file = &file_with_snapshots(1);
+    let (cluster, saved) = saved_cluster().await;
     lose(&cluster, file).await;
     let copy = name_of_copy("mesos-agent-2", &saved.snapshot());
     for (snapshots, disk) in [(vec![], "mesos-agent-2-data"), (vec![saved.snapshot().to_string()], &copy)] {
@@ -156,7 +159,8 @@ async fn a_kept_disk_counts_before_the_snapshot_of_the_backup_unless_the_user_na
 
 #[tokio::test(start_paused = true)]
 async fn the_empty_disk_and_the_newer_snapshot_of_a_mistaken_apply_are_not_restored() {
-    let (file, (cluster, mut saved)) = (&file_with_snapshots(2), saved_cluster().await);
+    let file = &file_with_snapshots(2);
+    let (cluster, mut saved) = saved_cluster().await;
     lose(&cluster, Request::deleting_disks(file.clone())).await;
     cluster.apply(file).await;
     cluster.pass_days(1).await;
@@ -169,7 +173,8 @@ async fn the_empty_disk_and_the_newer_snapshot_of_a_mistaken_apply_are_not_resto
 
 #[tokio::test(start_paused = true)]
 async fn a_wrong_key_a_low_limit_a_smaller_file_and_a_missing_snapshot_change_nothing() {
-    let (file, (cluster, saved)) = (&file_with_snapshots(1), saved_cluster().await);
+    let file = &file_with_snapshots(1);
+    let (cluster, saved) = saved_cluster().await;
     lose(&cluster, Request::deleting_disks(file.clone())).await;
     let is_refused = async |cluster: &TestCluster, saved: &Saved, file: &str, words: &str| {
         let client = cluster.client();
@@ -206,7 +211,8 @@ async fn a_wrong_key_a_low_limit_a_smaller_file_and_a_missing_snapshot_change_no
 #[tokio::test(start_paused = true)]
 async fn a_removed_login_returns_to_a_running_cluster_only_on_request() {
     let (cluster, saved) = saved_cluster().await;
-    let (before, command) = (kept(&cluster), TestCommand::of(&cluster));
+    let before = kept(&cluster);
+    let command = TestCommand::of(&cluster);
     let operation = command.operation(&cluster, cluster.client(), &file_with_snapshots(1));
     Box::pin(change_logins(&operation, &LoginChange::Remove("ci".parse().expect("a name"))))
         .await

@@ -35,7 +35,8 @@ async fn running(users_may_expunge: bool) -> TestCluster {
 }
 
 async fn lose_disk(cluster: &TestCluster) {
-    let (client, disk) = (cluster.client(), cluster.disk_of(AGENT).await.id);
+    let client = cluster.client();
+    let disk = cluster.disk_of(AGENT).await.id;
     client.run(&DetachVolume::new(&disk), JobLength::Long, soon()).await.expect("detached");
     client.call(&DeleteVolume::new(&disk)).await.expect("deleted");
 }
@@ -72,7 +73,8 @@ async fn assert_returned(cluster: &TestCluster, snapshot: &Id) {
 #[tokio::test(start_paused = true)]
 async fn no_command_puts_an_empty_disk_in_place_of_a_lost_disk_with_a_snapshot() {
     for loses_machine in [true, false] {
-        let (file, cluster) = (&file_with_snapshots(2), running(true).await);
+        let file = &file_with_snapshots(2);
+        let cluster = running(true).await;
         cluster.create_volume(DATABASE);
         let snapshot = cluster.snapshot_by_hand(AGENT).await;
         lose_disk(&cluster).await;
@@ -123,9 +125,11 @@ async fn heal_says_that_a_lost_disk_without_a_snapshot_is_replaced_by_an_empty_d
 #[tokio::test(start_paused = true)]
 async fn a_disk_returns_to_a_chosen_snapshot_and_the_kept_disk_undoes_that() {
     for may_expunge in [true, false] {
-        let (file, cluster) = (&file_with_snapshots(2), running(may_expunge).await);
+        let file = &file_with_snapshots(2);
+        let cluster = running(may_expunge).await;
         OLD_AND_NEW.into_iter().for_each(|id| cluster.create_volume(id));
-        let (first, chosen) = (cluster.disk_of(AGENT).await.id, cluster.snapshot_by_hand(AGENT).await);
+        let first = cluster.disk_of(AGENT).await.id;
+        let chosen = cluster.snapshot_by_hand(AGENT).await;
         cluster.pass_days(1).await;
         let restored = restore(
             &cluster,
@@ -170,7 +174,9 @@ async fn a_disk_returns_to_a_chosen_snapshot_and_the_kept_disk_undoes_that() {
 #[tokio::test(start_paused = true)]
 async fn a_wrong_choice_and_a_dry_run_change_nothing() {
     let cluster = running(false).await;
-    let (client, mut command, none) = (cluster.client(), TestCommand::of(&cluster), DiskChoice::default);
+    let client = cluster.client();
+    let mut command = TestCommand::of(&cluster);
+    let none = DiskChoice::default;
     let of_other_agent = cluster.snapshot_by_hand("mesos-agent-1").await.to_string();
     for (choice, words) in [
         (none(), "has no finished snapshot"),
@@ -255,8 +261,10 @@ async fn the_restore_of_a_disk_killed_at_polls() {
     for (is_lost, may_expunge, applies) in
         [(false, false, false), (false, false, true), (false, true, true), (true, true, false)]
     {
-        let (file, prepared) = (&file_with_snapshots(2), running(may_expunge).await);
-        let (first, snapshot) = (prepared.disk_of(AGENT).await.id, prepared.snapshot_by_hand(AGENT).await);
+        let file = &file_with_snapshots(2);
+        let prepared = running(may_expunge).await;
+        let first = prepared.disk_of(AGENT).await.id;
+        let snapshot = prepared.snapshot_by_hand(AGENT).await;
         if is_lost {
             lose_disk(&prepared).await;
         }

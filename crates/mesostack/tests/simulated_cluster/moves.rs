@@ -278,11 +278,13 @@ async fn a_killed_upgrade_with_an_extra_agent_is_continued_by_an_apply_or_an_upg
         cluster.scheduler(|scheduler| scheduler.failing_requests = 5);
         cluster
     };
-    let (undisturbed, started) = (copy().await, Instant::now());
+    let undisturbed = copy().await;
+    let started = Instant::now();
     undisturbed.upgrade_with(surge(), OPTIONS).await.expect("an upgrade that is not killed");
     let took = started.elapsed();
     for (index, part) in sample("extra agent", 1..48).enumerate() {
-        let (cluster, seconds) = (copy().await, took.as_secs() * part / 50);
+        let cluster = copy().await;
+        let seconds = took.as_secs() * part / 50;
         let ended = timeout(Duration::from_secs(seconds), cluster.upgrade_with(surge(), OPTIONS)).await;
         assert!(ended.is_err(), "the upgrade ended before its kill after {seconds} s: {ended:?}");
         sleep(RESTART).await;

@@ -44,7 +44,8 @@ fn assert_has(text: &str, parts: &[&str]) {
 #[tokio::test(start_paused = true)]
 async fn taken_addresses_and_names_are_refused_with_free_ones() {
     let (_zone, account) = prepared(stock_settings(), Place::ExistingNetwork).await;
-    let (network, file) = (office(&account).await.id, account.file(Place::ExistingNetwork, 2));
+    let network = office(&account).await.id;
+    let file = account.file(Place::ExistingNetwork, 2);
     account.deploy("database", &network, [10, 9, 1, 21]).await;
     account.deploy("mesos-agent-2", &network, [10, 9, 1, 3]).await;
     assert_has(
@@ -61,8 +62,8 @@ async fn taken_addresses_and_names_are_refused_with_free_ones() {
     );
     assert_has(&refusal(&account, &file.replace("'office'", "'ofice'")).await, &["did you mean office?"]);
     // A machine with a node's name is not the cluster's for that reason alone.
-    let (before, file) =
-        (account.resources().await, format!("{}first_master = 4\n", account.file(Place::ExistingNetwork, 1)));
+    let before = account.resources().await;
+    let file = format!("{}first_master = 4\n", account.file(Place::ExistingNetwork, 1));
     account.apply(&file, RequestedChanges { prune: true, ..RequestedChanges::default() }).await;
     account.destroy(&file).await;
     assert_eq!(account.resources().await, before);
@@ -260,8 +261,8 @@ async fn refusal_if_any(account: &Account, file: &str) -> String {
 async fn runs_that_are_killed_at_any_time_leave_no_address_and_no_acl_list() {
     for place in [Place::ExistingNetwork, Place::Vpc] {
         let (_zone, account) = prepared(ZoneConfig::simulated_time(), place).await;
-        let (before, file) =
-            (account.resources().await, account.file(place, 0).replace("masters = 3", "masters = 1"));
+        let before = account.resources().await;
+        let file = account.file(place, 0).replace("masters = 3", "masters = 1");
         // The network, the ACL list and the address come first in an apply, and last in a destruction.
         for polls in (2..60).step_by(3) {
             kill_after_polls(polls, account.apply(&file, RequestedChanges::default())).await;

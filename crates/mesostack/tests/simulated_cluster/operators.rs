@@ -61,7 +61,8 @@ impl TestCluster {
 
 #[tokio::test(start_paused = true)]
 async fn a_new_cluster_of_operators_needs_no_key_pair_and_limits_sshd_of_each_new_machine() {
-    let (cluster, bob) = (TestCluster::new().await, new_key());
+    let cluster = TestCluster::new().await;
+    let bob = new_key();
     let file = file_with(1, &[("ada", &cluster.key), ("bob", &bob)]);
     cluster.apply(&file).await;
     cluster.assert_complete(&file).await;
@@ -75,7 +76,9 @@ async fn a_new_cluster_of_operators_needs_no_key_pair_and_limits_sshd_of_each_ne
 #[tokio::test(start_paused = true)]
 async fn a_second_operator_has_the_same_plans_and_locks_nobody_out() {
     let mut cluster = TestCluster::running(&file(3, 1)).await;
-    let (ada, bob, before) = (cluster.key.clone(), new_key(), cluster.nodes.change_counts());
+    let ada = cluster.key.clone();
+    let bob = new_key();
+    let before = cluster.nodes.change_counts();
     let [one, two] = [1, 2].map(|agents| file_with(agents, &[("ada", &ada), ("bob", &bob)]));
     let (plan, ..) = cluster.plan(&cluster.client(), &one).await;
     assert!(matches!(&plan.steps[..], [step] if matches!(step.action, Action::AdmitOperators(_))), "{plan}");
@@ -109,9 +112,10 @@ async fn a_second_operator_has_the_same_plans_and_locks_nobody_out() {
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_has_missed_a_removal_is_named_and_only_apply_brings_an_operator_back() {
-    let (cluster, eve) = (TestCluster::running(&file(3, 2)).await, new_key());
-    let (both, alone) =
-        (file_with(2, &[("ada", &cluster.key), ("eve", &eve)]), file_with(2, &[("ada", &cluster.key)]));
+    let cluster = TestCluster::running(&file(3, 2)).await;
+    let eve = new_key();
+    let both = file_with(2, &[("ada", &cluster.key), ("eve", &eve)]);
+    let alone = file_with(2, &[("ada", &cluster.key)]);
     cluster.apply(&both).await;
     cluster.nodes.unreachable.lock().unwrap().insert("agent-1".to_owned());
     cluster.apply_over(cluster.client(), &alone).await.unwrap_err();
@@ -135,7 +139,8 @@ async fn a_node_that_has_missed_a_removal_is_named_and_only_apply_brings_an_oper
 
 #[tokio::test(start_paused = true)]
 async fn an_addition_that_was_killed_can_be_undone() {
-    let (cluster, bob) = (TestCluster::running(&file(3, 2)).await, new_key());
+    let cluster = TestCluster::running(&file(3, 2)).await;
+    let bob = new_key();
     let alone = file_with(2, &[("ada", &cluster.key)]);
     cluster.apply(&alone).await;
     cluster.nodes.unreachable.lock().unwrap().insert("agent-2".to_owned());
@@ -149,7 +154,8 @@ async fn an_addition_that_was_killed_can_be_undone() {
 
 #[tokio::test(start_paused = true)]
 async fn nobody_is_locked_out_unasked() {
-    let (cluster, bob) = (TestCluster::running(&file(3, 1)).await, new_key());
+    let cluster = TestCluster::running(&file(3, 1)).await;
+    let bob = new_key();
     cluster.apply(file_with(1, &[("ada", &cluster.key), ("bob", &bob)])).await;
     assert_eq!(
         cluster.obstacle(&file(3, 1)).await,

@@ -33,7 +33,8 @@ async fn contents(client: &Client) -> [usize; 6] {
 #[tokio::test(start_paused = true)]
 async fn a_cluster_in_a_project_leaves_the_same_names_outside_alone() {
     let cluster = TestCluster::with_expunge().await;
-    let (inside, outside) = (project(&cluster, "lab").await, cluster.client());
+    let inside = project(&cluster, "lab").await;
+    let outside = cluster.client();
     let soon = Instant::now() + Duration::from_secs(60);
     let zone = outside.list(&ListZones::new()).await.expect("a list").remove(0).id;
     let offering = ListNetworkOfferings::new().name("DefaultIsolatedNetworkOfferingWithSourceNatService");

@@ -58,7 +58,8 @@ async fn an_open_cluster_gets_the_protection_of_the_file() {
 #[tokio::test(start_paused = true)]
 async fn the_question_names_lost_protection_also_if_other_changes_come_first() {
     let cluster = TestCluster::running(&file(1, 0)).await;
-    let (command, file) = (TestCommand::of(&cluster), file(1, 1) + "[security]\nfirewall = false\n");
+    let command = TestCommand::of(&cluster);
+    let file = file(1, 1) + "[security]\nfirewall = false\n";
     cluster.protect(&command, cluster.client(), &file, Change::ToFile).await;
     let questions = command.questions.borrow();
     let [question] = &questions[..] else { panic!("{questions:?}") };

@@ -30,7 +30,8 @@ async fn mark_as_outdated(cluster: &TestCluster, masters: usize) {
     let marks = marks.collect::<BTreeMap<_, _>>();
     assert_eq!(marks.len(), masters);
     let keys = TagList::keys(marks.keys().cloned());
-    let (client, ids) = (cluster.client(), vec![network.id]);
+    let client = cluster.client();
+    let ids = vec![network.id];
     client
         .run(&DeleteTags::new(ids.clone(), "Network").tags(keys), JobLength::Short, soon())
         .await

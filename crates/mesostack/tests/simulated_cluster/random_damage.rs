@@ -201,7 +201,8 @@ impl ManualOperator<'_> {
                 self.unmanaged.insert(machine.id.to_string());
             }
             ManualChange::UnmanagedPortForwardingRule => {
-                let (address, network) = (self.address().await?, self.network().await?);
+                let address = self.address().await?;
+                let network = self.network().await?;
                 let machines = client.list(&ListVirtualMachines::new()).await.expect("a list");
                 let unmanaged =
                     machines.into_iter().filter(|machine| self.unmanaged.contains(machine.id.as_str()));
@@ -222,8 +223,10 @@ impl ManualOperator<'_> {
                 self.unmanaged.insert(rule.id.to_string());
             }
             ManualChange::UnmanagedLoadBalancerRule => {
-                let (address, network) = (self.address().await?, self.network().await?);
-                let (port, way) = (9500 + number, Algorithm::RoundRobin);
+                let address = self.address().await?;
+                let network = self.network().await?;
+                let port = 9500 + number;
+                let way = Algorithm::RoundRobin;
                 let command =
                     CreateLoadBalancerRule::new(format!("theirs-{number}"), &address, port, 80_u16, way)
                         .network_id(&network.id)
@@ -287,7 +290,8 @@ async fn run_scenario(seed: u64) {
     let mut random = StdRng::seed_from_u64(seed);
     let size = (random.random_range(1..=5), random.random_range(0..=8));
     let before = (random.random_range(1..=size.0), random.random_range(0..=size.1));
-    let (had_bastion, bastion) = (random.random(), random.random());
+    let had_bastion = random.random();
+    let bastion = random.random();
     let cluster = TestCluster::for_operations(stock_settings()).await;
     cluster.nodes.masters_may_restart_together.store(true, std::sync::atomic::Ordering::Relaxed);
     cluster.nodes.voters.lock().expect("no panic").unchecked = true;
@@ -304,7 +308,8 @@ async fn run_scenario(seed: u64) {
         }
         _ => drop(cluster.apply(&before).await),
     }
-    let (client, changes) = (cluster.client(), random.random_range(0..=6));
+    let client = cluster.client();
+    let changes = random.random_range(0..=6);
     let mut operator = ManualOperator {
         cluster: &cluster,
         client,
@@ -319,7 +324,8 @@ async fn run_scenario(seed: u64) {
             done.push(change);
         }
     }
-    let (mut file, unmanaged_before) = (file_for(size, bastion), operator.unmanaged_resources().await);
+    let mut file = file_for(size, bastion);
+    let unmanaged_before = operator.unmanaged_resources().await;
     let (plan, ..) = cluster.plan(&cluster.client(), &file).await;
     if plan.obstacles.iter().any(|obstacle| obstacle.path == "cluster.masters") {
         // Masters are added only while all others serve: the damage is repaired first. A single master stays single.

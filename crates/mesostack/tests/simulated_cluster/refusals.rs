@@ -10,9 +10,11 @@ use crate::test_cluster::{Request, TestCluster, file, stock_settings};
 
 #[tokio::test(start_paused = true)]
 async fn a_machine_with_delete_protection_stops_each_plan_that_would_remove_it() {
-    let (cluster, present) = (TestCluster::with_expunge().await, file(1, 2));
+    let cluster = TestCluster::with_expunge().await;
+    let present = file(1, 2);
     cluster.apply(&present).await;
-    let (client, machine) = (cluster.client(), cluster.machine("mesos-agent-2").await);
+    let client = cluster.client();
+    let machine = cluster.machine("mesos-agent-2").await;
     let protect = [("id", machine.as_str()), ("deleteprotection", "true")];
     client.raw("updateVirtualMachine", Effect::Write, &protect).await.expect("protected");
     let desired = cluster.desired(&present);

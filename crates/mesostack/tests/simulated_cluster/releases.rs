@@ -124,8 +124,10 @@ async fn the_saved_plans_of_each_release_are_carried_out_in_its_zone() {
         for (state, name) in
             PLANS.into_iter().filter(|plan| (*release, plan.1) != ("10b1a07", "more-masters"))
         {
-            let (stored, plan) = (Stored::of(release), format!("{state}/{name}"));
-            let (cluster, file) = (stored.cluster(state).await, stored.text(&format!("{plan}.toml")));
+            let stored = Stored::of(release);
+            let plan = format!("{state}/{name}");
+            let cluster = stored.cluster(state).await;
+            let file = stored.text(&format!("{plan}.toml"));
             if let Err(error) = stored.apply(&cluster, &plan, &file).await {
                 failures.push(format!("{release}, {plan}: {error}"));
                 continue;
@@ -145,7 +147,8 @@ async fn the_saved_plans_of_each_release_are_carried_out_in_its_zone() {
 async fn a_saved_plan_of_each_release_is_refused_after_a_change_of_the_file_or_of_the_cloud() {
     for release in RELEASES {
         let stored = Stored::of(release);
-        let (cluster, file) = (stored.cluster("running").await, stored.text("running/more-agents.toml"));
+        let cluster = stored.cluster("running").await;
+        let file = stored.text("running/more-agents.toml");
         let refused = async |file: &str, difference: &str| {
             let error = stored.apply(&cluster, "running/more-agents", file).await.unwrap_err();
             assert!(error.contains("out of date") && error.contains(difference), "{release}: {error}");
@@ -162,7 +165,8 @@ async fn a_saved_plan_of_each_release_is_refused_after_a_change_of_the_file_or_o
 #[tokio::test(start_paused = true)]
 async fn the_plan_names_the_steps_that_the_saved_plan_lacks() {
     let stored = Stored::of("94ed5e00");
-    let (cluster, file) = (stored.cluster("running").await, stored.text("running/more-agents.toml"));
+    let cluster = stored.cluster("running").await;
+    let file = stored.text("running/more-agents.toml");
     let shown = stored.apply(&cluster, "running/more-agents", &file).await.unwrap();
     assert!(
         shown.contains("the saved plan: repair tags, set up mesos-agent-1, set up mesos-master-1"),

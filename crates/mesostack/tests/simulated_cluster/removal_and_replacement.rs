@@ -96,7 +96,8 @@ async fn a_replaced_agent_has_another_machine_and_key_and_the_same_address() {
     cluster.apply(Request::replacing(file(3, 3), "agent-2")).await;
     cluster.assert_complete(&file(3, 3)).await;
     let (.., after) = cluster.plan(&cluster.client(), &file(3, 3)).await;
-    let (old, new) = (before.machine("mesos-agent-2").unwrap(), after.machine("mesos-agent-2").unwrap());
+    let old = before.machine("mesos-agent-2").unwrap();
+    let new = after.machine("mesos-agent-2").unwrap();
     assert!(
         old.reference.id != new.reference.id && old.address == new.address && key(&before) != key(&after)
     );
@@ -183,7 +184,8 @@ async fn prune_removes_unmanaged_resources_and_nothing_else() {
     let cluster = TestCluster::new().await;
     cluster.apply(&file(3, 1)).await;
     let before = cluster.inventory().await;
-    let (client, soon) = (cluster.client(), Instant::now() + Duration::from_secs(600));
+    let client = cluster.client();
+    let soon = Instant::now() + Duration::from_secs(600);
     let network = cluster.network().await.expect("a network").id;
     let address = AssociateIpAddress::new().network_id(&network);
     let address = client.run(&address, JobLength::Short, soon).await.unwrap();
@@ -213,7 +215,8 @@ async fn prune_removes_unmanaged_resources_and_nothing_else() {
 async fn prune_keeps_image_builds_and_machines_in_two_networks() {
     let cluster = TestCluster::new().await;
     cluster.apply(&file(3, 1)).await;
-    let (client, soon) = (cluster.client(), Instant::now() + Duration::from_secs(600));
+    let client = cluster.client();
+    let soon = Instant::now() + Duration::from_secs(600);
     let network = cluster.network().await.expect("a network");
     let other = CreateNetwork::new("theirs", &network.network_offering_id, &network.zone_id);
     let other = client.call(&other).await.expect("a network").id;
@@ -250,7 +253,8 @@ async fn prune_keeps_image_builds_and_machines_in_two_networks() {
 async fn prune_restores_ports_that_an_unmanaged_rule_had_opened() {
     let cluster = TestCluster::new().await;
     cluster.apply(&file(3, 1)).await;
-    let (client, soon) = (cluster.client(), Instant::now() + Duration::from_secs(600));
+    let client = cluster.client();
+    let soon = Instant::now() + Duration::from_secs(600);
     let before = cluster.inventory().await;
     for rule in client.list(&ListFirewallRules::new()).await.expect("a list") {
         client.run(&DeleteFirewallRule::new(&rule.id), JobLength::Short, soon).await.expect("removed");
@@ -272,7 +276,8 @@ async fn prune_restores_ports_that_an_unmanaged_rule_had_opened() {
 async fn prune_works_on_a_plan_reduced_to_the_infrastructure() {
     let cluster = TestCluster::with_expunge().await;
     cluster.apply(&file(3, 1)).await;
-    let (client, soon) = (cluster.client(), Instant::now() + Duration::from_secs(600));
+    let client = cluster.client();
+    let soon = Instant::now() + Duration::from_secs(600);
     let before = cluster.inventory().await;
     let network = cluster.network().await.expect("a network").id;
     let address = AssociateIpAddress::new().network_id(&network);

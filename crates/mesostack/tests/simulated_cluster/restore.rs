@@ -84,7 +84,8 @@ async fn an_agent_that_never_registers_is_named_and_does_not_stop_a_restore() {
 #[tokio::test(start_paused = true)]
 async fn only_the_applications_that_marathon_lacks_are_sent() {
     let cluster = TestCluster::running(&file(1, 0)).await;
-    let (command, (_, backup)) = (TestCommand::of(&cluster), cluster.backup());
+    let command = TestCommand::of(&cluster);
+    let (_, backup) = cluster.backup();
     cluster.nodes.applications.lock().expect("no panic").all = backup.definitions.apps[..1].to_vec();
     let operation = command.operation(&cluster, cluster.client(), &file(1, 0));
     let sent = Box::pin(restore_applications(&operation, &backup, false)).await.expect("a restore");

@@ -85,7 +85,8 @@ async fn applications_move_to_a_new_role_and_back() {
 
 #[tokio::test(start_paused = true)]
 async fn a_killed_change_of_the_role_is_finished_or_taken_back_by_the_next_run() {
-    let (before, mut refusing) = (TestCluster::with_two_applications().await, 0);
+    let before = TestCluster::with_two_applications().await;
+    let mut refusing = 0;
     for (seconds, next) in (1..).step_by(3).zip([file_with_role(), file(3, 1)].into_iter().cycle()) {
         let cluster = before.fork().await;
         let ended = timeout(Duration::from_secs(seconds), Box::pin(cluster.apply(file_with_role()))).await;

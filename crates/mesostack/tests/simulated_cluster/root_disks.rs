@@ -25,7 +25,8 @@ async fn sizes(cluster: &TestCluster) -> Vec<u64> {
 async fn each_node_gets_the_size_of_its_role_or_group() {
     let cluster = TestCluster::new().await;
     let group = |name: &str| format!("[[cluster.group]]\nname = '{name}'\nagents = 1\n");
-    let (a, b) = (group("a"), group("b"));
+    let a = group("a");
+    let b = group("b");
     let file = format!(
         "{}master_root_disk = '10GB'\nagent_root_disk = '20GB'\n{a}{b}root_disk = '30GB'\n",
         file(1, 1)

@@ -93,7 +93,9 @@ impl Task {
 
 impl Application {
     pub(crate) fn new(kind: DefinitionKind, wanted: u32) -> Self {
-        let (is_unique, forbids_extra_instances, tasks) = (false, false, Vec::new());
+        let is_unique = false;
+        let forbids_extra_instances = false;
+        let tasks = Vec::new();
         Self {
             kind,
             wanted,
@@ -136,7 +138,8 @@ impl Application {
 
     /// Sets the number of instances. Starting tasks end first, then the youngest running ones.
     pub(crate) fn scale(&mut self, wanted: u32) {
-        (self.wanted, self.is_deploying) = (wanted, true);
+        self.wanted = wanted;
+        self.is_deploying = true;
         if self.tasks.len() > wanted as usize {
             self.tasks.sort_by_key(|task| (task.agent.is_some(), !task.is_ready(), task.ready_at));
             self.tasks.truncate(wanted as usize);
@@ -148,7 +151,8 @@ impl Application {
 impl Scheduler {
     /// Registers an agent. A new machine has none of the old one's tasks.
     pub(crate) fn set_up(&mut self, at: &NodeEndpoint) {
-        let (name, machine) = (at.node.name(), at.host_key.to_string());
+        let name = at.node.name();
+        let machine = at.host_key.to_string();
         if self.agents.get(&name).is_none_or(|agent| agent.machine != machine) {
             self.end_tasks(&name, |_| ());
             self.ids += 1;
@@ -256,8 +260,9 @@ impl Scheduler {
         });
         let instance = |application: &Application, task: &Task| {
             let agent_id = self.agents[task.agent.as_ref()?].id.clone();
-            let (id, launches, is_ready) =
-                (task.id.clone(), task.launches, task.is_ready() || application.unchecked.is_some());
+            let id = task.id.clone();
+            let launches = task.launches;
+            let is_ready = task.is_ready() || application.unchecked.is_some();
             Some(Instance {
                 id,
                 agent_id,

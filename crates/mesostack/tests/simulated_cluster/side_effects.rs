@@ -19,7 +19,8 @@ use crate::{
 
 async fn run(cluster: &TestCluster, command: &str, file: &str) -> miette::Result<()> {
     let user = TestCommand::of(cluster);
-    let (operation, name) = (&user.operation(cluster, cluster.client(), file), "a".parse().expect("a name"));
+    let operation = &user.operation(cluster, cluster.client(), file);
+    let name = "a".parse().expect("a name");
     let secret = TaskSecret::new(["root".to_owned()].into(), b"value");
     match command {
         "secrets" => put_secret(operation, &name, &secret).boxed_local().await.map(drop),

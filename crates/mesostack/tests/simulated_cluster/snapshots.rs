@@ -73,8 +73,8 @@ impl TestCluster {
         destroys: bool,
         deletes: bool,
     ) -> String {
-        let (request, command) =
-            (request.into(), if destroys { TestCommand::destroying(self) } else { TestCommand::of(self) });
+        let request = request.into();
+        let command = if destroys { TestCommand::destroying(self) } else { TestCommand::of(self) };
         let mut operation = command.operation(self, self.client(), &request.file);
         operation.desired = self.desired(request);
         let request = ApplyRequest { destroys, destroy_volumes: true, ..Default::default() };
@@ -98,7 +98,8 @@ impl TestCluster {
 
 #[tokio::test(start_paused = true)]
 async fn policies_are_created_repaired_and_removed_but_those_of_others_stay() {
-    let (file, cluster) = (file_with_snapshots(2), TestCluster::running(&file_with_disks(1)).await);
+    let file = file_with_snapshots(2);
+    let cluster = TestCluster::running(&file_with_disks(1)).await;
     let of_others =
         CreateSnapshotPolicy::new(&cluster.disk_of("mesos-agent-1").await.id, "DAILY", 7_u32, "0:1", "UTC");
     cluster.client().call(&of_others).await.expect("a policy");
@@ -183,7 +184,8 @@ async fn a_plan_refuses_policies_that_cannot_work() {
 
 #[tokio::test(start_paused = true)]
 async fn status_names_overdue_snapshots_and_volumes_without_any() {
-    let (file, cluster) = (&file_with_snapshots(2), TestCluster::running(&file_with_disks(2)).await);
+    let file = &file_with_snapshots(2);
+    let cluster = TestCluster::running(&file_with_disks(2)).await;
     assert_eq!(cluster.findings(&file_with_disks(2)).await, [""; 0]);
     cluster.create_volume(DATABASE);
     assert!(
@@ -202,7 +204,8 @@ async fn status_names_overdue_snapshots_and_volumes_without_any() {
 
 #[tokio::test(start_paused = true)]
 async fn a_plan_without_changes_needs_one_call_for_all_policies() {
-    let (cluster, mut calls) = (TestCluster::new().await, Vec::new());
+    let cluster = TestCluster::new().await;
+    let mut calls = Vec::new();
     for file in [file_with_disks(3), file_with_snapshots(3)] {
         cluster.apply(&file).await;
         let client = cluster.client();

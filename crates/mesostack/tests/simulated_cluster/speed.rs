@@ -19,7 +19,8 @@ const WORKERS: u16 = 25;
 async fn all_machines_run_within_115_percent_of_the_zones_own_time() {
     // devcloud runs the jobs of a network one after another. With jobs of 100 ms, the rules of 50 agents exceed the limit.
     for (agents, job_millis) in [(3, 100), (50, 0)] {
-        let (call, job) = (Duration::from_millis(50).into(), Duration::from_millis(job_millis).into());
+        let call = Duration::from_millis(50).into();
+        let job = Duration::from_millis(job_millis).into();
         let pace = ApiLatencies { call, job, ..ApiLatencies::NONE };
         let config = ZoneConfig { pace, heartbeat: Duration::from_secs(5), ..stock_settings() };
         let program = Duration::from_secs(1).into();

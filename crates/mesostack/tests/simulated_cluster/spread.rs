@@ -88,7 +88,8 @@ async fn the_next_upgrade_spreads_what_a_killed_one_has_left() {
     prepared.upgrade_with(MoveOptions::default(), OPTIONS).await.expect("an upgrade");
     prepared.start_application("/web", Application::new(App, 2)).await;
     prepared.start_application("/pod", Application::new(Pod, 2)).await;
-    let (undisturbed, started) = (prepared.fork().await, Instant::now());
+    let undisturbed = prepared.fork().await;
+    let started = Instant::now();
     undisturbed.upgrade_with(MoveOptions::default(), OPTIONS).await.expect("an upgrade that is not killed");
     let took = started.elapsed();
     assert!(took > Duration::from_secs(40), "nothing was moved");

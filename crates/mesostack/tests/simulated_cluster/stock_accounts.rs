@@ -47,8 +47,10 @@ async fn a_replacement_reinstalls_the_machine_and_keeps_its_rules() {
         cluster.apply(&file).await;
         let before = cluster.inventory().await;
         for node in ["agent-1", "master-2"] {
-            let (name, client) = (format!("mesos-{node}"), cluster.client());
-            let (machine, disk) = (cluster.machine(&name).await, cluster.root_disk(&name).await);
+            let name = format!("mesos-{node}");
+            let client = cluster.client();
+            let machine = cluster.machine(&name).await;
+            let disk = cluster.root_disk(&name).await;
             cluster
                 .apply_over(client.clone(), Request::replacing(file.clone(), node))
                 .await
@@ -61,7 +63,8 @@ async fn a_replacement_reinstalls_the_machine_and_keeps_its_rules() {
         assert_eq!(cluster.inventory().await["volumes"], before["volumes"]);
     }
     // After Ctrl-C during the reinstall, the step still starts the machine.
-    let (cluster, file) = (TestCluster::new().await, file_with_bastion(1, 1));
+    let cluster = TestCluster::new().await;
+    let file = file_with_bastion(1, 1);
     cluster.apply(&file).await;
     let client = cluster.client();
     let (plan, desired, observed) = cluster.plan(&client, Request::replacing(file, "agent-1")).await;
@@ -111,7 +114,8 @@ async fn a_master_that_cannot_give_up_its_address_is_not_destroyed() {
         let before = cluster.machine("mesos-master-2").await;
         let fault = JobFault::fail(431, "Allocating ip to guest nic failed, please choose another ip");
         cluster.zone.set_faults(&Faults::seeded(1).job("updateVmNicIp", When::Always, fault));
-        let (client, replacing) = (cluster.client(), Request::replacing(smaller.clone(), "master-2"));
+        let client = cluster.client();
+        let replacing = Request::replacing(smaller.clone(), "master-2");
         let failed = cluster.apply_over(client.clone(), replacing).await.expect_err("no spare address");
         let left = client.list(&ListVirtualMachines::new()).await.expect("a list");
         assert!(left.iter().any(|machine| machine.id == before), "the machine was destroyed");
@@ -178,8 +182,8 @@ async fn an_agent_that_its_user_destroyed_gets_a_substitute_each_time() {
 
 #[tokio::test(start_paused = true)]
 async fn all_nodes_resolve_a_substitute_until_a_machine_has_the_agents_own_name() {
-    let (cluster, all) =
-        (TestCluster::running(&file(1, 2)).await, ["master-1", "agent-1", "agent-2", "agent-3"]);
+    let cluster = TestCluster::running(&file(1, 2)).await;
+    let all = ["master-1", "agent-1", "agent-2", "agent-3"];
     let before = cluster.nodes.change_counts();
     cluster.destroy_and_heal_agent_2(&file(1, 2)).await;
     assert_eq!(cluster.machine_shown_as("mesos-agent-2").await.name, "mesos-agent-2-r1");
@@ -251,9 +255,11 @@ async fn the_only_master_is_created_at_another_address_as_the_refusal_advises() 
 
 #[tokio::test(start_paused = true)]
 async fn a_destroyed_master_without_rules_is_reported_after_its_address_was_refused() {
-    let (cluster, soon) = (TestCluster::new().await, Instant::now() + Duration::from_secs(3_600));
+    let cluster = TestCluster::new().await;
+    let soon = Instant::now() + Duration::from_secs(3_600);
     cluster.apply(&file(3, 0)).await;
-    let (client, master) = (cluster.client(), cluster.machine("mesos-master-2").await);
+    let client = cluster.client();
+    let master = cluster.machine("mesos-master-2").await;
     cluster.destroy_without_expunge(&master).await;
     let rules = client.list(&ListPortForwardingRules::new()).await.expect("a list");
     let rule = rules.iter().find(|rule| rule.virtual_machine_id == master).expect("a rule");
@@ -289,7 +295,8 @@ pub(crate) fn advises_destruction(obstacle: &Obstacle) -> bool {
 
 #[tokio::test(start_paused = true)]
 async fn an_apply_after_an_interrupted_destruction_advises_to_finish_the_destruction() {
-    let (cluster, file) = (TestCluster::new().await, &file(3, 1));
+    let cluster = TestCluster::new().await;
+    let file = &file(3, 1);
     cluster.apply(file).await;
     let are_machines_gone = async {
         while !cluster.client().list(&ListVirtualMachines::new()).await.expect("a list").is_empty() {

@@ -88,9 +88,10 @@ async fn tasks_end_before_agents_and_agents_before_masters_and_all_return_after_
 
 #[tokio::test(start_paused = true)]
 async fn a_running_heal_and_apply_leave_a_stopped_cluster_alone_and_destroy_removes_it() {
-    let (cluster, file) = (TestCluster::to_stop().await, file(3, 2));
-    let (command, time_budget) =
-        (TestCommand::of(&cluster), TimeBudget::start(Some(Duration::from_secs(1800))));
+    let cluster = TestCluster::to_stop().await;
+    let file = file(3, 2);
+    let command = TestCommand::of(&cluster);
+    let time_budget = TimeBudget::start(Some(Duration::from_secs(1800)));
     let mut healer =
         Healer::new(Operation { time_budget, ..command.operation(&cluster, cluster.client(), &file) })
             .expect("a key");

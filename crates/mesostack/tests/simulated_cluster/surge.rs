@@ -62,7 +62,8 @@ async fn surge_gives_a_missing_master_the_marathon_of_the_other_masters() {
     cluster.build_newer_image("mesos-agent-2", "1.11.30").await;
     cluster.start_application("/web", Application::new(App, 8)).await;
     cluster.destroy_machine("mesos-master-3").await;
-    let (command, request) = (TestCommand::of(&cluster), Request::replacing(file(3, 2), "agent-1"));
+    let command = TestCommand::of(&cluster);
+    let request = Request::replacing(file(3, 2), "agent-1");
     let plan = cluster.apply_with_surge(&command, cluster.client(), request).await.expect("a replacement");
     assert_eq!(plan.service.extra_agents.len(), 1, "{plan}");
     assert_eq!(
@@ -80,7 +81,8 @@ async fn surge_prunes_only_what_the_confirmed_plan_has_shown() {
     let prune = async |command| {
         cluster.apply_with_surge(command, cluster.client(), Request::pruned(in_rack("b"))).await
     };
-    let (slow, quick) = (TestCommand::with_slow_user(&cluster), TestCommand::of(&cluster));
+    let slow = TestCommand::with_slow_user(&cluster);
+    let quick = TestCommand::of(&cluster);
     let (refused, unshown) = tokio::join!(prune(&slow), async {
         slow.question_is_open().await;
         cluster.open_other_port(9002).await
@@ -99,7 +101,8 @@ async fn surge_prunes_only_what_the_confirmed_plan_has_shown() {
 async fn the_port_of_an_extra_agent_is_open_before_its_set_up_and_closed_at_the_end() {
     let cluster = TestCluster::with_upgrade_model(&file(3, 2)).await;
     cluster.start_application("/web", Application::new(App, 8)).await;
-    let (command, request) = (TestCommand::of(&cluster), Request::replacing(file(3, 2), "agent-1"));
+    let command = TestCommand::of(&cluster);
+    let request = Request::replacing(file(3, 2), "agent-1");
     let rules = cluster.inventory().await["firewall rules"];
     cluster.apply_with_surge(&command, cluster.client(), request).await.expect("a replacement");
     let steps = command.journals().concat();

@@ -118,7 +118,8 @@ pub(crate) async fn terraform_apply(cluster: &TestCluster, variant: Variant) -> 
     }
     let ssh = machines.iter().zip(&ids).map(|((_, port, _), id)| (*port, 22, id));
     for (public, private, machine) in ssh.chain([(5050, 5050, &ids[0]), (8080, 8080, &ids[0])]) {
-        let (public, private) = (public.to_string(), private.to_string());
+        let public = public.to_string();
+        let private = private.to_string();
         let on_address = ("ipaddressid", address.as_str());
         let everybody = ("cidrlist", "0.0.0.0/0");
         let ports = [("protocol", "tcp"), ("startport", public.as_str()), ("endport", public.as_str())];

@@ -221,7 +221,8 @@ impl TestCluster {
 
     /// Copies the zone with other settings.
     pub(crate) async fn fork_with(&self, config: ZoneConfig) -> Self {
-        let (simulator, records) = (Arc::new(self.simulator.fork()), self.records.snapshot());
+        let simulator = Arc::new(self.simulator.fork());
+        let records = self.records.snapshot();
         let zone = Zone::open(config, simulator.clone(), Records::memory(records.clone())).await;
         let nodes = Arc::new(self.nodes.fork());
         let next_lease_seed = AtomicU64::new(self.next_lease_seed.load(Ordering::Relaxed));

@@ -95,9 +95,10 @@ impl TestTransport {
             seconds => {
                 let mut random = self.random.lock().expect("no panic");
                 // Only a few calls are slow: otherwise no run would finish.
-                match random.random_bool(0.02) {
-                    true => usual + Duration::from_millis(random.random_range(0..seconds * 1_000)),
-                    false => usual,
+                if random.random_bool(0.02) {
+                    usual + Duration::from_millis(random.random_range(0..seconds * 1_000))
+                } else {
+                    usual
                 }
             }
         }
@@ -120,7 +121,8 @@ impl TestTransport {
     /// Sends a request to the zone and returns the reply. With `calls_outlast_client`, the call continues if it is
     /// dropped.
     async fn deliver(&self, at: usize, request: SignedRequest) -> Result<RawReply, TransportError> {
-        let (zone, observer) = (Arc::clone(&self.zone), self.observer.clone());
+        let zone = Arc::clone(&self.zone);
+        let observer = self.observer.clone();
         let delay = self.delay(at);
         let lists = self.lists.clone().filter(|_| request.command.starts_with("list"));
         let call = async move {
@@ -140,9 +142,10 @@ impl TestTransport {
             let content_type = Some(reply.content_type.to_owned());
             Ok(RawReply { status: reply.status, content_type, body: reply.body })
         };
-        match self.faults.calls_outlast_client {
-            true => tokio::spawn(call).await.map_err(|_| failure(TransportFailure::Broken))?,
-            false => call.await,
+        if self.faults.calls_outlast_client {
+            tokio::spawn(call).await.map_err(|_| failure(TransportFailure::Broken))?
+        } else {
+            call.await
         }
     }
 }

@@ -38,7 +38,8 @@ async fn no_command_changes_a_cluster_with_an_unknown_measure_of_protection() {
     let three = file(3, 2);
     let cluster = TestCluster::with_upgrade_model(&three).await;
     cluster.build_newer_image("mesos-agent-1", "1.11.24").await;
-    let ((path, backup), folder) = (cluster.backup(), cluster.nodes.disks.folder());
+    let (path, backup) = cluster.backup();
+    let folder = cluster.nodes.disks.folder();
     let network = cluster.network().await.expect("a network").id;
     let write = CreateTags::new(vec![network], "Network", TagList::from_iter([(LATER_TAG, "told")]));
     cluster
@@ -46,7 +47,8 @@ async fn no_command_changes_a_cluster_with_an_unknown_measure_of_protection() {
         .run(&write, JobLength::Short, Instant::now() + Duration::from_secs(60))
         .await
         .expect("a tag");
-    let (command, changes) = (TestCommand::of(&cluster), cluster.nodes.change_counts());
+    let command = TestCommand::of(&cluster);
+    let changes = cluster.nodes.change_counts();
     let operation = command.operation(&cluster, cluster.client(), &three);
 
     for destroys in [false, true] {
@@ -79,8 +81,8 @@ async fn no_command_changes_a_cluster_with_an_unknown_measure_of_protection() {
 
 #[tokio::test(start_paused = true)]
 async fn a_data_disk_with_an_unknown_tag_is_not_deleted() {
-    let (cluster, request) =
-        (TestCluster::running(&file_with_disks(1)).await, Request::deleting_disks(file_with_disks(1)));
+    let cluster = TestCluster::running(&file_with_disks(1)).await;
+    let request = Request::deleting_disks(file_with_disks(1));
     let disks = cluster.data_disks().await;
     let write = CreateTags::new(
         Vec::from_iter(disks.values().cloned()),

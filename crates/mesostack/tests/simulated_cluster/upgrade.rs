@@ -50,7 +50,8 @@ impl TestCluster {
     /// Makes a newer template with the image's name, from the root disk of an agent. Its tags say that it has this version of
     /// Marathon.
     pub(crate) async fn build_newer_image(&self, host_name: &str, marathon: &str) -> Id {
-        let (client, soon) = (self.client(), || Instant::now() + Duration::from_secs(600));
+        let client = self.client();
+        let soon = || Instant::now() + Duration::from_secs(600);
         let machine = self.machine(host_name).await;
         client.run(&StopVirtualMachine::new(&machine), JobLength::Long, soon()).await.expect("stopped");
         let volumes = ListVolumes::new().virtual_machine_id(&machine).type_("ROOT");
@@ -119,7 +120,8 @@ impl TestCluster {
 
     /// Waits until the node's machine is gone. All nodes work from then on.
     pub(crate) async fn work_after_replacement_of(&self, node: &str) {
-        let (broken, all) = (self.machine(&format!("mesos-{node}")).await, ListVirtualMachines::new());
+        let broken = self.machine(&format!("mesos-{node}")).await;
+        let all = ListVirtualMachines::new();
         let runs = |machine: &cloudstack::resource::VirtualMachine| {
             machine.id == broken && machine.state.as_str() == "Running"
         };
@@ -226,7 +228,9 @@ async fn old_and_new_versions_of_marathon_do_not_lead_in_turn() {
     for (new_version, name, changes) in [(1, "1.10.26", true), (2, "1.11.24", true), (3, "1.11.24", false)] {
         let image = cluster.build_newer_image("mesos-agent-2", name).await;
         cluster.model(|model| {
-            (model.new_version, model.led, model.switches) = (new_version, Vec::new(), 0);
+            model.new_version = new_version;
+            model.led = Vec::new();
+            model.switches = 0;
         });
         cluster.upgrade(&file(3, 2), &OPTIONS).await;
         cluster.assert_all_made_from(&image).await;

@@ -21,7 +21,8 @@ async fn cluster_and_newer_image() -> (TestCluster, Id) {
 async fn old_instances_stop_before_a_broken_master_gets_the_new_version() {
     // Marathon leads on master-1.
     for broken in ["master-1", "master-3"] {
-        let ((cluster, image), file) = (cluster_and_newer_image().await, file(3, 2));
+        let (cluster, image) = cluster_and_newer_image().await;
+        let file = file(3, 2);
         cluster.nodes.silent.lock().expect("no panic").insert(broken.to_owned());
         let (replaced, ()) =
             tokio::join!(cluster.upgrade(&file, &OPTIONS), cluster.work_after_replacement_of(broken));

@@ -45,7 +45,8 @@ impl UpgradeModel {
     }
 
     pub(crate) fn set_up(&mut self, at: &NodeEndpoint) {
-        let (name, key) = (at.node.name(), at.host_key.to_string());
+        let name = at.node.name();
+        let key = at.host_key.to_string();
         if at.node.role == Role::Agent {
             self.agents.insert(name, Some(at.node.address));
             return;

@@ -72,7 +72,11 @@ async fn kill_upgrades(prepared: &Prepared, seeds: impl Iterator<Item = u64>) {
     let disks = prepared.cluster.data_disks().await;
     // Marathon gives up the volumes of an agent that is marked as gone.
     let keeps_volumes = |cluster: &TestCluster| cluster.removals().iter().all(|how| !how.starts_with("gone"));
-    let (mut runs, mut with_faults, mut kills, mut failures, mut returns) = (0, 0, 0, 0, 0);
+    let mut runs = 0;
+    let mut with_faults = 0;
+    let mut kills = 0;
+    let mut failures = 0;
+    let mut returns = 0;
     for seed in seeds {
         let mut random = StdRng::seed_from_u64(seed);
         let ZoneFaults { mut faults, throttle, lag } = ZoneFaults::draw(&mut random);
@@ -98,12 +102,13 @@ async fn kill_upgrades(prepared: &Prepared, seeds: impl Iterator<Item = u64>) {
             let upgrade = Box::pin(cluster.try_upgrade(client, &prepared.files[1], &OPTIONS));
             // A run first waits until the lease of the killed one has expired.
             let life = Duration::from_millis(random.random_range(500..240_000));
-            let ended = match masters_crash {
-                true => timeout(life, upgrade).await,
-                false => tokio::select! {
+            let ended = if masters_crash {
+                timeout(life, upgrade).await
+            } else {
+                tokio::select! {
                     ended = timeout(life, upgrade) => ended,
                     never = cluster.watch_quorum() => match never {},
-                },
+                }
             };
             match ended {
                 Err(_) => kills += 1,
@@ -138,8 +143,9 @@ async fn kill_upgrades(prepared: &Prepared, seeds: impl Iterator<Item = u64>) {
         cluster.assert_instances("/pod", 2, if faulty { 0 } else { 2 });
         let agents = cluster.nodes.agents.lock().expect("no panic").clone();
         assert_eq!(agents.drained(), Vec::<&str>::new(), "seed {seed}: left draining");
-        (runs, with_faults, returns) =
-            (runs + 1, with_faults + usize::from(faulty), returns + usize::from(target == 0));
+        runs = runs + 1;
+        with_faults = with_faults + usize::from(faulty);
+        returns = returns + usize::from(target == 0);
     }
     println!(
         "{runs} upgrades ({with_faults} with faults in the zone, {returns} of them back), {kills} kills and {failures} failed \

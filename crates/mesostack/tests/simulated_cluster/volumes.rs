@@ -77,7 +77,8 @@ type Planned = (Plan, Desired, Observed);
 
 impl TestCluster {
     async fn of_two_agents(more: &str) -> (Self, String) {
-        let (cluster, file) = (Self::new().await, file(1, 2) + more);
+        let cluster = Self::new().await;
+        let file = file(1, 2) + more;
         cluster.apply(&file).await;
         (cluster, file)
     }

@@ -70,7 +70,8 @@ impl Voters {
             .filter(|line| line.starts_with("server."))
             .count();
         let quorum = lines.find_map(|line| line.strip_prefix("MESOS_QUORUM=")?.parse().ok());
-        let (name, key) = (at.node.name(), at.host_key.to_string());
+        let name = at.node.name();
+        let key = at.host_key.to_string();
         let runs = [Unit::MesosMaster, Unit::ZooKeeper].map(|unit| configuration.enable.contains(&unit));
         if !runs[0] {
             let voter = self.masters.get_mut(&name).expect("it leaves, or restarts");
@@ -102,7 +103,8 @@ impl Voters {
 
     /// Adds a master that others set up, and that serves with its data.
     pub(crate) fn add_serving(&mut self, name: &str, key: String, masters: usize) {
-        let (quorum, since) = (majority(masters), Instant::now());
+        let quorum = majority(masters);
+        let since = Instant::now();
         let voter = Voter { key, masters, quorum, since, votes: true, voted: true, runs: (true, true) };
         self.masters.insert(name.to_owned(), voter);
         self.has_data = true;
@@ -117,7 +119,8 @@ impl Voters {
     /// Makes a master's replica catch up later.
     pub(crate) fn delay_catch_up(&mut self, name: &str, long: Duration) {
         let voter = self.masters.get_mut(name).expect("a master");
-        (voter.votes, voter.since) = (false, Instant::now() + long);
+        voter.votes = false;
+        voter.since = Instant::now() + long;
     }
 
     /// Starts the destruction of the cluster, during which the rules need not hold.
@@ -222,10 +225,7 @@ impl Voters {
         let votes = |at: &&NodeEndpoint| runs(at) && self.of(at).is_some_and(|voter| voter.votes);
         let voters = nodes.iter().filter(votes).map(|at| at.node.name()).collect::<Vec<_>>();
         let leader = voters.iter().find(|name| *name == LEADER).or(voters.first()).cloned();
-        let first = match self.highest_leads_zookeeper {
-            true => elected,
-            false => leader.as_deref().map(number),
-        };
+        let first = if self.highest_leads_zookeeper { elected } else { leader.as_deref().map(number) };
         let zookeeper = nodes.iter().map(|at| {
             let role = match self.of(at) {
                 _ if silent(&at.node.name()) => ZooKeeperRole::Unreachable,

@@ -90,7 +90,8 @@ pub(crate) async fn census(cluster: &TestCluster) -> Census {
             "guests": lines(router.guests.iter().map(|guest| format!("{} {}", guest.host_name, guest.address)).collect()),
         }))
     });
-    let (machines, routers) = (machines.collect::<Vec<_>>(), routers.collect::<Vec<_>>());
+    let machines = machines.collect::<Vec<_>>();
+    let routers = routers.collect::<Vec<_>>();
     rows.insert("machines on the host", machines);
     rows.insert("routers on the host", routers);
     let configured = cluster.nodes.configured.lock().expect("no panic");
@@ -160,7 +161,8 @@ impl IdNames {
             ("listLoadBalancerRules", "name"),
         ] {
             for row in &rows[list] {
-                let (id, name) = (row["id"].as_str().expect("an id"), row[field].as_str().expect("a name"));
+                let id = row["id"].as_str().expect("an id");
+                let name = row[field].as_str().expect("a name");
                 names.insert(id.to_owned(), format!("<{list} {name}>"));
             }
         }

@@ -63,7 +63,8 @@ impl Mover {
             self.block("a master to lead", now);
             return Vec::new();
         };
-        let (agents, by_id) = (&capacity.agents, by_id(&capacity.agents));
+        let agents = &capacity.agents;
+        let by_id = by_id(&capacity.agents);
         let view = View {
             agents,
             by_id: &by_id,
@@ -170,9 +171,10 @@ impl Mover {
     fn room<'a>(&self, view: &View<'a>) -> Room<'a> {
         Room::new(view.agents, view.by_id, |agent| {
             address_of(agent).is_some_and(|address| {
-                let is_offered = match agent.agent.deactivated {
-                    true => self.records.contains(&MoveRecord::Deactivated(address)),
-                    false => agent.agent.active,
+                let is_offered = if agent.agent.deactivated {
+                    self.records.contains(&MoveRecord::Deactivated(address))
+                } else {
+                    agent.agent.active
                 };
                 is_offered && !self.is_closed(address)
             })
@@ -206,9 +208,10 @@ impl Mover {
                 other.returns && *stage >= Stage::Moving && (!other.is_marked || are_replaced)
             });
             // The new machines of a plan are created after all marked agents that it replaces are gone.
-            let can_wait = match departure.is_marked {
-                true => !departure.returns && (are_coming || are_replaced),
-                false => are_coming || will_return,
+            let can_wait = if departure.is_marked {
+                !departure.returns && (are_coming || are_replaced)
+            } else {
+                are_coming || will_return
             };
             if can_wait && self.lacks_room(view, agent) {
                 "other agents to come, so that they can take its tasks".clone_into(&mut self.waits_for);
@@ -246,7 +249,8 @@ impl Mover {
 
     /// Checks each application that has tasks on a moving agent, or that a move has changed.
     fn follow_applications<'a>(&mut self, view: &View<'a>) -> MoveProgress<'a> {
-        let (mut progress, mut unfinished) = (MoveProgress::default(), BTreeSet::new());
+        let mut progress = MoveProgress::default();
+        let mut unfinished = BTreeSet::new();
         for spec in &view.run_specs {
             let own = self.own_number(spec);
             let mut application =
@@ -256,16 +260,18 @@ impl Mover {
             };
             let spreads = self.spreading.contains(&spec.id);
             application.was_spread |= spreads && own < spec.wanted;
-            let mut leaving = match spreads && !application.was_spread {
-                true => half_of_one_agent(application.active(spec)),
-                false => application.active(spec).filter(|_| self.spreading.is_empty()).collect(),
+            let mut leaving = if spreads && !application.was_spread {
+                half_of_one_agent(application.active(spec))
+            } else {
+                application.active(spec).filter(|_| self.spreading.is_empty()).collect()
             };
             leaving.retain(is_moving);
             let is_back =
                 application.awaited_agent.is_some_and(|agent| self.stage(agent) < Some(Stage::Free));
             application.is_judged |= own < spec.wanted;
             if leaving.is_empty() && own == spec.wanted && !application.is_recovering && !is_back {
-                (application.since, application.error) = (view.now, None);
+                application.since = view.now;
+                application.error = None;
             } else if self.follow(view, (spec, own, leaving), &mut application, &mut progress) {
                 unfinished.insert(application_digest(&spec.id));
             }
@@ -288,11 +294,13 @@ impl Mover {
         application: &mut Application,
         progress: &mut MoveProgress<'a>,
     ) -> bool {
-        let (is_raised, now) = (own < spec.wanted, view.now);
+        let is_raised = own < spec.wanted;
+        let now = view.now;
         let has_instances = application.has_its_instances(spec, self.time_limit, now);
         leaving.retain(|one| one.is_ready);
         if has_instances {
-            (application.is_recovering, application.awaited_agent) = (false, None);
+            application.is_recovering = false;
+            application.awaited_agent = None;
         } else {
             self.warnings.extend(application.failure_warning(spec, self.time_limit));
         }
@@ -307,8 +315,9 @@ impl Mover {
         let port = self.ports.awaited.get(&spec.id);
         let port = port.map(|address| format!(" (a new task accepts no connections at {address})"));
         if application.is_judged && now >= application.since + self.time_limit && self.failure.is_none() {
-            let (ready, goal, seconds) =
-                (application.ready(spec), application.goal(spec), self.time_limit.as_secs());
+            let ready = application.ready(spec);
+            let goal = application.goal(spec);
+            let seconds = self.time_limit.as_secs();
             let why = match (&application.error, &spec.last_failure) {
                 (Some(error), _) => format!("Marathon does not change {}: {error}", spec.id),
                 (None, failure) => {
@@ -345,8 +354,8 @@ impl Mover {
         }
         progress.is_placing |= application.awaits_placement(spec);
         if !has_instances || is_raised {
-            let (goal, port) =
-                (counted(application.goal(spec), "healthy instance"), port.unwrap_or_default());
+            let goal = counted(application.goal(spec), "healthy instance");
+            let port = port.unwrap_or_default();
             progress.waits_for.get_or_insert_with(|| format!("{} to have {goal}{port}", spec.id));
         }
         is_raised || application.error.is_some() && self.failure.is_none()
@@ -376,7 +385,8 @@ impl Mover {
         let steers = !self.outdated.is_empty() && reserve(&mut preferred) == moves;
         // Marathon places instances in any order. Where room is short, the largest go first.
         let is_short = reserve(if steers { &mut preferred } else { &mut room }) != moves;
-        let (mut starts, mut unplaced) = (Vec::new(), Vec::new());
+        let mut starts = Vec::new();
+        let mut unplaced = Vec::new();
         for ((spec, leaving), moved) in progress.to_move.iter().zip(moves) {
             // An application rather stays on one agent than loses an instance.
             if moved.extra == 0 && !self.spreading.is_empty() {
@@ -386,7 +396,8 @@ impl Mover {
                 self.fail(MoveFailure::NoRoom(spec.id.clone()), view.now);
                 return (Vec::new(), Vec::new());
             }
-            let (kind, id) = (spec.kind, spec.id.clone());
+            let kind = spec.kind;
+            let id = spec.id.clone();
             match moved {
                 Move { extra: 1.., .. } => starts.push(WorkloadChange::Scale {
                     kind,
@@ -431,9 +442,10 @@ impl Mover {
             for (spec, instances) in own {
                 let Some(application) = self.applications.get_mut(&spec.id) else { continue };
                 application.ended.extend(instances.iter().map(|one| (one.id.clone(), one.launches)));
-                match departure.returns {
-                    true => application.awaited_agent = Some(agent),
-                    false => application.fewer = Some(application.ready(spec)),
+                if departure.returns {
+                    application.awaited_agent = Some(agent)
+                } else {
+                    application.fewer = Some(application.ready(spec))
                 }
                 reduced.insert(&spec.id);
             }
@@ -458,7 +470,8 @@ impl Mover {
                 }
                 _ => continue,
             };
-            let (application, own) = (application_digest(id), self.own_number(spec));
+            let application = application_digest(id);
+            let own = self.own_number(spec);
             // A record of an earlier number would claim this one.
             self.records.retain(|record| {
                 !matches!(record, MoveRecord::Raised { application: other, raised, .. } if *other == application && numbers.contains(raised))

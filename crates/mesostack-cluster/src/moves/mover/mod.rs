@@ -265,7 +265,8 @@ impl Mover {
             ChangeOutcome::Accepted => {
                 let killed = spec.instances.iter().filter(|one| killed.contains(&one.id));
                 application.ended.extend(killed.map(|one| (one.id.clone(), one.launches)));
-                (application.since, application.error) = (now, None);
+                application.since = now;
+                application.error = None;
             }
             ChangeOutcome::Refused(why) if matches!(change, WorkloadChange::Scale { instances, .. } if *instances > spec.wanted) =>
             {

@@ -10,7 +10,8 @@ use crate::{moves::room::address_of, record::MoveRecord};
 impl Mover {
     /// Returns the requests that deactivate the agents that leave, and that reactivate the others.
     pub(super) fn switch_agents(&mut self, view: &View<'_>, is_busy: bool) -> Vec<WorkloadChange> {
-        let (mut switches, mut deactivated) = (Vec::new(), BTreeSet::new());
+        let mut switches = Vec::new();
+        let mut deactivated = BTreeSet::new();
         for (agent, address) in
             view.agents.iter().filter_map(|agent| Some((&agent.agent, address_of(agent)?)))
         {
@@ -25,7 +26,9 @@ impl Mover {
                 self.records.insert(record);
                 deactivated.insert(address);
             } else if agent.deactivated && self.records.contains(&record) {
-                switches.extend((!takes_no_task).then(|| WorkloadChange::Reactivate(agent.id.clone())));
+                if !takes_no_task {
+                    switches.push(WorkloadChange::Reactivate(agent.id.clone()));
+                }
                 deactivated.insert(address);
             }
         }

@@ -104,10 +104,7 @@ fn layers(steps: &[Step]) -> Vec<usize> {
 
 /// Returns the boxes in the order of their layers, and the index of each step's box.
 fn boxes(steps: &[Step], layers: &[usize]) -> (Vec<StepBox>, Vec<usize>) {
-    let mut groups = match steps.len() > LARGE_PLAN {
-        true => by_kind(steps, layers),
-        false => by_place(steps),
-    };
+    let mut groups = if steps.len() > LARGE_PLAN { by_kind(steps, layers) } else { by_place(steps) };
     groups.sort_by_key(|group| (layers[group[0]], group[0]));
     let mut places = vec![0; steps.len()];
     for (place, group) in groups.iter().enumerate() {
@@ -144,9 +141,12 @@ fn by_kind(steps: &[Step], layers: &[usize]) -> Vec<Vec<usize>> {
         let role = step.action.host_name().map_or("", role);
         kinds.entry((layers[at], step.action.kind(), role)).or_default().push(at);
     }
-    let groups = kinds.into_values().flat_map(|kind| match kind.len() >= MIN_SHARED_STEPS {
-        true => vec![kind],
-        false => kind.into_iter().map(|at| vec![at]).collect(),
+    let groups = kinds.into_values().flat_map(|kind| {
+        if kind.len() >= MIN_SHARED_STEPS {
+            vec![kind]
+        } else {
+            kind.into_iter().map(|at| vec![at]).collect()
+        }
     });
     groups.collect()
 }
@@ -157,7 +157,8 @@ fn role(host_name: &str) -> &str {
 }
 
 fn label(steps: &[Step], group: &[usize]) -> Vec<String> {
-    let (first, last) = (&steps[group[0]].action, &steps[group[group.len() - 1]].action);
+    let first = &steps[group[0]].action;
+    let last = &steps[group[group.len() - 1]].action;
     if group.len() == 1 {
         return vec![first.name()];
     }
@@ -282,7 +283,8 @@ mod tests {
 
     #[test]
     fn drawing_does_not_grow_with_the_number_of_agents() {
-        let (small, large) = (first_plan(3, 3).svg(), first_plan(3, 50).svg());
+        let small = first_plan(3, 3).svg();
+        let large = first_plan(3, 50).svg();
         assert!(large.len() < small.len() * 2, "{} and {}", large.len(), small.len());
     }
 

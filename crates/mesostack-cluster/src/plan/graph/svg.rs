@@ -41,8 +41,11 @@ pub(super) fn svg(plan: &Plan, graph: &Graph) -> String {
     }
     legend(&mut out);
     for link in &graph.links {
-        let ((from_x, from_y), (x, y)) = (places[link.from], places[link.to]);
-        let (from_x, x, from_y) = (from_x + BOX_WIDTH / 2.0, x + BOX_WIDTH / 2.0, from_y + BOX_HEIGHT);
+        let (from_x, from_y) = places[link.from];
+        let (x, y) = places[link.to];
+        let from_x = from_x + BOX_WIDTH / 2.0;
+        let x = x + BOX_WIDTH / 2.0;
+        let from_y = from_y + BOX_HEIGHT;
         let bend = ((y - from_y) / 2.0).min(40.0);
         let class = if link.must_succeed { "link" } else { "link over" };
         let _ = writeln!(
@@ -131,9 +134,10 @@ fn lines(label: &[String]) -> Vec<String> {
         words.next();
     }
     let rest = words.collect::<Vec<_>>().join(" ");
-    match first.is_empty() {
-        true => vec![shortened(&rest, LINE_LENGTH)],
-        false => vec![first, shortened(&rest, LINE_LENGTH)],
+    if first.is_empty() {
+        vec![shortened(&rest, LINE_LENGTH)]
+    } else {
+        vec![first, shortened(&rest, LINE_LENGTH)]
     }
 }
 

@@ -39,7 +39,8 @@ pub(in crate::planner) fn check_fewer(
     let mut refuse = |message: String, help: String| {
         obstacles.push(Obstacle::new("cluster.masters", message).with_help(help));
     };
-    let (from, to) = (ensemble_state.masters, desired.spec.cluster.masters);
+    let from = ensemble_state.masters;
+    let to = desired.spec.cluster.masters;
     let host_name = |number| node::host_name_of(&desired.spec, master(number));
     // The others may count on a smaller quorum already, so its replica of the registry must not return.
     let returns = (1..=to).find(|number| {

@@ -211,9 +211,10 @@ impl EnsembleState {
         let names = |numbers: &BTreeSet<u16>| {
             numbers.iter().map(|number| format!("master-{number}")).collect::<Vec<_>>().join(", ")
         };
-        let left = match holders.is_empty() {
-            true => "and no master has the data".to_owned(),
-            false => format!("and {} would adopt their empty data", names(&holders)),
+        let left = if holders.is_empty() {
+            "and no master has the data".to_owned()
+        } else {
+            format!("and {} would adopt their empty data", names(&holders))
         };
         let message = format!(
             "{} of {} masters and their data are lost ({}): new masters without data could elect a leader among \
@@ -240,7 +241,8 @@ pub(super) fn stages(spec: &Spec, from: u16, to: u16) -> Vec<Stage> {
             stages.extend([1..=1, 2..=2].map(|numbers| Stage { ensemble, nodes: nodes(numbers) }));
             continue;
         }
-        let (now, next) = (Ensemble::of(masters), Ensemble::of(masters + 1));
+        let now = Ensemble::of(masters);
+        let next = Ensemble::of(masters + 1);
         if now.quorum != next.quorum {
             let ensemble = Ensemble { quorum: next.quorum, ..now };
             stages.push(Stage { ensemble, nodes: nodes(1..=masters) });
@@ -262,7 +264,8 @@ pub(super) fn check(
         obstacles.push(obstacle);
         return;
     }
-    let (from, to) = (ensemble_state.masters, desired.spec.cluster.masters);
+    let from = ensemble_state.masters;
+    let to = desired.spec.cluster.masters;
     let serves = |number| ensemble_state.serves(desired, observed, number);
     let named = |number| format!("master-{number}");
     let is_blocked = |number| {

@@ -53,8 +53,8 @@ fn rules_are_replaced_after_the_masters_are_set_up_and_an_interrupted_run_contin
     for (masters, before, after, expected) in
         [(1, OFF, ON, PROXIED), (3, OFF, ON, PROXIED), (3, ON, OFF, PLAIN)]
     {
-        let (start, wanted) =
-            (complete_cluster(&with_ingress(masters, before)), with_ingress(masters, after));
+        let start = complete_cluster(&with_ingress(masters, before));
+        let wanted = with_ingress(masters, after);
         let whole = plan(&wanted, &start);
         let position = |what: fn(&Action) -> bool| whole.steps.iter().position(|step| what(&step.action));
         let set_up = position(|action| matches!(action, Action::SetUp(_) | Action::RollOut(_)));
@@ -93,7 +93,8 @@ fn a_rule_to_another_port_or_with_another_protocol_is_an_obstacle() {
         let mut observed = complete_cluster(&with_ingress(1, OFF));
         let rule =
             observed.load_balancer_rules.iter_mut().find(|rule| rule.public_port == 80).expect("a rule");
-        (rule.private_port, rule.is_tcp) = (private_port, is_tcp);
+        rule.private_port = private_port;
+        rule.is_tcp = is_tcp;
         blocked(&plan(&with_ingress(1, ON), &observed), "public port 80 ");
     }
 }

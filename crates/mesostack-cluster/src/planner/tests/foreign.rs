@@ -96,7 +96,8 @@ fn unmanaged_rules_of_another_address_are_removed_before_it() {
     let wanted = desired(1, 1);
     let mut observed = complete_cluster(&wanted);
     let before = observed.clone();
-    let (other, address) = (Id::from("a"), "198.18.0.11".parse().expect("an address"));
+    let other = Id::from("a");
+    let address = "198.18.0.11".parse().expect("an address");
     observed.public_addresses.push(PublicAddress { id: other.clone(), address, source_nat: false });
     let forward = PortForwardingRule {
         id: Id::from("f"),

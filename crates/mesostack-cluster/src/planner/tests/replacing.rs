@@ -135,7 +135,8 @@ fn agent_waits_while_another_machine_has_its_address() {
         desired_from_toml(&format!("masters = 1\nagents = {agents}\nfirst_agent = 101"), "\"10.0.0.0/8\"")
     };
     let mut observed = complete_cluster(&desired(1, 3));
-    let (host_name, machine) = ("mesos-agent-1".to_owned(), observed.machines[1].reference.id.clone());
+    let host_name = "mesos-agent-1".to_owned();
+    let machine = observed.machines[1].reference.id.clone();
     simulate_step(&desired(1, 3), &mut observed, &Action::Destroy(Destroy { host_name, machine }));
     let now = plan(&moved(3), &observed);
     assert!(now.obstacles.is_empty(), "{now}");

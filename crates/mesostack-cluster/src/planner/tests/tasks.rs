@@ -6,7 +6,8 @@ use super::*;
 use crate::Desired;
 
 fn with_tasks(mut wanted: Desired) -> Desired {
-    let (user, role) = ("nobody".to_owned(), "marathon".to_owned());
+    let user = "nobody".to_owned();
+    let role = "marathon".to_owned();
     wanted.spec.tasks =
         Some(Tasks { users: [].into(), limits: true, docker: true, user, role, registry_logins: None });
     wanted

@@ -126,9 +126,11 @@ impl ResumeTasks {
             .iter()
             .filter(|node| !run.known().failed.contains(&run.host_name(node)))
             .collect::<Vec<_>>();
-        let (deadline, first_seen) = (Instant::now() + run.engine.limits.health, Cell::new(None));
+        let deadline = Instant::now() + run.engine.limits.health;
+        let first_seen = Cell::new(None);
         let check = async || {
-            let (registered, now) = (run.registered_agents().await?, Instant::now());
+            let registered = run.registered_agents().await?;
+            let now = Instant::now();
             let found = agents
                 .iter()
                 .filter_map(|node| Some((*node, registered.get(&node.address)?)))

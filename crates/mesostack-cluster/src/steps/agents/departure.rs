@@ -105,7 +105,8 @@ impl RunContext<'_> {
         };
         let wait = Wait { wake: Some(&away.returned), when_stopped, ..self.wait(work, Some(agent)) };
         let mut last = away.last.lock().await;
-        let (mut may_reuse, mut unhealthy_since) = (true, None);
+        let mut may_reuse = true;
+        let mut unhealthy_since = None;
         let check = async || {
             wait.check_not_stopped()?;
             if way == Way::Upgrade && self.engine.departures.is_closed() {
@@ -147,7 +148,9 @@ impl RunContext<'_> {
         way: Way,
         before: Option<Capacity>,
     ) -> Result<(Instant, Capacity), StepError> {
-        let (nodes, masters, away) = (self.nodes()?, self.reachable_masters(), self.agents_away.addresses());
+        let nodes = self.nodes()?;
+        let masters = self.reachable_masters();
+        let away = self.agents_away.addresses();
         if way == Way::NewId {
             let capacity = Capacity::of(nodes.agent_resources(&masters).await.unwrap_or_default());
             return Ok((Instant::now(), capacity.after(before, &away)));

@@ -53,9 +53,10 @@ impl StepKind for RestoreInstances {
         run.moves.mover().resume(Instant::now());
         run.take_back_moves(work, None).await?;
         let mover = run.moves.mover();
-        match mover.can_rest() {
-            true => Ok(None),
-            false => Err(StepError::InstancesNotRestored { waits_for: mover.waits_for().to_owned() }),
+        if mover.can_rest() {
+            Ok(None)
+        } else {
+            Err(StepError::InstancesNotRestored { waits_for: mover.waits_for().to_owned() })
         }
     }
 
@@ -149,9 +150,12 @@ impl RunContext<'_> {
         self.moves.mover().depart(address, departure, Instant::now());
         // After another step's failure, an agent that this one waits for may never return.
         let is_cancelled = || !departure.is_marked && self.engine.departures.is_closed();
-        let has_ended = |mover: &Mover| match mover.is_free(address) {
-            true => mover.can_rest() || mover.failure().is_some(),
-            false => mover.failure().is_some() || is_cancelled(),
+        let has_ended = |mover: &Mover| {
+            if mover.is_free(address) {
+                mover.can_rest() || mover.failure().is_some()
+            } else {
+                mover.failure().is_some() || is_cancelled()
+            }
         };
         self.follow_moves(work, Some(agent), has_ended).await?;
         if self.moves.mover().is_free(address) {
@@ -255,7 +259,8 @@ impl RunContext<'_> {
         if asked_at.is_some_and(|at| at.elapsed() < POLL_INTERVAL) {
             return Ok(false);
         }
-        let (nodes, masters) = (self.nodes()?, self.reachable_masters());
+        let nodes = self.nodes()?;
+        let masters = self.reachable_masters();
         let mut workloads = nodes.workloads(&masters).await;
         if let Some(workloads) = &mut workloads {
             self.try_routed_ports(nodes, &masters, workloads).await;
@@ -287,9 +292,10 @@ impl RunContext<'_> {
         let Some(ingress) = &self.desired.spec.ingress else { return };
         let ports = self.moves.mover().ports_to_try(workloads, ingress);
         let addresses = ports.iter().map(|port| port.address).collect::<Vec<_>>();
-        let accepted = match addresses.is_empty() {
-            true => Some(Vec::new()),
-            false => nodes.accept_connections(masters, &addresses).await,
+        let accepted = if addresses.is_empty() {
+            Some(Vec::new())
+        } else {
+            nodes.accept_connections(masters, &addresses).await
         };
         match (&mut workloads.run_specs, accepted) {
             (Some(run_specs), Some(accepted)) => {
@@ -305,9 +311,10 @@ impl RunContext<'_> {
         let is_missing = self.record.read(|record| !tags.iter().all(|tag| record.has_tag(tag)));
         let mut obsolete = self.record.keys(TagKind::Move);
         obsolete.retain(|key| prunes && tags.iter().all(|(wanted, _)| wanted != key));
-        match is_missing || !obsolete.is_empty() {
-            true => self.update_tags(work, &tags, &obsolete).await.map(|()| true),
-            false => Ok(false),
+        if is_missing || !obsolete.is_empty() {
+            self.update_tags(work, &tags, &obsolete).await.map(|()| true)
+        } else {
+            Ok(false)
         }
     }
 }

@@ -32,10 +32,11 @@ impl RunContext<'_> {
         if at.node.role != Role::Agent {
             return Ok(false);
         }
-        let (nodes, node) = (self.nodes()?, &at.node);
+        let nodes = self.nodes()?;
         let deadline = || Instant::now() + self.engine.limits.set_up;
         let known = nodes.agent_info(at, deadline()).await?;
         let after = AgentInfo::from_configuration(configuration);
+        let node = &at.node;
         let why = match restart_effect(&AgentInfo::from_environment_file(&known), &after) {
             _ if known.lines().any(|line| line == node::NEW_ID_PENDING) => {
                 "an interrupted run has started it".to_owned()

@@ -55,7 +55,8 @@ impl StepKind for SpreadInstances {
 impl RunContext<'_> {
     /// Spreads the applications of each agent once. Returns the step's detail, or the reason why an application is left on one agent.
     async fn spread_instances(&self, work: &Work) -> Result<Result<Option<String>, String>, StepError> {
-        let (mut tried, mut spread) = (BTreeSet::new(), Vec::new());
+        let mut tried = BTreeSet::new();
+        let mut spread = Vec::new();
         loop {
             let workloads = self.nodes()?.workloads(&self.reachable_masters()).await;
             let Some(workloads) = workloads.filter(|workloads| workloads.run_specs.is_some()) else {
@@ -66,9 +67,10 @@ impl RunContext<'_> {
                 .partition(|one| one.can_spread && !tried.contains(&one.agent));
             if next.is_empty() {
                 let left = join_first_few(left.into_iter().map(|one| one.id));
-                return Ok(match left.is_empty() {
-                    true => Ok((!spread.is_empty()).then(|| join_first_few(spread))),
-                    false => Err(format!("no extra instance can start on another agent for {left}")),
+                return Ok(if left.is_empty() {
+                    Ok((!spread.is_empty()).then(|| join_first_few(spread)))
+                } else {
+                    Err(format!("no extra instance can start on another agent for {left}"))
                 });
             }
             let agents = next.iter().map(|one| one.agent).collect::<BTreeSet<_>>().into_iter();

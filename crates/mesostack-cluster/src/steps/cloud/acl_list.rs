@@ -38,8 +38,9 @@ impl StepKind for ProvideAclList {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let (engine, cluster) = (&run.engine, run.desired.cluster());
+        let cluster = run.desired.cluster();
         let description = identity::description(cluster);
+        let engine = &run.engine;
         let find = async || {
             let lists = engine.client.list(&ListNetworkAclLists::new().vpc_id(&self.vpc.id)).await?;
             Ok(lists.into_iter().filter(|list| list.description == description).map(|list| list.id).min())

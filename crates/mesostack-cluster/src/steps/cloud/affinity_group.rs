@@ -42,11 +42,12 @@ impl StepKind for CreateAffinityGroup {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let (name, client) = (&self.name, &run.engine.client);
         let description = identity::description(run.desired.cluster());
         let kind =
             if self.non_strict { resource::NON_STRICT_HOST_ANTI_AFFINITY } else { identity::ANTI_AFFINITY };
+        let name = &self.name;
         let command = resource::CreateAffinityGroup::new(name, kind).description(&description);
+        let client = &run.engine.client;
         let find = async || {
             let groups = client.list(&ListAffinityGroups::new().name(name)).await?;
             match groups.into_iter().next() {

@@ -134,7 +134,7 @@ impl RunContext<'_> {
         work: &Work,
         address: Ipv4Addr,
     ) -> Result<PublicIpAddress, StepError> {
-        let (engine, network) = (&self.engine, self.network_id()?);
+        let network = self.network_id()?;
         let find = async || {
             Ok(self.addresses(&network).await?.into_iter().find(|own| {
                 own.ip_address == Some(address)
@@ -142,6 +142,7 @@ impl RunContext<'_> {
             }))
         };
         let command = self.network_kind().acquire_address(&network).ip_address(address);
+        let engine = &self.engine;
         let acquire = async || engine.run_network_job(&command).await;
         match engine.create_once_if(work, async || Ok(()), (OnDuplicate::Created, &find), acquire).await {
             // A repeated call is refused for lack of capacity.

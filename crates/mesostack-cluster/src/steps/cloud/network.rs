@@ -223,7 +223,8 @@ impl DeleteNetwork {
 
     /// Takes the network from the cluster, so that the next apply creates another one, and tells the user what stays.
     async fn leave(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let (engine, id) = (&run.engine, &self.network);
+        let engine = &run.engine;
+        let id = &self.network;
         if !self.is_left(run) {
             // The display text decides, whatever tags an interrupted run leaves.
             let command = resource::UpdateNetwork::new(id)
@@ -261,9 +262,10 @@ impl RunContext<'_> {
             let is_changing = |machine: &resource::VirtualMachine| {
                 MachineState::of(machine.state.as_str()) == MachineState::Changing
             };
-            Ok(match NetworkState::of(state).is_changing(|| machines.iter().any(is_changing)) {
-                true => Check::in_state("the network", state, began, self.engine.limits.network),
-                false => Check::Done(()),
+            Ok(if NetworkState::of(state).is_changing(|| machines.iter().any(is_changing)) {
+                Check::in_state("the network", state, began, self.engine.limits.network)
+            } else {
+                Check::Done(())
             })
         };
         self.wait(work, None).until(check).await

@@ -53,9 +53,11 @@ impl StepKind for Deploy {
 
     fn line(&self) -> Option<(Sign, String)> {
         let Self { host_name, node, size, .. } = self;
-        let (address, offering, template) = (node.address, &self.offering.name, &self.template.name);
+        let address = node.address;
         let group = node.group.as_ref().map(|group| format!("group {group}, ")).unwrap_or_default();
         let size = if size.is_empty() { String::new() } else { format!(" with {size}") };
+        let offering = &self.offering.name;
+        let template = &self.template.name;
         Some((
             Sign::Add,
             format!("virtual machine {host_name} {address} ({group}{offering}{size}, {template})"),
@@ -156,7 +158,8 @@ impl DeployProgress {
     fn rename(&mut self, host_name: &str) {
         self.substitute += 1;
         self.name = record::substitute_name(host_name, self.substitute);
-        (self.attempt, self.may_be_created) = (1, false);
+        self.attempt = 1;
+        self.may_be_created = false;
     }
 }
 
@@ -176,9 +179,10 @@ impl RunContext<'_> {
         step: &Deploy,
         starts: bool,
     ) -> Result<(MachineState, String), StepError> {
-        let (state, how) = match self.reinstall(work, step).await? {
-            true => (MachineState::Stopped, ", reinstalled"),
-            false => (self.create_machine(work, step, starts).await?, ""),
+        let (state, how) = if self.reinstall(work, step).await? {
+            (MachineState::Stopped, ", reinstalled")
+        } else {
+            (self.create_machine(work, step, starts).await?, "")
         };
         let address = match self.at_its_address(&step.host_name, &step.node).address {
             address if address == step.node.address => address.to_string(),
@@ -196,9 +200,12 @@ impl RunContext<'_> {
         step: &Deploy,
         starts: bool,
     ) -> Result<MachineState, StepError> {
-        let (network, host_name) = (self.network_id()?, step.host_name.as_str());
+        let network = self.network_id()?;
+        let host_name = step.host_name.as_str();
         let exists = |state| !matches!(state, MachineState::Failed | MachineState::BeingDestroyed);
-        let (name, node, began) = (host_name.to_owned(), step.node.clone(), Instant::now());
+        let name = host_name.to_owned();
+        let node = step.node.clone();
+        let began = Instant::now();
         let in_file = self.desired.spec.node(node.role, node.number).map(|node| node.address);
         let mut progress =
             DeployProgress { attempt: 1, may_be_created: false, began, name, node, substitute: 0 };
@@ -258,7 +265,8 @@ impl RunContext<'_> {
                 if progress.node.role == Role::Agent {
                     return self.try_substitute(host_name, progress, error).map(|()| None);
                 }
-                let (host_name, address) = (host_name.to_owned(), progress.node.address);
+                let host_name = host_name.to_owned();
+                let address = progress.node.address;
                 if self.observed.surroundings.has_redundant_routers {
                     return Err(StepError::AddressRefused { host_name, address });
                 } else if !self.may_expunge().await? {
@@ -276,15 +284,17 @@ impl RunContext<'_> {
             }
             // A machine that is being expunged is not listed, and keeps its name until it is gone.
             DeployRecord::Nothing if verdict == Verdict::Adopt => {
-                let limit = match progress.may_be_created || self.may_expunge().await? {
-                    true => self.engine.limits.short_job,
-                    false => LIST_DELAY,
+                let limit = if progress.may_be_created || self.may_expunge().await? {
+                    self.engine.limits.short_job
+                } else {
+                    LIST_DELAY
                 };
                 if progress.began.elapsed() >= limit {
                     self.check_name_in_other_networks(network, host_name).await?;
-                    return match progress.may_be_created {
-                        true => Err(error.into()),
-                        false => self.try_substitute(host_name, progress, error).map(|()| None),
+                    return if progress.may_be_created {
+                        Err(error.into())
+                    } else {
+                        self.try_substitute(host_name, progress, error).map(|()| None)
                     };
                 }
                 self.engine.emit_waiting(work, "an earlier machine to release the name");
@@ -346,8 +356,10 @@ impl RunContext<'_> {
 
     /// Returns the command that deploys the step's machine at the address of `node`. It still lacks the machine's name.
     fn deploy_command(&self, step: &Deploy, node: &Node) -> Result<DeployVirtualMachine, StepError> {
-        let (spec, host_name, template) = (&self.desired.spec, &step.host_name, &step.template.id);
-        let (zone, network) = (self.zone_id()?, self.network_id()?);
+        let zone = self.zone_id()?;
+        let network = self.network_id()?;
+        let host_name = &step.host_name;
+        let template = &step.template.id;
         let user_data = self.user_data(host_name, node, template)?;
         let known = self.known();
         let mut command = DeployVirtualMachine::new(zone, &step.offering.id)
@@ -357,6 +369,7 @@ impl RunContext<'_> {
             .user_data(user_data)
             .details(step.size.details())
             .network_ids([&network]);
+        let spec = &self.desired.spec;
         command.key_pair = spec.access.used_key_pair().map(str::to_owned);
         command.root_disk_size = spec.cluster.root_disk_of(node).1.map(|size| size.gib());
         if !step.apart {

@@ -58,9 +58,10 @@ impl CreateDataDisk {
     async fn create(&self, run: &RunContext<'_>, work: &Work) -> Result<Id, StepError> {
         let offering = self.offering.as_ref().ok_or_else(|| StepError::unknown("the disk offering"))?;
         let zone = run.observed.catalogue.zone.as_ref().ok_or_else(|| StepError::unknown("the zone"))?;
-        let (engine, name) = (&run.engine, data_disks::name_of(&self.host_name));
+        let name = data_disks::name_of(&self.host_name);
         let mut command = CreateVolume::new(&name).zone_id(&zone.id).disk_offering_id(&offering.id);
         command.size = self.is_custom.then_some(self.size_gib);
+        let engine = &run.engine;
         let find = async || {
             let volumes = engine.client.list(&ListVolumes::new().name(&name).zone_id(&zone.id)).await?;
             let found = DataDisks::among(run.desired.cluster(), &volumes).by_agent.remove(&self.host_name);
@@ -192,7 +193,7 @@ impl RunContext<'_> {
     /// Attaches the disk that the agent's machine mounts, if it has one.
     pub(super) async fn attach_data_disk(&self, work: &Work, host_name: &str) -> Result<(), StepError> {
         let Some(disk) = self.mounted_data_disk(host_name) else { return Ok(()) };
-        let (engine, machine) = (&self.engine, self.machine_id(host_name)?);
+        let machine = self.machine_id(host_name)?;
         match self.observed.data_disks.by_agent.get(host_name) {
             Some(observed) if observed.reference.id == disk && observed.is_attached_to(&machine) => {
                 return Ok(());
@@ -200,6 +201,7 @@ impl RunContext<'_> {
             _ => self.detach_from_earlier_machine(work, host_name, &disk).await?,
         }
         let command = AttachVolume::new(&disk, &machine);
+        let engine = &self.engine;
         let attach = async || engine.run_job(&command, JobLength::Long).await.map(drop);
         self.change_attachment(work, &disk, |now| now.is_attached_to(&machine), attach).await
     }
@@ -217,7 +219,8 @@ impl RunContext<'_> {
         if self.fetch_data_disk(disk).await?.as_ref().is_none_or(is_detached) {
             return Ok(());
         }
-        let (engine, command) = (&self.engine, DetachVolume::new(disk));
+        let engine = &self.engine;
+        let command = DetachVolume::new(disk);
         let detach = async || engine.run_job(&command, JobLength::Long).await.map(drop);
         self.change_attachment(work, disk, is_detached, detach).await
     }

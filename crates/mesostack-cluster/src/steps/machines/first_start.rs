@@ -61,7 +61,8 @@ impl RunContext<'_> {
     /// Waits until the router runs, or until it is not expected any longer. These polls take the place of the polls of the
     /// first machine's job, which cannot succeed before.
     async fn poll_until_implemented(&self, work: &Work) -> Result<(), StepError> {
-        let (command, began) = (ListNetworks::new().id(self.network_id()?), Instant::now());
+        let command = ListNetworks::new().id(self.network_id()?);
+        let began = Instant::now();
         // A poll that fails says nothing about the router.
         let has_begun = AtomicBool::new(false);
         let check = async || {

@@ -28,7 +28,7 @@ impl RunContext<'_> {
     ///
     /// Returns false if the node has none. One that cannot be reinstalled is destroyed first.
     pub(super) async fn reinstall(&self, work: &Work, step: &Deploy) -> Result<bool, StepError> {
-        let (host_name, node, template) = (step.host_name.as_str(), &step.node, &step.template.id);
+        let host_name = step.host_name.as_str();
         let Some(id) = self.known().retired.remove(host_name) else { return Ok(false) };
         let Some(listed) = self.find_machine(work, &id).await? else { return Ok(false) };
         let is_substitute = record::is_substitute(&listed, host_name);
@@ -38,6 +38,7 @@ impl RunContext<'_> {
             // Somebody has started it. A restore would start it again, with the old user-data.
             self.stop_if(work, &id, &async || Ok(())).await?;
         }
+        let node = &step.node;
         let keeps_address = is_substitute && node.role == Role::Agent;
         let node = Node {
             address: machine.address.filter(|_| keeps_address).unwrap_or(node.address),
@@ -52,6 +53,7 @@ impl RunContext<'_> {
         {
             return self.free_and_destroy(work, &id).await.map(|()| false);
         }
+        let template = &step.template.id;
         let refusal = self.restore(work, &id, template, size).await?;
         if refusal.is_some() || !self.has_root_disk(work, &id, template, size).await? {
             let why = refusal.unwrap_or_else(|| "its new root disk has another size".to_owned());
@@ -90,8 +92,9 @@ impl RunContext<'_> {
         template: &Id,
         size: Option<DiskSize>,
     ) -> Result<Option<String>, StepError> {
-        let (engine, mut command) = (&self.engine, RestoreVirtualMachine::new(id).template_id(template));
+        let mut command = RestoreVirtualMachine::new(id).template_id(template);
         command.root_disk_size = size.map(DiskSize::gib);
+        let engine = &self.engine;
         let restore = async || engine.run_job(&command, JobLength::Long).await;
         // No list shows whether a restore from the same template has happened, so it is repeated after a lost reply.
         match engine.create_once(work, async || Ok(None), restore).await {
@@ -116,8 +119,8 @@ impl RunContext<'_> {
             return Ok(false);
         };
         self.record.note_root_disk(root.created);
-        let (gib, least) =
-            (root.size.div_ceil(1 << 30), self.observed.catalogue.template_sizes.get(template));
+        let gib = root.size.div_ceil(1 << 30);
+        let least = self.observed.catalogue.template_sizes.get(template);
         Ok(size.map_or(least.is_none_or(|least| gib >= *least), |size| gib == size.gib()))
     }
 }

@@ -48,8 +48,9 @@ impl StepKind for CopySnapshot {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let zone = run.observed.catalogue.zone.as_ref().ok_or_else(|| StepError::unknown("the zone"))?;
-        let (engine, name, began) =
-            (&run.engine, data_disks::name_of_copy(&self.agent, &self.snapshot.id), Instant::now());
+        let engine = &run.engine;
+        let name = data_disks::name_of_copy(&self.agent, &self.snapshot.id);
+        let began = Instant::now();
         let check = async || {
             let mut copies = engine.client.list(&ListVolumes::new().name(&name).zone_id(&zone.id)).await?;
             copies.retain(|copy| data_disks::agent_of_unused_copy(copy).is_some());
@@ -167,7 +168,8 @@ impl RunContext<'_> {
         command: &C,
         is_done: fn(&Volume) -> bool,
     ) -> Result<(), StepError> {
-        let (engine, list) = (&self.engine, ListVolumes::new().id(disk));
+        let engine = &self.engine;
+        let list = ListVolumes::new().id(disk);
         let find =
             async || Ok::<_, StepError>(engine.client.list(&list).await?.iter().all(is_done).then_some(()));
         if find().await?.is_some() {

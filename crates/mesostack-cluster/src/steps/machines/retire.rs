@@ -36,7 +36,8 @@ impl RunContext<'_> {
         id: &Id,
         check: &impl AsyncFn() -> Result<(), StepError>,
     ) -> Result<(), StepError> {
-        let (engine, command) = (&self.engine, StopVirtualMachine::new(id));
+        let engine = &self.engine;
+        let command = StopVirtualMachine::new(id);
         let stop = async || engine.run_job(&command, JobLength::Long).await;
         engine.create_once_if(work, check, (OnDuplicate::Refused, async || Ok(None)), stop).await.map(drop)
     }

@@ -55,7 +55,8 @@ impl StepKind for SetSnapshotPolicy {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let disk = run.mounted_data_disk(&self.agent).ok_or_else(|| StepError::unknown("the data disk"))?;
-        let (client, interval) = (&run.engine.client, self.interval);
+        let client = &run.engine.client;
+        let interval = self.interval;
         let command = CreateSnapshotPolicy::new(
             disk,
             interval.name().to_uppercase(),
@@ -129,7 +130,8 @@ impl StepKind for TakeSnapshot {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let (engine, began) = (&run.engine, Instant::now());
+        let engine = &run.engine;
+        let began = Instant::now();
         let list = async || engine.client.list(&ListSnapshots::new().volume_id(&self.disk.id)).await;
         // CloudStack takes one snapshot of a volume at a time. A policy or a killed run can have begun another snapshot.
         let is_idle = async || {
@@ -200,7 +202,8 @@ impl StepKind for DeleteSnapshot {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let (engine, id) = (&run.engine, &self.snapshot.id);
+        let engine = &run.engine;
+        let id = &self.snapshot.id;
         let find = async || {
             absent_as_found(engine.client.list(&ListSnapshots::new().id(id)).await.map(|all| all.is_empty()))
         };

@@ -186,7 +186,8 @@ impl RunContext<'_> {
         work: &Work,
         id: &Id,
     ) -> Result<MachineState, StepError> {
-        let (began, limit) = (Instant::now(), self.engine.limits.long_job);
+        let began = Instant::now();
+        let limit = self.engine.limits.long_job;
         let check = async || {
             let machine = self.find_machine(work, id).await?;
             let Some(machine) = machine else { return Ok(Check::Done(MachineState::BeingDestroyed)) };

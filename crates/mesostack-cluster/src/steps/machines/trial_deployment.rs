@@ -43,9 +43,10 @@ impl RunContext<'_> {
         machines: &[&WantedMachine],
         with_disks: bool,
     ) -> Result<(), StepError> {
-        let (desired, observed) = (&self.desired, self.observed);
+        let observed = self.observed;
         let replaced = machines.iter().find(|wanted| observed.counted_machine(&wanted.host_name).is_some());
         let Some(replaced) = replaced.filter(|_| !observed.allowance.is_complete()) else { return Ok(()) };
+        let desired = &self.desired;
         let needs = Needs::of_account((desired, observed), machines, self.may_expunge().await?);
         let needs = needs.with_data_disks(desired, observed, if with_disks { machines } else { &[] });
         let disk_gib = desired.new_data_disk_gib(replaced, observed).filter(|_| with_disks);

@@ -55,7 +55,8 @@ impl RunContext<'_> {
     /// Reads the status of the first `count` masters. A master that does not exist, or whose host key is not known, counts as
     /// missing.
     pub(super) async fn masters_status(&self, count: u16) -> Result<Status, StepError> {
-        let (mut existing, mut missing) = (Vec::new(), Vec::new());
+        let mut existing = Vec::new();
+        let mut missing = Vec::new();
         // Masters that leave are not among the wanted ones.
         for node in (1..=count).filter_map(|number| self.desired.spec.node(Role::Master, number)) {
             match self.endpoint(&node) {

@@ -157,9 +157,10 @@ impl RunContext<'_> {
             }
             serving = stage.ensemble.masters;
             // Another master may join only when all masters in service know the newest one.
-            let known_to_all = match pair {
-                true => at == 1,
-                false => stage.nodes.iter().all(|node| node.number < stage.ensemble.masters),
+            let known_to_all = if pair {
+                at == 1
+            } else {
+                stage.nodes.iter().all(|node| node.number < stage.ensemble.masters)
             };
             if known_to_all && at + 1 < stages.len() {
                 self.mark_master_added(work, stage).await?;
@@ -216,9 +217,10 @@ impl RunContext<'_> {
                 let leaves_no_marathon = restarts.zookeeper
                     && started_at.elapsed() < MARATHON_TIMEOUT
                     && status.leaves_marathon_without_a_leader(&left[at].name());
-                let can_restart = match leaves_no_marathon {
-                    true => Err("no other Marathon answers yet".to_owned()),
-                    false => self.can_restart(&status, &left[at], serving),
+                let can_restart = if leaves_no_marathon {
+                    Err("no other Marathon answers yet".to_owned())
+                } else {
+                    self.can_restart(&status, &left[at], serving)
                 };
                 match can_restart {
                     Ok(()) => return Ok(Check::Done(left.remove(at))),

@@ -33,7 +33,8 @@ impl RunContext<'_> {
 
     /// Waits until another master serves routes, if this one does. A bad image would otherwise end them on all masters in turn.
     async fn wait_for_another_ingress(&self, work: &Work, at: &NodeEndpoint) -> Result<(), StepError> {
-        let (nodes, mut others) = (self.nodes()?, self.reachable_masters());
+        let nodes = self.nodes()?;
+        let mut others = self.reachable_masters();
         others.retain(|other| other.node != at.node);
         let deadline = Instant::now() + self.engine.limits.health;
         let check = async || {
@@ -100,7 +101,8 @@ mod tests {
             is_running,
             ..Instance::default()
         });
-        let (kind, id) = (DefinitionKind::Pod, "/pod".to_owned());
+        let kind = DefinitionKind::Pod;
+        let id = "/pod".to_owned();
         let pod = [RunSpec {
             kind,
             id: id.clone(),

@@ -30,7 +30,8 @@ impl RunContext<'_> {
         let is_adopted =
             self.observed.machine(host_name).is_some_and(|machine| self.observed.is_adopted(machine));
         let Some(node) = self.replaced_master(host_name).filter(|_| !is_adopted) else { return Ok(()) };
-        let (name, masters) = (node.name(), self.desired.spec.cluster.masters);
+        let name = node.name();
+        let masters = self.desired.spec.cluster.masters;
         let mut status = self.masters_status(masters).await?;
         if status.transferable_leaders(&name) == [Unit::MesosMaster].into() {
             status = self.restart_standby(work, node, &[Unit::Marathon], status).await?;
@@ -57,8 +58,8 @@ impl RunContext<'_> {
     fn outdated_marathon_leader(&self, status: &Status) -> Option<&Node> {
         let name = status.leading_marathon.as_ref().filter(|name| !status.leads_zookeeper(name))?;
         let master = self.desired.masters().find(|master| master.node.name() == *name)?;
-        let (machine, image) =
-            (self.observed.machine(&master.host_name)?, self.observed.catalogue.template.as_ref()?);
+        let machine = self.observed.machine(&master.host_name)?;
+        let image = self.observed.catalogue.template.as_ref()?;
         (machine.template.id != image.id && !self.observed.is_adopted(machine)).then_some(&master.node)
     }
 
@@ -93,8 +94,8 @@ impl RunContext<'_> {
 
     /// Waits a limited time until all that served `before` serves again. Returns the last status.
     async fn wait_for_return(&self, work: &Work, before: &Status) -> Result<Status, StepError> {
-        let (masters, deadline) =
-            (u16::try_from(before.masters.len()).unwrap_or(u16::MAX), Instant::now() + TIMEOUT);
+        let masters = u16::try_from(before.masters.len()).unwrap_or(u16::MAX);
+        let deadline = Instant::now() + TIMEOUT;
         let check = async || match self.masters_status(masters).await? {
             status if status.serves_like(before) => Ok(Check::Done(status)),
             status => Ok(Check::Again(STATUS_INTERVAL, String::new(), Deadline::At(deadline, Ok(status)))),

@@ -67,8 +67,8 @@ impl RunContext<'_> {
         if self.desired.changes.only.is_some() {
             return Ok(None);
         }
-        let (role, deadline) =
-            (node::marathon_role(&self.desired.spec), Instant::now() + self.engine.limits.health);
+        let role = node::marathon_role(&self.desired.spec);
+        let deadline = Instant::now() + self.engine.limits.health;
         let moved = node::move_applications(self.nodes()?, &self.reachable_masters(), role, deadline).await?;
         Ok((!moved.is_empty()).then(|| format!("restarting with the role {role}: {}", join_first_few(moved))))
     }

@@ -58,8 +58,9 @@ impl StepKind for InitializeRegistry {
             Some(Ok(run.initializer_tag(host_name).ok()?))
         });
         let mut answers = answers.collect::<FuturesUnordered<_>>();
-        let (mut tags, mut until) = (Vec::new(), limit);
+        let mut until = limit;
         let mut refused = None;
+        let mut tags = Vec::new();
         while let Ok(Some(answer)) = timeout_at(until, answers.next()).await {
             match answer {
                 Some(Ok(tag)) => tags.push(tag),
@@ -70,7 +71,8 @@ impl StepKind for InitializeRegistry {
                 until = limit.min(Instant::now() + LATE_MASTERS_TIMEOUT);
             }
         }
-        let (there, masters) = (tags.len(), self.host_names.len());
+        let there = tags.len();
+        let masters = self.host_names.len();
         if let Some(refused) = refused.filter(|_| there < needed) {
             return Err(refused.into());
         }

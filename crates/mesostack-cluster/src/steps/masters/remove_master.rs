@@ -161,7 +161,9 @@ impl Removal<'_, '_> {
     /// Moves the leaders to the master that is configured last, all within one gap of Marathon's API. Does nothing if the order
     /// of the restarts causes no more gaps. Returns true if Mesos has elected another leader without the leaving replica.
     async fn move_leaders(&mut self, mut status: Status) -> Result<bool, StepError> {
-        let (run, leaving, others) = (self.run, self.leaving, self.others.clone());
+        let run = self.run;
+        let leaving = self.leaving;
+        let others = self.others.clone();
         let find =
             |leads: &dyn Fn(&str) -> bool| others.iter().chain([leaving]).find(|node| leads(&node.name()));
         let mesos = find(&|name| status.leading_master.as_deref() == Some(name));
@@ -171,7 +173,8 @@ impl Removal<'_, '_> {
         let last = zookeeper.number.min(leaving.number - 1 - u16::from(self.keeps_list()));
         let is_early = |leader: Option<&Node>| leader.is_some_and(|node| node.number != last);
         let needs_election = !restarts_mesos(Ensemble::of(leaving.number - 1));
-        let (moves_zookeeper, moves_mesos) = (zookeeper.number != last, needs_election || is_early(mesos));
+        let moves_zookeeper = zookeeper.number != last;
+        let moves_mesos = needs_election || is_early(mesos);
         let are_apart = is_early(mesos) && is_early(marathon) && mesos != marathon;
         if !(needs_election || moves_zookeeper || are_apart || [mesos, marathon].contains(&Some(leaving))) {
             return Ok(false);
@@ -184,9 +187,10 @@ impl Removal<'_, '_> {
             status = run.restart_standby(self.work, node, &standbys, status).await?;
         }
         // A leading Marathon exits with Mesos' leader. If it stopped earlier, its successor would exit too.
-        match moves_zookeeper || marathon != Some(leaving) {
-            true => self.stop_services(!moves_zookeeper).await?,
-            false => self.stop(&[Unit::MesosMaster]).await?,
+        if moves_zookeeper || marathon != Some(leaving) {
+            self.stop_services(!moves_zookeeper).await?
+        } else {
+            self.stop(&[Unit::MesosMaster]).await?
         }
         let stopped = self.wait_for_others().await?;
         let next_to_leave =
@@ -199,10 +203,8 @@ impl Removal<'_, '_> {
             run.try_restart(node, &[Unit::MesosMaster].into()).await?;
         }
         // All instances are starting, and the first one leads.
-        let (late, units) = (
-            early().filter(|node| moves_zookeeper && status.marathon_answers(&node.name())),
-            [Unit::Marathon].into(),
-        );
+        let late = early().filter(|node| moves_zookeeper && status.marathon_answers(&node.name()));
+        let units = [Unit::Marathon].into();
         try_join_all(late.map(|node| run.try_restart(node, &units)).collect::<Vec<_>>()).await?;
         Ok(self.wait_for_others().await?.leading_master != stopped.leading_master)
     }
@@ -240,9 +242,10 @@ impl Removal<'_, '_> {
     /// Stops Mesos and Marathon of the leaving master for good, and its ZooKeeper server unless it `votes`. The gateway
     /// runs to the end, since the load balancer still sends requests there.
     async fn stop_services(&mut self, votes: bool) -> Result<(), StepError> {
-        let stopped = match votes {
-            true => &[Unit::MesosMaster, Unit::Marathon][..],
-            false => &[Unit::MesosMaster, Unit::Marathon, Unit::ZooKeeper],
+        let stopped = if votes {
+            &[Unit::MesosMaster, Unit::Marathon][..]
+        } else {
+            &[Unit::MesosMaster, Unit::Marathon, Unit::ZooKeeper]
         };
         self.stop(stopped).await
     }
@@ -250,7 +253,8 @@ impl Removal<'_, '_> {
     async fn stop(&mut self, stopped: &[Unit]) -> Result<(), StepError> {
         let Some(at) = &self.at else { return Ok(()) };
         let facts = self.run.facts(self.host_name)?;
-        let (spec, ensemble) = (&self.run.desired.spec, Ensemble::of(self.leaving.number));
+        let spec = &self.run.desired.spec;
+        let ensemble = Ensemble::of(self.leaving.number);
         let configuration = node::render_with_ensemble(spec, ensemble, self.leaving, &facts).without(stopped);
         self.run.engine.emit_waiting_for_node(self.work, self.leaving, "its services to stop");
         self.deliver(at, &configuration).await?;
@@ -290,7 +294,8 @@ impl Removal<'_, '_> {
 
     /// Removes the next master to configure from `left`, and returns whether it leads Mesos. All others have to serve.
     async fn next_to_configure(&mut self, left: &mut Vec<Node>) -> Result<(Node, bool), StepError> {
-        let (wait, started_at) = (self.run.wait(self.work, None), Instant::now());
+        let wait = self.run.wait(self.work, None);
+        let started_at = Instant::now();
         let check = async || {
             let status = self.status_with_other_leader().await?;
             let order = |node: &Node| status.removal_order(&node.name());
@@ -327,7 +332,8 @@ impl Removal<'_, '_> {
 
     /// Configures a master for the smaller ensemble. If it `restarts`, its Mesos master does so whatever has changed.
     async fn configure(&self, node: &Node, ensemble: Ensemble, restarts: bool) -> Result<(), StepError> {
-        let (at, facts) = (self.run.endpoint(node)?, self.run.facts(&self.run.host_name(node))?);
+        let at = self.run.endpoint(node)?;
+        let facts = self.run.facts(&self.run.host_name(node))?;
         let render = |ensemble| node::render_with_ensemble(&self.run.desired.spec, ensemble, node, &facts);
         // The leaving master's ZooKeeper server and gateway still connect to this one.
         let configuration = render(ensemble).with_firewall_of(render(Ensemble::of(self.leaving.number)));
@@ -339,7 +345,8 @@ impl Removal<'_, '_> {
     }
 
     async fn wait_until_serving(&mut self, node: &Node) -> Result<(), StepError> {
-        let (run, work) = (self.run, self.work);
+        let run = self.run;
+        let work = self.work;
         let lacks = async || Ok(self.status_with_other_leader().await?.missing_for_vote(&node.name()));
         run.wait_for_node(work, node, STATUS_INTERVAL, lacks).await
     }

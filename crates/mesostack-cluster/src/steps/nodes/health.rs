@@ -99,9 +99,10 @@ impl StepKind for MarkSetUp {
             return Err(StepError::NothingToDo { why: "none of its nodes is healthy" });
         }
         // Until the masters have their marks, the next run configures them again, and so continues this.
-        let moved = match healthy.iter().any(|machine| machine.is_master()) {
-            true => run.move_applications().await?,
-            false => None,
+        let moved = if healthy.iter().any(|machine| machine.is_master()) {
+            run.move_applications().await?
+        } else {
+            None
         };
         let ensemble = Ensemble::of(run.desired.spec.cluster.masters);
         // The tags about replaced machines are needed until the new ones are set up.

@@ -78,7 +78,9 @@ impl RunContext<'_> {
         let writes = outdated.iter().map(|wanted| self.write_hosts_of(wanted, &lines)).collect::<Vec<_>>();
         let writes = stream::iter(writes).buffered(self.engine.limits.nodes.max(1));
         let results = writes.collect::<Vec<_>>().await;
-        let (mut marks, mut obsolete, mut failure) = (Vec::new(), Vec::new(), None);
+        let mut marks = Vec::new();
+        let mut obsolete = Vec::new();
+        let mut failure = None;
         for (wanted, result) in outdated.into_iter().zip(results) {
             match (result, mark(wanted)) {
                 (Ok(()), Some(mark)) => marks.push(tag(wanted, &mark)),

@@ -55,8 +55,8 @@ impl StepKind for AdmitOperators {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let operators = run.desired.operators(run.observed);
-        let (list, lines) =
-            (OperatorList::of(operators.clone()), operators.into_iter().filter_map(Operator::line));
+        let list = OperatorList::of(operators.clone());
+        let lines = operators.into_iter().filter_map(Operator::line);
         let lines = lines.collect::<Vec<_>>();
         // The operators are recorded first, so that `status` names each node that an interrupted run has not reached.
         // The nodes' tags go too: they would be valid again if the file's change were undone after an interruption.
@@ -67,7 +67,8 @@ impl StepKind for AdmitOperators {
         // Agents are first, since the way to an agent can lead through a master that is about to refuse the key in use.
         let wanted = self.host_names.iter().filter_map(|name| run.desired.machine(name));
         let (masters, agents): (Vec<_>, Vec<_>) = wanted.partition(|wanted| wanted.is_master());
-        let (mut reached, mut failure) = (Vec::new(), None);
+        let mut reached = Vec::new();
+        let mut failure = None;
         for nodes in [agents, masters] {
             let writes = nodes.iter().map(|wanted| run.admit(wanted, &lines)).collect::<Vec<_>>();
             let results =
@@ -87,7 +88,8 @@ impl StepKind for AdmitOperators {
 impl RunContext<'_> {
     /// Limits sshd of a new or reinstalled machine to the operators, before the machine gets any secret.
     pub(super) async fn admit_on_new_machine(&self, at: &NodeEndpoint) -> Result<(), StepError> {
-        let (name, operators) = (self.host_name(&at.node), self.desired.operators(self.observed));
+        let name = self.host_name(&at.node);
+        let operators = self.desired.operators(self.observed);
         let is_new = self.state_before(&name).is_none() || !self.observed.was_set_up(&name);
         let list = OperatorList::of(operators.clone());
         let is_reinstalled = self.observed.changes_of_others.reinstalled.contains(&name)

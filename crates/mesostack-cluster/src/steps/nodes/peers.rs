@@ -58,7 +58,8 @@ impl RunContext<'_> {
     /// start with a tunnel. Nodes that arrive during a publication share the next one.
     pub(crate) async fn exchange_keys(&self, work: &Work, at: &NodeEndpoint) -> Result<(), StepError> {
         let Some(protection) = self.protection.filter(|it| it.accepted.encryption) else { return Ok(()) };
-        let (host_name, generations) = (self.host_name(&at.node), protection.key_generations());
+        let host_name = self.host_name(&at.node);
+        let generations = protection.key_generations();
         let deadline = || Instant::now() + self.engine.limits.set_up;
         let keys = self.nodes()?.public_keys(at, &generations, deadline()).await?;
         let tags = generations.into_iter().zip(keys).map(|(generation, key)| {
@@ -98,7 +99,8 @@ impl RunContext<'_> {
         }
         let machines = self.known().machines.keys().cloned().collect::<BTreeSet<_>>();
         let mut list = self.record.read(|record| record.peer_list(|name| machines.contains(name)));
-        let (now, earlier) = (Published::of(&list), earlier.unwrap_or_else(|| Published::changing(None)));
+        let now = Published::of(&list);
+        let earlier = earlier.unwrap_or_else(|| Published::changing(None));
         list.serial = earlier.serial;
         if now.digest != earlier.digest {
             self.update_tags(work, &[changing], &[]).await?;

@@ -36,7 +36,8 @@ impl RunContext<'_> {
         node: &Node,
         ensemble: Ensemble,
     ) -> Result<Configuration, StepError> {
-        let (facts, node) = (self.facts(host_name)?, &self.at_its_address(host_name, node));
+        let facts = self.facts(host_name)?;
+        let node = &self.at_its_address(host_name, node);
         let mut configuration = node::render_with_ensemble(&self.desired.spec, ensemble, node, &facts);
         configuration.initializes_registry = self.initializes_registry(host_name);
         self.with_secrets(work, configuration).await
@@ -98,7 +99,8 @@ impl RunContext<'_> {
         let behind = found.iter().filter(|(_, theirs)| theirs.changes() < secrets.changes());
         let behind = behind.filter_map(|(number, _)| self.desired.spec.node(Role::Master, *number));
         for master in behind.collect::<Vec<_>>() {
-            let (at, deadline) = (self.endpoint(&master)?, Instant::now() + SAVING_INTERVAL);
+            let at = self.endpoint(&master)?;
+            let deadline = Instant::now() + SAVING_INTERVAL;
             self.nodes()?.save_secrets(&at, &secrets.to_text(), deadline).await?;
         }
         Ok(secrets)
@@ -124,12 +126,13 @@ impl RunContext<'_> {
             let until = deadline.min(Instant::now() + SAVING_INTERVAL);
             let saving = masters.iter().map(|master| nodes.save_secrets(master, secrets, until).boxed());
             let saving = saving.collect::<Vec<_>>();
-            let error = match saving.is_empty() {
-                true => StepError::unknown("a master for the cluster's passwords"),
-                false => match select_ok(saving).await {
+            let error = if saving.is_empty() {
+                StepError::unknown("a master for the cluster's passwords")
+            } else {
+                match select_ok(saving).await {
                     Ok(_) => return Ok(Check::Done(())),
                     Err(error) => error.into(),
-                },
+                }
             };
             let waits_for = "a master to keep the cluster's passwords".to_owned();
             Ok(Check::Again(RETRY_INTERVAL, waits_for, Deadline::At(deadline, Err(error))))
@@ -172,7 +175,8 @@ impl RunContext<'_> {
         mut newest: TaskSecrets,
         recorded: u32,
     ) -> Result<TaskSecrets, StepError> {
-        let (nodes, deadline) = (self.nodes()?, Instant::now() + self.engine.limits.set_up);
+        let nodes = self.nodes()?;
+        let deadline = Instant::now() + self.engine.limits.set_up;
         let agents = self.desired.machines.iter().filter(|one| !one.is_master());
         let agents = agents.filter(|one| self.state_before(&one.host_name).is_some());
         let reading = agents.map(|agent| async move {
@@ -186,7 +190,8 @@ impl RunContext<'_> {
         });
         let mut answers =
             stream::iter(reading.collect::<Vec<_>>()).buffer_unordered(self.engine.limits.nodes.max(1));
-        let (mut silent, mut until) = (None, deadline + SLOW_MASTER_TIMEOUT);
+        let mut silent = None;
+        let mut until = deadline + SLOW_MASTER_TIMEOUT;
         while let Ok(Some(answer)) = timeout_at(until, answers.next()).await {
             match answer {
                 Ok(copy) => newest = std::cmp::max_by_key(copy, newest, |one| one.changes),
@@ -228,7 +233,8 @@ impl RunContext<'_> {
             .iter()
             .map(|at| async move { (&at.node, nodes.read_secrets(at, deadline).await) })
             .collect::<FuturesUnordered<_>>();
-        let (mut found, mut problem) = (Vec::new(), None);
+        let mut found = Vec::new();
+        let mut problem = None;
         while let Ok(Some((node, answer))) = timeout_at(deadline, answers.next()).await {
             match answer {
                 Ok(text) => {

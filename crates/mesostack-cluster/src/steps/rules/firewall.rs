@@ -47,7 +47,9 @@ impl StepKind for OpenPorts {
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
         let opening = &self.opening;
-        let (address, network, kind) = (run.address_id()?, run.network_id()?, run.network_kind());
+        let address = run.address_id()?;
+        let network = run.network_id()?;
+        let kind = run.network_kind();
         let find = async || {
             let rules = kind.firewall_rules(&run.engine.client, &network).await?.into_iter();
             let mut open = rules
@@ -158,7 +160,8 @@ impl StepKind for OpenEgress {
 impl RunContext<'_> {
     /// Deletes a firewall rule or an ACL rule.
     pub(super) async fn close_ports(&self, work: &Work, rule: &Id) -> Result<(), StepError> {
-        let (network, kind) = (self.network_id()?, self.network_kind());
+        let network = self.network_id()?;
+        let kind = self.network_kind();
         let find = async || {
             let mut rules = kind.firewall_rules(&self.engine.client, &network).await?.into_iter();
             Ok(rules.all(|listed| listed.for_address(None).id != *rule).then_some(()))

@@ -73,7 +73,8 @@ impl StepKind for CreateLoadBalancerRule {
                 .delete_once(work, &ListLoadBalancerRules::new().id(old), &DeleteLoadBalancerRule::new(old))
                 .await?;
         }
-        let (address, network) = (run.address_id()?, run.network_id()?);
+        let address = run.address_id()?;
+        let network = run.network_id()?;
         // HAProxy on each master leads to the leader, so any algorithm serves. Outside of a VPC, firewall rules of their own open
         // the port, for the operator's networks only.
         let command = resource::CreateLoadBalancerRule::new(

@@ -132,9 +132,11 @@ impl RunContext<'_> {
         host_name: &str,
         (public_port, private_port): (u16, u16),
     ) -> Result<(), StepError> {
-        let (address, network) = (self.address_id()?, self.network_id()?);
+        let address = self.address_id()?;
+        let network = self.network_id()?;
         let machine = self.machine_id(host_name)?;
-        let (tcp, new) = (Protocol::Tcp, resource::CreatePortForwardingRule::new);
+        let tcp = Protocol::Tcp;
+        let new = resource::CreatePortForwardingRule::new;
         let sources = self.network_kind().forward_sources(&self.desired, self.observed);
         let command = new(&address, tcp, public_port, &machine, private_port)
             .open_firewall(false)

@@ -47,7 +47,8 @@ impl StepKind for RemoveRule {
     }
 
     async fn run(&self, run: &RunContext<'_>, work: &Work) -> StepResult {
-        let (id, engine) = (&self.id, &run.engine);
+        let id = &self.id;
+        let engine = &run.engine;
         let deleted = match self.rule {
             RuleKind::Firewall => run.close_ports(work, id).await,
             RuleKind::Egress => {

@@ -85,7 +85,8 @@ async fn the_record_of_open_ports_is_created_first_and_removed_last() {
 
 #[tokio::test(start_paused = true)]
 async fn a_call_refused_anywhere_leaves_the_network_as_it_was() {
-    let (recipe, calls) = (recipe().await, calls_of_a_build().await);
+    let recipe = recipe().await;
+    let calls = calls_of_a_build().await;
     let published = calls.iter().position(|call| call == "updateTemplate").unwrap() + 1;
     for at in 1..=calls.len() {
         let (cloud, before, earlier) = office().await;
@@ -102,7 +103,8 @@ async fn a_call_refused_anywhere_leaves_the_network_as_it_was() {
 
 #[tokio::test(start_paused = true)]
 async fn a_reply_lost_anywhere_leaves_the_network_as_it_was() {
-    let (recipe, calls) = (recipe().await, calls_of_a_build().await);
+    let recipe = recipe().await;
+    let calls = calls_of_a_build().await;
     for at in 1..=calls.len() {
         let (cloud, before, earlier) = office().await;
         cloud.transport.set_fault(CallFault::Lost(earlier + at));
@@ -115,7 +117,8 @@ async fn a_reply_lost_anywhere_leaves_the_network_as_it_was() {
 
 #[tokio::test(start_paused = true)]
 async fn cancelled_at_any_call_it_leaves_the_network_as_it_was() {
-    let (recipe, calls) = (recipe().await, calls_of_a_build().await);
+    let recipe = recipe().await;
+    let calls = calls_of_a_build().await;
     for at in 1..=calls.len() {
         let (cloud, before, earlier) = office().await;
         let builder = cloud.builder(&FakeMachines::default());
@@ -128,14 +131,16 @@ async fn cancelled_at_any_call_it_leaves_the_network_as_it_was() {
 
 #[tokio::test(start_paused = true)]
 async fn killed_at_any_call_the_next_gc_leaves_the_network_as_it_was() {
-    let (recipe, calls) = (recipe().await, calls_of_a_build().await);
+    let recipe = recipe().await;
+    let calls = calls_of_a_build().await;
     for at in 1..=calls.len() {
         let (cloud, before, earlier) = office().await;
         let reached = Arc::new(Notify::new());
         cloud.transport.set_fault(CallFault::Notify(earlier + at, reached.clone()));
         {
             let builder = cloud.builder(&FakeMachines::default());
-            let (spec, options) = (spec_of_the_office(), options());
+            let spec = spec_of_the_office();
+            let options = options();
             tokio::select! {
                 outcome = builder.build(&spec, &recipe, &options) => panic!("call {at} was never made: {outcome:?}"),
                 () = reached.notified() => {}
@@ -190,7 +195,8 @@ async fn ports_that_lead_elsewhere_are_not_closed() {
 
 #[tokio::test(start_paused = true)]
 async fn a_router_that_starts_at_any_call_is_waited_for() {
-    let (spec, recipe) = (spec_of_the_office(), recipe().await);
+    let spec = spec_of_the_office();
+    let recipe = recipe().await;
     let mut at = 1;
     loop {
         let cloud = SimulatedCloud::start().await;

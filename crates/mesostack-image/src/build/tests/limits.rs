@@ -19,11 +19,13 @@ const NEEDS: [(&str, u8, u32); 9] = [
 
 #[tokio::test(start_paused = true)]
 async fn a_build_is_refused_before_its_first_change_exactly_if_a_limit_is_too_low() {
-    let (spec, recipe) = (spec(), recipe().await);
+    let spec = spec();
+    let recipe = recipe().await;
     for cloud in [SimulatedCloud::start().await, SimulatedCloud::without_user_expunge().await] {
         let domain = cloud.client.list(&ListAccounts::new()).await.unwrap().remove(0).domain_id;
         let set = async |number: u8, limit: u32| {
-            let (number, limit) = (number.to_string(), limit.to_string());
+            let number = number.to_string();
+            let limit = limit.to_string();
             let wanted = [
                 ("resourcetype", &*number),
                 ("max", &limit),

@@ -6,7 +6,9 @@ use super::*;
 
 /// Runs a build without access while `meanwhile` acts on its machines. Returns the result and the warnings.
 async fn build(cloud: &SimulatedCloud, meanwhile: impl Future<Output = ()>) -> (Result<Built>, String) {
-    let (mut spec, recipe, options) = (spec(), recipe().await, options());
+    let mut spec = spec();
+    let recipe = recipe().await;
+    let options = options();
     spec.image.access = BuildAccess::None;
     let recorded = Arc::new(RecordedEvents::default());
     let builder = Builder { listener: recorded.clone(), ..cloud.builder(&FakeMachines::default()) };

@@ -19,14 +19,15 @@ async fn create_vpc(cloud: &SimulatedCloud) -> Id {
 
 fn in_vpc() -> Spec {
     let mut spec = spec();
-    (spec.network.vpc, spec.network.offering) =
-        (Some("shop".to_owned()), Network::default_offering(true).to_owned());
+    spec.network.vpc = Some("shop".to_owned());
+    spec.network.offering = Network::default_offering(true).to_owned();
     spec
 }
 
 /// Builds an image, and asserts that nothing else is new. Returns the calls.
 async fn build_cleanly(cloud: &SimulatedCloud, spec: &Spec) -> Vec<String> {
-    let (before, earlier_calls) = (cloud.contents().await, cloud.transport.calls().len());
+    let before = cloud.contents().await;
+    let earlier_calls = cloud.transport.calls().len();
     cloud.builder(&FakeMachines::default()).build(spec, &recipe().await, &options()).await.unwrap();
     let calls = cloud.transport.calls().split_off(earlier_calls);
     let new = cloud.contents().await.into_iter().filter(|one| !before.contains(one)).collect::<Vec<_>>();
@@ -48,8 +49,10 @@ async fn a_build_in_a_vpc_has_a_temporary_tier_and_an_address_of_its_own() {
 #[tokio::test(start_paused = true)]
 async fn a_build_in_an_existing_tier_lets_only_the_operators_in_and_takes_no_address_of_a_node() {
     let cloud = SimulatedCloud::start().await;
-    let (client, vpc, mut spec) = (&cloud.client, create_vpc(&cloud).await, in_vpc());
+    let vpc = create_vpc(&cloud).await;
+    let mut spec = in_vpc();
     spec.network.existing = true;
+    let client = &cloud.client;
     let zone = client.list(&ListZones::new()).await.unwrap().remove(0).id;
     let offering =
         client.list(&ListNetworkOfferings::new().name(&spec.network.offering)).await.unwrap().remove(0).id;
@@ -61,7 +64,8 @@ async fn a_build_in_an_existing_tier_lets_only_the_operators_in_and_takes_no_add
     let tier =
         CreateNetwork::new("subnet01", offering, zone).gateway([172, 16, 0, 1]).netmask([255, 255, 255, 0]);
     client.call(&tier.vpc_id(vpc).acl_id(&list)).await.unwrap();
-    let (builder, recipe) = (cloud.builder(&FakeMachines::default()), recipe().await);
+    let builder = cloud.builder(&FakeMachines::default());
+    let recipe = recipe().await;
     let refused = builder.build(&spec, &recipe, &options()).await.unwrap_err().to_string();
     assert!(refused.contains("does not let SSH in from 198.18.0.1/32"), "{refused}");
 
@@ -86,7 +90,8 @@ async fn a_build_uses_the_clusters_existing_network_only_if_that_lets_traffic_ou
     let cloud = SimulatedCloud::start().await;
     network_in_use(&cloud).await;
     let mut spec = spec();
-    (spec.network.existing, spec.network.name) = (true, "office".to_owned());
+    spec.network.existing = true;
+    spec.network.name = "office".to_owned();
     let creates_network =
         async || build_cleanly(&cloud, &spec).await.iter().any(|call| call == "createNetwork");
     assert!(creates_network().await);

@@ -5,7 +5,9 @@ use crate::manifest::Manifest;
 
 #[tokio::test(start_paused = true)]
 async fn a_build_without_changes_leaves_no_template_even_if_failed_builds_are_kept() {
-    let (cloud, spec, recipe) = (SimulatedCloud::with_hypervisor("KVM").await, spec(), recipe().await);
+    let cloud = SimulatedCloud::with_hypervisor("KVM").await;
+    let spec = spec();
+    let recipe = recipe().await;
     let builder = cloud.builder(&FakeMachines::default());
     let keeping = || Options { on_error: OnError::Keep, build: BuildId::random(), ..options() };
     let first = builder.build_if_changed(&spec, &recipe, &keeping()).await.unwrap();

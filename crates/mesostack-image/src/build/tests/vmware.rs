@@ -16,7 +16,8 @@ async fn a_base_is_refused_before_the_first_change_exactly_if_vmware_refuses_its
     ] {
         let cloud = SimulatedCloud::start().await;
         let zone = cloud.client.list(&ListZones::new()).await.unwrap().remove(0).id;
-        let (url, name) = (("url", "http://example.org/debian.ova"), ("name", "of VMware"));
+        let url = ("url", "http://example.org/debian.ova");
+        let name = ("name", "of VMware");
         let base =
             [name, url, ("format", "OVA"), ("hypervisor", "VMware"), ("zoneid", zone.as_str()), detail];
         let registered = cloud.client.raw("registerTemplate", Effect::Write, &base).await.unwrap();

@@ -10,7 +10,9 @@ use crate::testing::{EXPUNGE_DELAY, RecordedEvents};
 #[tokio::test(start_paused = true)]
 async fn a_build_succeeds_and_its_network_is_removed_later() {
     let cloud = SimulatedCloud::without_user_expunge().await;
-    let (spec, recipe, options) = (spec(), recipe().await, options());
+    let spec = spec();
+    let recipe = recipe().await;
+    let options = options();
     let built = cloud.builder(&FakeMachines::default()).build(&spec, &recipe, &options).await.unwrap();
     let left = built.leftovers.unwrap();
     assert!(left.contains(&options.build.name()) && left.contains("`mesostack image gc`"), "{left}");

@@ -74,7 +74,8 @@ impl Archive {
 
     /// Returns the keys of the `clusterd` source for this archive.
     fn settings(&self) -> String {
-        let (address, fingerprint) = (self.server.address(), &self.fingerprint);
+        let address = self.server.address();
+        let fingerprint = &self.fingerprint;
         format!(
             "mirror = 'http://{address}/'\nkey = 'http://{address}/key.asc'\nfingerprint = '{fingerprint}'\n"
         )

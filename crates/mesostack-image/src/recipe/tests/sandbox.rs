@@ -67,8 +67,8 @@ pub(super) fn run(setting: &str, steps: &[Step]) -> Result<String, String> {
         .env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
         .output()
         .unwrap();
-    let (out, errors) =
-        (String::from_utf8_lossy(&output.stdout).into_owned(), String::from_utf8_lossy(&output.stderr));
+    let out = String::from_utf8_lossy(&output.stdout).into_owned();
+    let errors = String::from_utf8_lossy(&output.stderr);
     if output.status.success() {
         return Ok(out);
     }

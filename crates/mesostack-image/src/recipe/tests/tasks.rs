@@ -32,10 +32,11 @@ chmod 755 /usr/local/bin/dpkg-query"#
 
 #[test]
 fn mesos_gets_the_cgroups_that_it_knows_and_other_bases_are_refused() {
-    let (apache, clusterd) = ("cgroups-isolator", "cgroups2-isolator");
+    let apache = "cgroups-isolator";
     let said = set_up(apache, "252.39-1~deb12u1", "20.10.24+dfsg1-1").unwrap();
     assert!(said.contains("CGROUP_VERSION=1") && said.contains("unified_cgroup_hierarchy=0"), "{said}");
     assert!(said.ends_with("bridge\nhost-local\nmesos-cni-port-mapper\n"), "{said}");
+    let clusterd = "cgroups2-isolator";
     let said = set_up(clusterd, "255.4-1ubuntu8", "29.1.3-0ubuntu3").unwrap();
     assert!(said.contains("CGROUP_VERSION=2") && !said.contains("unified_cgroup_hierarchy"), "{said}");
     for (systemd, docker, reason) in [

@@ -32,7 +32,8 @@ struct Passwords {
 impl From<Secrets> for super::Secrets {
     fn from(Secrets { authority, zookeeper, marathon, generations }: Secrets) -> Self {
         let with_masters = |(generation, Passwords { gateway, operator, agent_operator, agent })| {
-            let (marathon, zookeeper) = (marathon.clone(), zookeeper.clone());
+            let marathon = marathon.clone();
+            let zookeeper = zookeeper.clone();
             (generation, super::Passwords { gateway, operator, agent_operator, agent, marathon, zookeeper })
         };
         let generations = generations.into_iter().map(with_masters).collect();

@@ -139,11 +139,13 @@ async fn a_task_that_a_restore_has_lost_is_no_problem_once_its_instance_runs_aga
 async fn an_instance_on_a_lost_agent_is_named_and_so_is_its_volume() {
     let lost = |state: &str, volume: Value| {
         crash(|app| {
-            (app["tasks"][0]["state"], app["lastTaskFailure"]) = (json!(state), Value::Null);
+            app["tasks"][0]["state"] = json!(state);
+            app["lastTaskFailure"] = Value::Null;
             app["container"] = json!({ "volumes": [volume] });
         })
     };
-    let (host, persistent) = (|| "127.0.0.1".to_owned(), || json!({ "persistent": {} }));
+    let host = || "127.0.0.1".to_owned();
+    let persistent = || json!({ "persistent": {} });
     assert_eq!(causes(&lost("TASK_UNREACHABLE", json!({}))).await, [ApplicationCause::Unreachable(host())]);
     assert_eq!(
         causes(&lost("TASK_UNREACHABLE", persistent())).await,
@@ -159,7 +161,8 @@ async fn an_instance_on_a_lost_agent_is_named_and_so_is_its_volume() {
     let mut pod = replies(include_str!("mixed.json"))["pods"][2].clone();
     pod["spec"]["volumes"] = json!([persistent()]);
     pod["instances"][0]["containers"][0]["status"] = json!("TASK_UNREACHABLE");
-    (ended["apps"], ended["pods"]) = (json!([]), json!([pod]));
+    ended["apps"] = json!([]);
+    ended["pods"] = json!([pod]);
     assert_eq!(causes(&ended).await, [ApplicationCause::WaitsForVolume(host())]);
 }
 

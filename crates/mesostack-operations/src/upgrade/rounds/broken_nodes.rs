@@ -60,7 +60,8 @@ impl<C: Command> Rounds<'_, C> {
         volume_loss: &VolumeLoss,
     ) -> Result<Option<Batch>, C::Error> {
         let Some(first) = broken.first() else { return Ok(None) };
-        let (most, canary) = (upgrade.batch_size(&self.options), upgrade.canary_size(&self.options));
+        let most = upgrade.batch_size(&self.options);
+        let canary = upgrade.canary_size(&self.options);
         let (at_a_time, is_canary) = match (first.role, canary) {
             (Role::Master, _) => (1, false),
             (Role::Agent, 0) => (most, false),

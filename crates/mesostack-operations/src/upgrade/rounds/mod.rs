@@ -45,16 +45,16 @@ impl UpgradeOverview<'_> {
             let name = self.plan.names_in_cloud.get(&format!("{}-{node}", self.plan.cluster));
             upgrade.extend(name.map(|name| format!("\n  {node} is the virtual machine {name}")));
         }
-        match self.plan.is_empty() {
-            true => {
-                let remarks = match self.plan.volume_loss.unchecked_agents.is_empty() {
-                    true => self.plan.machine_differences(),
-                    false => self.plan.remarks.clone(),
-                };
-                let remarks = remarks.iter().map(|remark| format!("  {remark}\n")).collect::<String>();
-                format!("{}{remarks}{upgrade}", self.plan.effects())
-            }
-            false => format!("first, as `mesostack apply` would do:\n{}\n\n{upgrade}", self.plan),
+        if self.plan.is_empty() {
+            let remarks = if self.plan.volume_loss.unchecked_agents.is_empty() {
+                self.plan.machine_differences()
+            } else {
+                self.plan.remarks.clone()
+            };
+            let remarks = remarks.iter().map(|remark| format!("  {remark}\n")).collect::<String>();
+            format!("{}{remarks}{upgrade}", self.plan.effects())
+        } else {
+            format!("first, as `mesostack apply` would do:\n{}\n\n{upgrade}", self.plan)
         }
     }
 
@@ -209,9 +209,12 @@ impl<C: Command> Rounds<'_, C> {
         mut first: Option<(Observed, Plan, Upgrade)>,
         mut labels: Labels,
     ) -> Result<Upgraded, C::Error> {
-        let (mut replaced, mut repairs) = (Vec::new(), Repairs::default());
-        let (mut switched, mut broken) = (Switches::default(), None);
-        let (mut is_recorded, mut is_soaked) = (false, false);
+        let mut repairs = Repairs::default();
+        let mut switched = Switches::default();
+        let mut replaced = Vec::new();
+        let mut broken = None;
+        let mut is_recorded = false;
+        let mut is_soaked = false;
         loop {
             let (observed, mut plan, mut upgrade) = match first.take() {
                 Some(first) => first,
@@ -254,10 +257,7 @@ impl<C: Command> Rounds<'_, C> {
                 self.command.apply(self.desired, observed, &plan).await?;
                 continue;
             }
-            let batch = match upgrade.is_done() {
-                true => None,
-                false => self.next_batch(&observed, &upgrade).await?,
-            };
+            let batch = if upgrade.is_done() { None } else { self.next_batch(&observed, &upgrade).await? };
             let Some(batch) = batch else {
                 self.spread_applications(observed).await?;
                 let cluster = self.desired.cluster().to_owned();
@@ -296,7 +296,8 @@ impl<C: Command> Rounds<'_, C> {
                     image.name, image.id
                 ));
                 let again = Planned::with_image(self.desired, observed, Some(image));
-                (observed, plan) = (again.observed, Plan { volume_loss: plan.volume_loss, ..again.plan });
+                observed = again.observed;
+                plan = Plan { volume_loss: plan.volume_loss, ..again.plan };
                 self.command.check(&observed, &plan)?;
             } else {
                 self.leave_one_old_marathon(&observed, upgrade, &[]).await?;
@@ -318,9 +319,10 @@ impl<C: Command> Rounds<'_, C> {
         let replace = batch.nodes.iter().copied().collect();
         let changes = RequestedChanges { replace, ..RequestedChanges::default() };
         let desired = self.desired.clone().with_changes(changes);
-        let plan = match batch.nodes.iter().all(|node| node.role == Role::Agent) {
-            true => plan_agent_replacements(self.desired, &observed, &batch.nodes, batch.at_a_time),
-            false => cluster::plan(&desired, &observed),
+        let plan = if batch.nodes.iter().all(|node| node.role == Role::Agent) {
+            plan_agent_replacements(self.desired, &observed, &batch.nodes, batch.at_a_time)
+        } else {
+            cluster::plan(&desired, &observed)
         };
         let plan = Plan { volume_loss: volume_loss.clone(), ..plan };
         self.command.check(&observed, &plan)?;
@@ -337,7 +339,8 @@ impl<C: Command> Rounds<'_, C> {
     /// Waits until the cluster is healthy, and chooses the next nodes.
     async fn next_batch(&self, observed: &Observed, upgrade: &Upgrade) -> Result<Option<Batch>, C::Error> {
         let status = self.wait_until_healthy(observed, upgrade).await?;
-        let (nodes, masters) = (self.command.nodes()?, self.masters(observed)?);
+        let nodes = self.command.nodes()?;
+        let masters = self.masters(observed)?;
         let resources = async { Ok(resources_of_other_frameworks(&*nodes, &masters).await) };
         let resources = self.command.read(self.command.deadline(HEALTH_TIMEOUT), resources).await?;
         // An agent without known tasks always has room.

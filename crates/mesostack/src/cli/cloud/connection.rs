@@ -73,12 +73,16 @@ impl ConnectionSettings {
         found: Connection,
         variable: &dyn Fn(&str) -> Option<String>,
     ) -> miette::Result<Self> {
-        let (cloud, file) = (&document.spec.cloud, &document.source);
-        let beside_keys = |name: &str| match found.names.endpoint.starts_with("CLOUDSTACK_") {
-            true => format!("variable {name}"),
-            false => format!("{name} in {}", found.source),
+        let beside_keys = |name: &str| {
+            if found.names.endpoint.starts_with("CLOUDSTACK_") {
+                format!("variable {name}")
+            } else {
+                format!("{name} in {}", found.source)
+            }
         };
         let mut address_warning = None;
+        let cloud = &document.spec.cloud;
+        let file = &document.source;
         let endpoint = match (&cloud.api_url, &found.endpoint) {
             (Some(written), theirs) => {
                 let url: Url = written.parse().context(format!("`{written}` is not an address"))?;
@@ -165,7 +169,8 @@ fn address_of_environment(
     found: &Connection,
     variable: &dyn Fn(&str) -> Option<String>,
 ) -> miette::Result<Sourced<Url>> {
-    let (url, key) = (environment::API_URL.name, environment::API_KEY.name);
+    let url = environment::API_URL.name;
+    let key = environment::API_KEY.name;
     let is_theirs = found.names.api_key != key && variable(key).is_some();
     if let Some(address) = variable(url).filter(|_| !is_theirs) {
         let parsed = address.parse().context(format!("the variable {url} is not an address"))?;

@@ -22,7 +22,8 @@ pub(crate) async fn connect(run: &Run, document: &Document) -> miette::Result<Cl
         let now = WriteDeadline { local: Instant::now(), server: client.now() };
         client = client.with_write_deadline(SharedWriteDeadline::new(now));
     }
-    let (address, source_of_keys) = (settings.endpoint.to_string(), settings.credentials.source.clone());
+    let address = settings.endpoint.to_string();
+    let source_of_keys = settings.credentials.source.clone();
     let connected = Connected { client: client.clone(), address, source_of_keys };
     if run.connected.set(connected).is_ok() {
         for message in settings.address_warning.clone().into_iter().chain(settings.warning()) {

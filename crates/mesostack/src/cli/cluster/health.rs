@@ -125,7 +125,8 @@ impl<'a> HealthReader<'a> {
 
     /// Reads the health of the cluster, and the last log lines of failing services.
     pub(crate) async fn read(&mut self, cluster: &Cluster) -> miette::Result<HealthReport> {
-        let (run, deadline) = (self.run, self.run.deadline(TIMEOUT));
+        let run = self.run;
+        let deadline = self.run.deadline(TIMEOUT);
         // A cloud that does not answer leaves the last state. A destroyed cluster ends the command.
         let reading = run.run_cancellable(deadline, observe_with_snapshots(cluster, self.strictness));
         let is_first = self.cloud.observed().is_none();

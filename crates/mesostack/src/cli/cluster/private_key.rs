@@ -91,7 +91,8 @@ pub(crate) fn openssh_remark(identity: &Identity, path: &Path) -> Option<String>
     };
     let shown = path.display();
     let advice = if can_be_converted {
-        let (old, new) = (shown.to_string(), path.with_extension("openssh").display().to_string());
+        let old = shown.to_string();
+        let new = path.with_extension("openssh").display().to_string();
         format!(
             "`puttygen {} -O private-openssh -o {}` converts it for `access.private_key`; `mesostack ssh` works without that",
             shell_quote(&old),

@@ -45,7 +45,9 @@ pub(super) async fn adopt(run: &Run, arguments: Adopt) -> miette::Result<Exit> {
         // The loss of the lease ends the questions about host keys too.
         let run = &Run { stop: operation.stop.clone(), ..run.clone() };
         let (observed, address, proposal) = propose_nodes(run, operation, &arguments, state.as_ref()).await?;
-        let (cluster, time_budget, given) = (&terminal.cluster, terminal.time_budget, &arguments.host_key);
+        let cluster = &terminal.cluster;
+        let time_budget = terminal.time_budget;
+        let given = &arguments.host_key;
         let keys = HostKeys { run, cluster, observed: &observed, time_budget, given, proposal: &proposal };
         let plan = plan_adoption(&operation.desired, &observed, (&keys.of_all_nodes().await?, &address));
         Ok(Planned::new(&operation.desired, observed, plan))
@@ -92,10 +94,7 @@ impl HostKeys<'_> {
             self.proposal.nodes.iter().partition(|node| node.ssh_port.is_some());
         let mut keys = self.of_nodes(&direct, None).await?;
         let unknown = behind.iter().any(|node| self.known(node).is_none());
-        let jump = match unknown {
-            true => Some(self.session_with_master(&keys).await?),
-            false => None,
-        };
+        let jump = if unknown { Some(self.session_with_master(&keys).await?) } else { None };
         keys.extend(self.of_nodes(&behind, jump.as_ref()).await?);
         let nodes = keys
             .into_iter()
@@ -121,7 +120,8 @@ impl HostKeys<'_> {
         nodes: &[&'n ProposedNode],
         jump: Option<&Session>,
     ) -> miette::Result<Vec<(&'n ProposedNode, HostKey)>> {
-        let (mut keys, mut unknown) = (Vec::new(), Vec::new());
+        let mut keys = Vec::new();
+        let mut unknown = Vec::new();
         for node in nodes {
             match self.known(node) {
                 Some(key) => keys.push((*node, key)),
@@ -216,13 +216,14 @@ impl HostKeys<'_> {
         self.run.print_note(&format!("these host keys are not in known_hosts:\n{lines}{command}"));
         let deadline = self.time_budget.step_deadline(COMPARISON_TIMEOUT);
         let question = "Are these the host keys of your machines?";
-        match self.run.run_cancellable(deadline, ask_yes_or_no(question)).await? {
-            true => Ok(()),
-            false => Err(UserError::new(
+        if self.run.run_cancellable(deadline, ask_yes_or_no(question)).await? {
+            Ok(())
+        } else {
+            Err(UserError::new(
                 "the host keys were not accepted; nothing was changed",
                 "another machine may answer at the cluster's address",
             )
-            .into()),
+            .into())
         }
     }
 

@@ -106,7 +106,8 @@ pub(super) async fn print_outcome(
     scope: Scope,
 ) -> miette::Result<Exit> {
     let Some(apply::ApplyOutcome { planned, applied, .. }) = outcome else { return Ok(Exit::Failed) };
-    let (run, plan) = (terminal.run, &planned.plan);
+    let run = terminal.run;
+    let plan = &planned.plan;
     let remains = plan.unresolved_drift().collect::<Vec<_>>();
     let differs = scope != Scope::Steps && !remains.is_empty();
     if run.is_dry_run {
@@ -123,9 +124,10 @@ pub(super) async fn print_outcome(
             run.print_note(&format!("the cluster still differs from the file:{lines}"));
         }
     } else {
-        let problems = match scope == Scope::Cluster && !differs {
-            true => health_problems(terminal, &planned.observed).await?,
-            false => None,
+        let problems = if scope == Scope::Cluster && !differs {
+            health_problems(terminal, &planned.observed).await?
+        } else {
+            None
         };
         let result = json!({
             "cluster": plan.cluster, "changed": false, "remains": remains,
@@ -184,9 +186,10 @@ fn addresses(planned: &Planned, applied: &Applied, scope: Scope) -> String {
     };
     let protection = planned.desired.protection(&planned.observed);
     let url = |port| interface_url(address, port, protection);
-    let password = match protection.is_some_and(|protection| protection.required.password) {
-        true => ", and `mesostack credentials` prints the password for Mesos and Marathon",
-        false => "",
+    let password = if protection.is_some_and(|protection| protection.required.password) {
+        ", and `mesostack credentials` prints the password for Mesos and Marathon"
+    } else {
+        ""
     };
     format!(
         "\nMesos      {}\nMarathon   {}\n`mesostack output` lists the nodes{password}",

@@ -69,7 +69,8 @@ pub(super) async fn audit(run: &Run) -> miette::Result<Exit> {
 
 async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
     let (cluster, observed) = Cluster::open_existing(run).await?;
-    let (protection, operators) = (observed.protection(), &cluster.spec().access.operators);
+    let protection = observed.protection();
+    let operators = &cluster.spec().access.operators;
     if let Some(operator) = operators.iter().find(|operator| operator.key().is_none()) {
         let message =
             format!("the audit needs the public key of the operator {}, which cannot be read", operator.name);
@@ -96,11 +97,13 @@ async fn examine(run: &Run, deadline: Instant) -> miette::Result<Audit> {
         cure: problem.next_step(),
         place: problem.node.unwrap_or_default(),
     });
-    let (mut problems, mut not_checked) = (outdated.collect::<Vec<_>>(), Vec::new());
+    let mut problems = outdated.collect::<Vec<_>>();
     if let Some(address) = observed.public_address().filter(|_| wanted.tls) {
         problems.extend(outside(address.address, protection).await);
     }
-    let (peers, mut remarks) = (observed.peer_list(), BTreeMap::<_, Vec<_>>::new());
+    let peers = observed.peer_list();
+    let mut not_checked = Vec::new();
+    let mut remarks = BTreeMap::<_, Vec<_>>::new();
     for (node, facts) in found {
         let Some(facts) = facts else {
             not_checked.push(node.name());
@@ -170,9 +173,10 @@ async fn outside(address: Ipv4Addr, protection: Option<Protection>) -> Vec<Weakn
         let Ok(Some(status)) = timeout(REQUEST_TIMEOUT, plain_request(address, port)).await else { continue };
         if status != "307" {
             let is_required = protection.is_some_and(|protection| protection.required.tls);
-            let cure = match is_required {
-                true => "`mesostack apply` sets the gateways up again",
-                false => "`mesostack apply --secure` protects the services",
+            let cure = if is_required {
+                "`mesostack apply` sets the gateways up again"
+            } else {
+                "`mesostack apply --secure` protects the services"
             };
             problems.push(Weakness {
                 place: "outside".to_owned(),

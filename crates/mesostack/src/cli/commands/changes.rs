@@ -22,11 +22,13 @@ pub(super) async fn changes(run: &Run, arguments: Changes) -> miette::Result<Exi
         let message = "the gateways of a cluster without protection log no changes";
         return Err(UserError::new(message, "`mesostack apply --secure` protects the cluster").into());
     }
-    let (masters, nodes, deadline) =
-        (cluster.inventory(&observed).masters()?, cluster.nodes()?, run.deadline(TIMEOUT));
+    let masters = cluster.inventory(&observed).masters()?;
+    let nodes = cluster.nodes()?;
+    let deadline = run.deadline(TIMEOUT);
     let answers =
         run.until_interrupted(join_all(masters.iter().map(|at| nodes.logged_changes(at, deadline)))).await?;
-    let (mut all, mut errors) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut errors = Vec::new();
     for answer in answers {
         match answer {
             Ok(changes) => all.extend(changes),
@@ -39,9 +41,12 @@ pub(super) async fn changes(run: &Run, arguments: Changes) -> miette::Result<Exi
     all.retain(|one| arguments.by.as_deref().is_none_or(|name| who(one) == name));
     all.sort_by_key(|one| one.time);
     all.drain(..all.len().saturating_sub(arguments.lines));
-    run.print_answer(&all, || match all.is_empty() {
-        true => "the gateways have logged no such change".to_owned(),
-        false => table(["TIME", "WHO", "RESULT", "REQUEST"], &all.iter().map(row).collect::<Vec<_>>()),
+    run.print_answer(&all, || {
+        if all.is_empty() {
+            "the gateways have logged no such change".to_owned()
+        } else {
+            table(["TIME", "WHO", "RESULT", "REQUEST"], &all.iter().map(row).collect::<Vec<_>>())
+        }
     })?;
     errors
         .iter()

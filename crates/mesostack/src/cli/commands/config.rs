@@ -42,7 +42,8 @@ pub(super) async fn config(run: &Run) -> miette::Result<Exit> {
     let document = run.read_file()?;
     let connection = run.within(TIMEOUT, async { Ok(ConnectionSettings::find(&document).await) }).await?;
     let mut settings = file_settings(&document);
-    let (mut unused, mut problem) = (Vec::new(), None);
+    let mut unused = Vec::new();
+    let mut problem = None;
     match connection {
         Ok(connection) => {
             settings = with_connection(settings, &connection);

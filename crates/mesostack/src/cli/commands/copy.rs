@@ -144,7 +144,8 @@ async fn copy_all(
         (endpoint.node.name(), outcome)
     });
     let outcomes: Vec<_> = stream::iter(copies).buffer_unordered(CONCURRENT_NODES).collect().await;
-    let (mut copied, mut failed) = (Vec::new(), Vec::new());
+    let mut copied = Vec::new();
+    let mut failed = Vec::new();
     for (node, outcome) in outcomes {
         match outcome {
             Ok(done) => copied.push(done),
@@ -157,9 +158,10 @@ async fn copy_all(
         names.sort_unstable();
         names.dedup();
         let message = format!("{} of {} failed, on {}", failed.len(), counted(all, "copy"), names.join(", "));
-        let help = match copied.is_empty() {
-            true => "no copy is complete: correct the cause, and run the command again",
-            false => "the other copies are complete; running the command again repeats all copies",
+        let help = if copied.is_empty() {
+            "no copy is complete: correct the cause, and run the command again"
+        } else {
+            "the other copies are complete; running the command again repeats all copies"
         };
         let (_, first) = failed.remove(0);
         return Err(UserError::new(message, help).caused_by(first).into());
@@ -189,11 +191,13 @@ async fn copy_one(
         Item::Upload { upload, target } => (*target, format!("copy {} to {node}", upload.name())),
         Item::Download { path, .. } => (*path, format!("copy {path} from {node}")),
     };
-    let (work, count) = (Work::new(name.clone()), Count::default());
+    let work = Work::new(name.clone());
+    let count = Count::default();
     let copying = async {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         let session = cluster.reach(nodes, endpoint, deadline).await?;
-        let (sudo, deadline) = (arguments.sudo, Instant::now() + CONNECT_TIMEOUT);
+        let sudo = arguments.sudo;
+        let deadline = Instant::now() + CONNECT_TIMEOUT;
         match item {
             Item::Upload { upload, target } => {
                 let total = upload.bytes;

@@ -52,7 +52,8 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
                 .logins
                 .iter()
                 .map(|(name, login)| (name, login.kind, secrets.logins.groups().get(name)));
-            let (mut answer, mut rows) = (Vec::new(), Vec::new());
+            let mut answer = Vec::new();
+            let mut rows = Vec::new();
             for (name, kind, group) in logins {
                 answer.push(json!({ "name": name, "kind": kind, "group": group }));
                 rows.push([
@@ -61,9 +62,12 @@ pub(super) async fn credentials(run: &Run, arguments: Credentials) -> miette::Re
                     group.map_or("-".to_owned(), ToString::to_string),
                 ]);
             }
-            run.print_answer(&answer, || match rows.is_empty() {
-                true => "there are no named logins; `mesostack credentials add` makes one".to_owned(),
-                false => table(["NAME", "KIND", "GROUP"], &rows),
+            run.print_answer(&answer, || {
+                if rows.is_empty() {
+                    "there are no named logins; `mesostack credentials add` makes one".to_owned()
+                } else {
+                    table(["NAME", "KIND", "GROUP"], &rows)
+                }
             })?;
         }
         Some(Logins::Add { name, kind, group, files, options }) => {
@@ -140,7 +144,8 @@ fn hand_out(
     (user, password): (String, &SecretString),
     files: &LoginFiles,
 ) -> miette::Result<(Value, String)> {
-    let (password, certificate) = (password.expose_secret(), secrets.authority_certificate());
+    let password = password.expose_secret();
+    let certificate = secrets.authority_certificate();
     if let Some(path) = &files.certificate {
         std::fs::write(path, certificate).context(format!("could not write {}", path.display()))?;
     }
@@ -151,7 +156,7 @@ fn hand_out(
         write_curl_config(path, &format!("{user}:{password}"), certificate)
             .context(format!("could not write {}", path.display()))?;
     }
-    let (mesos, marathon) = (&output.mesos_url, &output.marathon_url);
+    let marathon = &output.marathon_url;
     if let Some(path) = &files.login_file {
         // Clients check the user's own certificate with their computers' authorities.
         let is_given =
@@ -167,6 +172,7 @@ fn hand_out(
     }
     let shown =
         files.login_file.as_ref().map_or(password.to_owned(), |path| format!("in {}", path.display()));
+    let mesos = &output.mesos_url;
     Ok((
         json!({ "mesos_url": mesos, "marathon_url": marathon, "user": user, "password": password, "certificate": certificate }),
         format!("Mesos      {mesos}\nMarathon   {marathon}\nuser       {user}\npassword   {shown}"),

@@ -72,11 +72,13 @@ async fn other_tables(client: &Client, zone: Option<String>) -> miette::Result<V
     let left = inventory::left_networks(client).await.context("could not list the networks")?;
     let disks = inventory::kept_disks(client).await.context("could not list the data disks")?;
     let mut tables = Vec::from_iter((!left.is_empty()).then(|| left_table(&left)));
-    tables.extend((!disks.is_empty()).then(|| format!("kept data disks:\n{}", disk_table(&disks))));
+    if !disks.is_empty() {
+        tables.push(format!("kept data disks:\n{}", disk_table(&disks)));
+    }
     let snapshots = inventory::judged_snapshots(client).await.context("could not list the snapshots")?;
-    tables.extend(
-        (!snapshots.is_empty()).then(|| format!("snapshots of data disks:\n{}", snapshot_table(&snapshots))),
-    );
+    if !snapshots.is_empty() {
+        tables.push(format!("snapshots of data disks:\n{}", snapshot_table(&snapshots)));
+    }
     let zones = match zone {
         Some(zone) => vec![zone],
         None => {
@@ -86,9 +88,9 @@ async fn other_tables(client: &Client, zone: Option<String>) -> miette::Result<V
     };
     for zone in zones {
         let images = catalogue::list(client, &zone).await.context("could not list the images")?;
-        tables.extend(
-            (!images.is_empty()).then(|| format!("images in zone {zone}:\n{}", image_table(&images))),
-        );
+        if !images.is_empty() {
+            tables.push(format!("images in zone {zone}:\n{}", image_table(&images)));
+        }
     }
     Ok(tables)
 }

@@ -42,7 +42,8 @@ fn text(output: &Output, key: &str) -> String {
     let width = groups.max().unwrap_or_default();
     let jump = output.masters.iter().find_map(|master| master.ssh_port);
     for node in output.masters.iter().chain(&output.agents) {
-        let (user, public) = (&node.user, output.public_ip);
+        let user = &node.user;
+        let public = output.public_ip;
         let ssh = match (node.ssh_port, jump) {
             (Some(port), _) => format!("ssh {key} -p {port} {user}@{public}"),
             (None, Some(jump)) => {

@@ -34,7 +34,9 @@ pub(super) async fn plan(run: &Run, arguments: Plan) -> miette::Result<Exit> {
         planned.plan.remarks.extend(warning);
         // Without the permission to see it, the plan is right all the same.
         planned.plan.remarks.extend(other_run.ok().flatten().map(|held| {
-            let (name, process, since) = (held.holder.name, held.holder.process, lease::format_time(held.since));
+            let name = held.holder.name;
+            let process = held.holder.process;
+            let since = lease::format_time(held.since);
             format!("{name} (process {process}) has been working on this cluster since {since}; the plan can change")
         }));
         Ok((terminal, planned))

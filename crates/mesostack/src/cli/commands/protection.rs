@@ -28,7 +28,8 @@ pub(super) async fn revoke(run: &Run, options: OperationOptions) -> miette::Resu
         return Ok(run.unconfirmed());
     };
     let mut result = json!(renewal);
-    (result["cluster"], result["changed"]) = (terminal.cluster.desired.cluster().into(), true.into());
+    result["cluster"] = terminal.cluster.desired.cluster().into();
+    result["changed"] = true.into();
     run.print_result(&result, || {
         format!("The passwords, the named logins and the certificate authority are new.\n{}", renewal.text())
     })?;
@@ -36,7 +37,8 @@ pub(super) async fn revoke(run: &Run, options: OperationOptions) -> miette::Resu
 }
 
 pub(super) async fn change(terminal: &Terminal<'_>, change: Change) -> miette::Result<Exit> {
-    let (run, cluster) = (terminal.run, terminal.cluster.desired.cluster());
+    let run = terminal.run;
+    let cluster = terminal.cluster.desired.cluster();
     match protect(&terminal.operation("secure"), change).await? {
         None => return Ok(run.unconfirmed()),
         Some(Protected::Unchanged) if run.is_dry_run => {}

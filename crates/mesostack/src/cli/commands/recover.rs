@@ -37,7 +37,8 @@ pub(super) async fn recover(run: &Run, arguments: Recover) -> miette::Result<Exi
     if let Some(restored) = &restored {
         print_restored(run, restored)?;
     }
-    let (name, file) = (terminal.cluster.desired.cluster(), restored.map(|restored| restored.restored));
+    let name = terminal.cluster.desired.cluster();
+    let file = restored.map(|restored| restored.restored);
     run.print_result(&json!({ "cluster": name, "restored": file }), || {
         format!("cluster {name} has new masters; `mesostack status` shows its health")
     })?;

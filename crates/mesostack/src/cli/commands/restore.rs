@@ -59,7 +59,8 @@ async fn from_backup(
         return Err(UserError::new(message, "without --apps-only, Marathon's own state is restored").into());
     }
     let terminal = Terminal { time_budget, ..Terminal::open(run, arguments.options).await? };
-    let (operation, secrets) = (terminal.operation("restore"), backup.manifest.of_cluster.secrets.as_ref());
+    let operation = terminal.operation("restore");
+    let secrets = backup.manifest.of_cluster.secrets.as_ref();
     if arguments.apps_only {
         return applications(&terminal, &backup, arguments.replace).await;
     }

@@ -49,9 +49,12 @@ pub(super) async fn secrets(run: &Run, command: Secrets) -> miette::Result<Exit>
     };
     let mut result = described(&name, &secret);
     result["changed"] = changed.into();
-    run.print_result(&result, || match secret.users.is_empty() {
-        true => format!("the cluster has no secret {name} any more"),
-        false => format!("every agent has {}", paths(&name, &secret).join(" and ")),
+    run.print_result(&result, || {
+        if secret.users.is_empty() {
+            format!("the cluster has no secret {name} any more")
+        } else {
+            format!("every agent has {}", paths(&name, &secret).join(" and "))
+        }
     })?;
     Ok(Exit::Done)
 }
@@ -62,9 +65,10 @@ async fn list(run: &Run) -> miette::Result<Exit> {
         [name.to_string(), secret.size().to_string(), paths(name, secret).join(" ")]
     };
     let answer = secrets.iter().map(|(name, secret)| described(name, secret)).collect::<Vec<_>>();
-    run.print_answer(&answer, || match answer.is_empty() {
-        true => "there are no secrets; `mesostack secrets set` makes one".to_owned(),
-        false => {
+    run.print_answer(&answer, || {
+        if answer.is_empty() {
+            "there are no secrets; `mesostack secrets set` makes one".to_owned()
+        } else {
             table(["NAME", "BYTES", "FILES ON THE AGENTS"], &secrets.iter().map(row).collect::<Vec<_>>())
         }
     })?;
@@ -81,8 +85,10 @@ fn described(name: &SecretName, secret: &TaskSecret) -> Value {
 
 /// Reads the bytes of a file or of standard input. A terminal does not show the value.
 fn read_value(from: Option<PathBuf>) -> miette::Result<Zeroizing<Vec<u8>>> {
-    let (mut value, limit) = (Zeroizing::new(Vec::new()), TaskSecret::MAX_SIZE);
-    let (name, terminal) = (from.as_ref().map(|path| path.display().to_string()), console::Term::stderr());
+    let mut value = Zeroizing::new(Vec::new());
+    let limit = TaskSecret::MAX_SIZE;
+    let name = from.as_ref().map(|path| path.display().to_string());
+    let terminal = console::Term::stderr();
     let mut read = |source: &mut dyn Read| source.take(limit as u64 + 1).read_to_end(&mut value);
     let result = match from {
         Some(path) => File::open(path).and_then(|mut file| read(&mut file)),

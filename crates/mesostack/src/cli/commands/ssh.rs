@@ -47,8 +47,8 @@ pub(super) async fn ssh(run: &Run, arguments: arguments::Ssh) -> miette::Result<
 
 async fn restore_host_key(run: &Run, node: &str, fingerprint: &str) -> miette::Result<Exit> {
     let (cluster, observed) = Cluster::open_existing(run).await?;
-    let (at, nodes) =
-        (cluster.existing_endpoint(&observed, cluster.parse_node_name(node)?)?, cluster.nodes()?);
+    let at = cluster.existing_endpoint(&observed, cluster.parse_node_name(node)?)?;
+    let nodes = cluster.nodes()?;
     let shown_key = async || {
         nodes.shown_host_key(&at, run.deadline(TIMEOUT)).await.context("could not read the host key")
     };
@@ -148,7 +148,8 @@ pub(super) async fn run_for_json(
         ExitStatus::Code(code) => Some(*code),
         ExitStatus::Signal(_) => None,
     };
-    let (stdout, stderr) = (output.stdout_text(), output.stderr_text());
+    let stdout = output.stdout_text();
+    let stderr = output.stderr_text();
     run.print_answer(&Answer { node: node.to_owned(), status, stdout, stderr }, String::new)?;
     Ok(exit(status.unwrap_or(u32::MAX)))
 }

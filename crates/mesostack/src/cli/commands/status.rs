@@ -135,7 +135,9 @@ async fn recent(
 /// Prints the status whenever it changes, until the run is interrupted.
 async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> miette::Result<Exit> {
     let mut last = String::new();
-    let (mut applications, mut usage, mut due) = (None, Usage::default(), Instant::now());
+    let mut applications = None;
+    let mut usage = Usage::default();
+    let mut due = Instant::now();
     loop {
         let (shown, json) = match reader.read(cluster).await {
             Ok(health) => {
@@ -151,9 +153,10 @@ async fn watch(run: &Run, cluster: &Cluster, mut reader: HealthReader<'_>) -> mi
             Err(error) => (format!("! {error}\n"), json!({ "error": error.to_string() }).to_string()),
         };
         if shown != last {
-            match run.options.json {
-                true => print(&json)?,
-                false => print(&format!("{}\n{shown}", Zoned::now().strftime("%H:%M:%S")))?,
+            if run.options.json {
+                print(&json)?
+            } else {
+                print(&format!("{}\n{shown}", Zoned::now().strftime("%H:%M:%S")))?
             }
             last = shown;
         }
@@ -261,7 +264,9 @@ fn role(role: ZooKeeperRole) -> &'static str {
 
 /// Lists instances of a service by state: leading, ready, no answer.
 fn leadership<'a>(instances: impl Iterator<Item = (&'a str, bool, bool)>) -> String {
-    let (mut leads, mut ready, mut silent) = (Vec::new(), Vec::new(), Vec::new());
+    let mut leads = Vec::new();
+    let mut ready = Vec::new();
+    let mut silent = Vec::new();
     for (node, answers, leading) in instances {
         match (answers, leading) {
             (_, true) => leads.push(node),

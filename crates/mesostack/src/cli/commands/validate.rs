@@ -54,7 +54,9 @@ pub(super) async fn validate(run: &Run, arguments: arguments::Validate) -> miett
     if arguments.offline {
         remarks.extend(replaced_flags(spec));
     }
-    remarks.extend(spec.tasks.is_none().then(|| WITHOUT_TASKS.to_owned()));
+    if spec.tasks.is_none() {
+        remarks.push(WITHOUT_TASKS.to_owned());
+    }
     let valid = Valid {
         file: document.source.name().to_owned(),
         against_the_cloud: !arguments.offline,

@@ -32,7 +32,8 @@ struct TimedReport {
 }
 
 pub(super) async fn verify(run: &Run, arguments: arguments::Verify) -> miette::Result<Exit> {
-    let (began, deadline) = (Instant::now(), run.deadline(TIMEOUT));
+    let began = Instant::now();
+    let deadline = run.deadline(TIMEOUT);
     let (cluster, observed) = run.run_cancellable(deadline, Cluster::open_existing(run)).await?;
     let agents = chosen_agents(&cluster, cluster.desired.agents(&observed), &arguments.agent)?;
     let masters = cluster.inventory(&observed).masters()?;
@@ -44,13 +45,15 @@ pub(super) async fn verify(run: &Run, arguments: arguments::Verify) -> miette::R
     };
     let connect = run.run_cancellable(deadline, found).await?;
     run.print_note("starting small tasks on the agents; they are removed afterwards");
-    let (spec, every_agent) = (cluster.spec(), !arguments.agent.is_empty());
+    let spec = cluster.spec();
+    let every_agent = !arguments.agent.is_empty();
     let request = VerifyRequest { spec, agents: &agents, every_agent, image: &arguments.image, deadline };
     let report = verify::verify(connect, request, &run.stop).await?;
     if run.stop.is_cancelled() {
-        let advice = match report.left.is_empty() {
-            true => "the tasks of the checks are removed",
-            false => "some tasks of the checks are left; the next `mesostack verify` removes them",
+        let advice = if report.left.is_empty() {
+            "the tasks of the checks are removed"
+        } else {
+            "some tasks of the checks are left; the next `mesostack verify` removes them"
         };
         return Err(Interrupted::with_advice(advice).into());
     }
@@ -104,7 +107,8 @@ fn text(TimedReport { report, seconds }: &TimedReport, has_tasks: bool) -> Strin
         text.push_str("the file has no [tasks], so user, limits, volumes and Docker were not checked\n");
     }
     let count = |outcome| report.checks.iter().filter(|check| check.outcome == outcome).count();
-    let (passed, failed, not_checked) =
-        (count(CheckOutcome::Passed), count(CheckOutcome::Failed), count(CheckOutcome::NotChecked));
+    let passed = count(CheckOutcome::Passed);
+    let failed = count(CheckOutcome::Failed);
+    let not_checked = count(CheckOutcome::NotChecked);
     text + &format!("{passed} passed, {failed} failed, {not_checked} not checked, in {seconds:.0} s")
 }

@@ -96,7 +96,8 @@ pub(crate) fn watch(stop: CancellationToken, progress: Progress, texts: SignalTe
 fn signals() -> std::io::Result<UnboundedReceiver<()>> {
     let (sender, receiver) = unbounded_channel();
     for kind in [SignalKind::interrupt(), SignalKind::terminate()] {
-        let (mut signals, sender) = (signal(kind)?, sender.clone());
+        let mut signals = signal(kind)?;
+        let sender = sender.clone();
         tokio::spawn(async move { while signals.recv().await.is_some() && sender.send(()).is_ok() {} });
     }
     Ok(receiver)

@@ -267,7 +267,8 @@ mod tests {
     async fn a_deadline_limits_the_run_or_else_each_step() {
         let minute = Duration::from_secs(60);
         let given = Run { options: GlobalOptions { deadline: Some(minute), ..run().options }, ..run() };
-        let (whole, parts) = (given.time_budget(), run().time_budget());
+        let whole = given.time_budget();
+        let parts = run().time_budget();
         tokio::time::advance(minute / 2).await;
         assert_eq!(whole.step_deadline(minute), Instant::now() + minute / 2);
         assert_eq!((parts.run_deadline(), parts.step_deadline(minute)), (None, Instant::now() + minute));

@@ -10,7 +10,8 @@ use crate::cli::arguments::Command;
 pub(crate) fn advice_text(problems: &[Problem]) -> String {
     let advice =
         problems.iter().map(|problem| (problem.to_string(), problem.next_step())).collect::<Vec<_>>();
-    let (mut text, mut shown) = (String::new(), BTreeSet::new());
+    let mut text = String::new();
+    let mut shown = BTreeSet::new();
     for (_, next_step) in &advice {
         if shown.insert(next_step) {
             let same = advice.iter().filter(|(_, other)| other == next_step);

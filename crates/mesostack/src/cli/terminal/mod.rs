@@ -115,7 +115,8 @@ impl Command for Terminal<'_> {
     }
 
     fn estimate(&self, plan: &Plan) -> Option<Estimate> {
-        let (spec, client) = (self.cluster.spec(), &self.cluster.client);
+        let spec = self.cluster.spec();
+        let client = &self.cluster.client;
         (!plan.is_empty())
             .then(|| step_durations(spec, client).estimate(&plan.graph(), &Limits::from(spec).group_limits()))
     }

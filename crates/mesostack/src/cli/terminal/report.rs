@@ -179,8 +179,8 @@ mod tests {
     fn a_replacement_and_a_saved_plan_are_not_continued_by_the_same_command() {
         let help = |line: &str| {
             let cli = <crate::cli::arguments::Cli as clap::Parser>::parse_from(line.split(' '));
-            let (error, continuation) =
-                (Interrupted::default(), crate::cli::terminal::advice::other_continuation(&cli.command));
+            let error = Interrupted::default();
+            let continuation = crate::cli::terminal::advice::other_continuation(&cli.command);
             DistinctCauses { continuation, ..DistinctCauses::of(&error) }.help().unwrap().to_string()
         };
         assert!(help("mesostack apply").contains("the same command"));
@@ -204,8 +204,9 @@ mod tests {
     #[test]
     fn only_programs_get_the_code_of_an_error() {
         let error = Document::parse("[cloud\n", "mesostack.toml", ".".as_ref()).unwrap_err();
-        let (mut text, mut json) = (String::new(), String::new());
+        let mut text = String::new();
         handler().render_report(&mut text, &DistinctCauses::of(&error).for_people()).unwrap();
+        let mut json = String::new();
         JSONReportHandler::new().render_report(&mut json, &DistinctCauses::of(&error)).unwrap();
         assert!(!text.contains("mesostack::") && json.contains("mesostack::spec::invalid"), "{text}{json}");
     }

@@ -60,9 +60,11 @@ mod tests {
         for (example, words) in &*EXAMPLES {
             let parsed = program.try_get_matches_from_mut(["mesostack"].iter().chain(words));
             let parsed = parsed.unwrap_or_else(|error| panic!("{example}\n{error}"));
-            let (mut command, mut matches) = (&program, &parsed);
+            let mut command = &program;
+            let mut matches = &parsed;
             while let Some((name, below)) = matches.subcommand() {
-                (command, matches) = (command.find_subcommand(name).unwrap(), below);
+                command = command.find_subcommand(name).unwrap();
+                matches = below;
             }
             // A line that the help has wrapped cannot be copied.
             let help = command.clone().term_width(100).render_help().to_string();

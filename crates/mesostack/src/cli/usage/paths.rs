@@ -13,11 +13,13 @@ use mesostack_config::{HIDDEN_SECRET, expand_path};
 
 /// Makes a command and its subcommands expand each argument that is a path.
 pub(crate) fn expanded(command: Command) -> Command {
-    let command =
-        command.mut_args(|argument| match argument.get_value_parser().type_id() == TypeId::of::<PathBuf>() {
-            true => argument.value_parser(PathBufValueParser::new().map(expand_path)),
-            false => argument,
-        });
+    let command = command.mut_args(|argument| {
+        if argument.get_value_parser().type_id() == TypeId::of::<PathBuf>() {
+            argument.value_parser(PathBufValueParser::new().map(expand_path))
+        } else {
+            argument
+        }
+    });
     command.mut_subcommands(expanded)
 }
 

@@ -96,7 +96,9 @@ fn row(argument: &Arg) -> String {
             format!("`{}`{}", value.get_name(), meaning.unwrap_or_default())
         });
         let values = values.collect::<Vec<_>>();
-        text.extend((!values.is_empty()).then(|| format!(": {}", values.join(", "))));
+        if !values.is_empty() {
+            text.push(format!(": {}", values.join(", ")));
+        }
         text.extend(
             argument.get_default_values().first().map(|value| format!(" [default: `{}`]", value.display())),
         );
@@ -117,7 +119,8 @@ fn markdown(text: &str) -> String {
 
 #[test]
 fn the_page_is_current() {
-    let (path, page) = (Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(PAGE), page());
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(PAGE);
+    let page = page();
     if std::env::var("INSTA_UPDATE").is_ok_and(|value| value == "always") {
         std::fs::write(&path, &page).unwrap();
     }

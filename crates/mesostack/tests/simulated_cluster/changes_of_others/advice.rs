@@ -17,9 +17,10 @@ use crate::{command::TestCommand, counts::note, test_cluster::Request, upgrade::
 
 /// Lists the commands that a plan advises, without the program's name. Obstacles have to be removed before all else.
 pub(super) fn advised_commands(plan: &Plan) -> BTreeSet<String> {
-    let text = match plan.obstacles.is_empty() {
-        true => plan.to_string(),
-        false => plan.obstacles.iter().filter_map(|one| one.help.clone()).collect::<Vec<_>>().join("\n"),
+    let text = if plan.obstacles.is_empty() {
+        plan.to_string()
+    } else {
+        plan.obstacles.iter().filter_map(|one| one.help.clone()).collect::<Vec<_>>().join("\n")
     };
     commands_in(&text)
 }
@@ -30,7 +31,9 @@ fn commands_in(text: &str) -> BTreeSet<String> {
         let node =
             line.split([' ', ',']).find(|word| word.starts_with("master-") || word.starts_with("agent-"));
         for quoted in line.split('`').skip(1).step_by(2) {
-            commands.extend(quoted.starts_with("--").then(|| format!("apply {quoted}")));
+            if quoted.starts_with("--") {
+                commands.push(format!("apply {quoted}"));
+            }
             let command = quoted.strip_prefix("mesostack ");
             commands.extend(command.map(|command| command.replace("NODE", node.unwrap_or("NODE"))));
         }
@@ -53,7 +56,8 @@ impl PlacedCluster {
     /// Returns the next steps that `status` prints, or the help of its error.
     pub(super) async fn status_advice(&self, observed: &Observed) -> String {
         let desired = self.zone.desired(&self.file);
-        let (inventory, nodes) = (Inventory { desired: &desired, observed }, &*self.zone.nodes);
+        let inventory = Inventory { desired: &desired, observed };
+        let nodes = &*self.zone.nodes;
         let deadline = Instant::now() + HEALTH_TIMEOUT;
         let status = match inventory.status(nodes, deadline).await {
             Ok(status) => status,
@@ -116,7 +120,9 @@ impl PlacedCluster {
     }
 
     async fn run(&self, command: &str) -> Result<(), String> {
-        let (zone, client, file) = (&self.zone, self.zone.client(), &self.file);
+        let zone = &self.zone;
+        let client = self.zone.client();
+        let file = &self.file;
         let request = match command.split(' ').collect::<Vec<_>>()[..] {
             ["apply"] => Some(Request::from(file)),
             ["apply", "--prune"] => Some(Request::pruned(file.clone())),

@@ -53,7 +53,8 @@ impl SetUpNodes {
         let Some(router) = zone.simulator.router(self.network) else {
             return vec!["no router runs".to_owned()];
         };
-        let (mut faults, mut masters) = (Vec::new(), Vec::new());
+        let mut faults = Vec::new();
+        let mut masters = Vec::new();
         for (name, set_up) in &self.machines {
             let Some(now) = zone.simulator.machine(set_up.id) else {
                 faults.push(format!("{name} does not run"));
@@ -62,7 +63,9 @@ impl SetUpNodes {
             let address = set_up.interfaces[0].address;
             let (role, number) = name.trim_start_matches("mesos-").split_once('-').expect("a node");
             let first = FIRST_PORTS.iter().find(|(of, _)| *of == role).expect("a role").1;
-            masters.extend((role == "master").then_some(address));
+            if role == "master" {
+                masters.push(address);
+            }
             let has_disks =
                 set_up.disks.iter().all(|disk| now.disks.iter().any(|one| one.volume == disk.volume));
             for (works, lacks) in [
@@ -71,7 +74,9 @@ impl SetUpNodes {
                 (has_disks, "its data disk"),
                 (has_ssh(&router, address, first + number.parse::<u16>().expect("a number") - 1), "SSH"),
             ] {
-                faults.extend((!works).then(|| format!("{name} lacks {lacks}")));
+                if !works {
+                    faults.push(format!("{name} lacks {lacks}"));
+                }
             }
         }
         for port in [5050, 8080] {
@@ -82,11 +87,15 @@ impl SetUpNodes {
                     && is_open(&router, rule.address, port)
                     && masters.iter().all(|one| rule.members.contains(one))
             });
-            faults.extend((!serves).then(|| format!("port {port} does not lead to all masters")));
+            if !serves {
+                faults.push(format!("port {port} does not lead to all masters"));
+            }
         }
         let allows_all = router.egress.iter().any(|rule| rule.protocol == Protocol::All);
         let is_closed = router.acl.is_none() && allows_all == (router.egress_default == EgressDefault::Allow);
-        faults.extend((needs_egress && is_closed).then(|| "no traffic gets out".to_owned()));
+        if needs_egress && is_closed {
+            faults.push("no traffic gets out".to_owned());
+        }
         faults
     }
 }

@@ -110,7 +110,8 @@ impl PlacedCluster {
                 .expect("no panic")
                 .lose_root_disk(name.trim_start_matches("mesos-"));
         }
-        let (faults, (plan, said)) = (self.faults(), self.plan().await);
+        let faults = self.faults();
+        let (plan, said) = self.plan().await;
         let fail = |what: &str| Err(format!("{what}\n  faults: {faults:?}\n{said}"));
         if !faults.is_empty() && said.contains("no changes") {
             return fail("the plan says no changes");
@@ -139,7 +140,8 @@ impl PlacedCluster {
         if plan.is_empty() {
             return Ok(());
         }
-        let (kept, request) = (self.machines_and_volumes().await, Request::from(&self.file));
+        let kept = self.machines_and_volumes().await;
+        let request = Request::from(&self.file);
         if let Err(error) = self.zone.try_run(self.zone.client(), Some(&request), &request).await {
             return fail(&format!("apply failed: {error}"));
         }
@@ -152,7 +154,8 @@ impl PlacedCluster {
         });
         let set_up = set_up.cloned().collect::<BTreeSet<_>>();
         self.note_set_up(|name| set_up.contains(name)).await;
-        let (left, (next, next_said)) = (self.faults(), self.plan().await);
+        let left = self.faults();
+        let (next, next_said) = self.plan().await;
         if !next.is_empty() || !left.is_empty() && next_said.contains("no changes") {
             return fail(&format!("after apply, the faults are {left:?}, and the plan is\n{next_said}"));
         }
@@ -179,10 +182,11 @@ async fn check_changes(place: Place) {
         ZoneConfig::simulated_time()
     };
     let finished = PlacedCluster::new(config, place).await;
-    let (mut cases, mut failures) = (0, Vec::new());
     let alone_and_in_pairs =
         (0..).zip(CHANGES).flat_map(|(at, change)| [(at, change, false), (at, change, true)]);
     let (alone, pairs): (Vec<_>, Vec<_>) = alone_and_in_pairs.partition(|(.., is_pair)| !is_pair);
+    let mut cases = 0;
+    let mut failures = Vec::new();
     for (at, (calls, words), is_pair) in sample(&format!("{place:?}"), alone.into_iter().chain(pairs)) {
         let mut random =
             StdRng::seed_from_u64(seed() << 16 | at << 3 | (place as u64) << 1 | u64::from(is_pair));

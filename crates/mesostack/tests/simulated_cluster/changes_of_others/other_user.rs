@@ -115,7 +115,8 @@ impl OtherUser {
             "master" => self.any("listVirtualMachines", starts("mesos-master-")).await?,
             "agent" => self.any("listVirtualMachines", starts("mesos-agent-")).await?,
             "nic" | "other_nic" => {
-                let (machine, network) = (self.id("machine").await?, self.id("network").await?);
+                let machine = self.id("machine").await?;
+                let network = self.id("network").await?;
                 let machine = self.any("listVirtualMachines", is("id", &machine)).await?;
                 let mut nics = machine["nic"].as_array()?.iter();
                 nics.find(|nic| (nic["networkid"] == network.as_str()) == (word == "nic"))?.clone()

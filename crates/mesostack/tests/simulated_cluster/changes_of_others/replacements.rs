@@ -101,15 +101,16 @@ async fn change(zone: &TestCluster, calls: &str) {
 
 /// Returns the plan of `replace agent-1`.
 async fn replacement(zone: &TestCluster, client: Client, file: &str) -> String {
-    let (user, desired) =
-        (TestCommand::of(zone), zone.desired(Request::replacing(file.to_owned(), "agent-1")));
+    let user = TestCommand::of(zone);
+    let desired = zone.desired(Request::replacing(file.to_owned(), "agent-1"));
     let operation = Operation { desired, ..user.operation(zone, client, file) };
     Box::pin(preview(&operation, ApplyRequest::default())).await.expect("a plan").to_string()
 }
 
 /// Returns what the cloud says about agent-1, without the ids and times that each new machine has.
 async fn properties(zone: &TestCluster) -> Vec<Value> {
-    let (client, id) = (zone.client(), zone.machine("mesos-agent-1").await);
+    let client = zone.client();
+    let id = zone.machine("mesos-agent-1").await;
     let mut machine = rows(&client, "listVirtualMachines", &[("id", id.as_str())]).await.remove(0);
     for path in ["/id", "/created", "/lastupdated", "/nic/0/id", "/nic/0/macaddress"] {
         machine.pointer_mut(path).expect(path).take();
@@ -128,14 +129,16 @@ async fn properties(zone: &TestCluster) -> Vec<Value> {
 
 #[tokio::test(start_paused = true)]
 async fn replace_names_a_difference_exactly_if_the_new_machine_differs() {
-    let (file, mut failures) = (small_file(), Vec::new());
+    let file = small_file();
+    let mut failures = Vec::new();
     for config in [stock_settings(), ZoneConfig::simulated_time()] {
         let finished = TestCluster::for_operations(config).await;
         finished.apply(&file).await;
         for (calls, words) in DIFFERENCES {
             let zone = finished.fork().await;
             change(&zone, calls).await;
-            let (before, said) = (properties(&zone).await, replacement(&zone, zone.client(), &file).await);
+            let before = properties(&zone).await;
+            let said = replacement(&zone, zone.client(), &file).await;
             zone.apply(Request::replacing(file.clone(), "agent-1")).await;
             let differs = properties(&zone).await != before;
             let named =
@@ -162,8 +165,10 @@ async fn replace_names_a_difference_exactly_if_the_new_machine_differs() {
 async fn replace_names_properties_that_only_other_clouds_have() {
     let zone = TestCluster::running(&small_file()).await;
     change(&zone, SMALLER_OFFERING).await;
-    let (offerings, old_offering) = ("listServiceOfferings", r#""state":"Inactive""#);
-    let (machines, machine) = ("listVirtualMachines", r#""haenable":false"#);
+    let old_offering = r#""state":"Inactive""#;
+    let machine = r#""haenable":false"#;
+    let offerings = "listServiceOfferings";
+    let machines = "listVirtualMachines";
     for (command, words, expected) in [
         (offerings, (old_offering, r#""networkrate":1000"#), "networkrate none instead of 1000"),
         (offerings, (old_offering, r#""storagetags":"ssd""#), "storagetags none instead of ssd"),
@@ -186,10 +191,11 @@ async fn replace_names_properties_that_only_other_clouds_have() {
 
 #[tokio::test(start_paused = true)]
 async fn each_command_names_a_smaller_machine_before_it_creates_the_machine() {
-    let (file, mut silent) = (file(3, 2), Vec::new());
+    let file = file(3, 2);
     let finished = TestCluster::with_upgrade_model(&file).await;
     finished.build_newer_image("mesos-agent-1", "1.11.24").await;
     change(&finished, SMALLER_OFFERING).await;
+    let mut silent = Vec::new();
     for command in ["plan", "upgrade", "recover", "heal's question", "heal", "heal of a lost agent"] {
         let zone = finished.fork().await;
         let mut user = TestCommand::of(&zone);
@@ -224,7 +230,9 @@ async fn each_command_names_a_smaller_machine_before_it_creates_the_machine() {
         }
         let said = user.shown.take() + &user.notes.take();
         println!("{command}:\n{said}");
-        silent.extend((!said.contains(LESS_MEMORY)).then_some(command));
+        if !said.contains(LESS_MEMORY) {
+            silent.push(command);
+        }
     }
     assert_eq!(silent, [""; 0]);
 }
@@ -272,7 +280,8 @@ async fn status_advises_no_repair_that_is_refused() {
         change(&cluster.zone, calls).await;
         let desired = cluster.zone.desired(&cluster.file);
         let existing = Observed::read_existing(&cluster.zone.client(), &desired).await.expect("lists");
-        let (advice, (plan, _)) = (cluster.status_advice(&existing).await, cluster.plan().await);
+        let advice = cluster.status_advice(&existing).await;
+        let (plan, _) = cluster.plan().await;
         assert!(advice.contains(words), "{calls}: {advice}");
         assert_eq!(Box::pin(cluster.check_status_advice(&plan, &existing)).await, Ok(()), "{calls}");
     }

@@ -37,7 +37,8 @@ pub(super) async fn kill_at(
 ) -> usize {
     let expected = scenario.expected_contents().await;
     let prepared = scenario.prepare().await;
-    let (mut kills, mut passed) = (0, 0);
+    let mut kills = 0;
+    let mut passed = 0;
     for (index, polls) in sample(scenario.name, kill_points.enumerate()) {
         passed = 2 * index;
         let mut ended = 0;
@@ -99,7 +100,8 @@ async fn first_apply_with_bastion_killed_at_every_poll() {
 
 #[tokio::test(start_paused = true)]
 async fn growth_and_repair_with_bastion_killed_at_every_poll() {
-    let (before, target) = (file_with_bastion(3, 2), file_with_bastion(3, 4));
+    let before = file_with_bastion(3, 2);
+    let target = file_with_bastion(3, 4);
     let scenario = Scenario::change("growth and repair of 3 + 2 with a bastion", before, target);
     assert!(kill_at_every_poll(scenario.after_damage()).await > 50);
 }

@@ -41,7 +41,8 @@ impl ZoneFaults {
     /// Draws the faults. About half of the seeds have none.
     pub(crate) fn draw(random: &mut StdRng) -> Self {
         let mut faults = Faults::seeded(random.random());
-        let (mut throttle, mut lag) = (None, Duration::ZERO);
+        let mut throttle = None;
+        let mut lag = Duration::ZERO;
         if random.random() {
             let (code, text) = JOB_ERRORS[random.random_range(0..JOB_ERRORS.len())];
             let fail = JobFault::Fail { code, text: text.to_owned(), done: random.random_bool(0.3) };
@@ -88,7 +89,10 @@ pub(crate) fn seeds(long: u64, thread: u64) -> impl Iterator<Item = u64> {
 async fn kill_at_random(scenario: Scenario, max_polls: usize, seeds: impl Iterator<Item = u64>) {
     let expected = scenario.expected_contents().await;
     let prepared = scenario.prepare().await;
-    let (mut kills, mut failures, mut runs, mut with_faults) = (0, 0, 0, 0);
+    let mut kills = 0;
+    let mut failures = 0;
+    let mut runs = 0;
+    let mut with_faults = 0;
     for seed in seeds {
         runs += 1;
         let mut random = StdRng::seed_from_u64(seed);
@@ -106,9 +110,10 @@ async fn kill_at_random(scenario: Scenario, max_polls: usize, seeds: impl Iterat
                 ..NetworkFaults::default()
             };
             // Faults of the zone show only in a run that is not killed early.
-            let polls = match faulty && random.random_bool(0.4) {
-                true => usize::MAX,
-                false => random.random_range(1..max_polls),
+            let polls = if faulty && random.random_bool(0.4) {
+                usize::MAX
+            } else {
+                random.random_range(1..max_polls)
             };
             match kill_after_polls(polls, scenario.run(&cluster, faults)).await {
                 None => kills += 1,

@@ -35,8 +35,9 @@ pub(crate) async fn kill_operation(
     run: impl AsyncFn(&TestCluster, Client),
     finish: impl AsyncFn(&TestCluster, &str),
 ) {
-    let (cluster, mut polls) = (prepared.fork().await, 0);
+    let cluster = prepared.fork().await;
     let mut undisturbed = pin!(run(&cluster, cluster.client()).boxed_local());
+    let mut polls = 0;
     poll_fn(|context| {
         polls += 1;
         undisturbed.as_mut().poll(context)

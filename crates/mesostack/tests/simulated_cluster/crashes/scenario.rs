@@ -146,7 +146,8 @@ impl Scenario {
 
 /// Destroys a master and stops an agent.
 async fn damage_cluster(cluster: &TestCluster) {
-    let (client, soon) = (cluster.client(), Instant::now() + Duration::from_secs(300));
+    let client = cluster.client();
+    let soon = Instant::now() + Duration::from_secs(300);
     cluster.destroy_machine("mesos-master-2").await;
     let stopped = cluster.machine("mesos-agent-2").await;
     client.run(&StopVirtualMachine::new(&stopped), JobLength::Long, soon).await.expect("stopped");

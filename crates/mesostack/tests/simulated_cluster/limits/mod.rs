@@ -41,7 +41,7 @@ pub(crate) fn changes(client: &Client) -> Vec<String> {
 /// the faults.
 async fn check(scenario: Scenario, owner: Owner, may_expunge: bool) -> (usize, Vec<String>) {
     let (start, tenant) = scenario.prepare(owner, may_expunge).await;
-    let (nodes, mut faults) = (tenant.running_nodes(&start).await, Vec::new());
+    let nodes = tenant.running_nodes(&start).await;
     let case = format!("{scenario:?}, {owner:?}, may expunge: {may_expunge}");
 
     let cluster = start.fork().await;
@@ -61,6 +61,7 @@ async fn check(scenario: Scenario, owner: Owner, may_expunge: bool) -> (usize, V
     for resource in RESOURCES {
         tenant.set_limit(&cluster, resource, needed.get(&resource).copied().unwrap_or(0)).await;
     }
+    let mut faults = Vec::new();
     if let Err(error) = scenario.run(&cluster, tenant.client(&cluster)).await {
         faults.push(format!("{case}: stopped by limits that suffice, {needed:?}: {error}"));
     }
@@ -109,10 +110,11 @@ async fn check_all(owners: &[Owner]) {
             .into_iter()
             .flat_map(move |may| SCENARIOS.iter().map(move |scenario| (*scenario, *owner, may)))
     });
-    let (mut cases, mut faults) = (0, Vec::new());
     // Each combination takes several runs, so a third of the usual sample is enough.
     let step = if is_long() { 1 } else { 3 };
     let first = usize::try_from(seed() / 12 % step as u64).expect("it is small");
+    let mut cases = 0;
+    let mut faults = Vec::new();
     for (scenario, owner, may_expunge) in sample(&format!("{owners:?}"), all).skip(first).step_by(step) {
         let (runs, found) = Box::pin(check(scenario, owner, may_expunge)).await;
         cases += runs;
@@ -215,7 +217,8 @@ async fn a_plan_says_that_the_limits_of_the_domain_are_not_known() {
 async fn no_node_is_replaced_in_a_zone_that_users_no_longer_see() {
     let cluster = TestCluster::running(&file(3, 3)).await;
     let replacing = Request::replacing(file(3, 3), "agent-1");
-    let (zone, words) = (InProcess::new(cluster.zone.clone()), (r#""id":""#, r#""id":"other-"#));
+    let zone = InProcess::new(cluster.zone.clone());
+    let words = (r#""id":""#, r#""id":"other-"#);
     let client = cluster.client_over(Arc::new(RewrittenReplies { zone, command: "listZones", words }));
     let said = cluster.try_run(client.clone(), Some(&replacing), &replacing).await.expect_err("no zone");
     assert!(said.contains("is disabled") && changes(&client).is_empty(), "{said}");
@@ -226,7 +229,8 @@ async fn no_node_is_replaced_in_a_suspended_project() {
     let scenario = Scenario(Run::Replace("agent-1"), "");
     let (cluster, tenant) = scenario.prepare(Owner::Project, true).await;
     let client = tenant.client(&cluster);
-    let (zone, words) = (InProcess::new(cluster.zone.clone()), ("Active", "Suspended"));
+    let zone = InProcess::new(cluster.zone.clone());
+    let words = ("Active", "Suspended");
     let rewritten =
         tenant.client_over(&cluster, Arc::new(RewrittenReplies { zone, command: "listProjects", words }));
     let said = scenario.run(&cluster, rewritten.clone()).await.expect_err("suspended");

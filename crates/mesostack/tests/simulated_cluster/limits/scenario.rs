@@ -99,7 +99,9 @@ impl Scenario {
     pub(super) async fn prepare(self, owner: Owner, users_may_expunge: bool) -> (TestCluster, Tenant) {
         let mut config = ZoneConfig { users_may_expunge, ..ZoneConfig::simulated_time() };
         let mut large = config.service_offerings[0].clone();
-        (large.name, large.processors, large.memory_mib) = ("t1.large".to_owned(), 4, 4096);
+        large.name = "t1.large".to_owned();
+        large.processors = 4;
+        large.memory_mib = 4096;
         config.service_offerings.push(large);
         let cluster = TestCluster::for_operations(config).await;
         let tenant = Tenant::create(&cluster, owner).await;
@@ -138,7 +140,8 @@ impl Scenario {
     pub(super) async fn run(self, cluster: &TestCluster, client: Client) -> Result<(), String> {
         let (masters, agents) =
             if let Run::Apply(masters, agents) = self.0 { (masters, agents) } else { (3, 3) };
-        let (file, command) = (with_own_image(masters, agents) + self.1, TestCommand::of(cluster));
+        let file = with_own_image(masters, agents) + self.1;
+        let command = TestCommand::of(cluster);
         let request = match self.0 {
             Run::Replace(node) => Request::replacing(file.clone(), node),
             Run::ReplaceWithSurge => Request::replacing(file.clone(), "agent-1"),

@@ -139,8 +139,8 @@ impl Tenant {
     pub(super) fn client_over(&self, cluster: &TestCluster, transport: Arc<dyn Transport>) -> Client {
         let credentials =
             Credentials { api_key: self.keys.0.clone().into(), secret_key: self.keys.1.clone().into() };
-        let (endpoint, zone) =
-            ("http://zone.invalid/client/api".parse().expect("an address"), cluster.zone.clone());
+        let endpoint = "http://zone.invalid/client/api".parse().expect("an address");
+        let zone = cluster.zone.clone();
         let builder = Client::builder(endpoint, credentials).transport(transport).clock(move || zone.now());
         let client = builder.jitter_seed(7).build().expect("a client");
         self.project.as_deref().map_or_else(|| client.clone(), |project| client.in_project(project))
@@ -148,7 +148,8 @@ impl Tenant {
 
     /// Returns a client whose calls are measured.
     pub(super) fn measured_client(&self, cluster: &TestCluster) -> (Client, Arc<Meter>) {
-        let (zone, reader) = (InProcess::new(cluster.zone.clone()), self.client(cluster));
+        let zone = InProcess::new(cluster.zone.clone());
+        let reader = self.client(cluster);
         let meter = Arc::new(Meter { zone, reader, peaks: Mutex::default() });
         (self.client_over(cluster, meter.clone()), meter)
     }

@@ -153,11 +153,12 @@ impl Calendar {
         }
         self.events.push(Event::Fault(fault));
         if let Fault::MostMastersLost = fault {
-            match self.random.random_bool(0.3) {
-                true => self.events.push(Event::Run(
+            if self.random.random_bool(0.3) {
+                self.events.push(Event::Run(
                     Run::by_operator("recover --yes").disturbed(Disturbance::KilledAtStep("await health")),
-                )),
-                false => self.add_operators_run("recover --yes"),
+                ))
+            } else {
+                self.add_operators_run("recover --yes")
             }
         }
     }

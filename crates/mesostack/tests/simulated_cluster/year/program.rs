@@ -151,9 +151,10 @@ impl Program<'_> {
         let request =
             BackupRequest { file: &self.new_backup, recipients, encrypts_all: self.run.has("--encrypt") };
         let keep = self.run.value("--keep").map(|count| count.parse().expect("a number"));
-        let written = match self.run.has("--snapshots") {
-            true => backup_with_snapshots(&self.operation, request, keep).await?.expect("no dry run"),
-            false => backup(&self.operation, &self.observe().await?, request).await?,
+        let written = if self.run.has("--snapshots") {
+            backup_with_snapshots(&self.operation, request, keep).await?.expect("no dry run")
+        } else {
+            backup(&self.operation, &self.observe().await?, request).await?
         };
         Ok(if written.missing.is_empty() { Exit::Done } else { Exit::Unhealthy })
     }

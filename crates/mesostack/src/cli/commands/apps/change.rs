@@ -131,8 +131,9 @@ async fn wait(run: &Run, client: &mut Client, changes: &[Change]) -> miette::Res
 
 async fn follow(run: &Run, client: &mut Client, changes: &[Change]) -> miette::Result<Result<(), Failure>> {
     let own = |problem, reason: &str| Ok(Err(Failure { problem, reason: reason.to_owned(), is_own: true }));
-    let (deadline, mut progress, mut shown) =
-        (run.deadline(DEPLOYMENT_TIMEOUT), Observations::default(), Vec::new());
+    let deadline = run.deadline(DEPLOYMENT_TIMEOUT);
+    let mut progress = Observations::default();
+    let mut shown = Vec::new();
     let waited = timeout_at(deadline, async {
         loop {
             let began = Instant::now();

@@ -81,14 +81,16 @@ async fn follow(run: &Run, client: &mut Client, job: &mut Job) -> Result<(u8, Ve
         Stream::Stderr if io::stderr().is_terminal() => Format::Printable,
         _ => Format::Unchanged,
     };
-    let (mut shown, mut failed) = (None, Vec::<(Stream, String)>::new());
+    let mut shown = None;
+    let mut failed = Vec::<(Stream, String)>::new();
     loop {
         let (mut parts, state) =
             job.observe_output(client, |stream| format_of(stream) != Format::Unchanged).await;
         parts.retain(|part| failed.iter().all(|(stream, _)| *stream != part.stream));
         for part in parts {
             // A slow reader blocks only that thread, so Ctrl-C and the time limit still work.
-            let (stream, format) = (part.stream, format_of(part.stream));
+            let stream = part.stream;
+            let format = format_of(part.stream);
             if let Err(error) =
                 spawn_blocking(move || print(&part, format)).await.unwrap_or_else(|error| Err(error.into()))
             {

@@ -63,7 +63,8 @@ pub(super) async fn read(
     let deadline = run.deadline(TIMEOUT);
     let read = async {
         let specs = if let Some(one) = only { vec![one.clone()] } else { client.list().await? };
-        let (nodes, masters) = (client.nodes(), client.masters());
+        let nodes = client.nodes();
+        let masters = client.masters();
         let mut routes = if *has_ingress && of_operator.is_none() {
             client.routes().await.and_then(Result::ok)
         } else {

@@ -31,10 +31,13 @@ pub(super) fn given(file: Option<&Path>) -> miette::Result<Option<GatewayLogin>>
     let credentials = BasicCredentials { user: required(USER)?, password: required(PASSWORD)?.into() };
     // The second text is the beginning of the first in Base64.
     let is_certificate = |text: &str| text.contains("-----BEGIN") || text.starts_with("LS0tLS1CRUdJ");
-    let certificate = value(CERTIFICATE.name).map(|text| match is_certificate(&text) {
-        true => Ok(text),
-        false => read_text(&expand_path(text))
-            .context(format!("could not read the file that {} names", CERTIFICATE.name)),
+    let certificate = value(CERTIFICATE.name).map(|text| {
+        if is_certificate(&text) {
+            Ok(text)
+        } else {
+            read_text(&expand_path(text))
+                .context(format!("could not read the file that {} names", CERTIFICATE.name))
+        }
     });
     Ok(Some(GatewayLogin::new(&required(ADDRESS)?, credentials, certificate.transpose()?.as_deref())?))
 }

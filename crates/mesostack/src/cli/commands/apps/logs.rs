@@ -118,7 +118,7 @@ async fn follow(
             }
             search_at = Instant::now() + TASKS_INTERVAL;
         }
-        let (shared, mut has_more) = (&*client, false);
+        let shared = &*client;
         let read = async |mut reader: LogReader| {
             let has_ended = !reader.task.on_agent.is_active;
             // An agent that does not answer is asked again: in each round until its task has ended for Mesos, and then once more.
@@ -135,6 +135,7 @@ async fn follow(
         };
         let answers =
             stream::iter(readers.take_due()).map(read).buffered(MAX_READERS).collect::<Vec<_>>().await;
+        let mut has_more = false;
         for (lines, more, mut reader) in answers {
             if reader.take_gap() {
                 mark_gap(run, &reader, "the agent or the task has deleted output before it was read");
@@ -153,7 +154,8 @@ async fn follow(
 
 /// Says that lines may be missing at this place, also with `--quiet`.
 fn mark_gap(run: &Run, reader: &LogReader, reason: &str) {
-    let (Task { name, host, .. }, stream) = (&reader.task, reader.stream().name());
+    let Task { name, host, .. } = &reader.task;
+    let stream = reader.stream().name();
     if run.options.json {
         let gap = json!({ "task": name, "host": host, "stream": stream, "reason": reason });
         let _ = run.print_event("gap", &gap, String::new);

@@ -111,7 +111,8 @@ async fn open(run: &Run) -> miette::Result<Opened> {
     let masters = cluster.inventory(&observed).masters()?;
     let public_address = masters.first().map_or(Ipv4Addr::UNSPECIFIED, |first| first.public_address);
     let client = Client::connect(cluster.nodes()?, masters).await?;
-    let (name, has_ingress) = (cluster.desired.cluster().to_owned(), cluster.spec().ingress.is_some());
+    let name = cluster.desired.cluster().to_owned();
+    let has_ingress = cluster.spec().ingress.is_some();
     Ok(Opened { client, name, public_address, has_ingress, of_operator: Some((cluster, observed)) })
 }
 
@@ -120,8 +121,8 @@ async fn log_in(login: &GatewayLogin) -> miette::Result<Opened> {
     let mut addresses = tokio::net::lookup_host((login.host(), 0)).await.into_iter().flatten();
     let found = addresses
         .find_map(|address| if let IpAddr::V4(address) = address.ip() { Some(address) } else { None });
-    let (public_address, has_ingress) =
-        (found.unwrap_or(Ipv4Addr::UNSPECIFIED), client.routes().await.is_some());
+    let public_address = found.unwrap_or(Ipv4Addr::UNSPECIFIED);
+    let has_ingress = client.routes().await.is_some();
     Ok(Opened { client, name: login.host().to_owned(), public_address, has_ingress, of_operator: None })
 }
 
@@ -174,12 +175,14 @@ async fn exec(
     let has_terminal = !run.options.json && std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
     let command =
         exec_command(task, &if command.is_empty() { vec!["sh".to_owned()] } else { command }, has_terminal);
-    let (node, nodes) = (cluster.parse_node_name(&task.host)?, cluster.nodes()?);
+    let node = cluster.parse_node_name(&task.host)?;
+    let nodes = cluster.nodes()?;
     let endpoint = cluster.existing_endpoint(observed, node)?;
     let session = run.within(TIMEOUT, cluster.reach(&nodes, &endpoint, run.deadline(TIMEOUT))).await?;
     run.progress.finish();
-    match run.options.json {
-        true => ssh::run_for_json(run, (&task.host, session), &command).await,
-        false => ssh::attach_to(run, (&task.host, session), Some(&command), has_terminal).await,
+    if run.options.json {
+        ssh::run_for_json(run, (&task.host, session), &command).await
+    } else {
+        ssh::attach_to(run, (&task.host, session), Some(&command), has_terminal).await
     }
 }

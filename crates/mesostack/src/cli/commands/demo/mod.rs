@@ -66,7 +66,8 @@ pub(super) async fn demo(run: &Run, arguments: Demo) -> miette::Result<Exit> {
             used = Some(timed(&mut times, "image", building.boxed_local()).await?);
         }
     }
-    let (run, packages) = (here, used.as_ref().map(|used| used.packages));
+    let run = here;
+    let packages = used.as_ref().map(|used| used.packages);
     if arguments.prepare {
         let prepared =
             Prepared { file: folder.file().display().to_string(), simulated: zone.simulated, packages };
@@ -83,20 +84,26 @@ pub(super) async fn demo(run: &Run, arguments: Demo) -> miette::Result<Exit> {
         return Ok(Exit::Done);
     }
     let only = packages.is_none().then_some(Part::Infrastructure);
-    let (removals, mut options) = (RemovalOptions::default(), OperationOptions::default());
+    let removals = RemovalOptions::default();
+    let mut options = OperationOptions::default();
     options.confirmation.yes = true;
     let applying = apply::apply(
         &run,
         Apply { removals, plan: None, only, secure: false, delete_snapshots: false, options },
     );
     timed(&mut times, "apply", applying.boxed_local()).await?;
-    let (mut exit, mut web_url, mut web_problem) = (Exit::Done, None, None);
+    let mut exit = Exit::Done;
+    let mut web_url = None;
+    let mut web_problem = None;
     if packages.is_some() {
         let web = timed(&mut times, "web server", web_server::start(&run).boxed_local()).await?;
         exit = status::status(&run, arguments::Status::default()).boxed_local().await?;
         match web {
             Ok(url) => web_url = Some(url),
-            Err(reason) => (web_problem, exit) = (Some(reason), Exit::Unhealthy),
+            Err(reason) => {
+                web_problem = Some(reason);
+                exit = Exit::Unhealthy;
+            }
         }
     }
     times.push(("in all".to_owned(), started.elapsed()));

@@ -102,7 +102,8 @@ mod tests {
         asked: bool,
         error: fn() -> Error,
     ) -> (miette::Result<PackagesUsed>, Vec<DemoPackages>, String) {
-        let (attempts, remarks) = (Mutex::new(Vec::new()), Mutex::new(String::new()));
+        let attempts = Mutex::new(Vec::new());
+        let remarks = Mutex::new(String::new());
         let attempt = async |packages: DemoPackages| {
             attempts.lock().unwrap().push(packages);
             match packages {

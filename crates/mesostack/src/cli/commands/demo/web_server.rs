@@ -71,7 +71,8 @@ async fn ask(marathon: &Marathon) -> Result<Option<RunSpec>, mesos::Error> {
 async fn request(address: SocketAddr) -> Result<String, String> {
     let url = format!("http://{address}/");
     let exchange = async {
-        let (mut stream, mut start) = (TcpStream::connect(address).await?, [0; 12]);
+        let mut stream = TcpStream::connect(address).await?;
+        let mut start = [0; 12];
         stream.write_all(b"GET / HTTP/1.0\r\n\r\n").await?;
         stream.read_exact(&mut start).await.map(|_| start)
     };

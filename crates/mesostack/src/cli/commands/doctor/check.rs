@@ -93,9 +93,10 @@ pub(super) fn clock(ahead: SignedDuration) -> Check {
     let message = format!("{} s {direction} the server's", difference.as_secs());
     let cure =
         "set it: `timedatectl set-ntp true`, or ask the cloud's administrator if the server's clock is wrong";
-    match difference < DANGEROUS_DIFFERENCE {
-        true => Check::warning(NAME, message, cure),
-        false => Check::failed(NAME, format!("{message}: it refuses signed calls"), cure),
+    if difference < DANGEROUS_DIFFERENCE {
+        Check::warning(NAME, message, cure)
+    } else {
+        Check::failed(NAME, format!("{message}: it refuses signed calls"), cure)
     }
 }
 

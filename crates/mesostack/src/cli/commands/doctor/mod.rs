@@ -56,9 +56,10 @@ async fn examine(run: &Run) -> Vec<Check> {
     let document = match run.read_file() {
         Ok(document) => document,
         Err(error) => {
-            let cure = match run.options.file.is_file() {
-                true => "`mesostack validate --offline` shows the lines".to_owned(),
-                false => help_of(&error).unwrap_or_default(),
+            let cure = if run.options.file.is_file() {
+                "`mesostack validate --offline` shows the lines".to_owned()
+            } else {
+                help_of(&error).unwrap_or_default()
             };
             checks.insert(0, Check::failed("file", messages(&error), cure));
             return checks;
@@ -86,7 +87,8 @@ async fn examine(run: &Run) -> Vec<Check> {
 }
 
 fn file(document: &Document) -> Check {
-    let (source, cluster) = (&document.source, &document.spec.cluster);
+    let source = &document.source;
+    let cluster = &document.spec.cluster;
     let message = format!(
         "{} is valid: {}, {}",
         source.name(),
@@ -359,7 +361,8 @@ fn help_of(error: &miette::Report) -> Option<String> {
 
 fn text(checks: &[Check]) -> String {
     let width = |cell: fn(&Check) -> usize| checks.iter().map(cell).max().unwrap_or_default();
-    let (outcome, name) = (width(|check| check.outcome.word().len()), width(|check| check.name.len()));
+    let outcome = width(|check| check.outcome.word().len());
+    let name = width(|check| check.name.len());
     let mut text = String::new();
     for check in checks {
         let _ = writeln!(text, "{:outcome$}  {:name$}  {}", check.outcome.word(), check.name, check.message);

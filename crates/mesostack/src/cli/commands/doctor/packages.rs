@@ -44,7 +44,9 @@ mod tests {
         assert_eq!(judge(&found).outcome, Rating::Ok);
         found.remarks.push("no answer".to_owned());
         assert_eq!(judge(&found).outcome, Rating::Warning);
-        let (path, message, help) = (String::new(), "no 0.9".to_owned(), Some("write 0.8".to_owned()));
+        let path = String::new();
+        let message = "no 0.9".to_owned();
+        let help = Some("write 0.8".to_owned());
         found.problems.push(Obstacle { path, message, help, is_limit: false });
         let message = "no 0.9; no answer; the archive offers 0.8 for Debian 12";
         assert_eq!(judge(&found), Check::failed(NAME, message, "write 0.8"));

@@ -30,7 +30,7 @@ struct Service<'a> {
 /// Prints the unit for the current user, with this file and this program.
 pub(super) fn print_unit(run: &Run) -> miette::Result<Exit> {
     let document = run.read_file()?;
-    let (access, cloud) = (&document.spec.access, &document.spec.cloud);
+    let access = &document.spec.access;
     let key = access.private_key.display();
     let found =
         find_key(&access.private_key).context(format!("a service cannot use the private key {key}"))?;
@@ -47,6 +47,7 @@ pub(super) fn print_unit(run: &Run) -> miette::Result<Exit> {
         UserError::new("this user has no account name", "run the command as the user of the service")
     })?;
     let names = ["HOME", "XDG_STATE_HOME", "PATH", environment::SSH_KEY.name].into_iter();
+    let cloud = &document.spec.cloud;
     let names = names.filter(|name| *name != "PATH" || matches!(cloud.credentials, Credentials::Command(_)));
     let keys = file.with_file_name("mesostack-heal.env");
     let needs_keys = cloud.credentials == Credentials::DefaultChain && environment::has_api_key();

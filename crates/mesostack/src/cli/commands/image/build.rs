@@ -62,9 +62,10 @@ pub(in crate::cli) async fn build(
         arguments::OnError::Keep => OnError::Keep,
         arguments::OnError::Ask => OnError::Ask(Arc::new(run.progress.clone())),
     };
-    let built = match if_changed {
-        true => Box::pin(builder.build_if_changed(spec, &recipe, &options)).await,
-        false => Box::pin(builder.build(spec, &recipe, &options)).await,
+    let built = if if_changed {
+        Box::pin(builder.build_if_changed(spec, &recipe, &options)).await
+    } else {
+        Box::pin(builder.build(spec, &recipe, &options)).await
     };
     if let Err(unchanged @ Error::Unchanged { template }) = &built {
         journal.finish(&Ok::<_, ()>(()), &run.stop);

@@ -48,9 +48,8 @@ pub(super) async fn gc(
         let builds = dead.iter().map(|left| {
             json!({ "id": left.build, "resources": left.things.iter().map(ToString::to_string).collect::<Vec<_>>() })
         });
-        run.print_answer(&json!({ "builds": builds.collect::<Vec<_>>() }), || match dead.is_empty() {
-            true => "nothing to remove".to_owned(),
-            false => describe(&dead),
+        run.print_answer(&json!({ "builds": builds.collect::<Vec<_>>() }), || {
+            if dead.is_empty() { "nothing to remove".to_owned() } else { describe(&dead) }
         })?;
         return Ok(Exit::of_preview(!dead.is_empty()));
     }

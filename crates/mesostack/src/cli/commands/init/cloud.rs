@@ -70,9 +70,10 @@ pub(super) async fn complete(interview: &mut Interview<'_>, path: &Path) -> miet
         if let Some(Connected { address, source_of_keys, .. }) = interview.run.connected.get() {
             let cloud = format!("the cloud at {address}, with the keys from {source_of_keys}");
             // The answers to the questions depend on the cloud.
-            match interview.is_interactive {
-                true => interview.run.print_note(&format!("Using {}.", printable(&cloud))),
-                false => interview.chosen.push(cloud),
+            if interview.is_interactive {
+                interview.run.print_note(&format!("Using {}.", printable(&cloud)))
+            } else {
+                interview.chosen.push(cloud)
             }
         }
         interview.proposal.forget_missing("cloud.api_url");
@@ -121,8 +122,10 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client) -> miette::
     let run = interview.run;
     let lists = run.within(TIMEOUT, async {
         let templates = ListTemplates::new(TemplateFilter::Executable);
-        let (offerings, networks) = (ListServiceOfferings::new(), ListNetworkOfferings::new());
-        let (pairs, existing) = (ListSshKeyPairs::new(), ListNetworks::new());
+        let offerings = ListServiceOfferings::new();
+        let networks = ListNetworkOfferings::new();
+        let pairs = ListSshKeyPairs::new();
+        let existing = ListNetworks::new();
         let vpcs = async {
             match client.list(&ListVpcs::new()).await {
                 // A role without the command has no VPCs.

@@ -171,9 +171,10 @@ fn parse_choice(answer: &str, question: &Question) -> Option<usize> {
 
 fn list(question: &Question) -> String {
     let names = question.choices.iter().map(|choice| printable(&choice.name)).collect::<Vec<_>>();
-    match names.is_empty() {
-        true => format!("the cloud shows no usable {}", question.kind),
-        false => format!("the cloud has {}", first_few(&names, MAX_LISTED)),
+    if names.is_empty() {
+        format!("the cloud shows no usable {}", question.kind)
+    } else {
+        format!("the cloud has {}", first_few(&names, MAX_LISTED))
     }
 }
 

@@ -151,12 +151,13 @@ fn describe(written: &Written, spec: &Spec, is_simulated: bool, is_from_terrafor
     } else {
         format!(" --file {}", shell_quote(&written.file))
     };
-    let (heading, commands): (_, &[_]) = match is_simulated {
-        true => (
+    let (heading, commands): (_, &[_]) = if is_simulated {
+        (
             "next, since a simulated zone builds no image and runs no node",
             &["validate", "apply --only infrastructure"],
-        ),
-        false => ("next", &["image build", "validate", "apply"]),
+        )
+    } else {
+        ("next", &["image build", "validate", "apply"])
     };
     if spec.ingress.is_none() && !is_simulated {
         text.push_str(

@@ -36,8 +36,8 @@ pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) 
     interview
         .warnings
         .extend(account.networks.iter().filter_map(|network| name_warning(network, &cluster, &zone)));
-    let (networks, in_zone) =
-        (existing_networks(account.networks, &zone, &cluster), vpcs(account.vpcs, &zone));
+    let networks = existing_networks(account.networks, &zone, &cluster);
+    let in_zone = vpcs(account.vpcs, &zone);
     if [NAME, EXISTING, VPC].iter().all(|key| interview.proposal.get(key).is_none()) {
         offer(interview, &networks, &in_zone).await?;
     }
@@ -77,8 +77,9 @@ pub(super) async fn choose(interview: &mut Interview<'_>, account: Account<'_>) 
 
 /// Gives the new tier the offering of another tier with a load balancer. CloudStack refuses a second such offering in a VPC.
 fn take_offering_of(interview: &mut Interview<'_>, tier: &Network, offerings: &Question) {
-    let (name, offering) = (&tier.name, &tier.network_offering_name);
     let rule = "a VPC can have only one offering with load balancing";
+    let name = &tier.name;
+    let offering = &tier.network_offering_name;
     let why = printable(&format!("the tier {name} has the offering {offering}, and {rule}"));
     interview.proposal.remove(OFFERING);
     match offerings.find(tier.network_offering_id.as_str()).map(|choice| offerings.value_of(choice)) {

@@ -10,7 +10,8 @@ use crate::cli::commands::zone::operator_address;
 ///
 /// Returns `None` if a router between the two probably replaces the address.
 pub(super) async fn own_address(api: &Url, zone: &str) -> Option<Ipv4Addr> {
-    let (url, zone) = (api.clone(), zone.to_owned());
+    let url = api.clone();
+    let zone = zone.to_owned();
     let found = tokio::task::spawn_blocking(move || {
         let server = url.socket_addrs(|| None).ok()?.into_iter().find(SocketAddr::is_ipv4)?;
         if server.ip().is_loopback() {

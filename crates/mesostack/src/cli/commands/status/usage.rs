@@ -19,13 +19,12 @@ pub(super) fn resources_text(Usage { resources: agents, .. }: &Usage) -> String 
             "{name:10} {used} of {total}{unit} reserved ({percent:.0}%); at most {free}{unit} free on one agent\n"
         )
     };
-    match agents.is_empty() {
-        true => String::new(),
-        false => {
-            line("processors", |one| one.cpus, 1.0, "")
-                + &line("memory", |one| one.mem, 1024.0, " GiB")
-                + &line("disk", |one| one.disk, 1024.0, " GiB")
-        }
+    if agents.is_empty() {
+        String::new()
+    } else {
+        line("processors", |one| one.cpus, 1.0, "")
+            + &line("memory", |one| one.mem, 1024.0, " GiB")
+            + &line("disk", |one| one.disk, 1024.0, " GiB")
     }
 }
 

@@ -9,7 +9,8 @@ use crate::cli::{arguments::ZoneClock, run::Run, terminal::report::ErrorContext,
 
 /// Runs `mesostack zone clock`.
 pub(super) async fn clock(run: &Run, clock: &ZoneClock) -> miette::Result<Exit> {
-    let (places, name) = (host_folders()?, &clock.zone.name);
+    let places = host_folders()?;
+    let name = &clock.zone.name;
     let shown = match clock.forward {
         None => {
             run.run_to_completion(host::clock(&places, name)).await?.context("could not read the clock")?

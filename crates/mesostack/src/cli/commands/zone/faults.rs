@@ -17,7 +17,8 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Runs `mesostack zone faults`.
 pub(super) async fn faults(run: &Run, faults: &ZoneFaults) -> miette::Result<Exit> {
-    let (places, name) = (host_folders()?, &faults.zone.name);
+    let places = host_folders()?;
+    let name = &faults.zone.name;
     if faults.what.show {
         let reading = async { host::faults(&places, name).await.context("could not read the faults") };
         let text = run.within(TIMEOUT, reading).await?;

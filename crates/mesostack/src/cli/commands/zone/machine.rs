@@ -59,13 +59,15 @@ pub(super) async fn cut(run: &Run, cut: ZoneCut) -> miette::Result<Exit> {
 
 /// Cuts a machine off or freezes it, or undoes one of both.
 pub(super) async fn isolate(run: &Run, target: &ZoneMachine, change: &Isolation) -> miette::Result<Exit> {
-    let (places, zone, machine) = (host_folders()?, &target.zone.name, &target.machine);
+    let places = host_folders()?;
     let (done, undo) = match change {
         Isolation::Cut(_) => ("cut off", Some("reconnect")),
         Isolation::Reconnect => ("reconnected", None),
         Isolation::Freeze => ("frozen", Some("thaw")),
         Isolation::Thaw => ("thawed", None),
     };
+    let zone = &target.zone.name;
+    let machine = &target.machine;
     let changed = run.run_to_completion(host::isolate(&places, zone, machine, change)).await?;
     changed.context(format!("{machine} was not {done}"))?;
     run.print_answer(&json!({ "zone": zone.as_str(), "machine": machine }), || match undo {

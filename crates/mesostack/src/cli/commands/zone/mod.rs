@@ -131,19 +131,23 @@ fn text(zone: &Zone) -> String {
 /// Starts a zone, unless it is running, and gives it the extras.
 pub(super) async fn start(run: &Run, up: &ZoneUp, extras: &ZoneExtras) -> miette::Result<Zone> {
     const PHASE: &str = "zone";
-    let (qemu, template) = (extras.qemu, extras.template.as_deref());
+    let qemu = extras.qemu;
+    let template = extras.template.as_deref();
     if qemu {
         host::can_run_qemu().context("--qemu cannot be used")?;
     }
     if let Some(file) = template {
         host::check_disk_image(file).context(format!("{} cannot become a template", file.display()))?;
     }
-    let (places, options) = (host_folders()?, options(up)?);
+    let places = host_folders()?;
+    let options = options(up)?;
     let listener = run.progress.listener();
-    let (step, started) = (format!("raise {}", options.name), Instant::now());
+    let step = format!("raise {}", options.name);
+    let started = Instant::now();
     listener.on_event(Event::PhaseStarted { phase: PHASE.to_owned(), steps: 1 });
     let progress = {
-        let (listener, work) = (listener.clone(), Work::new(step.clone()));
+        let listener = listener.clone();
+        let work = Work::new(step.clone());
         move |step: &str| {
             listener.on_event(Event::Waiting { work: work.clone(), node: None, waits_for: step.to_owned() })
         }
@@ -185,8 +189,8 @@ pub(super) async fn down(run: &Run, zone: &ZoneName) -> miette::Result<Exit> {
     let name = &zone.name;
     let started = Instant::now();
     let places = host_folders()?;
-    let (steps, step) =
-        (Steps { phase: "zone", listener: run.progress.listener() }, format!("remove {name}"));
+    let steps = Steps { phase: "zone", listener: run.progress.listener() };
+    let step = format!("remove {name}");
     let removing = run.within(REMOVAL_TIMEOUT, async {
         // Images and machines have tens of thousands of files, which a busy disk deletes in minutes.
         let waits_for = "its files to be deleted".to_owned();
@@ -235,7 +239,8 @@ fn credentials(run: &Run, zone: &ZoneName, profile: Option<&str>) -> miette::Res
         return Ok(Exit::Done);
     }
     // Only this command prints keys, since the user asked for them.
-    let (api_key, secret_key) = (keys.api_key.expose_secret(), keys.secret_key.expose_secret());
+    let api_key = keys.api_key.expose_secret();
+    let secret_key = keys.secret_key.expose_secret();
     if run.options.json {
         print(&json!({ "api_url": keys.url, "api_key": api_key, "secret_key": secret_key }).to_string())?;
     } else {

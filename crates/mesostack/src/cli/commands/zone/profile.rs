@@ -75,7 +75,8 @@ mod tests {
     use super::*;
 
     fn save(config: &Path, name: &str, key: &str) -> miette::Result<()> {
-        let (api_key, secret_key) = (SecretString::from(key), SecretString::from("secret"));
+        let api_key = SecretString::from(key);
+        let secret_key = SecretString::from("secret");
         Profile { name, url: "http://127.0.0.1:8880/client/api", api_key: &api_key, secret_key: &secret_key }
             .save(config)
     }

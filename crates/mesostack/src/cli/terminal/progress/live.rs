@@ -53,7 +53,9 @@ struct RedrawThread {
 impl Live {
     /// Makes the tree. The first event starts the drawing.
     pub(super) fn new() -> Self {
-        let (started, state, panicked) = (Instant::now(), Mutex::default(), AtomicBool::new(false));
+        let started = Instant::now();
+        let state = Mutex::default();
+        let panicked = AtomicBool::new(false);
         Self { shared: Arc::new(Shared { started, state, panicked }), drawing: Mutex::default() }
     }
 
@@ -129,17 +131,16 @@ impl Shared {
             return;
         }
         let (height, width) = Term::stderr().size();
-        let (height, width) = (usize::from(height), usize::from(width));
+        let height = usize::from(height);
+        let width = usize::from(width);
         // The tree uses at most half of the terminal, so that finished lines stay visible. An empty line and the cursor need a
         // row each. The last column stays empty, since terminals wrap a full line at different times.
         let most = (height / 2).max(4).min(height.saturating_sub(2));
         let (stay, tree) = {
             let mut state = self.state();
             let now = self.started.elapsed();
-            let picture = match tree {
-                true => state.run.tree_lines(now, width.saturating_sub(1), most),
-                false => Vec::new(),
-            };
+            let picture =
+                if tree { state.run.tree_lines(now, width.saturating_sub(1), most) } else { Vec::new() };
             (std::mem::take(&mut state.permanent_lines), picture)
         };
         let _ = screen.draw(&stay, &tree, width);

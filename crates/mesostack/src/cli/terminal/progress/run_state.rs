@@ -105,8 +105,10 @@ impl RunState {
         match event {
             Event::RunStarted { run } => {
                 // A command can have several runs, one after another.
-                (self.command, self.graph, self.started_at, self.left) =
-                    (run.command, Graph::default(), now, None);
+                self.command = run.command;
+                self.graph = Graph::default();
+                self.started_at = now;
+                self.left = None;
                 self.phases.clear();
                 self.running.clear();
             }
@@ -124,7 +126,8 @@ impl RunState {
             Event::Started { phase, work } => {
                 self.running.retain(|running| running.work != work);
                 let kind = self.graph.kind(&work);
-                let (nodes, ready) = (BTreeMap::new(), 0);
+                let nodes = BTreeMap::new();
+                let ready = 0;
                 self.running.push(Running { phase, work, kind, state: None, nodes, ready, since: now });
             }
             Event::Waiting { work, node: None, waits_for } => {
@@ -198,7 +201,8 @@ impl RunState {
             _ if many && of_kind == Some(tally.finished) => {
                 let failed =
                     if tally.failed > 0 { format!(", {} failed", tally.failed) } else { String::new() };
-                let (done, longest) = (tally.finished - tally.failed, readable(tally.longest));
+                let done = tally.finished - tally.failed;
+                let longest = readable(tally.longest);
                 let kind = kind.replace('_', " ");
                 lines.push(format!("  ✓ {kind}: {done} done{failed} (longest: {longest})"));
             }
@@ -239,7 +243,8 @@ impl RunState {
         }
         let started: HashMap<&Work, Duration> =
             self.running.iter().map(|running| (&running.work, running.since)).collect();
-        let (graph, durations) = (&self.graph, &self.durations);
+        let graph = &self.graph;
+        let durations = &self.durations;
         let takes: BTreeMap<&str, Duration> =
             graph.kinds.keys().map(|kind| (kind.as_str(), durations.of_kind(kind))).collect();
         let left = remaining_time(&graph.steps, &graph.groups, |at| {
@@ -381,7 +386,8 @@ pub(super) mod tests {
         let work = Work::new("start agent-1");
         run.on_event(started("start agent-1"), SECOND);
         for node in ["master-1", "agent-1", "agent-2"] {
-            let (work, waits_for) = (work.clone(), "its leader".into());
+            let work = work.clone();
+            let waits_for = "its leader".into();
             run.on_event(Event::Waiting { work, node: Some(node.into()), waits_for }, SECOND);
         }
         run.on_event(Event::NodeReady { work, node: "agent-1".into() }, SECOND);

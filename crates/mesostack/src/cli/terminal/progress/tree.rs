@@ -136,7 +136,8 @@ mod tests {
         let mut run = run_of(3);
         run.on_event(started("start agent-1"), SECOND);
         run.on_event(started("start agent-2"), SECOND);
-        let (work, waits_for) = (Work::new("start agent-2"), "the router".into());
+        let work = Work::new("start agent-2");
+        let waits_for = "the router".into();
         run.on_event(Event::Waiting { work, node: None, waits_for }, SECOND * 2);
         run.on_event(started("start agent-3"), SECOND);
         run.on_event(ended("start agent-3", SECOND * 2), SECOND * 3);
