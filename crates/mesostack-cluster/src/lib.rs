@@ -37,7 +37,8 @@ pub(crate) use self::record::{add_deleted_tags, data_disks, host_name_of, left_b
 pub use self::{
     apply::{Applied, Context, Failure, MissingNode, Unfinished, apply},
     desired::{
-        Desired, MoveOptions, OperatorKey, RequestedChanges, WantedLoadBalancerRule, WantedMachine,
+        ClusterRestore, Desired, DiskSource, MoveOptions, OperatorKey, RequestedChanges, Restore,
+        WantedLoadBalancerRule, WantedMachine,
         operator_key::{find_key, find_or_make_key},
     },
     discovery::{
@@ -54,7 +55,7 @@ pub use self::{
     output::{Endpoint, Output, export, interface_url, output},
     plan::{Drift, Plan, Resources, ServiceEffects, Step, Totals, document::VERSION as PLAN_VERSION},
     planner::{
-        AdoptedNode, BackupPlans, DiskSource, after_adoption, after_masters_removal, encryption_obstacle,
+        AdoptedNode, BackupPlans, after_adoption, after_masters_removal, encryption_obstacle,
         has_lost_masters,
         limits::{Needs, check as check_limits, shortage},
         plan, plan_adoption, plan_agent_replacements, plan_backup_snapshots, plan_destruction,
@@ -69,13 +70,12 @@ pub use self::{
     },
     saved_plan::{ChangedFact, Difference, MAX_FILE_SIZE as LARGEST_SAVED_PLAN, SavedPlan, SavedPlanError},
     state::{
-        AffinityGroup, Allowance, Catalogue, ChangesOfOthers, ClusterRestore, ClusterState, DataDisk,
-        DataDisks, DiskOfferingChoice, EgressRule, FirewallRule, GivenAddress, HasName, LimitedResource,
+        AffinityGroup, Allowance, Catalogue, ChangesOfOthers, ClusterState, DataDisk, DataDisks,
+        DiskOfferingChoice, EgressRule, FirewallRule, GivenAddress, HasName, LimitedResource,
         LoadBalancerRule, MachineState, NameIndex, Network, NetworkState, Observed, Obstacle, OfferedSizes,
         OpenPortRange, PersistentVolume, PortForwardingRule, PublicAddress, Quota, RecordCopy, Removed,
         ResourceRef, RulesBeingRemoved, Size, Snapshot, SnapshotOrigin, Snapshots, Tier, UserResources,
         VirtualMachine, VolumeLoss, VolumesAtRisk,
-        identity::node_of,
         names::{find_base, find_suitable, resource_ref},
         obstacles_error,
         open_ports::missing as missing_ports,

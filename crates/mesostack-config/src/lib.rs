@@ -26,6 +26,7 @@ mod disk_size;
 mod document;
 mod file_checks;
 mod flag_checks;
+mod host_name;
 mod image;
 mod ingress;
 mod isolation_checks;
@@ -76,6 +77,7 @@ pub use self::{
     deadlines::Deadlines,
     disk_size::{DiskSize, InvalidDiskSize},
     document::{Document, LocalFiles, check_keys, login_of},
+    host_name::HostName,
     image::{BuildAccess, Image},
     ingress::Ingress,
     logs::{Logs, SyslogServer},

@@ -62,6 +62,22 @@ pub struct NodeName {
     pub number: u16,
 }
 
+impl NodeName {
+    pub fn master(number: u16) -> Self {
+        Self { role: Role::Master, number }
+    }
+
+    pub fn agent(number: u16) -> Self {
+        Self { role: Role::Agent, number }
+    }
+}
+
+impl From<&Node> for NodeName {
+    fn from(node: &Node) -> Self {
+        Self { role: node.role, number: node.number }
+    }
+}
+
 impl fmt::Display for NodeName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}-{}", self.role.name(), self.number)

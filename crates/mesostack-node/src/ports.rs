@@ -50,7 +50,7 @@ pub fn host_name(spec: &Spec, node: &Node) -> String {
 
 /// Name of a node's machine, from the node's short name.
 pub fn host_name_of(spec: &Spec, node: NodeName) -> String {
-    format!("{}-{node}", spec.cluster.name)
+    node.host_name(&spec.cluster.name)
 }
 
 /// URL of a path in ZooKeeper with the servers of these masters: `zk://a:2181,b:2181,c:2181/path`.

@@ -101,15 +101,16 @@ pub(super) async fn give_to_new_masters(
     let operation = confirmed.operation;
     if let Some(secrets) = kept {
         // A set-up makes new secrets unless a master has some. So the machines start first, and are set up afterwards.
-        let desired = planned.desired.clone();
-        let earlier = planned.observed.clone();
+        let mut desired = planned.desired.clone();
+        let image = planned.observed.catalogue.template.clone();
         planned.plan = planned.plan.infrastructure_only();
+        let applied = confirmed.apply(planned).await;
         // The next plan has the steps that have failed, and reports their errors. It does not know the disks of a restore.
-        if let (Err(error), Some(_)) = (confirmed.apply(planned).await, &earlier.restore) {
-            return Err(error);
+        if desired.restore().cluster.is_some() {
+            applied?;
         }
-        let observed = Observed { restore: earlier.restore, ..operation.observe(&desired).await? };
-        planned = Planned::with_image(&desired, observed, earlier.catalogue.template);
+        desired.restore_mut().disks.clear();
+        planned = operation.plan(&desired, image).await?;
         confirmed.with_journal(async |_| deliver(operation, &planned.observed, secrets).await).await?;
     }
     Ok(planned)

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use futures::{StreamExt, future::join_all, stream};
-use mesostack_cluster::{OperatorList, node_of};
-use mesostack_config::{Node, Role};
+use mesostack_cluster::OperatorList;
+use mesostack_config::{Node, NodeName, Role};
 use mesostack_node::{
     self as node, Cause, Problem,
     protection::{Protection, Secrets},
@@ -38,7 +38,7 @@ impl Inventory<'_> {
                 true => listed.is_empty() && record.admits_operators(name),
                 false => !self.observed.admits_only(name, &operators),
             });
-        let nodes = outdated.filter_map(|name| node_of(self.desired.cluster(), name));
+        let nodes = outdated.filter_map(|name| NodeName::of_host(self.desired.cluster(), name));
         nodes.map(|node| Problem::of(&node.to_string(), Cause::OperatorsOutdated)).collect()
     }
 
@@ -107,7 +107,8 @@ impl Inventory<'_> {
     /// Lists the nodes of a role that have a machine, whether the file has a place for them or not.
     fn with_machines(self, role: Role) -> Vec<Node> {
         let machines = self.observed.machines.iter().filter(|machine| machine.state.is_usable());
-        let names = machines.filter_map(|machine| node_of(self.desired.cluster(), &machine.reference.name));
+        let names =
+            machines.filter_map(|machine| NodeName::of_host(self.desired.cluster(), &machine.reference.name));
         names
             .filter(|name| name.role == role)
             .filter_map(|name| self.desired.node(name, self.observed))

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use futures::FutureExt;
-use mesostack_cluster::{Action, Observed, Plan, RequestedChanges, encryption_obstacle, node_of};
-use mesostack_config::Spec;
+use mesostack_cluster::{Action, Observed, Plan, RequestedChanges, encryption_obstacle};
+use mesostack_config::{NodeName, Spec};
 use mesostack_messages::{UserError, events::Steps};
 use mesostack_node::protection::{DataAccess, Goal, Protection, Transition};
 use miette::{Result, miette};
@@ -167,8 +167,11 @@ pub(super) async fn checked(
     let Planned { desired, observed, plan, .. } = &planned;
     if !plan.obstacles.is_empty() && plan.obstacles.iter().all(|obstacle| obstacle.is_limit) {
         let present = observed.machines.iter().filter(|machine| machine.state.is_usable());
-        let only =
-            Some(present.filter_map(|machine| node_of(desired.cluster(), &machine.reference.name)).collect());
+        let only = Some(
+            present
+                .filter_map(|machine| NodeName::of_host(desired.cluster(), &machine.reference.name))
+                .collect(),
+        );
         let limited =
             desired.existing(observed).with_changes(RequestedChanges { only, ..desired.changes.clone() });
         planned = Planned::with_image(&limited, planned.observed, None);

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use jiff::Timestamp;
 use mesostack_backup::{self as backup, BackupSource};
 use mesostack_cluster::{
-    MachineState, Observed, RequestedChanges, Sign, after_masters_removal, has_lost_masters, node_of,
+    MachineState, Observed, RequestedChanges, Sign, after_masters_removal, has_lost_masters,
     plan_masters_removal, plan_record_repair,
 };
-use mesostack_config::Role;
+use mesostack_config::{NodeName, Role};
 use mesostack_messages::{ErrorContext, UserError};
 use mesostack_node::protection::Secrets;
 use miette::Result;
@@ -163,7 +163,7 @@ pub async fn recover(operation: &Operation<'_>, request: RecoverRequest<'_>) -> 
         operation.show("recover", &overview, &overview.text())?;
         let question = if overview.continues { "Continue?" } else { "Create new masters?" };
         let names = observed.machines.iter().map(|machine| &machine.reference.name);
-        let nodes = names.filter_map(|name| node_of(desired.cluster(), name));
+        let nodes = names.filter_map(|name| NodeName::of_host(desired.cluster(), name));
         let masters = nodes.filter(|node| node.role == Role::Master).collect();
         Ok(Proposal::replacing(masters, Some(question), planned, async move |confirmed, expected| {
             let backup = overview.backup.as_deref();

@@ -1,7 +1,8 @@
 //! The findings of `status` about snapshots. None of them makes a cluster unhealthy.
 
 use cloudstack::Client;
-use mesostack_cluster::{DataDisk, Desired, Observed, node_of};
+use mesostack_cluster::{DataDisk, Desired, Observed};
+use mesostack_config::NodeName;
 use mesostack_messages::first_few;
 use mesostack_node::{Cause, Problem};
 
@@ -45,7 +46,7 @@ impl Inventory<'_> {
             return Vec::new();
         }
         let problems = self.observed.data_disks.by_agent.keys().filter_map(|host_name| {
-            let agent = node_of(self.desired.cluster(), host_name)?;
+            let agent = NodeName::of_host(self.desired.cluster(), host_name)?;
             let cause = self.lacking_snapshot(host_name, self.observed.mounted_data_disk(host_name)?)?;
             Some(Problem::of(&agent.to_string(), cause))
         });

@@ -3,7 +3,7 @@
 use mesostack_config::{DiskSize, Node, NodeName, Role, SnapshotInterval};
 
 use super::{Desired, WantedMachine};
-use crate::state::{Observed, Snapshot, SnapshotOrigin};
+use crate::state::{Observed, Snapshot, SnapshotOrigin, SnapshotPolicy};
 
 impl Desired {
     /// Returns true if one of the file's policies has taken the snapshot.
@@ -12,14 +12,26 @@ impl Desired {
             && snapshot.interval.is_none_or(|one| self.spec.snapshots.contains_key(&one))
     }
 
+    /// Lists the snapshot policies that the disk of the agent's next machine has already, also those of others.
+    pub(crate) fn policies_of_next_disk<'a>(
+        &self,
+        host_name: &str,
+        observed: &'a Observed,
+    ) -> &'a [SnapshotPolicy] {
+        let disk = match self.restore().data_for(host_name) {
+            Some(source) => source.existing_disk(),
+            None => observed.data_disks.by_agent.get(host_name).map(|disk| &disk.reference),
+        };
+        disk.and_then(|disk| observed.snapshots.policies.get(&disk.id)).map_or(&[], Vec::as_slice)
+    }
+
     /// Lists the file's snapshot policies that an agent's present or next disk lacks. A policy of others is never overwritten.
     pub(crate) fn lacking_policies(
         &self,
         wanted: &WantedMachine,
         observed: &Observed,
     ) -> Vec<(SnapshotInterval, u32)> {
-        let disk = observed.data_disks.by_agent.get(&wanted.host_name);
-        let present = disk.map_or(&[][..], |disk| observed.snapshots.policies_of(disk));
+        let present = self.policies_of_next_disk(&wanted.host_name, observed);
         let lacks = |(interval, keep): &(SnapshotInterval, u32)| {
             let same = present.iter().find(|policy| policy.interval == *interval);
             // A repair works with an outdated file, so it changes no policy.
@@ -38,14 +50,25 @@ impl Desired {
         size.filter(|_| node.role == Role::Agent && !is_extra).map(DiskSize::gib)
     }
 
-    /// Returns the size in GiB of the data disk that is created with the node's next machine.
+    /// Returns the size in GiB of the empty data disk that is created with the node's next machine.
     pub(crate) fn new_data_disk_gib(&self, wanted: &WantedMachine, observed: &Observed) -> Option<u64> {
+        let has_disk = observed.data_disks.by_agent.contains_key(&wanted.host_name);
+        if has_disk || self.restore().data_for(&wanted.host_name).is_some() {
+            return None;
+        }
         self.data_disk_gib(&wanted.node)
-            .filter(|_| !observed.data_disks.by_agent.contains_key(&wanted.host_name))
     }
 
     /// Returns true if the node's next machine has a data disk. An agent keeps its disk even if the file no longer asks for one.
     pub(crate) fn gets_data_disk(&self, wanted: &WantedMachine, observed: &Observed) -> bool {
-        self.data_disk_gib(&wanted.node).is_some() || observed.mounted_data_disk(&wanted.host_name).is_some()
+        self.data_disk_gib(&wanted.node).is_some()
+            || self.has_volumes_on_data_disk(&wanted.host_name, observed)
+    }
+
+    /// Returns true if the agent's work directory is a data disk that exists, or a lost data disk that this command restores.
+    pub(crate) fn has_volumes_on_data_disk(&self, host_name: &str, observed: &Observed) -> bool {
+        let is_restored =
+            observed.lost_data_disk(host_name).is_some() && self.restore().data_for(host_name).is_some();
+        is_restored || observed.mounted_data_disk(host_name).is_some()
     }
 }

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, NodeName, Role};
 use mesostack_node::NodeEndpoint;
 
 use super::Desired;
-use crate::state::{MachineState, Observed, VirtualMachine, identity};
+use crate::state::{MachineState, Observed, VirtualMachine};
 
 impl Desired {
     /// Returns the endpoints of the masters that run, also of those that the file removes.
@@ -17,12 +17,12 @@ impl Desired {
 
     /// Returns the role of a machine's node. Returns `None` if the machine is no node of the cluster.
     pub(crate) fn role_of(&self, machine: &VirtualMachine) -> Option<Role> {
-        Some(identity::node_of(self.cluster(), &machine.reference.name)?.role)
+        Some(NodeName::of_host(self.cluster(), &machine.reference.name)?.role)
     }
 
     /// Returns a machine's node with the machine's address. The masters know that address, even if the file now says another one.
     pub(crate) fn node_of(&self, machine: &VirtualMachine) -> Option<Node> {
-        let name = identity::node_of(self.cluster(), &machine.reference.name)?;
+        let name = NodeName::of_host(self.cluster(), &machine.reference.name)?;
         let node = self.spec.node(name.role, name.number)?;
         Some(Node { address: machine.address.unwrap_or(node.address), ..node })
     }

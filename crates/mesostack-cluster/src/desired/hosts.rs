@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
-use mesostack_config::Role;
+use mesostack_config::{NodeName, Role};
 use mesostack_node as node;
 use sha2::{Digest, Sha256};
 
 use super::Desired;
-use crate::state::{Observed, identity};
+use crate::state::Observed;
 
 impl Desired {
     /// Returns the addresses of the substitutes, and of the agents that keep theirs after a change of `cluster.first_agent`.
@@ -25,7 +25,7 @@ impl Desired {
     /// Returns the lines of `/etc/hosts` for the agents among these substitutes. A master's substitute keeps its address.
     pub(crate) fn substitute_lines(&self, substitutes: &BTreeMap<String, Ipv4Addr>) -> String {
         let is_agent =
-            |name: &str| identity::node_of(self.cluster(), name).is_some_and(|node| node.role == Role::Agent);
+            |name: &str| NodeName::of_host(self.cluster(), name).is_some_and(|node| node.role == Role::Agent);
         let agents = substitutes.iter().filter(|(name, _)| is_agent(name));
         agents.map(|(name, address)| node::substitute_line(name, *address)).collect()
     }

@@ -13,6 +13,7 @@ mod numbers;
 pub(crate) mod operator_key;
 mod operators;
 mod reinstall;
+mod restore;
 mod rotation;
 mod sizes;
 mod spare_addresses;
@@ -25,7 +26,12 @@ use mesostack_config::{self as config, AntiAffinity, CustomSize, DiskSize, Node,
 use mesostack_node::{self as node, AgentInfo, Ensemble, Facts, protection::Protection};
 
 pub(super) use self::{agents::AgentChoice, hosts::hosts_mark, needs::Removal};
-pub use self::{agents::RequestedChanges, moves::MoveOptions, needs::Needs};
+pub use self::{
+    agents::RequestedChanges,
+    moves::MoveOptions,
+    needs::Needs,
+    restore::{ClusterRestore, DiskSource, Restore},
+};
 use crate::{
     record::{SetUpMark, TagKind},
     state::{HasName, NameIndex, Observed, OpenPortRange, VirtualMachine, identity},
@@ -254,7 +260,7 @@ impl Desired {
     }
 
     pub(super) fn agent_choice<'a>(&'a self, observed: &'a Observed) -> AgentChoice<'a> {
-        AgentChoice { desired: self, agents: observed.roster(self.cluster(), Role::Agent) }
+        AgentChoice { desired: self, agents: self.known_agents(observed) }
     }
 
     fn with_agents(self, agents: Vec<Node>) -> Self {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_config::{Node, NodeName, Role};
 
-use super::Desired;
+use super::{Desired, Restore};
 use crate::state::{Observed, OpenPortRange};
 
 /// The ways in which a command keeps applications in service while agents leave.
@@ -16,12 +16,25 @@ pub struct MoveOptions {
     pub allows_outage: bool,
     /// The extra agents at present, by number, each with its group.
     extra_agents: BTreeMap<u16, Option<String>>,
+    /// True if the command has no option `--surge`, so that its plans must not advise that option.
+    lacks_surge_option: bool,
+    /// The value of [`Desired::restore`]. Released code names all fields of `Desired`, so that struct can get no field for it.
+    pub(super) restore: Restore,
 }
 
 impl MoveOptions {
     /// Creates the options of a command that has no extra agents yet.
     pub fn new(surge: bool, allows_outage: bool) -> Self {
-        Self { surge, allows_outage, extra_agents: BTreeMap::new() }
+        Self { surge, allows_outage, ..Self::default() }
+    }
+
+    /// Records that the command has no option `--surge`.
+    pub fn omit_surge_advice(&mut self) {
+        self.lacks_surge_option = true;
+    }
+
+    pub(crate) fn has_surge_option(&self) -> bool {
+        !self.lacks_surge_option
     }
 
     /// Lists the numbers of the extra agents, with their groups.

@@ -14,17 +14,12 @@ use crate::{
     steps::Action,
 };
 
-const SURGE_HELP: &str = "add --surge for a temporary extra agent, ";
-
 impl Plan {
-    /// Removes the advice to add `--surge`, for a command without that option.
+    /// Turns the losses for lack of room into remarks, which do not advise `--surge`. Commands without that option call this.
     pub fn remove_surge_advice(&mut self) {
         let without_room =
             self.service.instance_losses.extract_if(.., |loss| loss.cause == LossCause::NoRoom);
         self.remarks.extend(without_room.map(|loss| format!("! {loss}")));
-        for help in self.obstacles.iter_mut().filter_map(|obstacle| obstacle.help.as_mut()) {
-            *help = help.replace(SURGE_HELP, "");
-        }
     }
 }
 
@@ -107,7 +102,8 @@ pub(super) async fn inspect_service(
             found.unmovable.iter().map(|(application, agents)| format!("{application} on {agents}")),
         );
         let message = format!("the other agents have no room for the tasks of {all}");
-        let surge = if replaced.is_empty() || desired.moves.surge { "" } else { SURGE_HELP };
+        let can_add_surge = !replaced.is_empty() && !desired.moves.surge && desired.moves.has_surge_option();
+        let surge = if can_add_surge { "add --surge for a temporary extra agent, " } else { "" };
         let help = format!(
             "{surge}add agents, or lower the number of instances. --allow-outage ends the tasks all the same"
         );

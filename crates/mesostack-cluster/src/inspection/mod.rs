@@ -41,7 +41,9 @@ pub async fn inspect(
     }
     let mut host_names = machines_losing_volumes(plan, desired, observed);
     host_names.extend(later.iter().map(String::as_str));
-    host_names.retain(|name| !keeps_data_disk(plan, observed, name));
+    host_names.retain(|name| {
+        !desired.has_volumes_on_data_disk(name, observed) || deletes_data_disk(plan, observed, name)
+    });
     host_names.sort_unstable();
     host_names.dedup();
     let mut found = VolumeSearch::new(desired, observed, nodes).on(host_names).await;
@@ -202,11 +204,11 @@ async fn add_role_change(plan: &mut Plan, (desired, observed): (&Desired, &Obser
     plan.obstacles.push(Obstacle::new(path, message).with_help(help));
 }
 
-/// Returns true if the agent's persistent volumes are on a data disk that the plan does not delete.
-fn keeps_data_disk(plan: &Plan, observed: &Observed, host_name: &str) -> bool {
+/// Returns true if the plan deletes the data disk that the agent mounts.
+fn deletes_data_disk(plan: &Plan, observed: &Observed, host_name: &str) -> bool {
     observed.mounted_data_disk(host_name).is_some_and(|disk| {
         let mut actions = plan.steps.iter().map(|step| &step.action);
-        !actions.any(|action| matches!(action, Action::DeleteDataDisk(step) if step.disk == disk.reference))
+        actions.any(|action| matches!(action, Action::DeleteDataDisk(step) if step.disk == disk.reference))
     })
 }
 

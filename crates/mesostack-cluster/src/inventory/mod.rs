@@ -12,15 +12,16 @@ use cloudstack::{
     },
 };
 use jiff::Timestamp;
-use mesostack_config::Role;
+use mesostack_config::{NodeName, Role};
 use serde::Serialize;
 
-pub use self::snapshots::{judged_snapshots, snapshots};
 use crate::{
     Record, add_deleted_tags,
     data_disks::{agent_of_unused_copy, former_agent, tagged_agent},
-    host_name_of, left_by, node_of, tags_of,
+    host_name_of, left_by, tags_of,
 };
+
+pub use self::snapshots::{judged_snapshots, snapshots};
 
 /// A cluster, and how many virtual machines it has.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -154,7 +155,7 @@ fn summarize(networks: &[Network], machines: &[VirtualMachine]) -> Vec<ClusterSu
             let nodes = by_network.get(&network.id).into_iter().flatten().filter_map(|machine| {
                 let host_name = marked.get(machine.id.as_str()).copied();
                 let host_name = host_name.unwrap_or_else(|| host_name_of(machine));
-                let node = node_of(&name, host_name)?;
+                let node = NodeName::of_host(&name, host_name)?;
                 Some((node.role, machine.state.as_str() == "Running", record.group(host_name)))
             });
             let nodes = nodes.collect::<Vec<_>>();

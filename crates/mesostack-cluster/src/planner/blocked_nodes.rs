@@ -12,7 +12,7 @@ use crate::{
     desired::{Desired, WantedMachine},
     plan::Plan,
     record::host_key_tag,
-    state::{Observed, Obstacle, VirtualMachine, identity, removed::KEPT_UNTIL},
+    state::{Observed, Obstacle, VirtualMachine, removed::KEPT_UNTIL},
     storage::lost_disks::LostDisk,
 };
 
@@ -96,7 +96,7 @@ impl<'a> BlockedNodes<'a> {
     ) {
         let address = wanted.node.address;
         let taken_by = &holder.reference.name;
-        let ours = identity::node_of(desired.cluster(), taken_by);
+        let ours = NodeName::of_host(desired.cluster(), taken_by);
         let name = &wanted.host_name;
         let Some(node) = ours.filter(|_| !desired.changes.replaces(&wanted.node)) else {
             let path = if wanted.is_master() { "cluster.first_master" } else { "cluster.first_agent" };

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use mesostack_config::{Node, Role};
+use mesostack_config::{Node, NodeName, Role};
 
 use super::{insertions::Insertions, machines::MachineChanges, replacement_advice};
 use crate::{
     desired::{Desired, WantedMachine},
     plan::{NEW_MACHINE, Plan},
     record::Entry,
-    state::{DataDisk, MachineState, Observed, Obstacle, identity, join_first_few},
+    state::{DataDisk, MachineState, Observed, Obstacle, join_first_few},
     steps::{Action, AttachDataDisk, CreateDataDisk, DeleteDataDisk, RemoveLostAgent},
     storage::lost_disks::LostDisk,
 };
@@ -23,13 +23,15 @@ pub(super) fn check(
 ) {
     let disks = &observed.data_disks;
     obstacles.extend(disks.conflicts.iter().cloned());
-    let lost =
-        new.iter().filter_map(|wanted| LostDisk::of(wanted, observed)).filter(|lost| lost.needs_decision);
+    let lost = new
+        .iter()
+        .filter_map(|wanted| LostDisk::of(desired, wanted, observed))
+        .filter(|lost| lost.needs_decision);
     obstacles
         .extend(lost.map(|lost| Obstacle::new("cluster", lost.loss_in_cloud()).with_help(lost.remedy())));
     let mut lacking = BTreeMap::new();
     for wanted in new.iter().filter(|wanted| desired.gets_data_disk(wanted, observed)) {
-        match (disks.by_agent.get(&wanted.host_name), desired.data_disk_gib(&wanted.node)) {
+        match (disks.by_agent.get(&wanted.host_name), desired.new_data_disk_gib(wanted, observed)) {
             (Some(disk), _) => obstacles.extend(in_use_elsewhere(&wanted.host_name, disk, observed)),
             (None, gib) => lacking.extend(gib.and_then(|gib| disks.offerings.get_key_value(&gib))),
         }
@@ -109,12 +111,15 @@ pub(super) fn describe(
             continue;
         }
         let disk = if stays { mounted } else { mounted.or(gib.and(observed.data_disks.by_agent.get(name))) };
-        let lost = LostDisk::of(wanted, observed);
+        let restored =
+            desired.restore().data_for(name).filter(|_| !stays && desired.gets_data_disk(wanted, observed));
+        let disk_gib = disk.map(|disk| disk.size_gib).or_else(|| restored?.size_gib(observed));
+        let lost = LostDisk::of(desired, wanted, observed);
         if let Some(lost) = lost.as_ref().filter(|lost| stays && lost.needs_decision) {
             plan.add_unresolved(lost.loss_in_cloud(), lost.remedy());
             continue;
         }
-        let difference = match (disk, gib) {
+        let difference = match (disk_gib, gib) {
             (None, _) if stays && observed.record().data_disk(name).is_some() => {
                 let advice = format!(
                     "otherwise `mesostack replace {}` gives the agent an empty disk",
@@ -135,8 +140,8 @@ pub(super) fn describe(
                 "with a data disk that the file does not ask for".to_owned(),
                 "an agent keeps its disk until it is removed".to_owned(),
             ),
-            (Some(disk), Some(gib)) if disk.size_gib != gib => (
-                format!("with a data disk of {}GB instead of {gib}GB", disk.size_gib),
+            (Some(disk_gib), Some(gib)) if disk_gib != gib => (
+                format!("with a data disk of {disk_gib}GB instead of {gib}GB"),
                 "not changed; after a volume is enlarged in the cloud, its file system grows at the next boot".to_owned(),
             ),
             _ => continue,
@@ -165,14 +170,19 @@ pub(super) fn describe(
 /// Says that a new machine gets an empty disk, if an agent of its name had data.
 fn empty_disk_remark(desired: &Desired, wanted: &WantedMachine, observed: &Observed) -> Option<String> {
     desired.new_data_disk_gib(wanted, observed)?;
-    let why = match (LostDisk::of(wanted, observed), observed.snapshots.of(&wanted.host_name).first()) {
-        (Some(lost), None) => format!("since {}", lost.loss_in_cloud()),
-        (None, Some(newest)) => format!(
-            "although an earlier disk has a snapshot from {}. `mesostack restore` brings data back",
-            newest.time()
-        ),
-        _ => return None,
-    };
+    // A restore says itself which disks it leaves empty.
+    if desired.restore().disks.contains_key(&wanted.host_name) {
+        return None;
+    }
+    let why =
+        match (LostDisk::of(desired, wanted, observed), observed.snapshots.of(&wanted.host_name).first()) {
+            (Some(lost), None) => format!("since {}", lost.loss_in_cloud()),
+            (None, Some(newest)) => format!(
+                "although an earlier disk has a snapshot from {}. `mesostack restore` brings data back",
+                newest.time()
+            ),
+            _ => return None,
+        };
     Some(format!("{NEW_MACHINE} {}: an empty data disk, {why}", wanted.node.name()))
 }
 
@@ -241,16 +251,16 @@ pub(super) fn insert_steps(desired: &Desired, observed: &Observed, plan: &mut Pl
     for wanted in agents.filter(|wanted| desired.changes.include(&wanted.node)) {
         let steps = steps_of(&wanted.host_name);
         if masters_to_ask {
-            insert_removal_from_mesos(wanted, observed, steps, &mut insertions);
+            insert_removal_from_mesos(desired, wanted, observed, steps, &mut insertions);
         }
         if steps.creation.is_some() && desired.gets_data_disk(wanted, observed) {
             // The tags of a new machine name its disk.
             if let Some(creation) = creation(desired, wanted, observed) {
                 insertions.first(creation, steps.all.clone(), Vec::from_iter(write_tags));
             }
-            insert_attachment(wanted, observed, steps, &mut insertions);
+            insert_attachment(desired, wanted, observed, steps, &mut insertions);
         } else if observed.has_detached_disk(&wanted.host_name) {
-            insert_attachment(wanted, observed, steps, &mut insertions);
+            insert_attachment(desired, wanted, observed, steps, &mut insertions);
         }
     }
     for (agent, disk) in &observed.data_disks.by_agent {
@@ -258,7 +268,7 @@ pub(super) fn insert_steps(desired: &Desired, observed: &Observed, plan: &mut Pl
         if is_deleted(agent, desired, observed) {
             insert_deletion(Some(agent), disk, (removal, false), &mut insertions);
         } else if let Some(removal) = removal.filter(|_| masters_to_ask && desired.machine(agent).is_none()) {
-            let node = identity::node_of(desired.cluster(), agent);
+            let node = NodeName::of_host(desired.cluster(), agent);
             let node = node.and_then(|name| desired.spec.node(Role::Agent, name.number));
             node.into_iter()
                 .for_each(|node| insertions.after(removal, removal_from_mesos(agent, node, observed)));
@@ -316,7 +326,7 @@ fn creation(desired: &Desired, wanted: &WantedMachine, observed: &Observed) -> O
         Some(disk) if disk.is_tagged => return None,
         Some(disk) => (disk.size_gib, None),
         None => {
-            let gib = desired.data_disk_gib(&wanted.node)?;
+            let gib = desired.new_data_disk_gib(wanted, observed)?;
             // Without an offering the step fails, and no machine is created without its disk.
             (gib, disks.offerings.get(&gib).and_then(|choice| choice.as_ref().ok()))
         }
@@ -332,7 +342,7 @@ pub(super) fn insert_attachments(desired: &Desired, observed: &Observed, plan: &
     let mut insertions = Insertions::default();
     for wanted in desired.machines.iter().filter(|wanted| observed.has_detached_disk(&wanted.host_name)) {
         let steps = by_machine.remove(wanted.host_name.as_str()).unwrap_or_default();
-        insert_attachment(wanted, observed, &steps, &mut insertions);
+        insert_attachment(desired, wanted, observed, &steps, &mut insertions);
     }
     insertions.insert_into(plan);
 }
@@ -340,13 +350,17 @@ pub(super) fn insert_attachments(desired: &Desired, observed: &Observed, plan: &
 /// Attaches the disk before the machine starts. A machine that one job creates and starts gets it afterwards: CloudStack destroys
 /// all volumes of a machine if that job fails.
 fn insert_attachment(
+    desired: &Desired,
     wanted: &WantedMachine,
     observed: &Observed,
     steps: &MachineSteps,
     insertions: &mut Insertions,
 ) {
-    let disk = observed.data_disks.by_agent.get(&wanted.host_name).filter(|disk| disk.is_tagged);
-    let disk = disk.map(|disk| disk.reference.clone());
+    let present = observed.data_disks.by_agent.get(&wanted.host_name).filter(|disk| disk.is_tagged);
+    let disk = match desired.restore().data_for(&wanted.host_name) {
+        Some(source) => source.existing_disk().cloned(),
+        None => present.map(|disk| disk.reference.clone()),
+    };
     let attachment = AttachDataDisk { host_name: wanted.host_name.clone(), disk };
     match (steps.start, steps.creation) {
         (Some(start), _) => insertions.before(start, attachment),
@@ -357,6 +371,7 @@ fn insert_attachment(
 
 /// Removes the earlier agent from Mesos: at once if its machine is gone, and otherwise after a drain that has left it registered.
 fn insert_removal_from_mesos(
+    desired: &Desired,
     wanted: &WantedMachine,
     observed: &Observed,
     steps: &MachineSteps,
@@ -368,7 +383,7 @@ fn insert_removal_from_mesos(
     match (observed.machine(name), steps.creation) {
         _ if observed.record().host_key(name).is_none() => {}
         (None, Some(creation)) => insertions.first(removal(), vec![creation], Vec::new()),
-        _ if observed.mounted_data_disk(name).is_none() => {}
+        _ if !desired.has_volumes_on_data_disk(name, observed) => {}
         (_, Some(creation)) => match (steps.removal, steps.start) {
             (Some(machine_removal), _) => insertions.after(machine_removal, removal()),
             (None, Some(start)) => insertions.before(start, removal()),

@@ -1,89 +1,21 @@
 //! Plans in which agents get restored data disks with their next machines.
 //!
-//! The usual plan is made for a cluster in which each of these agents still has a disk. So Mesos and Marathon keep the agent's
-//! volumes. The change of the disk is then inserted between the end of the old machine and the tags of the new machine.
-
-use std::collections::BTreeMap;
-
-use cloudstack::Id;
-use serde::Serialize;
+//! The usual plan knows from [`Desired::restore`] that these agents keep their persistent volumes and need no empty disks.
+//! The change of the disk is inserted between the end of the old machine and the tags of the new machine.
 
 use super::{insertions::Insertions, limits, plan_keeping_marathon, snapshot_policies};
 use crate::{
-    desired::{Desired, Needs},
+    desired::{Desired, DiskSource, Restore},
     plan::Plan,
-    record::data_disks::name_of_copy,
-    state::{DataDisk, LimitedResource, Observed, Obstacle, ResourceRef, Snapshot},
+    state::Observed,
     steps::{Action, CopySnapshot, MarkRestore, SwitchDataDisk, smaller_disk_remark},
 };
 
-/// The origin of a restored data disk.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum DiskSource {
-    Snapshot(Snapshot),
-    /// A volume that exists.
-    Disk(ResourceRef),
-    /// No data: the agent gets a new disk.
-    Empty,
-}
-
-/// Plans the steps to `desired`, with the `sources` of agents' disks by their host names. `agent_id` is the id that a single
-/// restored agent has to take in Mesos. Changes `observed` to the state that the steps expect.
-pub fn plan_disk_restores(
-    desired: &Desired,
-    observed: &mut Observed,
-    sources: &BTreeMap<String, DiskSource>,
-    agent_id: Option<&str>,
-) -> Plan {
-    let real = observed.clone();
-    let mut copies = Vec::new();
-    let mut switches = Vec::new();
-    for (agent, source) in sources {
-        let present = real.data_disks.by_agent.get(agent).map(|disk| disk.reference.clone());
-        let (to, size_gib) = match source {
-            DiskSource::Snapshot(snapshot) => {
-                copies.push(CopySnapshot { agent: agent.clone(), snapshot: snapshot.clone() });
-                (None, snapshot.size_gib)
-            }
-            DiskSource::Disk(disk) => {
-                let same = real.all_data_disks().find(|(_, other)| other.reference == *disk);
-                (Some(disk.clone()), same.map_or(0, |(_, same)| same.size_gib))
-            }
-            DiskSource::Empty => {
-                observed.snapshots.by_agent.remove(agent);
-                observed.snapshots.is_forbidden = false;
-                continue;
-            }
-        };
-        let from = present.filter(|present| Some(present) != to.as_ref());
-        let reference =
-            ResourceRef { id: Id::from(real.lost_data_disk(agent).unwrap_or_default()), name: String::new() };
-        let assumed = DataDisk {
-            reference,
-            size_gib,
-            machine: None,
-            is_machine_destroyed: false,
-            is_tagged: true,
-            is_new: false,
-        };
-        let assumed = observed.data_disks.by_agent.entry(agent.clone()).or_insert(assumed);
-        // The plan has to see the policies of the next disk, which can be those of others.
-        let policies =
-            to.as_ref().and_then(|to| real.snapshots.policies.get(&to.id)).cloned().unwrap_or_default();
-        observed.snapshots.policies.insert(assumed.reference.id.clone(), policies);
-        switches.push(SwitchDataDisk {
-            agent: agent.clone(),
-            from,
-            to,
-            agent_id: agent_id.map(str::to_owned),
-        });
-    }
-    let too_many = count_copies(&copies, observed);
+/// Plans the steps to `desired`, including the restore of its disks. Chooses the image as [`plan_keeping_marathon`] does.
+pub fn plan_disk_restores(desired: &Desired, observed: &mut Observed) -> Plan {
+    let restore = desired.restore();
     let mut plan = plan_keeping_marathon(desired, observed);
-    plan.remarks
-        .retain(|remark| sources.keys().all(|agent| !remark.contains(&format!("disk of {agent} is lost"))));
-    plan.obstacles.extend(too_many);
+    limits::check(&restore.needs_of_copies(observed), &observed.allowance, &mut plan.obstacles);
     if !plan.obstacles.is_empty() {
         plan.steps.clear();
     }
@@ -91,56 +23,65 @@ pub fn plan_disk_restores(
     else {
         return plan;
     };
-    for step in &mut plan.steps {
-        if let Action::AttachDataDisk(attachment) = &mut step.action
-            && let Some(switch) = switches.iter().find(|switch| switch.agent == attachment.host_name)
-        {
-            attachment.disk.clone_from(&switch.to);
-        }
-    }
-    let wanted = desired.with_existing_agents(&real);
-    for CopySnapshot { agent, snapshot } in &copies {
-        let wanted_gib = wanted.machine(agent).and_then(|wanted| desired.data_disk_gib(&wanted.node));
-        if let Some(gib) = wanted_gib.filter(|gib| *gib > snapshot.size_gib) {
-            plan.remarks.push(format!("! {}", smaller_disk_remark(agent, snapshot.size_gib, gib)));
-        }
-    }
+    let copies = copies(restore);
+    add_remarks_on_sizes(desired, observed, &copies, &mut plan);
+
+    let begins_cluster_restore = restore.cluster.is_some() && observed.interrupted_restore().is_none();
     let mut insertions = Insertions::default();
     match &plan.steps[write_tags].action {
         // The tag of the restore comes before the copies, so that no `apply` makes empty disks after an interruption.
-        Action::WriteTags(tags) if real.restore.is_some() && real.interrupted_restore().is_none() => {
+        Action::WriteTags(tags) if begins_cluster_restore => {
             insertions.before(write_tags, MarkRestore { set: tags.set.clone() });
             insertions.all_before(write_tags, copies);
         }
         // No other step begins before the cloud has made all copies.
         _ => {
-            let first =
+            let first_steps =
                 (0..plan.steps.len()).filter(|at| plan.steps[*at].after.is_empty()).collect::<Vec<_>>();
-            copies.into_iter().for_each(|copy| insertions.first(copy, first.clone(), Vec::new()));
+            for copy in copies {
+                insertions.first(copy, first_steps.clone(), Vec::new());
+            }
         }
     }
-    switches.iter().for_each(|switch| insertions.before(write_tags, switch.clone()));
+    for switch in restore.disks.keys().filter_map(|agent| switch(restore, agent, observed)) {
+        insertions.before(write_tags, switch);
+    }
     insertions.insert_into(&mut plan);
-    snapshot_policies::insert_deletions(&real, &mut plan, |_, disk, _| {
-        switches.iter().any(|switch| switch.from.as_ref() == Some(&disk.reference))
+    snapshot_policies::insert_deletions(observed, &mut plan, |agent, disk, _| {
+        restore.replaced_disk(agent, observed) == Some(&disk.reference)
     });
     plan
 }
 
-/// Reports the limits that the copies exceed. Then counts the copies as used, for the check of the machines.
-fn count_copies(copies: &[CopySnapshot], observed: &mut Observed) -> Vec<Obstacle> {
-    let mut needs = Needs::default();
-    for CopySnapshot { agent, snapshot } in copies {
-        let name = name_of_copy(agent, &snapshot.id);
-        if observed.snapshots.unused_copies.iter().all(|(_, copy)| copy.reference.name != name) {
-            needs.add_new(LimitedResource::Volumes, 1);
-            needs.add_new(LimitedResource::PrimaryStorage, snapshot.size_gib);
+/// Returns a step for each disk that is made from a snapshot.
+fn copies(restore: &Restore) -> Vec<CopySnapshot> {
+    let mut copies = Vec::new();
+    for (agent, source) in &restore.disks {
+        if let DiskSource::Snapshot(snapshot) = source {
+            copies.push(CopySnapshot { agent: agent.clone(), snapshot: snapshot.clone() });
         }
     }
-    let mut obstacles = Vec::new();
-    limits::check(&needs, &observed.allowance, &mut obstacles);
-    for quota in &mut observed.allowance.quotas {
-        quota.used += needs.rise(quota.resource);
+    copies
+}
+
+/// Returns the step that gives an agent its restored disk. An empty disk needs no such step.
+fn switch(restore: &Restore, agent: &str, observed: &Observed) -> Option<SwitchDataDisk> {
+    let source = restore.data_for(agent)?;
+    Some(SwitchDataDisk {
+        agent: agent.to_owned(),
+        from: restore.replaced_disk(agent, observed).cloned(),
+        to: source.existing_disk().cloned(),
+        agent_id: restore.agent_id.clone(),
+    })
+}
+
+/// Adds a remark for each copy that is smaller than the file asks for.
+fn add_remarks_on_sizes(desired: &Desired, observed: &Observed, copies: &[CopySnapshot], plan: &mut Plan) {
+    let desired = desired.with_existing_agents(observed);
+    for CopySnapshot { agent, snapshot } in copies {
+        let wanted_gib = desired.machine(agent).and_then(|wanted| desired.data_disk_gib(&wanted.node));
+        if let Some(gib) = wanted_gib.filter(|gib| *gib > snapshot.size_gib) {
+            plan.remarks.push(format!("! {}", smaller_disk_remark(agent, snapshot.size_gib, gib)));
+        }
     }
-    obstacles
 }

@@ -48,7 +48,8 @@ pub(crate) fn of_command(
     let needs = Needs::of_account((&desired, observed), &machines, may_expunge);
     let needs_volumes = needs.rise(Volumes);
     let mut obstacles = Vec::new();
-    check(&needs.with_data_disks(&desired, observed, &machines), &observed.allowance, &mut obstacles);
+    let allowance = desired.restore().allowance_after_copies(observed);
+    check(&needs.with_data_disks(&desired, observed, &machines), &allowance, &mut obstacles);
     let keeps_disks = needs_volumes > Needs::of(observed, &machines).rise(Volumes);
     for help in obstacles.iter_mut().filter_map(|it| it.help.as_mut()).filter(|_| keeps_disks) {
         help.push_str(". This account may not expunge, so the root disk of a replaced machine still counts for a day or two");

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mesostack_config::{Bootstrap, Role};
+use mesostack_config::{Bootstrap, NodeName, Role};
 use mesostack_node::{self as node, Ensemble, protection::Protection};
 
 use super::{
@@ -14,7 +14,7 @@ use crate::{
     desired::{Desired, WantedMachine, adopted},
     plan::Plan,
     record::{Entry, SetUpMark, Tag},
-    state::{MachineState, Observed, Obstacle, VirtualMachine, identity},
+    state::{MachineState, Observed, Obstacle, VirtualMachine},
     steps::{
         Action, AwaitHealth, Deploy, InitializeRegistry, Launch, MarkSetUp, RollOut, SetUp, Stage, Start,
     },
@@ -78,7 +78,7 @@ pub(super) fn classify<'a>(
         // The restore of a disk needs the masters, so their recovery does without this agent.
         if made
             && desired.changes.recovers
-            && let Some(lost) = LostDisk::of(wanted, observed).filter(|lost| lost.needs_decision)
+            && let Some(lost) = LostDisk::of(desired, wanted, observed).filter(|lost| lost.needs_decision)
         {
             sorted.blocked.add_lost_disk(wanted, &lost);
             continue;
@@ -126,7 +126,7 @@ pub(super) fn classify<'a>(
     sorted.blocked.check_masters(desired, obstacles);
     for machine in observed.machines.iter().filter(|machine| machine.state != MachineState::BeingDestroyed) {
         let name = &machine.reference.name;
-        match identity::node_of(desired.cluster(), name).filter(|_| desired.machine(name).is_none()) {
+        match NodeName::of_host(desired.cluster(), name).filter(|_| desired.machine(name).is_none()) {
             Some(node) if node.role == Role::Agent => sorted.to_remove.push(machine),
             Some(_) => sorted.leaving_masters.push(machine),
             None => {}

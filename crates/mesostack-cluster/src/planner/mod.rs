@@ -82,7 +82,7 @@ pub use self::{
     agent_replacements::plan_agent_replacements,
     backups::{BackupPlans, plan_backup_snapshots},
     destruction::plan_destruction,
-    disk_restores::{DiskSource, plan_disk_restores},
+    disk_restores::plan_disk_restores,
     encryption::encryption_obstacle,
     marathon::{plan_keeping_marathon, plan_marathon},
     moves::{plan_spreading, spread_after_replacement},
@@ -132,7 +132,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
         observed,
         &machines.to_create,
     );
-    limits::check(&needs, &observed.allowance, &mut obstacles);
+    limits::check(&needs, &desired.restore().allowance_after_copies(observed), &mut obstacles);
     let leftovers = obsolete_agent_rules::ObsoleteAgentRules::of(desired, observed);
     rules::check(desired, observed, (&machines, &leftovers), &mut obstacles);
     client_addresses::check(desired, observed, &mut obstacles);
@@ -299,7 +299,7 @@ fn tag_and_key_steps(
     let protection = desired.protection(observed).filter(|wanted| recorded != Some(*wanted));
     let rotation = observed.is_new_cluster().then_some(Entry::RotatesOutput);
     let policies = snapshot_policies::entry(desired, observed, &machines.to_create);
-    let restore = observed.restore.as_ref().map(|restore| Entry::Restoring(&restore.backup));
+    let restore = desired.restore().cluster.as_ref().map(|restore| Entry::Restoring(&restore.backup));
     let entries = [
         observed.name_entry(desired.cluster()),
         protection.map(Entry::Protection),

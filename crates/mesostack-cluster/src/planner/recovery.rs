@@ -24,7 +24,7 @@ pub(super) fn check(desired: &Desired, observed: &Observed, obstacles: &mut Vec<
     let state = observed.state();
     let is_waiting = match state {
         ClusterState::Restoring { backup } => {
-            observed.restore.as_ref().is_none_or(|restore| restore.backup != backup)
+            desired.restore().cluster.as_ref().is_none_or(|restore| restore.backup != backup)
         }
         ClusterState::Recovering { .. } => !desired.changes.recovers,
         ClusterState::InService | ClusterState::Stopped { .. } => false,

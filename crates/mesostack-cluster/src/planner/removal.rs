@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mesostack_config::Role;
+use mesostack_config::{NodeName, Role};
 use mesostack_node as node;
 
 use super::{Prerequisites, agent_groups, machines::MachineChanges, reasons};
@@ -10,7 +10,7 @@ use crate::{
     desired::Desired,
     plan::Plan,
     record::{PendingRemoval, TagKind},
-    state::{MachineState, Observed, VirtualMachine, identity},
+    state::{MachineState, Observed, VirtualMachine},
     steps::{Action, CheckQuorum, Discard, Drain, MarkPendingRemoval, RemoveNodeTags},
 };
 
@@ -89,7 +89,7 @@ pub(super) fn discard_steps(
 pub(super) fn discarded_masters(desired: &Desired, discarded: &BTreeMap<String, usize>) -> Vec<usize> {
     let is_surplus_master = |name: &str| {
         desired.machine(name).is_none()
-            && identity::node_of(desired.cluster(), name).is_some_and(|node| node.role == Role::Master)
+            && NodeName::of_host(desired.cluster(), name).is_some_and(|node| node.role == Role::Master)
     };
     discarded.iter().filter(|(name, _)| is_surplus_master(name)).map(|(_, step)| *step).collect()
 }

@@ -34,6 +34,10 @@ pub(super) fn add_steps(desired: &Desired, observed: &Observed, plan: &mut Plan)
     }
     if plan.obstacles.is_empty() && !desired.is_repair() {
         insert_deletions(observed, plan, |agent, disk, policy| {
+            // A restore deletes all policies of the disk that it replaces.
+            if desired.restore().replaced_disk(agent, observed) == Some(&disk.reference) {
+                return false;
+            }
             let is_used =
                 desired.machine(agent).is_some() && observed.data_disks.by_agent.get(agent) == Some(disk);
             !is_used || !desired.spec.snapshots.contains_key(&policy.interval)
@@ -62,8 +66,7 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
         {
             continue;
         }
-        let disk = observed.data_disks.by_agent.get(agent);
-        let present = disk.map_or(&[][..], |disk| known.policies_of(disk));
+        let present = desired.policies_of_next_disk(agent, observed);
         let others = present
             .iter()
             .filter(|one| one.own_since.is_none() && desired.spec.snapshots.contains_key(&one.interval));
@@ -72,8 +75,12 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
             let kept = present.iter().find(|one| one.interval == interval).map(|one| one.keep);
             added.push((SetSnapshotPolicy { agent: agent.clone(), interval, keep, kept }, after.clone()));
         }
+        let restored_disk =
+            observed.lost_data_disk(agent).filter(|_| desired.restore().data_for(agent).is_some());
+        let disk =
+            observed.data_disks.by_agent.get(agent).map(|disk| disk.reference.id.as_str()).or(restored_disk);
         let taken = known.of(agent).iter().filter(|one| desired.has_policy_of(one));
-        let taken = taken.filter(|one| disk.is_some_and(|disk| disk.reference.id == one.volume)).count();
+        let taken = taken.filter(|one| disk == Some(one.volume.as_str())).count();
         // The cloud deletes the oldest snapshot only after it has taken another snapshot.
         needed += u64::from(desired.spec.snapshots.values().sum::<u32>()).saturating_sub(taken as u64) + 1;
         agents.push(wanted);
@@ -84,7 +91,7 @@ fn add_lacking(desired: &Desired, observed: &Observed, plan: &mut Plan) {
     if added.iter().any(|(step, _)| step.kept < Some(step.keep)) {
         let obstacles = snapshots::check((desired, observed), &agents, needed, &[]);
         // A repair and a restore matter more than later snapshots.
-        if desired.is_repair() || observed.restore.is_some() {
+        if desired.is_repair() || desired.restore().cluster.is_some() {
             plan.remarks.extend(
                 obstacles.iter().map(|one| format!("! later snapshots will fail: {}", one.with_its_help())),
             );

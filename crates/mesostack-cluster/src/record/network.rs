@@ -7,7 +7,7 @@ use mesostack_config::{NodeName, Role};
 use mesostack_node::protection::Protection;
 
 use super::{SetUpMark, Tag, TagKind, entry::read_protection, kind::PREFIX};
-use crate::state::{ClusterState, Network, Observed, PublicAddress, identity::node_of};
+use crate::state::{ClusterState, Network, Observed, PublicAddress};
 
 /// The tags of a resource, by their keys.
 pub(crate) type Tags = BTreeMap<String, String>;
@@ -146,14 +146,16 @@ impl<'a> Record<'a> {
     /// Lists the keys of the tags that are removed with their node, each with the node.
     pub(crate) fn keys_of_nodes(self, cluster: &str) -> impl Iterator<Item = (NodeName, String)> {
         TagKind::OF_NODES.into_iter().flat_map(move |kind| {
-            self.all(kind).filter_map(move |(name, _)| Some((node_of(cluster, name)?, kind.key_for(name))))
+            self.all(kind)
+                .filter_map(move |(name, _)| Some((NodeName::of_host(cluster, name)?, kind.key_for(name))))
         })
     }
 
     /// Lists the keys of the tags that describe the masters' ensemble: its size, its set-up and its registry.
     pub(crate) fn keys_of_ensemble(self, cluster: &str) -> Vec<String> {
         use TagKind::*;
-        let is_master = |name: &str| node_of(cluster, name).is_some_and(|node| node.role == Role::Master);
+        let is_master =
+            |name: &str| NodeName::of_host(cluster, name).is_some_and(|node| node.role == Role::Master);
         let is_of_ensemble = |key: &String| match TagKind::of(key) {
             Some((SetUp | OutdatedLogins, name)) => is_master(name),
             Some((kind, _)) => {

@@ -2,11 +2,12 @@
 
 use std::{collections::BTreeSet, net::Ipv4Addr};
 
+use mesostack_config::NodeName;
 use mesostack_node::{PeerList, is_public_key};
 use sha2::{Digest, Sha256};
 
 use super::{Record, Tag, TagKind, entry::end_of_host_key};
-use crate::state::{MachineState, Observed, identity::node_of};
+use crate::state::{MachineState, Observed};
 
 /// Stands for the digest of a list while a run publishes lists.
 const UNKNOWN: &str = "-";
@@ -88,7 +89,7 @@ impl Record<'_> {
         let names = self.all(TagKind::EvenKey).chain(self.all(TagKind::OddKey)).map(|(name, _)| name);
         let lines = BTreeSet::from_iter(names).into_iter().filter(|name| exists(name)).filter_map(|name| {
             let keys = self.public_keys(name);
-            let start = format!("{} {}", node_of(self.cluster()?, name)?, keys.first()?.address);
+            let start = format!("{} {}", NodeName::of_host(self.cluster()?, name)?, keys.first()?.address);
             Some(keys.iter().fold(start, |line, one| format!("{line} {}:{}", one.generation, one.key)) + "\n")
         });
         PeerList { serial: self.published_peers().map_or(0, |it| it.serial), lines: lines.collect() }

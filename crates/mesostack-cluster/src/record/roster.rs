@@ -11,7 +11,7 @@ use super::{
     Entry, PendingRemoval, Tag, TagKind,
     entry::{REPLACEMENT, read_removal},
 };
-use crate::state::{DataDisk, MachineState, Observed, VirtualMachine, identity::node_of};
+use crate::state::{DataDisk, MachineState, Observed, VirtualMachine};
 
 /// A node that the cluster has, had until recently, or is about to get.
 #[derive(Clone, Copy, Debug)]
@@ -76,9 +76,7 @@ impl Observed {
     pub(crate) fn roster(&self, cluster: &str, role: Role) -> Vec<RecordedNode<'_>> {
         let recorded = TagKind::OF_NODES.into_iter().flat_map(|kind| self.record().all(kind));
         let machines = self.machines.iter().map(|machine| machine.reference.name.as_str());
-        let restored = self.restore.iter().flat_map(|restore| restore.agents.keys()).map(String::as_str);
-        let host_names =
-            recorded.map(|(host_name, _)| host_name).chain(machines).chain(restored).collect::<BTreeSet<_>>();
+        let host_names = recorded.map(|(host_name, _)| host_name).chain(machines).collect::<BTreeSet<_>>();
         let nodes = host_names.into_iter().filter_map(|host_name| self.node(cluster, host_name));
         let mut nodes = nodes.filter(|node| node.name.role == role).collect::<Vec<_>>();
         nodes.sort_by_key(|node| node.name.number);
@@ -88,12 +86,9 @@ impl Observed {
     /// Returns the node with this host name. Returns `None` if the name is not that of a node of the cluster.
     pub fn node(&self, cluster: &str, host_name: &str) -> Option<RecordedNode<'_>> {
         Some(RecordedNode {
-            name: node_of(cluster, host_name)?,
+            name: NodeName::of_host(cluster, host_name)?,
             machine: self.machine(host_name),
-            group: self
-                .record()
-                .group(host_name)
-                .or_else(|| self.restore.as_ref()?.agents.get(host_name)?.as_deref()),
+            group: self.record().group(host_name),
             data_disk: self.record().data_disk(host_name),
             host_key: self.record().host_key(host_name),
             state: self.node_state(host_name),

@@ -3,13 +3,15 @@
 //! A later version has probably written such a tag. A change that ignored the tag could undo what it records: an unknown measure
 //! of protection, for example, would make all nodes look unprotected.
 
+use mesostack_config::NodeName;
+
 use super::{
     MoveRecord, SetUpMark, TagKind,
     entry::{read_protection, read_removal},
     kind::PREFIX,
     upgrades::read_target,
 };
-use crate::state::{Observed, Obstacle, identity::node_of, join_first_few};
+use crate::state::{Observed, Obstacle, join_first_few};
 
 impl Observed {
     /// Lists the obstacles to every change: the record is deleted, cannot be read, or no longer leads to all machines.
@@ -39,7 +41,7 @@ impl Observed {
 fn is_readable(cluster: &str, key: &str, value: &str) -> bool {
     use TagKind::*;
     let Some((kind, subject)) = TagKind::of(key) else { return false };
-    let node = node_of(cluster, subject);
+    let node = NodeName::of_host(cluster, subject);
     match kind {
         Cluster | AdoptedCluster | GuestCluster | AdoptedAddress | KeyPair | FurtherKeyPair => true,
         OwnAddress => value.parse::<std::net::Ipv4Addr>().is_ok(),

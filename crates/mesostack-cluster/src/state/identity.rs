@@ -23,12 +23,7 @@ pub(crate) fn is_affinity_group(cluster: &str, name: &str) -> bool {
 
 /// Returns true if the name has the form of this cluster's node names, with any number.
 pub(crate) fn is_node_name(cluster: &str, name: &str) -> bool {
-    node_of(cluster, name).is_some()
-}
-
-/// Parses a machine's name as a node of this cluster.
-pub fn node_of(cluster: &str, name: &str) -> Option<NodeName> {
-    name.strip_prefix(cluster)?.strip_prefix('-')?.parse().ok()
+    NodeName::of_host(cluster, name).is_some()
 }
 
 #[cfg(test)]

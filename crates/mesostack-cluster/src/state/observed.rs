@@ -7,12 +7,12 @@ use std::{
 
 use cloudstack::{Id, is_same_name};
 use ipnet::Ipv4Net;
-use mesostack_config::{Role, TaskFeatures};
+use mesostack_config::{NodeName, Role, TaskFeatures};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Allowance, ChangesOfOthers, ClusterRestore, DataDisks, GivenAddress, HasName, NameIndex, Obstacle,
-    OfferedSizes, OpenPortRange, RecordCopy, Removed, Size, Snapshots, Tier, UserResources, identity,
+    Allowance, ChangesOfOthers, DataDisks, GivenAddress, HasName, NameIndex, Obstacle, OfferedSizes,
+    OpenPortRange, RecordCopy, Removed, Size, Snapshots, Tier, UserResources,
 };
 
 /// The cluster's existing resources, and the offerings and templates that new ones are created from.
@@ -64,8 +64,6 @@ pub struct Observed {
     pub affinity_group: Option<AffinityGroup>,
     pub data_disks: DataDisks,
     pub snapshots: Snapshots,
-    /// The part of the cluster that only a backup still has. Discovery leaves it empty.
-    pub restore: Option<ClusterRestore>,
     pub catalogue: Catalogue,
     /// Limits of the account; empty if the plan adds nothing, because they are not requested then.
     pub allowance: Allowance,
@@ -371,7 +369,7 @@ impl Observed {
     /// of their affinity group when machines start at the same time. Only administrators see hosts.
     pub fn masters_on_one_host(&self, cluster: &str) -> Vec<String> {
         let is_master =
-            |name: &str| identity::node_of(cluster, name).is_some_and(|node| node.role == Role::Master);
+            |name: &str| NodeName::of_host(cluster, name).is_some_and(|node| node.role == Role::Master);
         let mut hosts = BTreeMap::<&str, Vec<&str>>::new();
         for machine in self.machines.iter().filter(|machine| is_master(&machine.reference.name)) {
             if let Some(host) = machine.host.as_deref().filter(|_| machine.state == MachineState::Running) {

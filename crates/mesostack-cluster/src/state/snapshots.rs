@@ -77,15 +77,6 @@ pub(crate) struct SnapshotPolicy {
     pub(crate) own_since: Option<Timestamp>,
 }
 
-/// The backup from which the running command creates the cluster again.
-#[derive(Clone, Debug)]
-pub struct ClusterRestore {
-    /// The text that identifies the backup in the cluster's record.
-    pub backup: String,
-    /// The groups of the backup's agents, by their host names in this cluster. These agents count as missing, and so keep their numbers.
-    pub agents: BTreeMap<String, Option<String>>,
-}
-
 impl Snapshots {
     /// Lists the snapshots of an agent's present and earlier disks, the newest first.
     pub fn of(&self, host_name: &str) -> &[Snapshot] {

@@ -4,7 +4,7 @@ use mesostack_config::Node;
 use mesostack_node::{Cause, Nodes, Problem};
 
 use crate::{
-    desired::{Desired, WantedMachine},
+    desired::{Desired, DiskSource, WantedMachine},
     state::{Observed, PersistentVolume, join_first_few},
     storage::volumes::VolumeSearch,
 };
@@ -23,14 +23,23 @@ pub struct LostDisk {
 }
 
 impl LostDisk {
-    pub(crate) fn of(wanted: &WantedMachine, observed: &Observed) -> Option<Self> {
+    /// Describes the lost disk of an agent. A disk that the running command restores is not lost.
+    pub(crate) fn of(desired: &Desired, wanted: &WantedMachine, observed: &Observed) -> Option<Self> {
         let host_name = wanted.host_name.clone();
         observed.lost_data_disk(&host_name)?;
         let known = &observed.snapshots;
-        let snapshot = observed.snapshot_to_restore(&host_name).map(|one| known.time_and_age(one));
+        let may_use_snapshot = match desired.restore().disks.get(&host_name) {
+            Some(DiskSource::Snapshot(_) | DiskSource::Disk(_)) => return None,
+            Some(DiskSource::Empty) => false,
+            None => true,
+        };
+        let snapshot = observed
+            .snapshot_to_restore(&host_name)
+            .filter(|_| may_use_snapshot)
+            .map(|one| known.time_and_age(one));
         Some(Self {
             agent: wanted.node.clone(),
-            needs_decision: known.may_exist_for(&host_name),
+            needs_decision: may_use_snapshot && known.may_exist_for(&host_name),
             host_name,
             snapshot,
             volumes: None,
@@ -43,8 +52,11 @@ impl LostDisk {
             return Vec::new();
         }
         let desired = &desired.with_existing_agents(observed);
-        let mut lost =
-            desired.machines.iter().filter_map(|wanted| Self::of(wanted, observed)).collect::<Vec<_>>();
+        let mut lost = desired
+            .machines
+            .iter()
+            .filter_map(|wanted| Self::of(desired, wanted, observed))
+            .collect::<Vec<_>>();
         if !lost.is_empty()
             && let Some(all) = VolumeSearch::new(desired, observed, Some(nodes)).of_marathon().await
         {

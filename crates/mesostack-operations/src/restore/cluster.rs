@@ -123,7 +123,7 @@ async fn propose(
         .iter()
         .map(|one| (format!("{}-agent-{}", desired.cluster(), one.number), one.group.clone()));
     let backup = format!("{} from {:.0}", manifest.cluster, manifest.created);
-    observed.restore = Some(ClusterRestore { backup, agents: agents.collect() });
+    desired.restore_mut().cluster = Some(ClusterRestore { backup, agents: agents.collect() });
     let first = Protection::of_new_cluster(desired.spec.security.measures);
     desired.changes.protection = first.zip(secrets).map(|(first, secrets)| {
         let (logins, task_secrets) = secrets.changes();
@@ -146,7 +146,8 @@ async fn propose(
     let has_only_copies = observed.is_new_cluster() && observed.data_disks.by_agent.keys().all(is_unused);
     request.destroy_volumes |= has_only_copies;
     let has_all_data = !disks.is_empty() && disks.values().all(|source| *source != DiskSource::Empty);
-    let plan = plan_disk_restores(&desired, &mut observed, &disks, None);
+    desired.restore_mut().disks.clone_from(&disks);
+    let plan = plan_disk_restores(&desired, &mut observed);
     let planned = Planned::new(&desired, observed, plan);
     check_obstacles(&planned.plan.obstacles, &operation.source)?;
     show_with_plan(operation, "restore_cluster", &planned, (&overview, &text))?;

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cloudstack::Id;
-use mesostack_cluster::{DiskSource, PersistentVolume, RequestedChanges, VolumeSearch, plan_disk_restores};
+use mesostack_cluster::{
+    DiskSource, PersistentVolume, RequestedChanges, Restore, VolumeSearch, plan_disk_restores,
+};
 use mesostack_config::{NodeName, Role};
 use mesostack_messages::UserError;
 use mesostack_node::host_name_of;
@@ -74,7 +76,8 @@ async fn propose(
     operation.read(observed.read_limits(&operation.client)).await?;
     let changes =
         RequestedChanges { only: Some([node].into()), replace: [node].into(), ..RequestedChanges::default() };
-    let desired = operation.desired.existing(&observed).with_changes(changes);
+    let mut desired = operation.desired.existing(&observed).with_changes(changes);
+    desired.moves.omit_surge_advice();
     let present = observed.data_disks.by_agent.get(&agent).map(|disk| disk.reference.clone());
     if desired.machine(&agent).is_none_or(|wanted| desired.data_disk_gib(&wanted.node).is_none()) {
         let help =
@@ -112,12 +115,9 @@ async fn propose(
     let state = state_text(&observed, &source);
     let image = running_image(&desired, &observed, Role::Agent, Some(&node.to_string()));
     use_image(&mut observed, image);
-    let plan = plan_disk_restores(
-        &desired,
-        &mut observed,
-        &BTreeMap::from([(agent.clone(), source.clone())]),
-        agent_id.as_deref(),
-    );
+    let disks = BTreeMap::from([(agent.clone(), source.clone())]);
+    *desired.restore_mut() = Restore { cluster: None, disks, agent_id };
+    let plan = plan_disk_restores(&desired, &mut observed);
     let plan = if observed.is_simulated { plan.infrastructure_only() } else { plan };
     let mut planned = Planned::new(&desired, observed, plan);
     operation.inspect(&mut planned, gives_up_volumes).await?;

@@ -12,7 +12,7 @@ use crate::{
         reasons,
     },
     record::PendingRemoval,
-    state::{MachineState, Observed, Obstacle, identity},
+    state::{MachineState, Observed, Obstacle},
     steps::{Discard, RemoveMaster},
 };
 
@@ -111,7 +111,7 @@ pub(in crate::planner) fn remove_others_at_once(
     ensemble_state: &EnsembleState,
 ) {
     let (leaving, others) = std::mem::take(&mut machines.leaving_masters).into_iter().partition(|machine| {
-        let node = identity::node_of(desired.cluster(), &machine.reference.name);
+        let node = NodeName::of_host(desired.cluster(), &machine.reference.name);
         machine.state == MachineState::Running
             && node.is_some_and(|node| node.number <= ensemble_state.masters)
     });

@@ -1,5 +1,7 @@
 //! Properties of plans for any cluster, with interruptions at any step.
 
+use mesostack_config::NodeName;
+
 use super::*;
 
 proptest! {
@@ -178,11 +180,11 @@ proptest! {
         let after = plan(&wanted, &observed);
         prop_assert!(after.is_empty() && after.drift.is_empty(), "{}", after);
         let numbers = observed.machines.iter().filter_map(|machine| {
-            identity::node_of("mesos", &machine.reference.name).filter(|node| node.role == Role::Agent)
+            NodeName::of_host("mesos", &machine.reference.name).filter(|node| node.role == Role::Agent)
         });
         prop_assert_eq!(numbers.map(|node| node.number).collect::<std::collections::BTreeSet<_>>(), expected.clone());
         for machine in &before.machines {
-            let node = identity::node_of("mesos", &machine.reference.name).expect("ours");
+            let node = NodeName::of_host("mesos", &machine.reference.name).expect("ours");
             let stays = node.role == Role::Master || expected.contains(&node.number);
             prop_assert_eq!(observed.machines.contains(machine), stays, "{}", machine.reference.name);
         }

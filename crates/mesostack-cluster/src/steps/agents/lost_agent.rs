@@ -33,7 +33,7 @@ impl StepKind for RemoveLostAgent {
     async fn run(&self, run: &RunContext<'_>, _: &Work) -> StepResult {
         // Without the operator's key, the masters have to notice it themselves.
         let Ok(nodes) = run.nodes() else { return Ok(None) };
-        let has_data_disk = run.observed.mounted_data_disk(&self.host_name).is_some();
+        let has_data_disk = run.desired.has_volumes_on_data_disk(&self.host_name, run.observed);
         let agent = LostAgent { host_name: self.host_name.clone(), node: self.node.clone(), has_data_disk };
         Ok(nodes.remove_lost_agent(&run.reachable_masters(), &agent).await?)
     }

@@ -187,7 +187,7 @@ impl RunContext<'_> {
     /// Returns true if the agent's persistent volumes outlast its present machine and its id.
     pub(crate) fn keeps_volumes(&self, host_name: &str) -> bool {
         let is_deleted = self.desired.changes.delete_data_disks && self.desired.machine(host_name).is_none();
-        self.observed.mounted_data_disk(host_name).is_some() && !is_deleted
+        self.desired.has_volumes_on_data_disk(host_name, self.observed) && !is_deleted
     }
 
     /// Attaches the disk that the agent's machine mounts, if it has one.

@@ -83,7 +83,7 @@ pub async fn previous_image(client: &Client, spec: &Spec) -> Result<Id, Error> {
     let images = catalogue::list(client, &spec.cloud.zone).await.map_err(Error::Images)?;
     let named = images.iter().filter(|image| image.ready && is_same_name(&image.name, &spec.image.name));
     let mut earlier = named.skip(1);
-    let is_node = |machine: &String| cluster::node_of(&spec.cluster.name, machine).is_some();
+    let is_node = |machine: &String| NodeName::of_host(&spec.cluster.name, machine).is_some();
     let found = earlier.clone().find(|image| image.machines.iter().any(is_node)).or_else(|| earlier.next());
     Ok(found.ok_or_else(|| Error::NoEarlierImage(spec.image.name.clone()))?.id.clone())
 }
