@@ -224,7 +224,7 @@ impl FollowedReaders {
             let task = listed(reader);
             reader.task.on_agent.is_active = task.is_some_and(|task| task.on_agent.is_active);
             if task.is_none() {
-                self.unlisted.push(reader.task.on_agent.id.clone());
+                self.unlisted.insert(reader.task.on_agent.id.clone());
             }
         }
     }

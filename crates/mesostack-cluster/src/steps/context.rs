@@ -287,7 +287,7 @@ impl KnownResources {
     ) {
         self.substitutes.remove(host_name);
         if is_substitute {
-            self.substitutes.push((host_name.to_owned(), address));
+            self.substitutes.insert(host_name.to_owned(), address);
         }
         self.machines.insert(host_name.to_owned(), machine);
         self.created.insert(host_name.to_owned(), address);

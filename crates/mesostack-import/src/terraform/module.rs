@@ -191,7 +191,7 @@ impl Module {
             }
         }
         if !data.is_empty() {
-            known.push(("data".to_owned(), Value::Object(data)));
+            known.insert("data".to_owned(), Value::Object(data));
         }
         let mut modules = Map::new();
         for ((call, module), called) in self.calls.iter().zip(called) {

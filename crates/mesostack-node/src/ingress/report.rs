@@ -127,7 +127,7 @@ impl ApplicationRoutes {
             urls.extend(locations.iter().map(|location| format!("{scheme}://{location}{place}")));
             let host = if *is_port_internal { INTERNAL_NAME.to_owned() } else { public_address.to_string() };
             urls.extend(port.map(|port| {
-                if is_http { format!("http://{host}:{port}/") } else { format!("tcp://{host}:{port}") }
+                if *is_http { format!("http://{host}:{port}/") } else { format!("tcp://{host}:{port}") }
             }));
         }
         urls

@@ -203,7 +203,7 @@ impl Logins {
         if self.get(name).is_none() {
             self.by_name.insert(name.clone(), Login { kind, password: password() });
             if kind == LoginKind::Deploy {
-                self.groups.push((name.clone(), group.clone()));
+                self.groups.insert(name.clone(), group.clone());
             }
             self.count_change(kind);
         }

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mesostack_export::Format;
+
 use super::*;
 use crate::{
     Desired,
-    export::{Export, Format},
+    export::Export,
     steps::{Discard, SetUp},
 };
 

@@ -97,7 +97,7 @@ fn row(argument: &Arg) -> String {
         });
         let values = values.collect::<Vec<_>>();
         if !values.is_empty() {
-            text.push(format!(": {}", values.join(", ")));
+            text.push_str(&format!(": {}", values.join(", ")));
         }
         text.extend(
             argument.get_default_values().first().map(|value| format!(" [default: `{}`]", value.display())),

@@ -32,7 +32,7 @@ fn commands_in(text: &str) -> BTreeSet<String> {
             line.split([' ', ',']).find(|word| word.starts_with("master-") || word.starts_with("agent-"));
         for quoted in line.split('`').skip(1).step_by(2) {
             if quoted.starts_with("--") {
-                commands.push(format!("apply {quoted}"));
+                commands.insert(format!("apply {quoted}"));
             }
             let command = quoted.strip_prefix("mesostack ");
             commands.extend(command.map(|command| command.replace("NODE", node.unwrap_or("NODE"))));
